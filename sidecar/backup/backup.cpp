@@ -6,6 +6,7 @@
 #include "sidecar/backup/coverage_notices.hpp"
 #include "sidecar/backup/creation_log.hpp"
 #include "sidecar/backup/image.hpp"
+#include "sidecar/backup/log_slice.hpp"
 #include "sidecar/backup/node_files.hpp"
 #include "sidecar/backup/parent_backup.hpp"
 #include "sidecar/backup/part.hpp"
@@ -14,6 +15,7 @@
 #include "sidecar/backup/repository_pin.hpp"
 #include "sidecar/backup/stopped_identity.hpp"
 #include "sidecar/backup/wal_indexes.hpp"
+#include "sidecar/base/rate_limiter.hpp"
 #include "sidecar/base/version.hpp"
 #include "sidecar/broker/compatibility_check.hpp"
 #include "sidecar/contents/foreign_storage.hpp"
@@ -163,6 +165,7 @@ struct Work {
     Part* part;  // null: it is no cluster's
     const std::optional<OriginalNode>& original;
     const Repository& repository;
+    LogSlice* slice;  // null: the backup has none
 };
 
 // Streams the checkpoint into metadata/snapshot: docs/internals/format.md, "metadata/snapshot".
@@ -236,6 +239,19 @@ std::unique_ptr<LiveCopy> begin_copy(const Work& work, Pacer& pacer) {
         options);
 }
 
+void write_slice(const Work& work, const std::vector<FileEntry>& image, Summary& summary) {
+    RateLimiter limiter(work.plan.rate_limit);
+    std::uint64_t done = 0;
+    work.slice->write(work.writer, image, summary, [&](std::uint64_t bytes) {
+        work.progress("message log", done += bytes);
+        work.space.check();
+        while (bytes > 0) {
+            bytes -= limiter.take(bytes);
+            work.broker.poll();
+        }
+    });
+}
+
 // The part of a backup that is of one instant: the node's files, its metadata and its counts.
 void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summary) {
     auto& broker = work.broker;
@@ -300,6 +316,9 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
         std::min<Clock::duration>((Clock::now() - started) / 10, std::chrono::seconds(2));
     write_wal_indexes(work.writer, work.repository, work.parent_backup.backup().get(), files,
                       Clock::now() + allowed);
+    if (work.slice != nullptr) {
+        write_slice(work, files, summary);
+    }
     for (auto& entry : files) {
         work.writer.add_entry(std::move(entry));
     }
@@ -447,9 +466,11 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         BackupResult result;
         result.id = writer.id();
         result.warnings = request.original ? request.original->warnings : plan.node.warnings;
-        result.summary = write_and_publish(
-            {broker, plan, writer, compatibility_check, space, progress, result.warnings, log,
-             parent_backup, job.known, part ? &*part : nullptr, request.original, repository});
+        LogSlice slice(broker, result.warnings);
+        result.summary = write_and_publish({broker, plan, writer, compatibility_check, space,
+                                            progress, result.warnings, log, parent_backup,
+                                            job.known, part ? &*part : nullptr, request.original,
+                                            repository, job.has_message_log ? &slice : nullptr});
         listing.reset();
         if (const auto warning = writer.cleanup_warning()) {
             result.warnings.push_back(*warning);
@@ -467,6 +488,7 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         broker.on_interrupt({});
         tag_new_backup(repository, part ? part->order().cluster_backup : result.id, request.tags,
                        result.warnings);
+        slice.release();
         pin_repository(broker, repository, plan.node, result.warnings);
         repair_parent(broker, repository, *lock, parent_backup, result);
         try {

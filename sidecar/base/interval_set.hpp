@@ -9,6 +9,9 @@ namespace hot_backup {
 
 class IntervalSet {
 public:
+    IntervalSet() = default;
+    IntervalSet(std::uint64_t first, std::uint64_t last) : last_by_first_{{first, last}} {}
+
     bool contains(std::uint64_t number) const {
         const auto next = last_by_first_.upper_bound(number);
         return next != last_by_first_.begin() && number <= std::prev(next)->second;

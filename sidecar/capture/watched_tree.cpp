@@ -254,6 +254,9 @@ bool WatchedTree::open_directory(Directory& directory) {
 }
 
 void WatchedTree::add_directory(Directory& parent, const std::string& name) {
+    if (is_in_spool(name)) {
+        return;
+    }
     image_path(parent, name);
     Directory& directory =
         *parent.directories

@@ -201,8 +201,10 @@ Period choose_period(const Repository& repository, const PeriodArguments& argume
     const auto origins = read_origins(repository);
     const auto& readable = origins.readable;
     require_source(repository, readable, source);
-    Period period{
-        .since = arguments.since, .until = arguments.until, .consumed = arguments.consumed};
+    Period period{.since = arguments.since,
+                  .until = arguments.until,
+                  .consumed = arguments.consumed,
+                  .as_of = arguments.as_of};
     const bool several = has_several_sources(readable);
     ChoiceRequest request{period.until, source, several ? destination() : RestoreDestination()};
     auto choice = choose_for_restore(readable, request);
@@ -231,7 +233,7 @@ Period choose_period(const Repository& repository, const PeriodArguments& argume
         if (instant >= period.since.value_or(instant)) {
             (instant <= period.until.value_or(instant) ? period.backups : period.later)
                 .push_back(id);
-        } else if (period.consumed) {
+        } else {
             period.earlier = {id};
         }
     }
@@ -241,9 +243,11 @@ Period choose_period(const Repository& repository, const PeriodArguments& argume
                         (several && choice.chosen ? " of " + source_name(*choice.chosen) : "") +
                         (period.since ? " since " + moment_text(*period.since) : "") + " in " +
                         repository.directory().string(),
-                    "See `rabbitmq-hot-backup list`.");
+                    period.as_of ? "--as-of needs a backup after that time. Create one first."
+                                 : "See `rabbitmq-hot-backup list`.");
     }
-    if (period.consumed && period.later.empty()) {
+    add_message_log(period, readable);
+    if (period.reads_logs() && !period.as_of && period.later.empty()) {
         output.warning("messages that arrived after the last backup, at " +
                        moment_text(instants.at(period.backups.back())) +
                        ", are not included. To include them, create a backup first");

@@ -107,7 +107,9 @@ void validate_messages(const CLI::App&, MessagesArguments& arguments) {
     check_filter_options(arguments.filter);
     if (arguments.has_period() && !arguments.backup.is_latest()) {
         throw Error(ErrorCode::usage,
-                    std::string(arguments.period.consumed ? "--consumed" : "--since and --until") +
+                    std::string(arguments.period.as_of      ? "--as-of"
+                                : arguments.period.consumed ? "--consumed"
+                                                            : "--since and --until") +
                         " cannot be combined with a backup ID",
                     "Omit the ID: the period selects the backups.");
     }

@@ -28,30 +28,49 @@ CLI::Option* add_consumed(CLI::App& command, PeriodArguments& period) {
         "reported, with exit status 1.");
 }
 
+CLI::Option* add_as_of(CLI::App& command, PeriodArguments& period) {
+    return command
+        .add_option_function<std::string>(
+            "--as-of",
+            [&period](const std::string& text) {
+                period.since = period.until = parse_moment(text, now());
+                period.typed = "--as-of " + text;
+                period.as_of = true;
+            },
+            "Instead of an ID: exactly what a quorum queue held at this time, even between two "
+            "backups.")
+        ->type_name("TIME")
+        ->excludes("--since", "--until", "--consumed");
+}
+
 }  // namespace
 
 void add_restore_period(CLI::App& restore, PeriodArguments& period) {
-    auto* since = add_limit(restore, "--since", period.since, period.typed,
-                            "Instead of an ID: restore each message found in any backup since this "
-                            "time, once. For a stream: the messages written since then.");
-    for (const auto* other :
-         {"--target-dir", "--at", "--message", "--boot", "--definitions-only", "--delayed-only"}) {
-        since->excludes(restore.get_option(other));
-    }
+    auto* since = add_limit(
+        restore, "--since", period.since, period.typed,
+        "Instead of an ID: restore each message found in any backup since this "
+        "time, once. For a stream or a logged queue: the messages that entered it since then.");
     add_limit(restore, "--until", period.until, period.typed, "End of the period. Default: now.")
         ->needs(since);
     add_consumed(restore, period)->needs(since);
+    auto* as_of = add_as_of(restore, period);
+    for (const auto* other :
+         {"--target-dir", "--at", "--message", "--boot", "--definitions-only", "--delayed-only"}) {
+        since->excludes(restore.get_option(other));
+        as_of->excludes(restore.get_option(other));
+    }
 }
 
 void add_messages_period(CLI::App& messages, MessagesArguments& arguments) {
     auto& period = arguments.period;
     for (auto* limit :
-         {add_limit(messages, "--since", period.since, period.typed,
-                    "Instead of an ID: print each message found in any backup since this time, "
-                    "once. For a stream: the messages written since then."),
+         {add_limit(
+              messages, "--since", period.since, period.typed,
+              "Instead of an ID: print each message found in any backup since this time, "
+              "once. For a stream or a logged queue: the messages that entered it since then."),
           add_limit(messages, "--until", period.until, period.typed,
                     "End of the period. Default: now."),
-          add_consumed(messages, period)}) {
+          add_consumed(messages, period), add_as_of(messages, period)}) {
         limit->excludes("--at", "--boot", "--serve", "--page", "--from-directory");
     }
     messages
@@ -82,7 +101,7 @@ void bind_search(CLI::App& command, SearchArguments& arguments) {
     auto& period = arguments.period;
     add_limit(command, "--since", period.since, period.typed,
               "Search only backups since this time, such as 14:05 or \"2 hours ago\". For a "
-              "stream: messages written since then.");
+              "stream or a logged queue: the messages that entered it since then.");
     add_limit(command, "--until", period.until, period.typed,
               "Search only backups up to this time.");
     add_consumed(command, period);

@@ -288,7 +288,9 @@ void validate_restore(const CLI::App& command, RestoreArguments& arguments) {
     check_period(arguments.period);
     check_filter_options(arguments.request.messages);
     if (arguments.period.since && !arguments.backup.is_latest()) {
-        throw Error(ErrorCode::usage, "--since cannot be combined with a backup ID",
+        throw Error(ErrorCode::usage,
+                    std::string(arguments.period.as_of ? "--as-of" : "--since") +
+                        " cannot be combined with a backup ID",
                     "Omit the ID: the period selects the backups.");
     }
     arguments.request.selector = backup_selector(command, arguments.backup);

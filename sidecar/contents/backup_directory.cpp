@@ -1,5 +1,6 @@
 #include "sidecar/contents/backup_directory.hpp"
 
+#include "sidecar/message_log/slice_table.hpp"
 #include "sidecar/rabbitmq/queue/transient_export.hpp"
 #include "sidecar/rabbitmq/queue/wal_scan.hpp"
 
@@ -100,7 +101,7 @@ BackupDirectory::BackupDirectory(const Repository& repository, const std::string
         const std::string_view kind = entry->kind;
         const std::string_view path = entry->path;
         if (kind == "data" || kind == "directory" || kind == transient_kind ||
-            kind == wal_index_kind) {
+            kind == wal_index_kind || kind == message_log_kind) {
             const bool inside = path.starts_with(data);
             (inside ? files_ : outside)
                 .push_back({path.substr(inside ? data.size() : 0), entry, kind == "directory"});

@@ -193,6 +193,16 @@ std::vector<RaLog> BackupQueues::open_logs(const std::set<std::string>& uids) {
     return logs;
 }
 
+std::optional<RaLog> BackupQueues::open_newest_log(const QueueName& queue) {
+    std::vector<RaSystem*> nodes;
+    if (has_type(queue, QueueType::quorum)) {
+        for (auto* member : members_of(definition_of(queue).placement)) {
+            nodes.push_back(&member->quorum_queues);
+        }
+    }
+    return newest_log(nodes, queue.vhost, queue.name);
+}
+
 QueueCounts BackupQueues::open_ahead(const QueueName& queue) {
     const auto counts = open(queue)->counts();
     if (const auto total = kept_entries_ + kept_entries_of(*last_.second);

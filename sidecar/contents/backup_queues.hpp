@@ -94,6 +94,12 @@ public:
     std::set<std::string> member_uids(const QueueName& queue);
     // What the nodes still have of the logs with these UIDs, even if their queue was deleted.
     std::vector<RaLog> open_logs(const std::set<std::string>& uids);
+    // As newest_log(); nothing for any other type.
+    std::optional<RaLog> open_newest_log(const QueueName& queue);
+    // The node of a classic queue.
+    const std::string& home_of(const QueueName& queue) {
+        return definition_of(queue).placement.leader;
+    }
     RabbitmqVersion version() const;
     // The data directories of all nodes, in the order of their names. This object outlives them.
     std::vector<DataDirectory*> directories();

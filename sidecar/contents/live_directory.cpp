@@ -184,7 +184,7 @@ void LiveDirectory::pin_directory(const std::string& directory) const {
                            (newest_in_store && message_store_number(path) == newest_in_store));
     }
     for (const auto& path : directories) {
-        if (!hidden_ || !hidden_(path)) {
+        if (!is_in_spool(path) && (!hidden_ || !hidden_(path))) {
             pin_directory(path);
         }
     }

@@ -2,9 +2,11 @@
 #pragma once
 
 #include "sidecar/base/timestamp.hpp"
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,8 +26,19 @@ struct Period {
     std::vector<std::string> later = {};
     // Quorum queues are read from their logs, which also have consumed messages.
     bool consumed = false;
-    // Then, the last backup before the period, if any: it shows where the logs had ended.
+    // If logs are read, the last backup before the period, if any: they continue from there.
     std::vector<std::string> earlier = {};
+    // Of the message log in these backups. Queues that match one are read from it.
+    std::set<std::string> patterns = {};
+    bool has_restores = false;  // as in SliceSummary
+    // Without `since`: earlier gaps in the message log are not reported, because it has expired.
+    std::optional<Timestamp> kept_since = {};
+    // Only what quorum queues held at `since`, which equals `until`.
+    bool as_of = false;
+
+    // Whether the message log has the queue, in any of the backups.
+    bool logs(const QueueName& queue) const;
+    bool reads_logs() const noexcept { return consumed || as_of || !patterns.empty(); }
 
     // Oldest first.
     std::vector<std::string> all_backups() const {
@@ -35,5 +48,9 @@ struct Period {
         return ids;
     }
 };
+
+struct BackupOrigin;
+// Completes the period from its backups' slices, and drops the backups that it does not need.
+void add_message_log(Period& period, const std::vector<BackupOrigin>& origins);
 
 }  // namespace hot_backup

@@ -19,7 +19,13 @@ PeriodReader::PeriodReader(const std::vector<Repository>& repositories, Period p
       filter_{.make_test = callbacks_.make_test,
               .key = std::move(key),
               .skips_stream_copies = callbacks_.warning != nullptr,
-              .poll = [this] { callbacks_.before_read(0); }} {
+              .poll = [this] { callbacks_.before_read(0); }},
+      context_(period_,
+               {callbacks_.gap,
+                [this](const std::string& text) { warn_once(callbacks_.log_warning, text); },
+                [this](const QueueName& name, const Error& error) {
+                    report(error, describe(name) + " around backup " + backup_id());
+                }}) {
     if (period_.since) {
         filter_.earliest = message_time_of(*period_.since);
     }
@@ -37,7 +43,7 @@ std::optional<Message> PeriodReader::next() {
         } else if (next_queue_ < chosen_.size()) {
             open_next_queue();
         } else if (!open_next_backup()) {
-            report_doubts();
+            finish();
             return std::nullopt;
         }
     }
@@ -53,19 +59,27 @@ bool PeriodReader::open_next_backup() {
         return false;
     }
     const auto& id = ids_[next_backup_++];
-    files_.reset();
+    context_.close_backup();
     chosen_.clear();
     next_queue_ = 0;
     try {
-        backup_ = find_backup_set(repositories_, id);
-        files_.emplace(*backup_, callbacks_.before_read, &caches_);
+        LoggedBackup::Options options{callbacks_.before_read, &caches_};
         if (callbacks_.minority) {
-            files_->allow_minority(
-                [this](const std::string& text) { warn_once(callbacks_.minority, text); });
+            options.minority = [this](const std::string& text) {
+                warn_once(callbacks_.minority, text);
+            };
         }
+        options.unreadable = [this, &id](const Error& error) {
+            report(error, "the message log of backup " + id);
+        };
+        auto backup =
+            std::make_unique<LoggedBackup>(find_backup_set(repositories_, id), std::move(options));
+        backup->files().queues_digest();  // an unreadable backup must not count as covered
+        context_.advance(std::move(backup), is_earlier);
         chosen_ = choose_queues(is_earlier, is_later);
-        backups_.push_back({id, backup_->instant});
-        complete_ = true;
+        backups_.push_back({id, context_.backup().set().instant});
+        // A node that returns brings its part of the message log.
+        complete_ = period_.patterns.empty() || context_.backup().set().missing.empty();
     } catch (const Error& error) {
         report(error, "backup " + id);
     }
@@ -73,28 +87,54 @@ bool PeriodReader::open_next_backup() {
 }
 
 std::vector<PeriodReader::Chosen> PeriodReader::choose_queues(bool is_earlier, bool is_later) {
-    if (const auto digest = files_->queues_digest(); digest != last_choice_.first) {
-        auto metadata = files_->metadata();
-        last_choice_ = {digest, callbacks_.choose(metadata)};
+    auto active =
+        period_.patterns.empty() ? std::set<QueueName>() : context_.backup().active_queues();
+    if (const auto digest = files().queues_digest();
+        digest != last_choice_.first || !std::ranges::includes(in_slices_, active)) {
+        if (digest == last_choice_.first) {
+            active.merge(in_slices_);
+        }
+        auto metadata = files().metadata();
+        last_choice_ = {digest, callbacks_.choose(metadata, active)};
+        in_slices_ = std::move(active);
     }
     std::vector<Chosen> chosen;
-    for (const auto& [name, log] : logged_) {
-        if (log.is_following() && !files_->has_type(name, QueueType::quorum)) {
+    const auto& names = last_choice_.second;
+    for (const auto& [name, replay] : logged_) {
+        if (replay.is_following() &&
+            (!std::ranges::binary_search(names, name) || !is_replayed(name))) {
             chosen.push_back({name, true});
         }
     }
-    for (const auto& name : last_choice_.second) {
-        const bool from_log = period_.consumed && files_->has_type(name, QueueType::quorum);
-        if (from_log || (!is_earlier && (!is_later || files_->is_stream(name)))) {
+    for (const auto& name : names) {
+        const bool from_log = is_replayed(name);
+        if (from_log || (!is_earlier && (!is_later || files().is_stream(name)) &&
+                         (files().has_queue(name) || !in_slices_.contains(name)))) {
             chosen.push_back({name, from_log});
         }
-        if (period_.consumed && files_->has_type(name, QueueType::classic)) {
+        if (period_.consumed && !period_.logs(name) && files().has_type(name, QueueType::classic)) {
             warn_once(
-                callbacks_.not_logged,
+                callbacks_.log_warning,
                 describe(name) + " is a classic queue, so its consumed messages cannot be read");
         }
     }
     return chosen;
+}
+
+// Until the message log has a classic queue, it is read like any other.
+bool PeriodReader::is_replayed(const QueueName& name) {
+    if (!period_.reads_logs() || period_.as_of) {
+        return period_.as_of;
+    }
+    const bool is_quorum = files().has_type(name, QueueType::quorum);
+    if (!period_.logs(name)) {
+        return is_quorum && period_.consumed;
+    }
+    auto& backup = context_.backup();
+    return is_quorum ||
+           (!files().is_stream(name) &&
+            (logged_.contains(name) || backup.has_log(name) ||
+             (files().has_type(name, QueueType::classic) && !backup.slices().empty())));
 }
 
 void PeriodReader::warn_once(const std::function<void(const std::string&)>& warn,
@@ -105,11 +145,9 @@ void PeriodReader::warn_once(const std::function<void(const std::string&)>& warn
 }
 
 void PeriodReader::open_log(const QueueName& name) try {
-    auto& log = logged_.try_emplace(name, filter_, name, callbacks_.tracks_consumed, callbacks_.gap)
+    auto& log = logged_.try_emplace(name, context_, filter_, name, callbacks_.tracks_consumed)
                     .first->second;
-    const auto number = backups_.size() - 1;
-    log.begin(*files_, number, backups_[number].instant,
-              number > 0 ? std::optional(backups_[number - 1].instant) : std::nullopt);
+    log.begin(backups_.size() - 1);
     log_ = &log;
 } catch (const Error& error) {
     report_queue(error);
@@ -126,12 +164,12 @@ void PeriodReader::open_next_queue() {
     following_ = &followed_.try_emplace(name, filter_, name.name).first->second;
     try {
         if (following_->fingerprint &&
-            *following_->fingerprint == files_->fingerprint(name, following_->uses_shared_store)) {
+            *following_->fingerprint == files().fingerprint(name, following_->uses_shared_store)) {
             following_->messages.repeat(backups_.size() - 1);
             return;
         }
         following_->fingerprint.reset();
-        open_ = files_->open(name);
+        open_ = files().open(name);
         following_->messages.begin(*open_, backups_.size() - 1);
     } catch (const Error& error) {
         report_queue(error);
@@ -146,7 +184,7 @@ std::optional<Message> PeriodReader::read_queue() {
         }
         if (open_ && !damaged_) {
             following_->uses_shared_store = open_->counts().in_shared_store > 0;
-            following_->fingerprint = files_->fingerprint(queue(), following_->uses_shared_store);
+            following_->fingerprint = files().fingerprint(queue(), following_->uses_shared_store);
         }
     } catch (const Error& error) {
         const bool is_damage = error.code() == ErrorCode::damaged;
@@ -162,8 +200,14 @@ std::optional<Message> PeriodReader::read_queue() {
     return std::nullopt;
 }
 
-void PeriodReader::report_doubts() {
-    if (const auto warn = std::exchange(callbacks_.warning, {})) {
+void PeriodReader::finish() {
+    if (std::exchange(is_finished_, true)) {
+        return;
+    }
+    for (const auto& [name, replay] : logged_) {
+        replay.finish();
+    }
+    if (const auto& warn = callbacks_.warning) {
         for (const auto& [name, followed] : followed_) {
             std::ranges::for_each(followed.messages.warnings(describe(name) + " in the period"),
                                   warn);
@@ -175,14 +219,14 @@ void PeriodReader::report_queue(const Error& error) {
     if (error.code() == ErrorCode::not_found &&
         dynamic_cast<const MembersNeeded*>(&error) == nullptr) {
         next_queue_ = chosen_.size();
-        report(error, "backup " + backup_->id);
+        report(error, "backup " + backup_id());
     } else if (dynamic_cast<const UnsupportedQueue*>(&error) != nullptr) {
         report({error.code(), error.what(),
-                "`messages " + backup_->id + "` and `restore " + backup_->id +
+                "`messages " + backup_id() + "` and `restore " + backup_id() +
                     "` read it from a booted broker."},
-               describe(queue()) + " of backup " + backup_->id);
+               describe(queue()) + " of backup " + backup_id());
     } else {
-        report(error, describe(queue()) + " of backup " + backup_->id);
+        report(error, describe(queue()) + " of backup " + backup_id());
     }
 }
 

@@ -1,22 +1,25 @@
 // Period reader: the messages that queues had in any backup of a period, each once, by backup, then
-// by queue, then by position. A stream's messages are chosen by their own time, and so are consumed
-// ones.
+// by queue, then by position. A stream's messages are chosen by their own time, and so are those
+// that are replayed from a log.
 //
 // It costs about what the backups store: a queue whose files have not changed is not opened, the
 // readers scan only what has changed (NodeCache), and so does DistinctMessages.
 #pragma once
 
-#include "sidecar/contents/consumed_messages.hpp"
 #include "sidecar/contents/distinct_messages.hpp"
 #include "sidecar/contents/period.hpp"
+#include "sidecar/contents/queue_replay.hpp"
 
 namespace hot_backup {
 
 class PeriodReader final : public MessageSource {
 public:
     struct Callbacks {
-        // The queues to read of a backup. Not asked again while the backups define the same queues.
-        std::function<std::vector<QueueName>(Snapshot& metadata)> choose;
+        // The queues to read, among those that a backup defines and those in its slices, sorted.
+        // Not asked again while both stay the same.
+        std::function<std::vector<QueueName>(Snapshot& metadata,
+                                             const std::set<QueueName>& in_slices)>
+            choose;
         MakeMessageTest make_test;  // none: all messages
         // A backup, a queue of it or some of its messages cannot be read. The error names them.
         std::function<void(const Error&)> left_out;
@@ -26,9 +29,9 @@ public:
         // stream count as messages of their own.
         std::function<void(const std::string&)> warning = {};
         MinorityWarning minority = {};
-        // Required for consumed messages: some may be in no backup; a queue keeps none.
+        // Required if the period reads logs.
         std::function<void(const Error&)> gap = {};
-        std::function<void(const std::string&)> not_logged = {};
+        std::function<void(const std::string&)> log_warning = {};
         bool tracks_consumed = false;  // for last_seen()
     };
     struct Backup {
@@ -67,11 +70,14 @@ private:
 
     bool open_next_backup();
     std::vector<Chosen> choose_queues(bool is_earlier, bool is_later);
+    bool is_replayed(const QueueName& name);
+    BackupQueues& files() { return context_.backup().files(); }
+    const std::string& backup_id() const { return context_.backup().set().id; }
     void open_log(const QueueName& name);
     void open_next_queue();
     std::optional<Message> read_queue();
     void warn_once(const std::function<void(const std::string&)>& warn, const std::string& text);
-    void report_doubts();
+    void finish();
     void report(const Error& error, const std::string& what);
     void report_queue(const Error& error);
 
@@ -81,16 +87,17 @@ private:
     Callbacks callbacks_;
     MessageFilter filter_;
     NodeCaches caches_;
+    ReplayContext context_;
     std::map<QueueName, Followed> followed_;
-    std::map<QueueName, ConsumedMessages> logged_;
+    std::map<QueueName, QueueReplay> logged_;
     std::vector<Backup> backups_;
     std::size_t next_backup_ = 0;
     std::pair<Digest, std::vector<QueueName>> last_choice_;  // with BackupQueues::queues_digest()
-    std::set<std::string> warnings_;                         // already reported
+    std::set<QueueName> in_slices_;                          // that it was chosen from
+    bool is_finished_ = false;
+    std::set<std::string> warnings_;  // already reported
 
     // Of the backup at hand.
-    std::optional<BackupSet> backup_;
-    std::optional<BackupQueues> files_;
     std::vector<Chosen> chosen_;
     std::size_t next_queue_ = 0;
     bool complete_ = false;
@@ -98,7 +105,7 @@ private:
     // Of the queue at hand.
     std::unique_ptr<BackupQueue> open_;
     Followed* following_ = nullptr;
-    ConsumedMessages* log_ = nullptr;  // instead of these two
+    QueueReplay* log_ = nullptr;  // instead of these two
     bool damaged_ = false;
 };
 

@@ -1,5 +1,6 @@
 #include "sidecar/contents/stopped_directory.hpp"
 
+#include "sidecar/rabbitmq/file_rules.hpp"
 #include "sidecar/storage/noatime_read.hpp"
 
 #include <algorithm>
@@ -15,6 +16,9 @@ StoppedDirectory::StoppedDirectory(std::filesystem::path root, std::function<voi
     : root_(std::move(root)), before_read_(std::move(before_read)) {
     std::vector<std::string> links;
     walk_noatime(root_, [&](const std::string& path, const struct stat& status) {
+        if (is_in_spool(path)) {
+            return;
+        }
         if (S_ISDIR(status.st_mode)) {
             directories_.insert(path);
         } else if (S_ISREG(status.st_mode)) {

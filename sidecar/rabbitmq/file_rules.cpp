@@ -128,6 +128,10 @@ Area area_of(std::string_view image_path) {
     return area == Area::any ? area_of_file(image_path) : area;
 }
 
+bool is_in_spool(std::string_view path) {
+    return ('/' + std::string(path) + '/').find("/hot_backup_spool/") != std::string::npos;
+}
+
 CopyRule rule_for(std::string_view image_path) {
     const Rule* rule = find_rule(image_path);
     return rule == nullptr ? CopyRule::in_place : rule->rule;

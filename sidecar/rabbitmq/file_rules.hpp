@@ -38,6 +38,9 @@ enum class Area : std::uint8_t { any, message_stores, raft, streams };
 Area area_of_directory(std::string_view name);
 Area area_of(std::string_view image_path);
 
+// Whether the path is, or is inside, a spool of the message log. No image includes one.
+bool is_in_spool(std::string_view path);
+
 // The rule for a file by its path in the image, such as
 // "data/quorum/rabbit@a/UID/00000001.segment".
 CopyRule rule_for(std::string_view image_path);

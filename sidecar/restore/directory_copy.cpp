@@ -42,7 +42,7 @@ public:
         }
         walk_noatime(original_.path, [this](const std::string& path, const struct stat& status) {
             check_interrupt();
-            if (repaired_.is_unchanged(path)) {
+            if (!is_in_spool(path) && repaired_.is_unchanged(path)) {
                 add(path, status);
             }
         });

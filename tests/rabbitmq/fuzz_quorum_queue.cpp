@@ -52,7 +52,9 @@ void read_queue(Input input, std::int64_t version, std::string_view content) {
     }
     hot_backup::LogFollower follower({}, 0, [](auto, const auto&) {});
     for (int backup = 0; backup < 2; ++backup) {
-        follower.begin({{member.log()}, backup, {}});
+        hot_backup::MergedLog log;
+        log.add(std::make_shared<hot_backup::RaLog>(member.log()));
+        follower.begin({log, backup, {}});
         while (follower.next()) {
         }
     }

@@ -47,7 +47,7 @@ struct Reader {
                      std::optional<Indexes> waiting = Indexes()) {
         LogFollower::View view{{}, 0, std::move(waiting)};
         for (auto* member : members) {
-            view.members.push_back(member->log());
+            view.log.add(std::make_shared<hot_backup::RaLog>(member->log()));
             view.instant = std::max(view.instant, member->now);
         }
         follower.begin(std::move(view));

@@ -57,7 +57,7 @@ SeenByQueue read_everything(const std::vector<Repository>& repositories, const P
 SeenByQueue read_changes(const std::vector<Repository>& repositories, const Period& period) {
     PeriodSelection all({{}, {}, true});
     PeriodReader reader(repositories, period,
-                        {[&](Snapshot& metadata) { return all.choose(metadata); },
+                        {[&](Snapshot& metadata, const auto&) { return all.choose(metadata); },
                          {},
                          [](const Error& error) { FAIL_CHECK(error.what()); },
                          [](std::uint64_t) {}});

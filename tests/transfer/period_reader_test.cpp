@@ -73,7 +73,7 @@ TEST_CASE("a period follows the shared store while a queue's index stays the sam
     }
     const QueueName name{"/", "q"};
     PeriodReader reader(repositories, {.backups = repositories.front().list()},
-                        {[&](Snapshot&) { return std::vector{name}; },
+                        {[&](Snapshot&, const auto&) { return std::vector{name}; },
                          {},
                          [](const Error& error) { FAIL(error.what()); },
                          [](std::uint64_t) {}});

@@ -23,10 +23,23 @@ ExitCode messages_of_period_command(const MessagesArguments& arguments, Output& 
     if (arguments.vhost) {
         selection.vhosts = {*arguments.vhost};
     }
-    const auto backup =
-        find_backup_set(repositories, find_definitions(repositories, period, selection));
+    std::string id = period.backups.empty() ? period.later.front() : period.backups.back();
+    std::set<QueueName> undefined;
+    try {
+        id = find_definitions(repositories, period, selection);
+    } catch (const Error& error) {
+        if (error.code() == ErrorCode::failed) {
+            undefined = find_logged_queues(repositories, period, selection);
+        }
+        if (undefined.empty()) {
+            throw;
+        }
+    }
+    const auto backup = find_backup_set(repositories, id);
     BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
-    const auto queue = find_queue(files, arguments.queue, arguments.vhost);
+    const auto queue = undefined.empty() ? find_queue(files, arguments.queue, arguments.vhost)
+                                         : choose_queue(undefined, arguments.queue,
+                                                        QueueHome::backup, arguments.vhost);
     const auto warn = [&](const std::string& text) { output.warning(printable(text)); };
     QueueGaps(backup, warn).warn_of_omissions(queue);
 

@@ -174,10 +174,12 @@ public:
 private:
     void print_period(const Period& period) {
         const auto& until = period.until;
-        output_.line("period from " + moment_text(*period.since) +
-                     (until ? " to " + moment_text(*until) : " until now") + ": " +
-                     plural(period.backups.size(), "backup", "backups") +
-                     ", with the definitions of this one:");
+        output_.line(period.as_of ? "as of " + moment_text(*period.since) +
+                                        ", with the definitions of this backup:"
+                                  : "period from " + moment_text(*period.since) +
+                                        (until ? " to " + moment_text(*until) : " until now") +
+                                        ": " + plural(period.backups.size(), "backup", "backups") +
+                                        ", with the definitions of this one:");
         output_.message({{"message_type", "period"},
                          {"since", to_text(*period.since)},
                          {"until", until ? OrderedJson(to_text(*until)) : OrderedJson()},

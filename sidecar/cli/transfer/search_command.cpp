@@ -72,7 +72,8 @@ ExitCode search_command(const SearchArguments& arguments, Output& output) {
     PeriodSelection selection(
         {arguments.queues, arguments.vhosts, arguments.queues.empty() && arguments.vhosts.empty()});
     if (period.backups.empty() && !period.consumed) {
-        output.warning("there is no backup in the period, so only streams are searched");
+        output.warning(std::string("there is no backup in the period, so only streams ") +
+                       (period.reads_logs() ? "and logged queues " : "") + "are searched");
     }
     std::vector<Error> errors;
     std::uint64_t bytes = 0;
@@ -88,7 +89,7 @@ ExitCode search_command(const SearchArguments& arguments, Output& output) {
     };
     SearchCallbacks callbacks{left_out, before_read};
     const auto warn = [&](const std::string& text) { output.warning(printable(text)); };
-    callbacks.not_logged = warn;
+    callbacks.log_warning = warn;
     if (arguments.allow_minority) {
         callbacks.minority = warn;
     }

@@ -520,11 +520,15 @@ void apply_command(State& state, TermView command, TermView reply) {
     }
 }
 
-// A new queue passes versions 0 and 1, empty, in its first entry.
-void upgrade(State& state, std::int64_t version) {
+void require_version(std::int64_t version) {
     if (version > newest_version) {
         throw UnsupportedQueue("it has machine version " + std::to_string(version));
     }
+}
+
+// A new queue passes versions 0 and 1, empty, in its first entry.
+void upgrade(State& state, std::int64_t version) {
+    require_version(version);
     if (state.version < 4 && version >= 4) {
         for (auto& [priority, lane] : state.ready) {
             for (auto& entry : lane) {
@@ -557,9 +561,7 @@ State initial_state(TermView config) {
     state.version = optional_integer(config.find("initial_machine_version")).value_or(0);
     // Whichever version made the queue wrote only settings that it knew.
     state.settings = decode_settings((*config.find("machine"))[2], newest_version);
-    if (state.version > newest_version) {
-        throw UnsupportedQueue("it has machine version " + std::to_string(state.version));
-    }
+    require_version(state.version);
     return state;
 }
 
@@ -590,6 +592,16 @@ std::int64_t time_of(TermView entry) {
 
 bool is_deletion(TermView entry) {
     return entry.is_record("$ra_cluster") && entry[2].is_atom("delete");
+}
+
+void require_known_version(TermView entry) {
+    if (entry.is_record("noop")) {
+        require_version(entry[2].integer());
+    }
+}
+
+bool is_publication(TermView command) {
+    return command.is_record("e") || command.is_record("enqueue");
 }
 
 // `{enqueue, Publisher, Sequence, Message}`, or `{e, Sequence, ...}` from whoever gets the reply.

@@ -15,12 +15,15 @@ void apply_entry(State& state, std::uint64_t index, TermView entry);
 // The leader's clock, in milliseconds since 1970.
 std::int64_t time_of(TermView entry);
 bool is_deletion(TermView entry);
+// Throws UnsupportedQueue if the entry switches to an unknown machine version.
+void require_known_version(TermView entry);
 
 // A publisher's attempt to enqueue a message. The queue accepts only its next sequence number.
 struct Publication {
     std::optional<Pid> publisher;  // none: untracked, and always accepted
     std::int64_t sequence = 0;
 };
+bool is_publication(TermView command);
 // Nothing for any other command. `reply` follows the command in its entry.
 std::optional<Publication> publication_in(TermView command, TermView reply);
 

@@ -9,68 +9,47 @@ namespace {
 
 constexpr std::uint64_t unknown_raft_term = UINT64_MAX;
 
-LogFollower::Logged logged_message(std::uint64_t index, erlang::TermView entry) {
-    return {index, std::string(1, erlang::version_byte).append(fifo::message_in(entry).bytes())};
+LogFollower::Logged logged_message(std::uint64_t index, erlang::TermView entry,
+                                   std::optional<fifo::Pid> publisher = {}) {
+    return {index, std::string(1, erlang::version_byte).append(fifo::message_in(entry).bytes()),
+            std::move(publisher)};
 }
 
 }  // namespace
 
+void LogFollower::start_at(const fifo::State& state, bool is_given) {
+    visited_ = state.index;
+    newest_time_ = state.now;
+    covered_until_ = std::max(covered_until_.value_or(state.now), state.now);
+    terms_[0] = unknown_raft_term;
+    for (const auto& [publisher, next_sequence] : state.publishers) {
+        publishers_[publisher].accepted =
+            IntervalSet(0, static_cast<std::uint64_t>(next_sequence - 1));
+    }
+    if (is_given) {
+        given_ = IntervalSet(0, visited_);
+    }
+}
+
 void LogFollower::begin(View view) {
     view_ = std::move(view);
-    std::ranges::sort(view_.members, std::greater(), &RaLog::last);
     next_waiting_ = 0;
     rewind_replaced();
     attempted_ = visited_;
 }
 
-// The newest log decides what follows its snapshot. Before that, any member may have an entry that
-// a later leader replaced.
-const RaLog* LogFollower::holder_of(std::uint64_t index) const {
-    if (view_.members.empty() || index > view_.members.front().last().second) {
-        return nullptr;
-    }
-    const auto& newest = view_.members.front();
-    if (const auto& snapshot = newest.snapshot();
-        newest.has(index) && (!snapshot || index > snapshot->index)) {
-        return &newest;
-    }
-    const RaLog* holder = nullptr;
-    for (const auto& member : view_.members) {
-        if (member.has(index) && (holder == nullptr || member.entries().term_of(index) >
-                                                           holder->entries().term_of(index))) {
-            holder = &member;
-        }
-    }
-    return holder;
-}
-
 erlang::TermView LogFollower::read(std::uint64_t index) const {
-    return erlang::TermView::of_message(holder_of(index)->read(index));
-}
-
-std::optional<std::uint64_t> LogFollower::next_index() const {
-    auto next = attempted_ + 1;
-    if (has(next)) {
-        return next;
-    }
-    next = UINT64_MAX;
-    for (const auto& member : view_.members) {
-        const auto& entries = member.entries().all();
-        const auto later = std::ranges::upper_bound(entries, attempted_, {}, &RaEntry::index);
-        next = later != entries.end() ? std::min(next, later->index) : next;
-    }
-    return has(next) ? std::optional(next) : std::nullopt;
+    return erlang::TermView::of_message(view_.log.read(index));
 }
 
 // A new leader may have replaced the uncommitted end of the previous backup's log.
 void LogFollower::rewind_replaced() {
-    const auto last =
-        view_.members.empty() ? 0 : std::min(visited_, view_.members.front().last().second);
+    const auto last = std::min(visited_, view_.log.last_index());
     auto kept = last;
     for (; kept > 0 && has(kept); --kept) {
         const auto term = std::prev(terms_.upper_bound(kept))->second;
-        if (term == unknown_raft_term || (holder_of(kept)->entries().term_of(kept) <= term &&
-                                          fifo::time_of(read(kept)) <= newest_time_)) {
+        if (term == unknown_raft_term ||
+            (view_.log.term_of(kept) <= term && fifo::time_of(read(kept)) <= newest_time_)) {
             break;
         }
     }
@@ -84,7 +63,7 @@ std::optional<LogFollower::Logged> LogFollower::next() {
     if (auto message = next_waiting()) {
         return message;
     }
-    while (const auto index = next_index()) {
+    while (const auto index = view_.log.index_after(attempted_)) {
         attempted_ = *index;
         if (auto message = visit(*index)) {
             return message;
@@ -112,20 +91,23 @@ std::optional<LogFollower::Logged> LogFollower::next_waiting() {
 
 std::optional<LogFollower::Logged> LogFollower::visit(std::uint64_t index) {
     const auto entry = read(index);
+    fifo::require_known_version(entry);
     const auto time = fifo::time_of(entry);
     skip_to(index - 1, time);
-    const auto term = holder_of(index)->entries().term_of(index);
+    const auto term = view_.log.term_of(index);
     if (const auto before = terms_.empty() ? unknown_raft_term : terms_.rbegin()->second;
         term != before) {
         // Each leader begins with a noop. Where two logs meet, a whole term may be missing.
-        const bool may_skip_term =
-            view_.members.size() > 1 && term - 1 > before && !holder_of(index)->has(index - 1);
+        const bool may_skip_term = view_.log.members() > 1 && term - 1 > before &&
+                                   !view_.log.holder_of(index)->is_contiguous_at(index);
         if (before != unknown_raft_term && (!entry.is_record("noop") || may_skip_term)) {
             report_gap(time, "no backup has the first entries of a new leader");
         }
         terms_[index] = term;
+        highest_term_ = std::max(highest_term_, term);
     }
-    const bool is_new = adds_message(entry);
+    std::optional<fifo::Pid> publisher;
+    const bool is_new = adds_message(entry, publisher);
     visited_ = index;
     newest_time_ = std::max(newest_time_, time);
     covered_until_ = std::max(covered_until_.value_or(time), time);
@@ -134,15 +116,17 @@ std::optional<LogFollower::Logged> LogFollower::visit(std::uint64_t index) {
         return std::nullopt;
     }
     given_.insert(index);
-    return is_new ? std::optional(logged_message(index, entry)) : std::nullopt;
+    return is_new ? std::optional(logged_message(index, entry, std::move(publisher)))
+                  : std::nullopt;
 }
 
-bool LogFollower::adds_message(erlang::TermView entry) {
+bool LogFollower::adds_message(erlang::TermView entry, std::optional<fifo::Pid>& publisher) {
     if (!entry.is_record("$usr")) {
         return false;
     }
     const auto command = entry[2];
     if (const auto publication = fifo::publication_in(command, entry.after(command))) {
+        publisher = publication->publisher;
         return accept(*publication);
     }
     if (command.is_record("down") && !command[2].is_atom("noconnection")) {
@@ -173,15 +157,13 @@ bool LogFollower::accept(const fifo::Publication& publication) {
 }
 
 void LogFollower::finish() {
-    if (!view_.members.empty()) {
-        skip_to(view_.members.front().last().second, view_.instant);
-    }
+    skip_to(view_.log.last_index(), view_.instant);
     if (!view_.waiting && !ended_) {
         ended_ = true;
         report_gap(view_.instant, "the queue was deleted, and no backup has the end of its log");
     }
     covered_until_ = view_.instant;
-    view_.members.clear();
+    view_.log = {};
     view_.waiting = std::vector<std::uint64_t>();
 }
 

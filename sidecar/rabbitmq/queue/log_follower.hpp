@@ -8,7 +8,7 @@
 
 #include "sidecar/base/interval_set.hpp"
 #include "sidecar/rabbitmq/queue/fifo_commands.hpp"
-#include "sidecar/rabbitmq/queue/ra_log.hpp"
+#include "sidecar/rabbitmq/queue/merged_log.hpp"
 
 namespace hot_backup {
 
@@ -22,24 +22,30 @@ public:
     using ReportGap = std::function<void(Interval, const std::string& cause)>;
     // The queue in one backup.
     struct View {
-        std::vector<RaLog> members;
+        MergedLog log;
         std::int64_t instant = 0;
-        // The sorted indexes of its messages. None: the queue has been deleted.
+        // The sorted indexes of its messages, if older ones are wanted. None: it has been deleted.
         std::optional<std::vector<std::uint64_t>> waiting;
     };
     struct Logged {
         std::uint64_t index = 0;
         std::string term;  // as in StoredForm
+        std::optional<fifo::Pid> publisher = {};
     };
 
     // `covered_until`: nothing is missing before this time. None: before the oldest entry.
     LogFollower(Interval period, std::optional<std::int64_t> covered_until, ReportGap report)
         : period_(period), covered_until_(covered_until), report_(std::move(report)) {}
 
+    // Before the first view: continues after this state. `is_given`: the caller provides its
+    // messages.
+    void start_at(const fifo::State& state, bool is_given);
+    // The last index that was read or is in a gap.
+    std::uint64_t position() const noexcept { return visited_; }
+    std::uint64_t highest_term() const noexcept { return highest_term_; }
+
     // The logs are used until next() returns nothing.
     void begin(View view);
-    // Whether the view has the entry.
-    bool has(std::uint64_t index) const { return holder_of(index) != nullptr; }
     // First the waiting messages that are older than the period. After an Error, the next call
     // continues after the entry that caused it.
     std::optional<Logged> next();
@@ -51,13 +57,12 @@ private:
         std::optional<std::uint64_t> known_since = {};
     };
 
-    const RaLog* holder_of(std::uint64_t index) const;
+    bool has(std::uint64_t index) const { return view_.log.has(index); }
     erlang::TermView read(std::uint64_t index) const;
-    std::optional<std::uint64_t> next_index() const;
     void rewind_replaced();
     std::optional<Logged> next_waiting();
     std::optional<Logged> visit(std::uint64_t index);
-    bool adds_message(erlang::TermView entry);
+    bool adds_message(erlang::TermView entry, std::optional<fifo::Pid>& publisher);
     bool accept(const fifo::Publication& publication);
     void finish();
     void skip_to(std::uint64_t index, std::int64_t time);
@@ -66,7 +71,8 @@ private:
     Interval period_;
     std::optional<std::int64_t> covered_until_;
     ReportGap report_;
-    std::uint64_t visited_ = 0;  // the last index that was read or is in a gap
+    std::uint64_t visited_ = 0;
+    std::uint64_t highest_term_ = 0;
     std::int64_t newest_time_ = 0;
     std::map<std::uint64_t, std::uint64_t> terms_;  // of the visited entries, by their first index
     std::uint64_t holes_ = 0;
@@ -74,7 +80,7 @@ private:
     IntervalSet given_;  // the entries whose message, if any, has been given
     bool ended_ = false;
 
-    View view_;                    // the member with the newest log first
+    View view_;
     std::uint64_t attempted_ = 0;  // ahead of `visited_` after an Error
     std::size_t next_waiting_ = 0;
 };

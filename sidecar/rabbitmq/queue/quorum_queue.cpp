@@ -2,7 +2,6 @@
 
 #include "erlang_port/external_term.hpp"
 #include "sidecar/base/big_endian.hpp"
-#include "sidecar/rabbitmq/queue/fifo_commands.hpp"
 #include "sidecar/rabbitmq/queue/scan_cache.hpp"
 
 #include <algorithm>
@@ -21,18 +20,6 @@ auto decode_or_decline(const Decode& decode) {
     }
 }
 
-fifo::State first_state(const RaLog& log) {
-    if (const auto& snapshot = log.snapshot()) {
-        const auto bytes = log.read_snapshot();
-        return decode_or_decline([&] {
-            return fifo::decode_state(erlang::TermView::of_message(bytes),
-                                      snapshot->machine_version, snapshot->index);
-        });
-    }
-    return decode_or_decline(
-        [&] { return fifo::initial_state(erlang::TermView::of_message(log.config())); });
-}
-
 // The state at the end of the log in an earlier backup.
 struct EarlierReplay {
     fifo::State state;
@@ -45,7 +32,7 @@ struct EarlierReplay {
 };
 
 // Every entry counts: a member that is elected commits all that it has.
-void replay_log(const RaLog& log, const std::function<void(const fifo::State&)>& consume) {
+QuorumBacklog replay_log(const RaLog& log) {
     auto* cache = log.data().scan_cache();
     auto* kept = cache != nullptr
                      ? &cache->value_of<std::optional<EarlierReplay>>(log.directory() + "/config")
@@ -59,11 +46,12 @@ void replay_log(const RaLog& log, const std::function<void(const fifo::State&)>&
             fifo::apply_entry(state, state.index + 1, erlang::TermView::of_message(bytes));
         });
     }
-    consume(state);
+    QuorumBacklog backlog(state);
     if (kept != nullptr && log.has(state.index)) {
         const auto last_entry = checksum(log.read(state.index));
         *kept = EarlierReplay{std::move(state), last_entry};
     }
+    return backlog;
 }
 
 // The annotations are the last element of a message container.
@@ -79,69 +67,104 @@ void append_annotated(erlang::TermView message, fifo::Annotations added, std::st
 
 class QuorumContents final : public QueueContents {
 public:
-    explicit QuorumContents(RaLog log) : log_(std::move(log)) {
-        replay_log(log_, [this](const fifo::State& state) {
-            backlog_ = fifo::backlog_of(state);
-            annotations_ = state.annotations;
-        });
-        for (const auto index : backlog_.indexes) {
+    explicit QuorumContents(RaLog log) : log_(std::move(log)), backlog_(replay_log(log_)) {
+        for (const auto index : backlog_.indexes()) {
             if (!log_.has(index)) {
                 throw UnsupportedQueue("its log lacks message " + std::to_string(index));
             }
         }
     }
 
-    QueueCounts counts() const override {
-        return {.messages = backlog_.indexes.size(),
-                .dead_letters = backlog_.indexes.size() - backlog_.dead_letters_begin,
-                .unacknowledged = backlog_.ready_begin};
-    }
+    QueueCounts counts() const override { return backlog_.counts(); }
 
     std::uint64_t index_size() const override { return log_.size(); }
 
     StoredMessage read(std::uint64_t position) override {
-        const auto index = backlog_.indexes.at(position);
-        const auto message = fifo::message_in(erlang::TermView::of_message(log_.read(index)));
-        term_.assign(1, erlang::version_byte);
-        if (const auto added = annotations_.find(index);
-            added != annotations_.end() && message.is_record("mc")) {
-            append_annotated(message, added->second, term_);
-        } else {
-            term_ += message.bytes();
-        }
-        return {term_, position < backlog_.ready_begin          ? MessageState::unacknowledged
-                       : position < backlog_.delayed_begin      ? MessageState::ready
-                       : position < backlog_.dead_letters_begin ? MessageState::delayed
-                                                                : MessageState::dead_letter};
+        return backlog_.message(position, log_.read(key(position)));
     }
 
     MessageLocation locate(std::uint64_t position) override {
-        const auto index = backlog_.indexes.at(position);
-        return annotations_.contains(index) ? MessageLocation() : log_.locate(index);
+        const auto index = backlog_.indexes().at(position);
+        return backlog_.is_annotated(index) ? MessageLocation() : log_.locate(index);
     }
 
     std::uint64_t key(std::uint64_t position) const override {
-        return backlog_.indexes.at(position);
+        return backlog_.indexes().at(position);
     }
 
 private:
     RaLog log_;
-    fifo::Backlog backlog_;
-    std::map<std::uint64_t, fifo::Annotations> annotations_;
-    std::string term_;
+    QuorumBacklog backlog_;
 };
 
 }  // namespace
 
-std::unique_ptr<QueueContents> open_quorum_queue(std::span<RaSystem* const> nodes,
-                                                 const std::string& vhost,
-                                                 const std::string& name) {
+fifo::State first_state(const RaLog& log) {
+    if (const auto& snapshot = log.snapshot()) {
+        const auto bytes = log.read_snapshot();
+        return decode_or_decline([&] {
+            return fifo::decode_state(erlang::TermView::of_message(bytes),
+                                      snapshot->machine_version, snapshot->index);
+        });
+    }
+    return decode_or_decline(
+        [&] { return fifo::initial_state(erlang::TermView::of_message(log.config())); });
+}
+
+PastState replay_until(fifo::State state, const MergedLog& log, std::int64_t time) {
+    while (state.index < log.last_index()) {
+        if (!log.has(state.index + 1)) {
+            return {std::move(state), false};
+        }
+        const auto entry = erlang::TermView::of_message(log.read(state.index + 1));
+        if (fifo::time_of(entry) >= time) {
+            break;
+        }
+        if (fifo::is_deletion(entry)) {
+            return {std::move(state), true, true};
+        }
+        decode_or_decline([&] { fifo::apply_entry(state, state.index + 1, entry); });
+    }
+    return {std::move(state), true};
+}
+
+QueueCounts QuorumBacklog::counts() const {
+    return {.messages = backlog_.indexes.size(),
+            .dead_letters = backlog_.indexes.size() - backlog_.dead_letters_begin,
+            .unacknowledged = backlog_.ready_begin};
+}
+
+StoredMessage QuorumBacklog::message(std::uint64_t position, std::string_view entry) {
+    const auto index = backlog_.indexes.at(position);
+    const auto message = fifo::message_in(erlang::TermView::of_message(entry));
+    term_.assign(1, erlang::version_byte);
+    if (const auto added = annotations_.find(index);
+        added != annotations_.end() && message.is_record("mc")) {
+        append_annotated(message, added->second, term_);
+    } else {
+        term_ += message.bytes();
+    }
+    return {term_, position < backlog_.ready_begin          ? MessageState::unacknowledged
+                   : position < backlog_.delayed_begin      ? MessageState::ready
+                   : position < backlog_.dead_letters_begin ? MessageState::delayed
+                                                            : MessageState::dead_letter};
+}
+
+std::optional<RaLog> newest_log(std::span<RaSystem* const> nodes, const std::string& vhost,
+                                const std::string& name) {
     std::optional<RaLog> best;
     for (auto* node : nodes) {
         if (auto log = node->open(vhost, name); log && (!best || log->last() > best->last())) {
             best = std::move(log);
         }
     }
+    return best;
+}
+
+std::unique_ptr<QueueContents> open_quorum_queue(std::span<RaSystem* const> nodes,
+                                                 const std::string& vhost,
+                                                 const std::string& name) {
+    auto best = newest_log(nodes, vhost, name);
     if (!best) {
         throw UnsupportedQueue("its log is not in the backup");
     }

@@ -4,6 +4,7 @@
 // letters that their target had not confirmed.
 #pragma once
 
+#include "sidecar/rabbitmq/queue/fifo_commands.hpp"
 #include "sidecar/rabbitmq/queue/ra_log.hpp"
 
 #include <memory>
@@ -11,9 +12,43 @@
 
 namespace hot_backup {
 
-// Reads the member that could win an election, which has all that was confirmed if `nodes` have a
+// The log of the member that could win an election. Errors as of RaSystem::open().
+std::optional<RaLog> newest_log(std::span<RaSystem* const> nodes, const std::string& vhost,
+                                const std::string& name);
+
+// Reads that member, which has all that was confirmed if `nodes` have a
 // majority of the members. Throws UnsupportedQueue, and Error damaged.
 std::unique_ptr<QueueContents> open_quorum_queue(std::span<RaSystem* const> nodes,
                                                  const std::string& vhost, const std::string& name);
+
+// A queue's state after its entries before some time.
+struct PastState {
+    fifo::State state;
+    bool is_exact = false;  // else the replay stopped at a hole
+    bool is_deleted = false;
+};
+
+// The state before the first entry that the member needs. Errors as above.
+fifo::State first_state(const RaLog& log);
+// Continues `state` with the entries before `time`, in milliseconds since 1970. Errors as above.
+PastState replay_until(fifo::State state, const MergedLog& log, std::int64_t time);
+
+// The messages of a state.
+class QuorumBacklog {
+public:
+    explicit QuorumBacklog(const fifo::State& state)
+        : backlog_(fifo::backlog_of(state)), annotations_(state.annotations) {}
+
+    const std::vector<std::uint64_t>& indexes() const noexcept { return backlog_.indexes; }
+    QueueCounts counts() const;
+    bool is_annotated(std::uint64_t index) const { return annotations_.contains(index); }
+    // `entry` is that of indexes()[position]. Valid until the next call.
+    StoredMessage message(std::uint64_t position, std::string_view entry);
+
+private:
+    fifo::Backlog backlog_;
+    std::map<std::uint64_t, fifo::Annotations> annotations_;
+    std::string term_;
+};
 
 }  // namespace hot_backup

@@ -1,6 +1,7 @@
 #include "sidecar/rabbitmq/queue/ra_config.hpp"
 
 #include "erlang_port/external_term.hpp"
+#include "erlang_port/term_view.hpp"
 #include "sidecar/rabbitmq/erlang_text.hpp"
 #include "sidecar/rabbitmq/queue/queue_contents.hpp"
 
@@ -140,6 +141,15 @@ std::string parse_ra_config(std::string_view text) {
     std::string external;
     erlang::encode_message(ConfigParser(text).whole(), external);
     return external;
+}
+
+std::optional<QueueName> queue_of_ra_config(std::string_view config) {
+    const auto machine = erlang::TermView::of_message(config).find("machine");
+    const auto resource = machine ? (*machine)[2].find("queue_resource") : std::nullopt;
+    if (!resource) {
+        return std::nullopt;
+    }
+    return QueueName{std::string((*resource)[1].binary()), std::string((*resource)[3].binary())};
 }
 
 }  // namespace hot_backup

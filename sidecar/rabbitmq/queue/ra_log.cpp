@@ -14,7 +14,6 @@ namespace hot_backup {
 namespace {
 
 constexpr std::uint64_t ra_snapshot_header = 13;
-constexpr std::uint64_t longest_ra_config = std::uint64_t{1} << 20;
 
 std::uint64_t ra_number(std::string_view bytes, std::size_t offset, std::size_t size) {
     return from_big_endian(bytes.substr(offset, size));
@@ -134,6 +133,11 @@ std::pair<std::uint64_t, std::uint64_t> RaLog::last() const {
         return {entries_.term_of(entries.back().index), entries.back().index};
     }
     return {snapshot_ ? snapshot_->term : 0, snapshot_ ? snapshot_->index : 0};
+}
+
+std::uint64_t RaLog::index_after(std::uint64_t index) const {
+    const auto later = std::ranges::upper_bound(entries_.all(), index, {}, &RaEntry::index);
+    return later != entries_.all().end() ? later->index : UINT64_MAX;
 }
 
 std::string_view RaLog::read_snapshot() const {
@@ -317,13 +321,9 @@ RaSystem::Members RaSystem::parse_members(const std::vector<DataFile>& configs) 
     for (const auto& file : configs) {
         try {
             auto config = parse_ra_config(data_.read(file, 0, longest_ra_config));
-            const auto machine = erlang::TermView::of_message(config).find("machine");
-            const auto resource = machine ? (*machine)[2].find("queue_resource") : std::nullopt;
-            if (resource) {
-                std::pair<std::string, std::string> key((*resource)[1].binary(),
-                                                        (*resource)[3].binary());
+            if (const auto queue = queue_of_ra_config(config)) {
                 members.by_queue.emplace(
-                    std::move(key),
+                    std::pair(queue->vhost, queue->name),
                     Member{file.path.substr(0, file.path.rfind('/')), std::move(config)});
             }
         } catch (const Error& error) {

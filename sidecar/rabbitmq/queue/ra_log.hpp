@@ -5,6 +5,7 @@
 //     UID/*/*/snapshot.dat  "RASN" 1:8 Crc32:32 Size:32 Metadata State
 #pragma once
 
+#include "sidecar/rabbitmq/queue/merged_log.hpp"
 #include "sidecar/rabbitmq/queue/queue_contents.hpp"
 #include "sidecar/rabbitmq/queue/wal_scan.hpp"
 
@@ -65,22 +66,24 @@ std::string_view state_in_ra_snapshot(std::string_view content);
 std::vector<DataFile> ra_write_ahead_logs(const DataDirectory& data, const std::string& directory);
 
 // The log of one member of a queue.
-class RaLog {
+class RaLog final : public MemberLog {
 public:
     // The member's `config`, in the external term format.
     const std::string& config() const noexcept { return config_; }
     // The one with the highest index.
     const std::optional<RaSnapshot>& snapshot() const noexcept { return snapshot_; }
-    // The term and index of the last entry: the member with the highest could win an election.
-    std::pair<std::uint64_t, std::uint64_t> last() const;
-    bool has(std::uint64_t index) const { return entries_.find(index) != nullptr; }
+    std::pair<std::uint64_t, std::uint64_t> last() const override;
+    std::uint64_t stale_until() const override { return snapshot_ ? snapshot_->index : 0; }
+    std::uint64_t index_after(std::uint64_t index) const override;
+    std::uint64_t term_of(std::uint64_t index) const override { return entries_.term_of(index); }
+    bool has(std::uint64_t index) const override { return entries_.find(index) != nullptr; }
     const RaEntries& entries() const noexcept { return entries_; }
     std::size_t size() const noexcept { return entries_.all().size(); }
 
     // Both are external terms, valid until the DataDirectory is read again. Error damaged; and
     // UnsupportedQueue if the log lacks the entry.
     std::string_view read_snapshot() const;
-    std::string_view read(std::uint64_t index) const;
+    std::string_view read(std::uint64_t index) const override;
     // Of an entry that is there.
     MessageLocation locate(std::uint64_t index) const;
 

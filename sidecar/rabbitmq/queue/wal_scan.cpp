@@ -1,26 +1,12 @@
 #include "sidecar/rabbitmq/queue/wal_scan.hpp"
 
 #include "sidecar/rabbitmq/queue/scan_cache.hpp"
-#include "sidecar/rabbitmq/wal_record.hpp"
 #include "sidecar/rabbitmq/zlib_checksums.hpp"
 
 #include <algorithm>
 
 namespace hot_backup {
 namespace {
-
-std::optional<WalRecord> wal_record_at(DataDirectory& data, const DataFile& file,
-                                       std::uint64_t offset) {
-    const auto record = read_wal_record(
-        [&](std::uint64_t at, std::uint64_t size) { return data.read(file, at, size); }, offset);
-    return record && record->end <= file.size ? record : std::nullopt;
-}
-
-bool has_valid_checksum(DataDirectory& data, const DataFile& file, const WalRecord& record) {
-    return record.adler32 == 0 ||
-           record.adler32 == adler32_of(data.read(file, record.checked_offset,
-                                                  record.end - record.checked_offset));
-}
 
 WalScan::Record scanned_record(const WalRecord& record, std::uint32_t server) {
     return {record.index, record.term, record.entry_offset,
@@ -45,6 +31,19 @@ std::string read_wal_index(DataDirectory& data, const DataFile& log) try {
 }
 
 }  // namespace
+
+std::optional<WalRecord> wal_record_at(DataDirectory& data, const DataFile& file,
+                                       std::uint64_t offset) {
+    const auto record = read_wal_record(
+        [&](std::uint64_t at, std::uint64_t size) { return data.read(file, at, size); }, offset);
+    return record && record->end <= file.size ? record : std::nullopt;
+}
+
+bool has_valid_checksum(DataDirectory& data, const DataFile& file, const WalRecord& record) {
+    return record.adler32 == 0 ||
+           record.adler32 == adler32_of(data.read(file, record.checked_offset,
+                                                  record.end - record.checked_offset));
+}
 
 bool WalScan::Span::is_full() const noexcept {
     constexpr std::uint64_t max_bytes = std::uint64_t{1} << 20;

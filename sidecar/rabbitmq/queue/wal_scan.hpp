@@ -7,6 +7,7 @@
 #pragma once
 
 #include "sidecar/rabbitmq/queue/queue_contents.hpp"
+#include "sidecar/rabbitmq/wal_record.hpp"
 
 #include <functional>
 #include <map>
@@ -20,6 +21,11 @@ inline constexpr std::uint64_t min_indexed_wal = std::uint64_t{8} << 20;
 
 // The path of the index of a DataFile, both in a backup and in a DataDirectory.
 std::string wal_index_path(std::string_view log);
+
+// Nothing at zeros, or if the record is not complete.
+std::optional<WalRecord> wal_record_at(DataDirectory& data, const DataFile& file,
+                                       std::uint64_t offset);
+bool has_valid_checksum(DataDirectory& data, const DataFile& file, const WalRecord& record);
 
 class WalScan {
 public:

@@ -102,7 +102,9 @@ OrderedJson to_json(const Period& period) {
     };
     return {{"since", text(period.since)}, {"until", text(period.until)},
             {"backups", period.backups},   {"later", period.later},
-            {"consumed", period.consumed}, {"earlier", period.earlier}};
+            {"consumed", period.consumed}, {"earlier", period.earlier},
+            {"patterns", period.patterns}, {"has_restores", period.has_restores},
+            {"as_of", period.as_of}};
 }
 
 Period period_of(const OrderedJson& line) {
@@ -111,7 +113,11 @@ Period period_of(const OrderedJson& line) {
             line.at("backups").get<std::vector<std::string>>(),
             line.at("later").get<std::vector<std::string>>(),
             line.value("consumed", false),
-            line.value("earlier", std::vector<std::string>())};
+            line.value("earlier", std::vector<std::string>()),
+            line.value("patterns", std::set<std::string>()),
+            line.value("has_restores", false),
+            std::nullopt,
+            line.value("as_of", false)};
 }
 
 QueueJournal journal_entry_of(const OrderedJson& line) {

@@ -202,6 +202,10 @@ private:
             gaps_.warn_of_omissions(queue.move.from);
         }
         if (period_) {
+            auto metadata = files_.metadata();
+            std::ranges::copy(find_undefined_queues(repositories_, *period_, scope_.selection,
+                                                    scope_.exclusion, restorable_queues(metadata)),
+                              std::back_inserter(log_gaps_));
             // A period has no fallback, and no counts until it is read.
             for (const auto& queue : plan_.queues) {
                 survey_.readable.try_emplace(queue.move.from);

@@ -7,9 +7,11 @@ SearchResult search_messages(const std::vector<Repository>& repositories, const 
                              const SearchCallbacks& callbacks) {
     const ContentFilter filter(choice);
     PeriodReader reader(repositories, period,
-                        {[&](Snapshot& metadata) { return selection.choose(metadata); },
+                        {[&](Snapshot& metadata, const auto& in_slices) {
+                             return selection.choose(metadata, in_slices);
+                         },
                          message_tests(choice), callbacks.left_out, callbacks.before_read, nullptr,
-                         callbacks.minority, callbacks.left_out, callbacks.not_logged, true},
+                         callbacks.minority, callbacks.left_out, callbacks.log_warning, true},
                         choice.match_by);
     SearchResult result;
     std::map<std::pair<QueueName, bool>, std::size_t> counts;

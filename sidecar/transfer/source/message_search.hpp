@@ -27,7 +27,7 @@ struct SearchCallbacks {
     std::function<void(const Error&)> left_out;  // all as for PeriodReader
     BackupDirectory::BeforeRead before_read;
     MinorityWarning minority = {};
-    std::function<void(const std::string&)> not_logged = {};
+    std::function<void(const std::string&)> log_warning = {};
 };
 
 // Throws like ContentFilter.

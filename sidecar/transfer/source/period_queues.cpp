@@ -19,13 +19,16 @@ bool names_one_queue(const Selection& selection) {
 class DefinitionSearch {
 public:
     DefinitionSearch(const std::vector<Repository>& repositories, const Selection& selection,
-                     const Exclusion& exclusion)
-        : repositories_(repositories), selection_(selection), exclusion_(exclusion) {}
+                     const Exclusion& exclusion, const Period& period)
+        : repositories_(repositories),
+          period_(period),
+          selection_(selection),
+          exclusion_(exclusion) {}
 
     bool has_found() const { return !queues_.empty(); }
 
     // The first backup that has all queues so far is the best one.
-    void look_at(const std::string& id, bool only_streams) {
+    void look_at(const std::string& id, bool is_outside) {
         try {
             const auto backup = find_backup_set(repositories_, id);
             BackupQueues files(
@@ -37,8 +40,15 @@ public:
             auto metadata = files.metadata();
             auto chosen = selection_.choose(metadata);
             std::erase_if(chosen, [&](const QueueName& name) {
-                return exclusion_.covers(name) || (only_streams && !files.is_stream(name));
+                return exclusion_.covers(name) ||
+                       (is_outside && !period_.consumed && !period_.as_of &&
+                        !files.is_stream(name) && !period_.logs(name));
             });
+            for (const auto& name : chosen) {
+                if (period_.as_of && !files.has_type(name, QueueType::quorum)) {
+                    not_quorum_ = name;
+                }
+            }
             queues_.insert(chosen.begin(), chosen.end());
             if (chosen.size() > best_.size()) {
                 best_ = std::move(chosen);
@@ -52,18 +62,24 @@ public:
         }
     }
 
-    std::string result(const Period& period) const {
+    std::string result() const {
+        if (not_quorum_) {
+            throw Error(
+                ErrorCode::usage,
+                "--as-of needs a quorum queue, and " + describe(*not_quorum_) + " is not one",
+                "Use --at for the last backup before that time, or --since for a period.");
+        }
         if (!has_found() && unreadable_) {
             throw Error(*unreadable_);
         }
         selection_.throw_if_unmatched();
-        if (!has_found() && !exclusion_.empty() && !period.backups.empty()) {
-            return period.backups.back();  // its plan reports that everything is excluded
+        if (!has_found() && !exclusion_.empty() && !period_.backups.empty()) {
+            return period_.backups.back();  // its plan reports that everything is excluded
         }
         if (!has_found()) {
             throw Error(ErrorCode::not_found,
-                        period.backups.empty() ? "there is no backup in the period"
-                                               : "only backups after the period have the queue",
+                        period_.backups.empty() ? "there is no backup in the period"
+                                                : "only backups after the period have the queue",
                         "See `rabbitmq-hot-backup list`, and widen --since and --until.");
         }
         for (const auto& queue : queues_) {
@@ -80,6 +96,7 @@ public:
 
 private:
     const std::vector<Repository>& repositories_;
+    const Period& period_;
     PeriodSelection selection_;
     const Exclusion& exclusion_;
     NodeCaches caches_;
@@ -88,6 +105,7 @@ private:
     std::vector<QueueName> best_;
     std::string best_id_;
     std::optional<Error> unreadable_;
+    std::optional<QueueName> not_quorum_;
 };
 
 }  // namespace
@@ -107,11 +125,14 @@ PeriodSelection::PeriodSelection(Selection selection) {
     }
 }
 
-std::vector<QueueName> PeriodSelection::choose(Snapshot& metadata) {
+std::vector<QueueName> PeriodSelection::choose(Snapshot& metadata,
+                                               const std::set<QueueName>& in_slices) {
+    auto candidates = restorable_queues(metadata);
+    candidates.insert(in_slices.begin(), in_slices.end());
     std::set<QueueName> queues;
     for (auto& part : parts_) {
         try {
-            const auto chosen = choose_queues(metadata, part.selection);
+            const auto chosen = choose_queues(candidates, part.selection, QueueHome::backup);
             queues.insert(chosen.queues.begin(), chosen.queues.end());
             for (const auto& unnamable : chosen.left_out) {
                 queues.insert(unnamable.queue);
@@ -140,36 +161,104 @@ void PeriodSelection::throw_if_unmatched() const {
 
 std::string find_definitions(const std::vector<Repository>& repositories, const Period& period,
                              const Selection& selection, const Exclusion& exclusion) {
-    DefinitionSearch search(repositories, selection, exclusion);
+    DefinitionSearch search(repositories, selection, exclusion, period);
+    if (period.as_of && !period.earlier.empty()) {
+        search.look_at(period.earlier.back(), true);
+    }
     for (auto id = period.backups.rbegin();
          id != period.backups.rend() && !(search.has_found() && names_one_queue(selection)); ++id) {
         search.look_at(*id, false);
     }
     for (auto id = period.later.begin(); id != period.later.end() && !search.has_found(); ++id) {
-        search.look_at(*id, !period.consumed);
+        search.look_at(*id, true);
     }
     if (!period.earlier.empty() && !search.has_found()) {
-        search.look_at(period.earlier.back(), false);
+        search.look_at(period.earlier.back(), true);
     }
-    return search.result(period);
+    if (!search.has_found()) {
+        if (const auto omitted =
+                find_undefined_queues(repositories, period, selection, exclusion, {});
+            !omitted.empty()) {
+            throw Error(omitted.front());
+        }
+    }
+    return search.result();
+}
+
+std::set<QueueName> find_logged_queues(const std::vector<Repository>& repositories,
+                                       const Period& period, const Selection& selection) {
+    std::set<QueueName> queues;
+    auto ids = period.backups;
+    ids.insert(ids.end(), period.later.begin(),
+               period.later.begin() + (period.later.empty() ? 0 : 1));
+    PeriodSelection chooser(selection);
+    std::set<QueueName> checked;
+    NodeCaches caches;
+    for (const auto& id : period.patterns.empty() ? decltype(ids)() : ids) {
+        try {
+            LoggedBackup backup(find_backup_set(repositories, id),
+                                {[](std::uint64_t) { throw_if_interrupted(); }, &caches});
+            auto active = backup.active_queues(
+                period.as_of ? Timestamp() : period.since.value_or(Timestamp()),
+                period.until.value_or(Timestamp::max()));
+            if (!std::ranges::includes(checked, active)) {
+                auto metadata = backup.files().metadata();
+                std::ranges::set_intersection(chooser.choose(metadata, active), active,
+                                              std::inserter(queues, queues.end()));
+                checked.merge(active);
+            }
+        } catch (const Error& error) {
+            if (error.code() == ErrorCode::interrupted) {
+                throw;  // the period reader reports the others
+            }
+        }
+    }
+    return queues;
+}
+
+std::vector<Error> find_undefined_queues(const std::vector<Repository>& repositories,
+                                         const Period& period, const Selection& selection,
+                                         const Exclusion& exclusion,
+                                         const std::set<QueueName>& defined) {
+    std::vector<Error> errors;
+    if (names_one_queue(selection) && !defined.empty()) {
+        return errors;
+    }
+    for (const auto& queue : find_logged_queues(repositories, period, selection)) {
+        if (!defined.contains(queue) && !exclusion.covers(queue)) {
+            errors.emplace_back(ErrorCode::failed,
+                                describe(queue) +
+                                    " is not restored: the message log has its messages, but no "
+                                    "backup of the period has its definition",
+                                "Declare a queue, and pipe the output of `messages` for that "
+                                "period into `import`.");
+        }
+    }
+    return errors;
 }
 
 std::unique_ptr<MessageSource> PeriodSource::open(const QueueName& queue, const Poll& poll) {
     auto period = options_.period;
-    if (!period.consumed && !definitions_.is_stream(queue)) {
+    if (!period.logs(queue)) {
+        period.patterns.clear();
+    }
+    if (!period.reads_logs()) {
+        period.earlier.clear();
+    }
+    if (!period.reads_logs() && !definitions_.is_stream(queue)) {
         period.later.clear();
     }
     PeriodReader::Callbacks callbacks;
-    callbacks.choose =
-        [queue, selection = PeriodSelection(options_.selection)](Snapshot& metadata) mutable {
-            auto chosen = selection.choose(metadata);
-            std::erase_if(chosen, [&](const QueueName& other) { return other != queue; });
-            return chosen;
-        };
+    callbacks.choose = [queue, selection = PeriodSelection(options_.selection)](
+                           Snapshot& metadata, const auto& in_slices) mutable {
+        auto chosen = selection.choose(metadata, in_slices);
+        std::erase_if(chosen, [&](const QueueName& other) { return other != queue; });
+        return chosen;
+    };
     callbacks.make_test = message_tests(options_.filter);
     callbacks.left_out = options_.left_out;
     callbacks.gap = options_.gap;
-    callbacks.warning = callbacks.not_logged = options_.warning;
+    callbacks.warning = callbacks.log_warning = options_.warning;
     if (options_.allow_minority) {
         callbacks.minority = options_.warning;
     }
@@ -181,20 +270,21 @@ std::unique_ptr<MessageSource> PeriodSource::open(const QueueName& queue, const 
 bool PeriodSource::had_other_type(const QueueName& stream, const Poll& poll) const {
     const auto& period = options_.period;
     NodeCaches caches;
-    return std::ranges::any_of(period.consumed ? period.all_backups() : period.backups,
-                               [&](const std::string& id) {
-                                   try {
-                                       const auto backup = find_backup_set(repositories_, id);
-                                       BackupQueues files(
-                                           backup, [&](std::uint64_t) { poll(); }, &caches);
-                                       return files.has_queue(stream) && !files.is_stream(stream);
-                                   } catch (const Error& error) {
-                                       if (error.code() == ErrorCode::interrupted) {
-                                           throw;
-                                       }
-                                       return false;  // the period reader reports it
-                                   }
-                               });
+    return std::ranges::any_of(
+        period.consumed || period.logs(stream) ? period.all_backups() : period.backups,
+        [&](const std::string& id) {
+            try {
+                const auto backup = find_backup_set(repositories_, id);
+                BackupQueues files(
+                    backup, [&](std::uint64_t) { poll(); }, &caches);
+                return files.has_queue(stream) && !files.is_stream(stream);
+            } catch (const Error& error) {
+                if (error.code() == ErrorCode::interrupted) {
+                    throw;
+                }
+                return false;  // the period reader reports it
+            }
+        });
 }
 
 }  // namespace hot_backup

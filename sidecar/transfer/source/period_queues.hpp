@@ -16,7 +16,7 @@ public:
     explicit PeriodSelection(Selection selection);
 
     // By vhost and name; none if the backup has none.
-    std::vector<QueueName> choose(Snapshot& metadata);
+    std::vector<QueueName> choose(Snapshot& metadata, const std::set<QueueName>& in_slices = {});
     // Error usage: a part of the selection has matched nothing in any backup so far.
     void throw_if_unmatched() const;
 
@@ -30,11 +30,20 @@ private:
 };
 
 // The newest backup of the period that has all queues that the selection means in any of them; for
-// streams and consumed messages, else the first later one or the earlier one. Error usage: there is
+// streams and logs, else the first later one or the earlier one. Error usage: there is
 // none. Backups that cannot be read are passed over, and their error is thrown if no other has the
 // queues.
 std::string find_definitions(const std::vector<Repository>& repositories, const Period& period,
                              const Selection& selection, const Exclusion& exclusion = {});
+
+// The selected queues that have messages of the period in the message log, defined or not.
+std::set<QueueName> find_logged_queues(const std::vector<Repository>& repositories,
+                                       const Period& period, const Selection& selection);
+// An error for each of those that a restore with these definitions has to omit.
+std::vector<Error> find_undefined_queues(const std::vector<Repository>& repositories,
+                                         const Period& period, const Selection& selection,
+                                         const Exclusion& exclusion,
+                                         const std::set<QueueName>& defined);
 
 // Provides each message of the period once, however many backups contain it.
 class PeriodSource final : public QueueSource {

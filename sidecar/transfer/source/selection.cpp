@@ -131,8 +131,10 @@ bool choose_pattern(const std::set<QueueName>& queues, const std::set<QueueName>
     return scoped;
 }
 
-ChosenQueues choose_among(const std::set<QueueName>& queues, const Selection& selection,
-                          QueueHome home) {
+}  // namespace
+
+ChosenQueues choose_queues(const std::set<QueueName>& queues, const Selection& selection,
+                           QueueHome home) {
     std::set<QueueName> chosen;
     if (selection.all) {
         choose(
@@ -164,8 +166,6 @@ ChosenQueues choose_among(const std::set<QueueName>& queues, const Selection& se
     return result;
 }
 
-}  // namespace
-
 std::set<QueueName> restorable_queues(Snapshot& snapshot) {
     std::set<QueueName> queues;
     snapshot.for_each(Category::queues, [&](const erlang::Term& record) {
@@ -183,7 +183,7 @@ std::set<QueueName> restorable_queues(Snapshot& snapshot) {
 }
 
 ChosenQueues choose_queues(Snapshot& snapshot, const Selection& selection, QueueHome home) {
-    return choose_among(restorable_queues(snapshot), selection, home);
+    return choose_queues(restorable_queues(snapshot), selection, home);
 }
 
 QueueName choose_queue(Snapshot& snapshot, const std::string& name, QueueHome home,
@@ -193,7 +193,7 @@ QueueName choose_queue(Snapshot& snapshot, const std::string& name, QueueHome ho
 
 QueueName choose_queue(const std::set<QueueName>& queues, const std::string& name, QueueHome home,
                        const std::optional<std::string>& vhost) {
-    auto chosen = choose_among(
+    auto chosen = choose_queues(
         queues, {{name}, vhost ? std::vector{*vhost} : std::vector<std::string>(), false}, home);
     if (!chosen.whole_vhosts.empty()) {
         nothing_matches(home, "that matches " + name + " in vhost " + vhost.value());

@@ -43,6 +43,9 @@ std::set<QueueName> restorable_queues(Snapshot& snapshot);
 // usage: a part of the selection matches nothing. `home` is for its words.
 ChosenQueues choose_queues(Snapshot& snapshot, const Selection& selection,
                            QueueHome home = QueueHome::backup);
+// The same among `queues`.
+ChosenQueues choose_queues(const std::set<QueueName>& queues, const Selection& selection,
+                           QueueHome home);
 
 // The one queue that this names, as in a Selection. Error usage: none, or several.
 QueueName choose_queue(Snapshot& snapshot, const std::string& name, QueueHome home,

@@ -1,0 +1,32 @@
+// Log slice: stores in a backup what the node's message log has captured since the previous one.
+//
+// It runs after the pause. If the spool cannot be read, the backup succeeds without a slice, and
+// the node keeps the spool for the next backup.
+#pragma once
+
+#include "sidecar/broker/broker.hpp"
+#include "sidecar/message_log/spool.hpp"
+#include "sidecar/repository/write/backup_writer.hpp"
+
+namespace hot_backup {
+
+class LogSlice {
+public:
+    // Both outlive it.
+    LogSlice(Broker& broker, std::vector<std::string>& warnings)
+        : broker_(broker), warnings_(warnings) {}
+
+    // `image`: the node's files at `summary.instant`. `on_read` gets the number of bytes that were
+    // read since its last call, and may throw.
+    void write(BackupWriter& writer, const std::vector<FileEntry>& image, Summary& summary,
+               const std::function<void(std::uint64_t)>& on_read);
+    // After the publication: lets the node delete what was written. A failure is a warning.
+    void release();
+
+private:
+    Broker& broker_;
+    std::vector<std::string>& warnings_;
+    std::optional<SpoolRelease> release_;
+};
+
+}  // namespace hot_backup

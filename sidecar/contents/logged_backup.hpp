@@ -1,0 +1,57 @@
+// Logged backup: a backup's queues together with its slices of the message log, opened on demand.
+#pragma once
+
+#include "sidecar/contents/backup_queues.hpp"
+#include "sidecar/message_log/slice_reader.hpp"
+
+#include <list>
+
+namespace hot_backup {
+
+class LoggedBackup {
+public:
+    struct Slice {
+        const Summary* summary = nullptr;  // of its node
+        Timestamp from;
+        std::string pattern;
+        DataDirectory* files = nullptr;
+        SliceTable table;
+    };
+    struct Log {
+        const Slice* slice = nullptr;
+        std::shared_ptr<const SliceReader> entries;
+    };
+    struct Options {
+        BackupDirectory::BeforeRead before_read;
+        NodeCaches* caches = nullptr;
+        MinorityWarning minority = {};
+        // A slice's table cannot be read. The backup then counts as lacking that slice.
+        std::function<void(const Error&)> unreadable = {};
+    };
+
+    LoggedBackup(BackupSet backup, Options options)
+        : backup_(std::move(backup)), options_(std::move(options)) {}
+
+    const BackupSet& set() const noexcept { return backup_; }
+    BackupQueues& files();
+    const std::list<Slice>& slices();
+    // The queues that have messages or gaps of this period in its slices.
+    std::set<QueueName> active_queues(Timestamp from = {}, Timestamp to = Timestamp::max());
+    bool has_log(const QueueName& queue);
+    // Ordered by the time when they were opened.
+    std::vector<Log> logs_of(const QueueName& queue, bool of_quorum_queue);
+    // Whether the slice begins where this backup's slice of the same node ends.
+    bool is_continued_by(const Slice& slice) const;
+
+    // Frees its memory, and leaves the caches to the next backup. It can be opened again.
+    void close();
+
+private:
+    BackupSet backup_;
+    Options options_;
+    std::optional<BackupQueues> files_;
+    std::optional<std::list<Slice>> slices_;
+    std::multimap<QueueName, std::pair<const Slice*, std::size_t>> logs_;
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,114 @@
+#include "sidecar/message_log/tap_slicer.hpp"
+
+#include "sidecar/message_log/slice_reader.hpp"
+#include "sidecar/message_log/tap_audit.hpp"
+
+namespace hot_backup {
+namespace {
+
+class TapSlicer {
+public:
+    TapSlicer(DataDirectory& files, const SealedSpool& spool, SliceBuilder& slice)
+        : files_(files), spool_(spool), slice_(slice), audit_(spool, slice) {}
+
+    void run(SpoolRelease& release) {
+        auto& cursor = release.cursor;
+        auto previous = cursor.stored_tap = spool_.cursor.stored_tap;
+        for (const auto& [number, path] : spool_.taps) {
+            if (number > previous) {
+                if (number != previous + 1) {
+                    audit_.interrupt();
+                }
+                const bool had_later = has_later_;
+                scan(path, number <= spool_.cursor.audited_tap);
+                if (!had_later) {
+                    cursor.stored_tap = has_later_ ? number - 1 : number;
+                }
+                previous = number;
+            }
+            if (!has_later_) {
+                release.files.push_back(path);
+            }
+        }
+        // A seal that the writer has served closes a file.
+        if (previous <= spool_.cursor.audited_tap) {
+            audit_.interrupt();
+        }
+        cursor.audited_tap = std::max(previous, spool_.cursor.audited_tap);
+        cursor.runs = audit_.finish();
+        for (const auto& [number, log] : logs_) {
+            slice_.table.logs[log].is_open = cursor.runs.contains(number);
+        }
+    }
+
+private:
+    void scan(const std::string& path, bool is_audited) {
+        const auto file = files_.find(path);
+        std::uint64_t offset = 0;
+        while (const auto record = file ? read_tap_record(files_, *file, offset) : std::nullopt) {
+            if (!is_audited) {
+                audit_.add(*record);
+            }
+            if (record->type == TapRecord::Type::mark) {
+                describe_run(*record);
+            } else if (record->type == TapRecord::Type::restorer && !is_audited) {
+                slice_.table.restorers.emplace_back(record->payload);
+            } else if (record->type == TapRecord::Type::message &&
+                       (!is_audited || record->time > spool_.cursor.instant)) {
+                store(*record);
+            }
+            spool_.on_read(record->end - offset);
+            offset = record->end;
+        }
+        if (!file || offset < file->size) {
+            audit_.interrupt();
+        }
+    }
+
+    void describe_run(const TapRecord& mark) {
+        const auto number = logs_[mark.run] = slice_.open(std::to_string(mark.run), mark.queue);
+        auto& log = slice_.table.logs[number];
+        log.opened = mark.opened;
+        log.rejects = log.rejects || mark.rejects;
+        note_empty(log, mark.empty_at);
+    }
+
+    void note_empty(SlicedLog& log, Timestamp time) const {
+        if (time <= spool_.instant) {
+            log.empty_at = std::max(log.empty_at, time);
+        }
+    }
+
+    void store(const TapRecord& message) {
+        const auto known = logs_.find(message.run);
+        if (known == logs_.end()) {
+            audit_.interrupt();
+            return;
+        }
+        auto& log = slice_.table.logs[known->second];
+        // A time after the seal means that the clock was set back.
+        if (message.time > spool_.instant && message.time <= spool_.sealed) {
+            has_later_ = true;
+            note_empty(log, parse_tapped_message(message.payload).empty_at);
+        } else {
+            log.note_message(message.time);
+            slice_.append(known->second, message.count, 0, message.payload);
+        }
+    }
+
+    DataDirectory& files_;
+    const SealedSpool& spool_;
+    SliceBuilder& slice_;
+    TapAudit audit_;
+    std::map<std::uint64_t, std::size_t> logs_;  // by run
+    bool has_later_ = false;
+};
+
+}  // namespace
+
+void slice_taps(DataDirectory& files, const SealedSpool& spool, SliceBuilder& slice,
+                SpoolRelease& release) {
+    TapSlicer(files, spool, slice).run(release);
+}
+
+}  // namespace hot_backup
