@@ -84,6 +84,7 @@ sections([#{section := Section} | _] = Settings) ->
 title(schedule) -> "[Schedule](schedule.md)";
 title(retention) -> "[Retention](schedule.md#retention)";
 title(copies) -> "[Off-site copies](schedule.md#off-site-copies)";
+title(message_log) -> "[Message log](message-log.md)";
 title(s3) -> "[S3](s3.md)";
 title(azure) -> "[Azure](azure.md)";
 title(google) -> "[Google Cloud Storage](google.md)";

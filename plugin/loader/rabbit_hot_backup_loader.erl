@@ -11,9 +11,16 @@
 
 -behaviour(application).
 
--export([open/0, boot/0]).
+-export([open/0, boot/0, message_log/1]).
 -export([start/2, prep_stop/1, stop/1]).
 -export([init/1]).
+
+-rabbit_boot_step({rabbit_hot_backup_message_log,
+                   [{description, "message log"},
+                    {mfa, {?MODULE, message_log, [boot]}},
+                    {cleanup, {?MODULE, message_log, [cleanup]}},
+                    {requires, core_initialized},
+                    {enables, recovery}]}).
 
 %% How many releases later modules still load, as Erlang's makers promise.
 -define(REACH, 2).
@@ -81,6 +88,15 @@ boot() ->
 -spec boot(ok) -> ok.
 boot(ok) ->
     rabbit_hot_backup_sandbox:boot().
+
+-spec message_log(boot | cleanup) -> ok.
+message_log(Step) ->
+    message_log(code:ensure_loaded(rabbit_hot_backup_log_control), Step).
+
+-spec message_log({module, module()} | {error, term()}, boot | cleanup) -> ok.
+message_log({module, _}, boot) -> rabbit_hot_backup_log_control:boot();
+message_log({module, _}, cleanup) -> rabbit_hot_backup_log_control:cleanup();
+message_log({error, _}, _) -> ok.
 
 %% ------------------------------------------------------------------
 %% The application

@@ -24,6 +24,7 @@ start_link() ->
 init([]) ->
     Flags = #{strategy => rest_for_one, intensity => 3, period => 60},
     Children = [worker(rabbit_hot_backup_settings_guard),
+                worker(rabbit_hot_backup_log_control),
                 worker(rabbit_hot_backup_programs),
                 worker(rabbit_hot_backup_jobs),
                 worker(rabbit_hot_backup_checkpoints),

@@ -48,6 +48,8 @@ progressed(_, _) ->
     ok.
 
 -spec unreadable(term()) -> rabbit_hot_backup_protocol:error().
+unreadable(#{code := _, message := _} = Error) ->
+    Error;
 unreadable(Reason) ->
     rabbit_hot_backup_protocol:error(
       failed, "cannot read the data to stream: ~ts",
@@ -83,6 +85,7 @@ plan(job_begin, #{kind := backup, repository := Repository} = Arguments, #{sessi
            Session, maps:with([kind, repository, job], Arguments)) of
         {ok, Id} ->
             Part = rabbit_hot_backup_part:of_job(Id),
+            Log = maps:from_list([{message_log, true} || rabbit_hot_backup_message_log:is_stored_in(Repository)]),
             Settings = #{max_pause => rabbit_hot_backup_settings:max_pause(),
                          rate_limit => rabbit_hot_backup_settings:rate_limit(),
                          compression => rabbit_hot_backup_settings:compression(),
@@ -90,7 +93,7 @@ plan(job_begin, #{kind := backup, repository := Repository} = Arguments, #{sessi
                          transient => rabbit_hot_backup_settings:transient_messages(),
                          published => rabbit_hot_backup_jobs:published()},
             {now, {ok, with_pacing(Id, maps:merge(Settings#{job => Id, census => true},
-                                                  wishes(Id, Part))),
+                                                  maps:merge(Log, wishes(Id, Part)))),
                    #{job => Id, part => maps:get(cluster_backup, Part, undefined)}}};
         {error, Error} -> {now, {error, Error}}
     end;
@@ -172,6 +175,11 @@ plan(census_stream, #{stream := Stream, flush := Flush, timeout := Timeout}, _)
 plan(transient_stream, #{stream := Stream, vhost := VHost, queue := Queue}, _)
   when is_integer(Stream), Stream >= 0, is_binary(VHost), is_binary(Queue) ->
     {stream, Stream, fun(HandOver) -> rabbit_hot_backup_transient:run({VHost, Queue}, HandOver) end};
+plan(message_log_seal, #{stream := Stream}, _) when is_integer(Stream), Stream >= 0 ->
+    {stream, Stream, fun rabbit_hot_backup_message_log:seal/1};
+plan(message_log_release, #{files := Files, deleted_members := Uids, cursor := Cursor}, _)
+  when length(Files) >= 0, length(Uids) >= 0, is_binary(Cursor) ->
+    {later, fun() -> delivered(rabbit_hot_backup_message_log:release(Files, Uids, Cursor)) end};
 plan(checkpoint_end, _, #{session := Session, checkpoint := Checkpoint}) ->
     {end_checkpoint, fun() ->
                              _ = [rabbit_hot_backup_instant:release(Checkpoint)
@@ -290,6 +298,7 @@ plan(Operation, _, _)
        Operation =:= checkpoint_stream; Operation =:= statistics_stream;
        Operation =:= inventory_stream; Operation =:= remember_repository;
        Operation =:= census_stream; Operation =:= transient_stream; Operation =:= stamp;
+       Operation =:= message_log_seal; Operation =:= message_log_release;
        Operation =:= declare; Operation =:= withdraw_queue; Operation =:= route;
        Operation =:= lock_queue; Operation =:= fingerprint_stream;
        Operation =:= hash_ring; Operation =:= retain_messages;

@@ -24,8 +24,7 @@
 
 -spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
-    case application:get_env(rabbitmq_hot_backup, parameter, true)
-        andalso rabbit_hot_backup_parameter_compat:has_events() of
+    case rabbit_hot_backup_approval:applies() of
         true -> gen_server:start_link({local, ?MODULE}, ?MODULE, [], []);
         false -> ignore
     end.
@@ -107,7 +106,12 @@ judge(User, Written, Approved) ->
 approve(Parameter) ->
     Approval = rabbit_hot_backup_approval:next(Parameter),
     abcast = gen_server:abcast(rabbit_hot_backup_approval:peers(), ?MODULE, {approved, Approval}),
-    rabbit_hot_backup_approval:set(Approval).
+    adopt(Approval).
+
+-spec adopt(rabbit_hot_backup_approval:approval()) -> ok.
+adopt(Approval) ->
+    ok = rabbit_hot_backup_approval:set(Approval),
+    rabbit_hot_backup_log_control:refresh().
 
 -spec revert(Written :: parameter(), Approved :: parameter()) ->
           {error, rabbit_hot_backup_protocol:error()}.
@@ -153,7 +157,7 @@ adopt_newest(Approvals) ->
     Current = rabbit_hot_backup_approval:current(),
     case lists:max([Current | Approvals]) of
         Current -> ok;
-        Newer -> rabbit_hot_backup_approval:set(Newer)
+        Newer -> adopt(Newer)
     end.
 
 -spec is_approved(parameter()) -> boolean().

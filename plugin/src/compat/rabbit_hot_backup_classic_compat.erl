@@ -6,7 +6,7 @@
 %% the lowest priority, so the queue first handles everything that was sent before.
 -module(rabbit_hot_backup_classic_compat).
 
--export([count/2, sync/2, sync_stores/2, dead_lettered/0]).
+-export([is_hibernating/1, count/2, sync/2, sync_stores/2, dead_lettered/0]).
 -export([can_read_memory/0, list_memory/2, read_memory/4, encode/1]).
 
 -export_type([count/0, lane/0]).
@@ -22,6 +22,14 @@
 
 %% The depth of wrappers around a backing queue: priorities, mirroring, plugins.
 -define(WRAPPERS, 4).
+
+-spec is_hibernating(pid()) -> boolean().
+%% Hibernation discards the stack. Asking for the current function would schedule each process.
+is_hibernating(Queue) ->
+    case process_info(Queue, [stack_size, status]) of
+        [{_, Words}, {_, waiting}] -> Words =< 1;
+        _ -> false
+    end.
 
 -spec count(pid(), timeout()) -> count().
 count(Queue, Timeout) ->

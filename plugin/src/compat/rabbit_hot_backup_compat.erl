@@ -5,6 +5,7 @@
 %% rabbit_hot_backup_consumer_compat (consumes from the queues of a standby),
 %% rabbit_hot_backup_parameter_compat (finds out who wrote a parameter),
 %% rabbit_hot_backup_classic_compat (flushes and reads classic queues),
+%% rabbit_hot_backup_log_compat (serves the message log),
 %% rabbit_hot_backup_queue_compat (queries queue contents), rabbit_hot_backup_khepri (the newer
 %% metadata store) and rabbit_hot_backup_sandbox (boots another broker). The functions called here
 %% exist from 3.8 to 4.3 unless a comment says otherwise.
@@ -18,7 +19,7 @@
 -export([rabbitmq_version/0, cluster_name/0, data_dir/0, data_dir_inode/0, plugins/0, plugin_version/0]).
 -export([variables/0]).
 -export([is_booted/0, disk_free_limit/0, limits/0]).
--export([metadata_store/0, store_fingerprint/0, is_first_boot/0, imports_definitions_at_boot/0]).
+-export([metadata_store/0, store_fingerprint/0, is_first_boot/0, boot_count/0, imports_definitions_at_boot/0]).
 -export([members/0, running/0, is_disc_node/0]).
 -export([configuration_files/0, directories/0, node_files/0, path/1]).
 -export([ra_directories/0, stream_offsets/0, stream_replicas/0]).
@@ -305,9 +306,17 @@ store_fingerprint() ->
     end.
 
 -spec is_first_boot() -> boolean().
-%% Whether the data directory was empty when RabbitMQ started. It counts its starts in this file.
+%% Whether the data directory was empty when RabbitMQ started.
 is_first_boot() ->
-    file:consult(<<(data_dir())/binary, "/rabbit_serial">>) =:= {ok, [1]}.
+    boot_count() =:= 1.
+
+-spec boot_count() -> integer() | unknown.
+%% How often RabbitMQ has started on this data directory.
+boot_count() ->
+    case file:consult(<<(data_dir())/binary, "/rabbit_serial">>) of
+        {ok, [Count]} when is_integer(Count) -> Count;
+        _ -> unknown
+    end.
 
 -spec imports_definitions_at_boot() -> boolean().
 %% The management plugin imports its file before any plugin starts.

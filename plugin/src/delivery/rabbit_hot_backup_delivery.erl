@@ -217,6 +217,7 @@ init({{_, VHost, Queue} = Key, Session,
       #{confirmed := Confirmed, beyond := Beyond, uncertain := Uncertain, marks := Marks}}) ->
     case rabbit_hot_backup_delivery_compat:open(VHost, Queue) of
         {ok, Target} ->
+            ok = rabbit_hot_backup_tap_writer:announce_delivery(),
             {ok, #state{key = Key, target = Target,
                         session = {Session, erlang:monitor(process, Session)},
                         next = Confirmed, expected = Confirmed, confirmed = Confirmed,

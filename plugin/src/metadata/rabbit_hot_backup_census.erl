@@ -23,7 +23,8 @@ run(Flush, Timeout, HandOver) ->
     Stores = [#{unflushed_store => VHost}
               || {VHost, #{state := _}}
                      <- rabbit_hot_backup_inventory:ask_all(fun flush_stores/2, VHosts, Timeout)],
-    send([DeadLettered | Stores ++ Items], rabbit_hot_backup_metadata:sink(HandOver)).
+    rabbit_hot_backup_metadata:write_all([DeadLettered | Stores ++ Items],
+                                         rabbit_hot_backup_metadata:sink(HandOver)).
 
 -spec survey([queue()], boolean(), pos_integer()) -> [map()].
 survey(Queues, Flush, Timeout) ->
@@ -34,10 +35,9 @@ survey(Queues, Flush, Timeout) ->
      || {#{name := {VHost, Name}, server := Server}, #{} = Known} <- Asked ++ States].
 
 -spec peek(queue()) -> map() | awake | empty.
-%% Hibernation discards the stack. Asking for the current function would schedule each process.
 peek(#{name := Name, server := Server}) ->
-    case is_pid(Server) andalso process_info(Server, [stack_size, status]) of
-        [{_, Words}, {_, waiting}] when Words =< 1 ->
+    case is_pid(Server) andalso rabbit_hot_backup_classic_compat:is_hibernating(Server) of
+        true ->
             case rabbit_hot_backup_statistics:at_hibernation(Name) of
                 unknown ->
                     #{};
@@ -48,7 +48,7 @@ peek(#{name := Name, server := Server}) ->
                     #{process => erlang:phash2({Server, Since}), arrivals => 0,
                       messages => Messages, persistent => Persistent}
             end;
-        _ ->
+        false ->
             awake
     end.
 
@@ -70,12 +70,3 @@ ask(#{server := Server}, Flush) ->
 flush_stores(VHost, _) ->
     ok = rabbit_hot_backup_classic_compat:sync_stores(VHost, infinity),
     #{}.
-
--spec send([map()], rabbit_hot_backup_metadata:sink()) -> ok | {error, term()}.
-send([], Sink) ->
-    rabbit_hot_backup_metadata:finish(Sink);
-send([Item | Items], Sink) ->
-    case rabbit_hot_backup_metadata:write(Sink, [Item]) of
-        {ok, Written} -> send(Items, Written);
-        {error, Reason} -> {error, Reason}
-    end.

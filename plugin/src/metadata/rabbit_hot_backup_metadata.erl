@@ -13,7 +13,7 @@
 %% Callbacks of mnesia:backup_checkpoint/3, and what they are given at first.
 -export([sink/1, open_write/1, write/2, commit_write/1, abort_write/1]).
 %% For other callers of write/2.
--export([finish/1]).
+-export([finish/1, write_all/2]).
 
 -export_type([table/0, skipped/0, checkpoint/0, sink/0]).
 
@@ -158,6 +158,15 @@ write(#sink{batch = Batch, items = Count, bytes = Bytes} = Sink, Items) ->
                 Size when Size >= ?BATCH_BYTES -> hand_over(Collected);
                 Size -> {ok, Collected#sink{bytes = Size}}
             end
+    end.
+
+-spec write_all([map()], sink()) -> ok | {error, term()}.
+write_all([], Sink) ->
+    finish(Sink);
+write_all([Item | Items], Sink) ->
+    case write(Sink, [Item]) of
+        {ok, Written} -> write_all(Items, Written);
+        {error, Reason} -> {error, Reason}
     end.
 
 -spec commit_write(sink()) -> {ok, sink()} | {error, term()}.

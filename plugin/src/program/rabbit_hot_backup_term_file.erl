@@ -1,16 +1,20 @@
 %% Term files: the small state files that the plugin keeps beside the node's data directory.
 -module(rabbit_hot_backup_term_file).
 
--export([write/2]).
+-export([write/2, replace/2]).
 
 -spec write(File :: binary(), [term()]) ->
           ok | {error, file:posix() | badarg | terminated | system_limit}.
 %% Replaces the file atomically and durably. file:consult/1 reads it.
 write(File, Terms) ->
+    replace(File, unicode:characters_to_binary([io_lib:format("~p.~n", [Term]) || Term <- Terms])).
+
+-spec replace(File :: binary(), binary()) -> ok | {error, file:posix() | badarg | terminated | system_limit}.
+%% The same for any contents. It bypasses OTP's file server, which the broker needs.
+replace(File, Bytes) ->
     Temporary = <<File/binary, "~">>,
-    Text = unicode:characters_to_binary([io_lib:format("~p.~n", [Term]) || Term <- Terms]),
-    Result = case file:write_file(Temporary, Text, [raw, sync]) of
-                 ok -> file:rename(Temporary, File);
+    Result = case file:write_file(Temporary, Bytes, [raw, sync]) of
+                 ok -> prim_file:rename(Temporary, File);
                  {error, Reason} -> {error, Reason}
              end,
     %% Not every file system can sync a directory.

@@ -9,6 +9,8 @@
 %% A frequent schedule, one below a minute, differs: a backup that is due begins as soon as the one
 %% before it has ended, and only each whole minute of that wait counts as a failure.
 %%
+%% A backup also starts when the message log's spool is half full, with or without a schedule.
+%%
 %% Nothing is due on a standby until it is promoted.
 %%
 %% Nothing is remembered here over a restart: what was done is in the repository.
@@ -55,7 +57,9 @@
                 %% In milliseconds of the monotonic clock: when the upkeep has rested, and when the
                 %% backup that runs is reported as too slow.
                 upkeep_at = now_ms() :: integer(),
-                too_slow_at = now_ms() :: integer()}).
+                too_slow_at = now_ms() :: integer(),
+                %% When a half-full spool starts a backup.
+                spool_due_at = none :: integer() | none}).
 
 -type schedule() :: {Text :: binary(), TimeZone :: rabbit_hot_backup_cron:zone()}.
 
@@ -67,6 +71,8 @@
 -define(OVERDUE, 200).
 -define(TOO_SLOW, 60000).
 -define(LONGEST_BACKLOG, 1000).
+%% After how long a spool that is still half full starts another backup.
+-define(SPOOL_RETRY, 60000).
 %% How long runs may take to end when the plugin is stopped, all of them together.
 -define(END, 10000).
 
@@ -205,7 +211,23 @@ look(Known) ->
     #state{plans = Plans} = State = plan(tell_problems(Known)),
     Next = maps:fold(fun(Kind, Plan, Looked) -> look(Kind, Plan, Now, Looked) end, State, Plans),
     ok = tell(Next),
-    Next.
+    case rabbit_hot_backup_message_log:status() of
+        #{spool_bytes := Bytes, max_spool := Limit} when 2 * Bytes >= Limit -> drain_spool(Next);
+        _ -> Next#state{spool_due_at = none}
+    end.
+
+-spec drain_spool(#state{}) -> #state{}.
+%% The spools of a cluster fill at the same time and one backup drains them all, so the nodes take turns.
+drain_spool(#state{spool_due_at = none} = State) ->
+    drain_spool(State#state{spool_due_at = now_ms() + ?LOOK * length([Node || Node <- nodes(), Node < node()])});
+drain_spool(#state{spool_due_at = Due, runs = Runs} = State) ->
+    case now_ms() >= Due andalso not is_map_key(backup, Runs) andalso rabbit_hot_backup_jobs:running_in(backup) of
+        none ->
+            rabbit_hot_backup_compat:log(info, "starting a backup: the message log's spool is half full", []),
+            start(backup, backup, State#state{spool_due_at = now_ms() + ?SPOOL_RETRY});
+        _ ->
+            State
+    end.
 
 -spec look(kind(), {schedule(), rabbit_hot_backup_plan:plan()}, rabbit_hot_backup_cron:seconds(),
            #state{}) -> #state{}.

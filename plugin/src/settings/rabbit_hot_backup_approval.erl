@@ -6,7 +6,7 @@
 %% reset. Of two approvals the one with the higher version counts.
 -module(rabbit_hot_backup_approval).
 
--export([start/0, current/0, next/1, of_peers/0, peers/0]).
+-export([start/0, applies/0, current/0, next/1, of_peers/0, peers/0]).
 -export([load/0, set/1, save_if_missing/0]).
 -export([unconfirmed/0, set_unconfirmed/1]).
 
@@ -24,6 +24,12 @@ start() ->
     _ = rabbit_hot_backup_parameter_compat:has_events()
         andalso ets:new(?MODULE, [named_table, public]),
     ok.
+
+-spec applies() -> boolean().
+%% False in a sandbox, and in a VM without RabbitMQ.
+applies() ->
+    application:get_env(rabbitmq_hot_backup, parameter, true)
+        andalso rabbit_hot_backup_parameter_compat:has_events().
 
 -spec current() -> approval() | none.
 %% Other nodes call this.

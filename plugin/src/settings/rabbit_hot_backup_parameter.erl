@@ -134,6 +134,11 @@ change(Name, Written) ->
             case entry(Setting, Written) of
                 %% Not `null`, which would be as configured.
                 {ok, none} -> {ok, <<"none">>};
+                {ok, Pattern} when Name =:= <<"message_log.queues">> ->
+                    case rabbit_hot_backup_log_compat:unsupported() of
+                        none -> {ok, Pattern};
+                        Reason -> {error, <<Name/binary, ": ", Reason/binary>>}
+                    end;
                 {ok, Value} -> {ok, rabbit_hot_backup_setting:write(Setting, Value)};
                 {error, Reason} -> {error, Reason}
             end

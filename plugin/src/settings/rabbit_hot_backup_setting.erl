@@ -19,7 +19,8 @@
 %% `settable`: by the runtime parameter, that is, by every administrator.
 
 -type type() :: place | optional_place | hook | pause | hook_timeout | age | bytes | space | schedule
-              | zone | count | tags | vhosts | period | delay | {one_of, [atom()]} | {storage, storage_type()}.
+              | zone | count | tags | vhosts | period | delay | pattern | capacity
+              | {one_of, [atom()]} | {storage, storage_type()}.
 
 -type storage_type() :: path | address | region | days | word | sse | storage_class.
 %% The program receives these as text, and reads "none" as not set.
@@ -67,7 +68,7 @@ from_configuration(#{type := Type} = Setting, Term) ->
         {false, {ok, Text}} ->
             case value(Type, Text) of
                 {ok, Value} -> {ok, Value};
-                {error, Reason} when Type =:= schedule; Type =:= zone; Type =:= age ->
+                {error, Reason} when Type =:= schedule; Type =:= zone; Type =:= age; Type =:= pattern ->
                     {error, ["corrected: ", Reason]};
                 _ -> {error, must(Setting)}
             end;
@@ -116,7 +117,7 @@ value(Type, Text) ->
     case {Type, string:lowercase(Text)} of
         {{storage, _}, "none"} -> {ok, "none"};
         {_, "none"} when Type =:= optional_place; Type =:= hook; Type =:= schedule; Type =:= period;
-                         Type =:= tags; Type =:= vhosts ->
+                         Type =:= tags; Type =:= vhosts; Type =:= pattern ->
             {ok, none};
         {_, "none"} when Type =:= age; Type =:= count; Type =:= delay -> parse(Type, "0");
         _ -> parse(Type, Text)
@@ -150,6 +151,17 @@ parse(delay, Text) ->
     fitting(duration(Text, 1000, 0, 30 * ?DAY) =/= error, Text);
 parse(bytes, Text) ->
     rabbit_hot_backup_quantity:size(Text);
+parse(capacity, Text) ->
+    case parse(bytes, Text) of
+        {ok, 0} -> error;
+        Size -> Size
+    end;
+parse(pattern, Text) ->
+    Pattern = unicode:characters_to_binary(Text),
+    case re:compile(Pattern) of
+        {ok, _} -> fitting(Text =/= "", Pattern);
+        {error, {Reason, At}} -> {error, io_lib:format("invalid regular expression: ~s at offset ~b", [Reason, At])}
+    end;
 parse(space, Text) ->
     case re:run(Text, "^([0-9]{1,2}) *%$", [unicode, {capture, all_but_first, list}]) of
         {match, [Percent]} -> {ok, {percent, list_to_integer(Percent)}};
@@ -248,6 +260,8 @@ must(#{type := pause}) -> "from 1ms to 10s";
 must(#{type := hook_timeout}) -> "a duration from 1s to 1d";
 must(#{type := age}) -> "a duration from 1min to 3650d, such as 90min, 2h, 7d, 4w, 6mo or 1y, or none";
 must(#{type := bytes}) -> "a number of bytes, such as 50MiB";
+must(#{type := capacity}) -> "a size above 0, such as 2GiB";
+must(#{type := pattern}) -> "a regular expression, such as ^orders, or none";
 must(#{type := space}) -> "a size, such as 20GiB, or a percentage of the file system from 0% to 99%";
 must(#{type := count}) -> "a number of backups to keep, from 0 to 100000, or none";
 must(#{type := tags}) -> "tags of 1 to 64 characters without spaces, separated by commas, or none";
@@ -267,7 +281,7 @@ write(_, none) -> null;
 write(#{type := zone}, Zone) when is_atom(Zone) -> atom_to_binary(Zone);
 write(#{type := count}, Count) -> Count;
 write(#{type := space}, {percent, Percent}) -> iolist_to_binary([integer_to_list(Percent), "%"]);
-write(#{type := Type}, Bytes) when Type =:= space; Type =:= bytes ->
+write(#{type := Type}, Bytes) when Type =:= space; Type =:= bytes; Type =:= capacity ->
     rabbit_hot_backup_quantity:size_text(Bytes);
 write(#{type := Type}, Milliseconds) when Type =:= pause; Type =:= hook_timeout; Type =:= age ->
     rabbit_hot_backup_quantity:duration_text(Milliseconds);
@@ -283,7 +297,9 @@ is_verbatim(Type, Place) when Type =:= place; Type =:= optional_place ->
         orelse (is_text(Place) andalso re:run(Place, "^[\"']", [unicode]) =:= nomatch
                 andalso is_place(unicode:characters_to_list(Place)));
 is_verbatim({storage, _}, Term) -> Term =:= none;
-is_verbatim(Type, none) when is_atom(Type) -> lists:member(Type, [hook, schedule, period, age, count, tags, vhosts]);
+is_verbatim(Type, none) when is_atom(Type) ->
+    lists:member(Type, [hook, schedule, period, age, count, tags, vhosts, pattern]);
+is_verbatim(capacity, Bytes) -> is_integer(Bytes) andalso Bytes >= 1;
 is_verbatim(Type, Milliseconds) when Type =:= pause; Type =:= hook_timeout ->
     is_integer(Milliseconds) andalso Milliseconds >= 1;
 is_verbatim(space, {percent, Percent}) -> is_integer(Percent) andalso Percent >= 0 andalso Percent < 100;

@@ -64,6 +64,14 @@ rows() ->
       [{"min_free_space", space, {percent, 5}, runtime,
         "Free space that a scheduled backup needs on the repository's file system: a size such as `20GiB`, "
         "or a percentage"}]},
+     {message_log,
+      [{"message_log.queues", pattern, none, runtime,
+        "Log every message that enters a classic or quorum queue whose name matches this regular expression, "
+        "in any vhost (RabbitMQ 3.13 or later)"},
+       {"message_log.keep", age, 86400000, runtime, "How long retention keeps the backups that hold the log"},
+       {"message_log.max_spool", capacity, 2 * 1024 * 1024 * 1024, runtime,
+        "Disk space on each node for logged messages that no backup has stored yet. At half of it, the node "
+        "starts a backup"}]},
      {s3, s3()},
      {copies, for_copies(s3())},
      {azure, azure()},

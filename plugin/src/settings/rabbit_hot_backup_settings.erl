@@ -28,18 +28,24 @@
 %% The copies elsewhere.
 -export([copy_to/0, copy_retention/0]).
 
+%% The message log.
+-export([message_log/1]).
+
 %% What a standby follows.
 -export([standby/0]).
 
 %% The environment, when the plugin is disabled and enabled again.
 -export([keep/0, take_back/0]).
 
--export_type([rule/0, retention/0, source/0]).
+-export_type([rule/0, retention/0, source/0, message_log/0]).
 
 -type rule() :: atom().
 %% A retention rule of the settings table, such as keep_daily.
 
 -type retention() :: [{rule(), pos_integer() | binary()}].
+
+-type message_log() :: off | #{pattern := binary(), keep := Seconds :: non_neg_integer(),
+                               max_spool := pos_integer()}.
 
 -type source() :: parameter | configuration | default.
 
@@ -100,6 +106,7 @@ unknown_scheme(Key, Parameter) ->
 consequence(<<"retention", _/binary>>) -> ". Retention deletes no backups while this value applies";
 consequence(<<"copy_to.retention", _/binary>>) -> ". Retention deletes no copies while this value applies";
 consequence(<<"time_zone">>) -> ". While this value applies, schedules use local time and retention deletes nothing";
+consequence(<<"message_log.keep">>) -> consequence(<<"retention">>);
 consequence(_) -> "".
 
 -spec misconfigured() -> [{Name :: binary(), Must :: iodata()}].
@@ -334,11 +341,11 @@ retention() ->
 
 -spec retention(retention | copy_retention) -> retention().
 %% Without a rule that cannot be read, the others would delete what it was meant to keep. So would
-%% the days of another time zone.
+%% the days of another time zone, or the default period of the message log.
 retention(Key) ->
     Parameter = rabbit_hot_backup_parameter:read(),
     Known = rabbit_hot_backup_setting_table:rules(),
-    Keys = [time_zone | [{Key, Rule} || Rule <- Known]],
+    Keys = [time_zone, message_log_keep | [{Key, Rule} || Rule <- Known]],
     Rules = [{Rule, Count} || Rule <- Known, Count <- [holds({Key, Rule}, Parameter)],
                               is_integer(Count), Count > 0],
     case Rules =:= [] orelse lists:any(fun(Each) -> is_invalid(Each, Parameter) end, Keys) of
@@ -399,6 +406,19 @@ copy_to() ->
 %% As retention/0, of the copies there.
 copy_retention() ->
     retention(copy_retention).
+
+-spec message_log(rabbit_hot_backup_parameter:parameter()) -> message_log().
+message_log(Parameter) ->
+    case holds(message_log_queues, Parameter) of
+        none ->
+            off;
+        Pattern ->
+            #{pattern => Pattern, max_spool => holds(message_log_max_spool, Parameter),
+              keep => case holds(message_log_keep, Parameter) of
+                          none -> 0;
+                          Milliseconds -> Milliseconds div 1000
+                      end}
+    end.
 
 -spec standby() -> {ok, Options :: [iodata()]} | {invalid, Name :: binary(), Must :: iodata()} | none.
 %% The options of the program's `standby`. Following deletes, so only the file counts, and no default

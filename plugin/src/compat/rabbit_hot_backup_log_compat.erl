@@ -1,0 +1,116 @@
+%% Message log compatibility layer: what the log needs from RabbitMQ and Ra, from 3.13 to 4.3. The
+%% rules stated in rabbit_hot_backup_compat apply here too.
+-module(rabbit_hot_backup_log_compat).
+
+-export([unsupported/0, is_before_recovery/0, disk_headroom/0, start_child/3, stop_child/1]).
+-export([add_decorator/1, remove_decorator/0, is_declaration/1, queues/0, describe/1, inspect/1]).
+-export([ra_system/0, members/0, member_uid/1, member_index/1]).
+
+-export_type([queue/0]).
+
+-type queue() :: {classic, rabbit_hot_backup_compat:queue(), Local :: pid()}
+               | {quorum, rabbit_hot_backup_compat:queue(), {Member :: atom(), [node()]}}
+               | other.
+
+-spec unsupported() -> Reason :: binary() | none.
+unsupported() ->
+    Version = rabbit_hot_backup_compat:rabbitmq_version(),
+    case Version =:= <<"unknown">> orelse rabbit_hot_backup_compat:has(mc, prepare, 2) of
+        true -> none;
+        false -> <<"the message log requires RabbitMQ 3.13 or later, but this node runs ", Version/binary>>
+    end.
+
+-spec is_before_recovery() -> boolean().
+is_before_recovery() ->
+    whereis(rabbit_vhost_sup_sup) =:= undefined.
+
+-spec disk_headroom() -> integer() | unknown.
+%% Free bytes above disk_free_limit, as RabbitMQ last measured them.
+disk_headroom() ->
+    case rabbit_disk_monitor:get_disk_free() of
+        Free when is_integer(Free) -> Free - rabbit_hot_backup_compat:disk_free_limit();
+        _ -> unknown
+    end.
+
+-spec start_child(module(), Argument :: term(), Shutdown :: pos_integer()) -> ok.
+%% Starts a registered gen_server that outlives the queues: plugins stop before RabbitMQ, and Ra after
+%% it. The failure of a temporary child does not affect its supervisor.
+start_child(Module, Argument, Shutdown) ->
+    Start = {gen_server, start_link, [{local, Module}, Module, Argument, []]},
+    {ok, _} = supervisor:start_child(ra_sup, #{id => Module, start => Start, modules => [Module],
+                                               restart => temporary, shutdown => Shutdown}),
+    ok.
+
+-spec stop_child(module()) -> ok.
+stop_child(Module) ->
+    _ = supervisor:terminate_child(ra_sup, Module),
+    ok.
+
+%% ------------------------------------------------------------------
+%% Queues
+
+-spec add_decorator(module()) -> ok.
+add_decorator(Module) ->
+    rabbit_registry:register(queue_decorator, <<"hot_backup">>, Module).
+
+-spec remove_decorator() -> ok.
+remove_decorator() ->
+    rabbit_registry:unregister(queue_decorator, <<"hot_backup">>).
+
+-spec is_declaration({current_stacktrace, [tuple()]}) -> boolean().
+%% Whether a decorator is called for a queue that is being declared, recovered or restarted, rather
+%% than for a new policy or a promoted mirror.
+is_declaration({current_stacktrace, Stack}) ->
+    lists:keymember(do_internal_declare, 2, Stack).
+
+-spec queues() -> [queue()].
+queues() ->
+    lists:map(fun describe/1, rabbit_db_queue:get_all()).
+
+-spec describe(Record :: term()) -> queue().
+describe(Queue) ->
+    Name = rabbit_hot_backup_queue_compat:name(Queue),
+    case {rabbit_hot_backup_queue_compat:type(Queue), amqqueue:get_pid(Queue)} of
+        {<<"classic">>, Pid} when node(Pid) =:= node() -> {classic, Name, Pid};
+        {<<"quorum">>, {Member, _}} -> {quorum, Name, {Member, rabbit_hot_backup_queue_compat:nodes(Queue)}};
+        _ -> other
+    end.
+
+-spec inspect(State :: term()) -> {IsEmpty :: boolean(), RejectsPublishes :: boolean()} | unknown.
+%% Reads the state of a classic queue's process. `unknown`: a mirror, or not initialized yet.
+inspect(State) when element(1, State) =:= q, element(6, State) =/= undefined ->
+    BackingQueue = element(5, State),
+    Overflow = element(22, State),
+    {BackingQueue:depth(element(6, State)) =:= 0,
+     Overflow =:= 'reject-publish' orelse Overflow =:= 'reject-publish-dlx'};
+inspect(_) ->
+    unknown.
+
+%% ------------------------------------------------------------------
+%% Ra
+
+-spec ra_system() -> #{members := binary(), wals := binary(), wal_size := pos_integer()}.
+%% The directories of the quorum queues, and the size at which a WAL rolls over.
+ra_system() ->
+    #{data_dir := Data, wal_max_size_bytes := Size} = System = ra_system:fetch(quorum_queues),
+    Path = fun(Directory) -> rabbit_hot_backup_compat:path(filename:absname(Directory)) end,
+    #{members => Path(Data), wals => Path(maps:get(wal_data_dir, System, Data)), wal_size => Size}.
+
+-spec members() -> [{Member :: atom(), Uid :: binary()}].
+%% Running or not.
+members() ->
+    ra_directory:list_registered(quorum_queues).
+
+-spec member_uid(Member :: atom()) -> binary() | undefined.
+member_uid(Member) ->
+    ra_directory:uid_of(quorum_queues, Member).
+
+-spec member_index(Member :: atom()) -> non_neg_integer().
+%% The last entry that is both committed and written here, from the member's counters.
+member_index(Member) ->
+    case ra:key_metrics({Member, node()}) of
+        #{state := State, commit_index := Committed, last_written_index := Written} when State =/= noproc ->
+            max(0, min(Committed, Written));
+        _ ->
+            0
+    end.

@@ -1,0 +1,194 @@
+%% The tap: a debug function (sys:install/2) in the process of a classic queue, which copies each
+%% delivery to the node's writer. A run is the life of one tap; it numbers its messages.
+%%
+%% The tap never waits. When the writer is behind, it drops the message but still counts it.
+-module(rabbit_hot_backup_tap).
+
+-export([new_sink/0, written/1, is_dropping/0, counters/1, install/3, stop/1, check/2, is_held/1, remove/2]).
+%% Called in the queue's process.
+-export([event/3]).
+
+-export_type([run/0, mark/0]).
+
+-type run() :: #{id := non_neg_integer(), queue := rabbit_hot_backup_compat:queue(), opened := integer(),
+                 counters := atomics:atomics_ref(), fresh := boolean(), rejects := boolean(),
+                 stopped => true, ended => true}.
+
+-type mark() :: {Count :: non_neg_integer(), Time :: integer(), EmptyAt :: integer()}.
+
+%% `token` is a reference-counted binary that only taps keep: see check/2.
+-record(sink, {writer :: pid(), pending :: atomics:atomics_ref(), token :: binary(), address :: integer()}).
+-record(tap, {sink :: #sink{}, run :: run(), count = 0 :: non_neg_integer(), empty_at = 0 :: integer()}).
+
+-type state() :: #tap{} | {new, #sink{}, rabbit_hot_backup_compat:queue(), FreshSince :: integer() | false}.
+
+%% In bytes: what may wait for the writer, and the memory of a waiting message besides its data.
+-define(MAX_PENDING, (32 bsl 20)).
+-define(OVERHEAD, 300).
+-define(TOKEN_SIZE, 101).
+%% A run's counters.
+-define(COUNT, 1).
+-define(EMPTY_AT, 2).
+
+-spec new_sink() -> ok.
+%% Makes the caller the writer. It receives {mark, Queue, run(), mark()},
+%% {message, Queue, mark(), Term, Bytes}, and {lost, Queue} from a tap that has failed.
+new_sink() ->
+    Token = binary:copy(<<0>>, ?TOKEN_SIZE),
+    {binary, Binaries} = process_info(self(), binary),
+    {Address, _, _} = lists:keyfind(?TOKEN_SIZE, 2, Binaries),
+    true = ets:insert(ets:new(?MODULE, [named_table]),
+                      #sink{writer = self(), pending = atomics:new(1, []), token = Token, address = Address}),
+    ok.
+
+-spec sink() -> #sink{}.
+sink() ->
+    hd(ets:lookup(?MODULE, sink)).
+
+-spec written(Bytes :: non_neg_integer()) -> ok.
+written(Bytes) ->
+    atomics:sub((sink())#sink.pending, 1, Bytes).
+
+-spec is_dropping() -> boolean().
+is_dropping() ->
+    try atomics:get((sink())#sink.pending, 1) >= ?MAX_PENDING catch error:badarg -> false end.
+
+-spec counters(run()) -> mark().
+counters(#{counters := Counters}) ->
+    Time = os:system_time(microsecond),
+    Count = atomics:get(Counters, ?COUNT),
+    {Count, Time, case atomics:get(Counters, ?EMPTY_AT) of Later when Later > Time -> 0; At -> At end}.
+
+-spec install(pid(), rabbit_hot_backup_compat:queue(), IsFresh :: boolean()) -> ok.
+%% Does not wait. The request overtakes deliveries, and leaves an existing tap in place.
+install(Queue, Name, IsFresh) ->
+    install(Queue, Name, IsFresh andalso os:system_time(microsecond), nobody()).
+
+-spec install(pid(), rabbit_hot_backup_compat:queue(), integer() | false, ReplyTo :: pid()) -> ok.
+install(Queue, Name, FreshSince, ReplyTo) ->
+    Tap = {?MODULE, fun ?MODULE:event/3, {new, sink(), Name, FreshSince}},
+    Queue ! {system, {ReplyTo, none}, {debug, {install, Tap}}},
+    request(Queue, mark, ReplyTo).
+
+-spec stop(pid()) -> ok.
+%% Ends the run with a mark. Does not wait.
+stop(Queue) ->
+    request(Queue, stop, nobody()).
+
+-spec request(pid(), mark | stop, ReplyTo :: pid()) -> ok.
+%% The tap sees only ordinary messages, so a request is the tag of a call that asks for nothing. That
+%% call would crash a mirror, so the queue sends it to itself after checking its state.
+request(Queue, Request, ReplyTo) ->
+    Call = {'$gen_call', {ReplyTo, {?MODULE, Request}}, {info, []}},
+    Send = fun(State) -> rabbit_hot_backup_log_compat:inspect(State) =/= unknown andalso (self() ! Call) end,
+    Queue ! {'$with_state', {ReplyTo, none}, Send},
+    ok.
+
+-spec nobody() -> pid().
+nobody() ->
+    spawn(erlang, self, []).
+
+-spec check({pid(), rabbit_hot_backup_compat:queue()}, timeout()) -> #{asleep => true}.
+%% Installs the tap if it is missing, and waits for its mark. The calling process must be disposable.
+%% A hibernating queue is not woken: it has no garbage, so it holds the token only if it has the tap.
+check({Queue, Name}, _) ->
+    case rabbit_hot_backup_classic_compat:is_hibernating(Queue) andalso is_held(Queue) of
+        true ->
+            #{asleep => true};
+        false ->
+            Monitor = monitor(process, Queue),
+            ok = install(Queue, Name, false, self()),
+            receive
+                {{?MODULE, mark}, _} -> #{};
+                {'DOWN', Monitor, _, _, _} -> #{}
+            end
+    end.
+
+-spec is_held(pid()) -> boolean().
+%% Whether the process refers to the token.
+is_held(Queue) ->
+    case process_info(Queue, binary) of
+        {binary, Binaries} -> lists:keymember((sink())#sink.address, 1, Binaries);
+        undefined -> false
+    end.
+
+-spec remove({pid(), rabbit_hot_backup_compat:queue()}, timeout()) -> #{}.
+remove({Queue, _}, Timeout) ->
+    ok = sys:remove(Queue, ?MODULE, Timeout),
+    #{}.
+
+%% ------------------------------------------------------------------
+%% In the queue's process
+
+-spec event(state(), Event :: term(), term()) -> state() | done.
+%% OTP removes a debug function that raises an exception or returns `done`.
+event({new, Sink, Name, FreshSince}, Event, Process) ->
+    <<Id:58, _:6>> = crypto:strong_rand_bytes(8),
+    Opened = case FreshSince of false -> os:system_time(microsecond); _ -> FreshSince end,
+    Run = #{id => Id, queue => Name, opened => Opened, counters => atomics:new(2, []),
+            fresh => FreshSince =/= false, rejects => false},
+    Sink#sink.writer ! {mark, self(), Run, {0, Opened, 0}},
+    event(#tap{sink = Sink, run = Run}, Event, Process);
+event(#tap{sink = #sink{writer = Writer}} = Tap, Event, _) ->
+    try
+        handle(Event, Tap)
+    catch
+        _:_ -> Writer ! {lost, self()}, done
+    end.
+
+-spec handle(Event :: term(), #tap{}) -> #tap{} | done.
+handle({in, {'$gen_cast', Cast}}, #tap{run = #{counters := Counters}, count = Count} = Tap)
+  when element(1, Cast) =:= deliver ->
+    {delivery, _, _, Sender, Message, _, _} = element(2, Cast),
+    ok = copy({Sender, Message}, {Count + 1, os:system_time(microsecond), Tap#tap.empty_at}, Tap#tap.sink),
+    Next = set_empty(false, Tap#tap{count = Count + 1}),
+    ok = atomics:put(Counters, ?COUNT, Count + 1),
+    Next;
+handle({in, {'$gen_call', {_, {?MODULE, mark}}, _}}, Tap) ->
+    mark(#{}, Tap);
+handle({in, {'$gen_call', {_, {?MODULE, stop}}, _}}, Tap) ->
+    _ = mark(#{stopped => true}, Tap),
+    done;
+handle({noreply, State}, #tap{run = #{rejects := Rejects}} = Tap) ->
+    case rabbit_hot_backup_log_compat:inspect(State) of
+        {IsEmpty, Rejects} -> set_empty(IsEmpty, Tap);
+        {IsEmpty, Changed} -> mark(#{rejects => Changed}, set_empty(IsEmpty, Tap));
+        unknown -> Tap
+    end;
+handle({out, _, _, State}, Tap) ->
+    handle({noreply, State}, Tap);
+handle(_, Tap) ->
+    Tap.
+
+-spec copy(term(), mark(), #sink{}) -> ok.
+copy(Delivery, Mark, #sink{writer = Writer, pending = Pending}) ->
+    case atomics:get(Pending, 1) < ?MAX_PENDING of
+        true ->
+            Term = erlang:term_to_iovec(Delivery),
+            Bytes = iolist_size(Term) + ?OVERHEAD,
+            Writer ! {message, self(), Mark, Term, Bytes},
+            atomics:add(Pending, 1, Bytes);
+        false ->
+            assert_current(Writer)
+    end.
+
+-spec mark(Changes :: map(), #tap{}) -> #tap{}.
+mark(Changes, #tap{sink = #sink{writer = Writer}} = Tap) ->
+    ok = assert_current(Writer),
+    Run = maps:merge(Tap#tap.run, Changes),
+    Writer ! {mark, self(), Run, counters(Run)},
+    Tap#tap{run = Run}.
+
+-spec assert_current(Writer :: pid()) -> ok.
+%% Ends a tap that has outlived its writer.
+assert_current(Writer) ->
+    Writer = ets:lookup_element(?MODULE, sink, #sink.writer),
+    ok.
+
+-spec set_empty(boolean(), #tap{}) -> #tap{}.
+set_empty(IsEmpty, #tap{empty_at = At} = Tap) when IsEmpty =:= (At =/= 0) ->
+    Tap;
+set_empty(IsEmpty, #tap{run = #{counters := Counters}} = Tap) ->
+    At = case IsEmpty of true -> os:system_time(microsecond); false -> 0 end,
+    ok = atomics:put(Counters, ?EMPTY_AT, At),
+    Tap#tap{empty_at = At}.

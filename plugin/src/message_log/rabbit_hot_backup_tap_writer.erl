@@ -1,0 +1,233 @@
+%% The tap writer: appends what the taps send to the spool's tap files (docs/internals/protocol.md,
+%% "Message log"). No queue ever waits for it.
+-module(rabbit_hot_backup_tap_writer).
+
+-behaviour(gen_server).
+
+-export([allow/1, retain/1, seal/2, announce_delivery/0]).
+-export([init/1, handle_continue/2, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
+
+-record(state, {file = none :: file:fd() | none,
+                number = 0 :: non_neg_integer(),
+                size = 0 :: non_neg_integer(),
+                %% The size when the last sync began, and the monitor of one that is running.
+                synced = 0 :: non_neg_integer(),
+                syncing = none :: reference() | none,
+                %% Bytes that the spool may still grow by.
+                room = 0 :: integer(),
+                batch = [] :: iolist(),
+                pending = 0 :: non_neg_integer(),
+                %% Each with the number of the last file that has one of its messages.
+                runs = #{} :: #{pid() => {rabbit_hot_backup_tap:run(), non_neg_integer()}},
+                deliveries = #{} :: #{pid() => reference()},
+                problem = none :: binary() | none}).
+
+-define(FILE_SIZE, (64 bsl 20)).
+-define(BATCH_SIZE, (1 bsl 20)).
+%% In milliseconds.
+-define(BATCH_DELAY, 10).
+-define(SYNC_INTERVAL, 1000).
+
+-spec allow(Bytes :: integer()) -> ok.
+%% The first call also tells the writer that the spool exists.
+allow(Bytes) ->
+    gen_server:cast(?MODULE, {room, Bytes}).
+
+-spec retain(IsSelected :: fun((rabbit_hot_backup_compat:queue()) -> boolean())) -> ok.
+%% Stops the other runs.
+retain(IsSelected) ->
+    gen_server:cast(?MODULE, {retain, IsSelected}).
+
+-spec seal(Queues :: [pid()], timeout()) -> ok.
+%% Marks the runs of these queues from their counters, and starts a new file.
+seal(Queues, Timeout) ->
+    gen_server:call(?MODULE, {seal, Queues}, Timeout).
+
+-spec announce_delivery() -> ok.
+%% Records on every node that the caller's messages are restored ones.
+announce_delivery() ->
+    abcast = gen_server:abcast(?MODULE, {delivery, self()}),
+    ok.
+
+%% ------------------------------------------------------------------
+
+-spec init([]) -> {ok, #state{}, {continue, {integer(), boolean()}}}.
+init([]) ->
+    process_flag(trap_exit, true),
+    _ = process_flag(message_queue_data, off_heap),
+    _ = monitor(process, rabbit_sup),
+    ok = rabbit_hot_backup_tap:new_sink(),
+    ok = rabbit_hot_backup_log_health:new(?MODULE),
+    {ok, #state{}, {continue, {os:system_time(microsecond), rabbit_hot_backup_log_compat:is_before_recovery()}}}.
+
+-spec handle_continue({Started :: integer(), IsBoot :: boolean()}, #state{}) ->
+          {noreply, #state{}} | {stop, shutdown, #state{}}.
+handle_continue({Started, IsBoot}, State) ->
+    receive
+        {'$gen_cast', {room, Room}} ->
+            Continuous = bit(IsBoot andalso rabbit_hot_backup_spool_files:was_stopped_cleanly()),
+            Last = lists:max([0 | [Number || {Number, _} <- rabbit_hot_backup_spool_files:taps()]]),
+            handle_info(tick, add(<<3, Started:64, Continuous>>, open(Last + 1, State#state{room = Room})));
+        {'EXIT', _, _} ->
+            {stop, shutdown, State}
+    end.
+
+-spec handle_call({seal, [pid()]}, gen_server:from(), #state{}) -> {noreply, #state{}}.
+%% The marks go through the mailbox, behind the messages that they count.
+handle_call({seal, Queues}, From, #state{runs = Runs} = State) ->
+    self() ! {seal, From, [{Queue, Run, rabbit_hot_backup_tap:counters(Run)}
+                           || Queue <- Queues, #{Queue := {Run, _}} <- [Runs]]},
+    {noreply, State}.
+
+-spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
+handle_cast({room, Room}, State) ->
+    {noreply, State#state{room = Room - iolist_size(State#state.batch)}};
+handle_cast({retain, IsSelected}, #state{runs = Runs} = State) ->
+    _ = [rabbit_hot_backup_tap:stop(Queue)
+         || {Queue, {#{queue := Name}, _}} <- maps:to_list(Runs), not IsSelected(Name)],
+    {noreply, State};
+handle_cast({delivery, Pid}, #state{deliveries = Known} = State) ->
+    {noreply, add_delivery(Pid, State#state{deliveries = Known#{Pid => monitor(process, Pid)}})};
+handle_cast(_, State) ->
+    {noreply, State}.
+
+-spec handle_info(term(), #state{}) -> {noreply, #state{}} | {stop, shutdown, #state{}}.
+handle_info({'DOWN', _, _, {rabbit_sup, _}, _}, State) -> {stop, shutdown, State};
+handle_info(Message, State) -> {noreply, handle(Message, State)}.
+
+-spec terminate(term(), #state{}) -> ok.
+terminate(Reason, #state{file = File} = State) ->
+    _ = [finish(State) || Reason =:= shutdown, File =/= none, whereis(rabbit_sup) =:= undefined],
+    ok.
+
+-spec finish(#state{}) -> term().
+%% The supervisor limits the wait for the last queue.
+finish(#state{runs = Runs} = State) ->
+    receive
+        Message -> finish(handle(Message, State))
+    after case map_size(Runs) of 0 -> 0; _ -> infinity end ->
+            #state{problem = Problem} = close(add(<<4, (os:system_time(microsecond)):64>>, State)),
+            Problem =:= none andalso rabbit_hot_backup_spool_files:record_clean_stop()
+    end.
+
+-spec handle(term(), #state{}) -> #state{}.
+handle({message, _, _, _, Bytes}, #state{room = Room} = State) when Room =< 0 ->
+    ok = rabbit_hot_backup_tap:written(Bytes),
+    State;
+handle({message, Queue, {Number, Time, EmptyAt}, Term, Bytes} = Message,
+       #state{runs = Runs, number = File, pending = Pending} = State) ->
+    case Runs of
+        _ when Pending >= ?BATCH_SIZE ->
+            handle(Message, handle(flush, State));
+        #{Queue := {#{id := Id}, File}} ->
+            add([<<1, Id:64, Number:64, Time:64, EmptyAt:64>> | Term], State#state{pending = Pending + Bytes});
+        #{Queue := {Run, _}} ->
+            handle(Message, add_mark(Run, {Number - 1, Time, EmptyAt}, State#state{runs = Runs#{Queue := {Run, File}}}))
+    end;
+handle({mark, Queue, #{stopped := true} = Run, Mark}, State) ->
+    add_mark(Run, Mark, handle({lost, Queue}, State));
+handle({mark, Queue, Run, Mark}, #state{runs = Runs} = State) ->
+    _ = is_map_key(Queue, Runs) orelse monitor(process, Queue),
+    add_mark(Run, Mark, State#state{runs = Runs#{Queue => {Run, 0}}});
+handle({lost, Queue}, #state{runs = Runs} = State) ->
+    State#state{runs = maps:remove(Queue, Runs)};
+handle({'DOWN', _, _, Queue, _}, #state{runs = Runs} = State) when is_map_key(Queue, Runs) ->
+    {{Run, _}, Others} = maps:take(Queue, Runs),
+    add_mark(Run#{ended => true}, rabbit_hot_backup_tap:counters(Run), State#state{runs = Others});
+handle({'DOWN', Monitor, _, _, _}, #state{syncing = Monitor} = State) ->
+    State#state{syncing = none};
+handle({'DOWN', _, _, Pid, _}, #state{deliveries = Known} = State) ->
+    State#state{deliveries = maps:remove(Pid, Known)};
+handle({seal, From, Marks}, #state{runs = Runs} = State) ->
+    Current = [{Run, Mark} || {Queue, #{id := Id}, Mark} <- Marks, #{Queue := {Run, _}} <- [Runs],
+                              map_get(id, Run) =:= Id],
+    Next = rotate(lists:foldl(fun({Run, Mark}, Marked) -> add_mark(Run, Mark, Marked) end, State, Current)),
+    gen_server:reply(From, ok),
+    Next;
+handle(flush, #state{size = Size, file = File} = State) when Size >= ?FILE_SIZE, File =/= none ->
+    rotate(State);
+handle(flush, State) ->
+    flush(State);
+handle(tick, #state{problem = Problem} = State) ->
+    _ = erlang:send_after(?SYNC_INTERVAL, self(), tick),
+    ok = rabbit_hot_backup_log_health:report(?MODULE, #{problem => Problem}),
+    case State of
+        #state{file = none} -> rotate(State);
+        #state{syncing = none, synced = Synced, size = Size} when Synced < Size -> start_sync(State);
+        _ -> State
+    end;
+handle(_, State) ->
+    State.
+
+%% ------------------------------------------------------------------
+%% Records
+
+-spec add_mark(rabbit_hot_backup_tap:run(), rabbit_hot_backup_tap:mark(), #state{}) -> #state{}.
+add_mark(#{id := Id, opened := Opened, queue := {VHost, Name}} = Run, {Count, Time, EmptyAt}, State) ->
+    Flags = << <<(bit(maps:get(Flag, Run, false))):1>> || Flag <- [stopped, rejects, ended, fresh] >>,
+    add(<<2, Id:64, Count:64, Time:64, EmptyAt:64, Opened:64, 0:4, Flags/bits,
+          (byte_size(VHost)):16, VHost/binary, Name/binary>>, State).
+
+-spec add_delivery(pid(), #state{}) -> #state{}.
+add_delivery(Pid, State) ->
+    add([<<5, (os:system_time(microsecond)):64>>, term_to_binary(Pid)], State).
+
+-spec add(Body :: iodata(), #state{}) -> #state{}.
+add(Body, #state{batch = Batch, room = Room} = State) ->
+    _ = Batch =:= [] andalso erlang:send_after(?BATCH_DELAY, self(), flush),
+    Size = iolist_size(Body),
+    State#state{batch = [Batch, <<Size:32, (erlang:crc32(Body)):32>>, Body], room = Room - Size - 8}.
+
+-spec bit(boolean()) -> 0 | 1.
+bit(true) -> 1;
+bit(false) -> 0.
+
+%% ------------------------------------------------------------------
+%% Files
+
+-spec flush(#state{}) -> #state{}.
+flush(#state{file = File, batch = Batch, size = Size} = State) ->
+    Result = File =/= none andalso Batch =/= [] andalso file:write(File, Batch),
+    ok = rabbit_hot_backup_tap:written(State#state.pending),
+    checked(Result, State#state{batch = [], pending = 0, size = Size + iolist_size(Batch)}).
+
+-spec start_sync(#state{}) -> #state{}.
+%% In another process, so that a slow disk does not fill the taps' buffer. close/1 sees any error.
+start_sync(#state{number = Number, size = Size} = State) ->
+    {_, Monitor} = spawn_monitor(rabbit_hot_backup_spool_files, sync, [rabbit_hot_backup_spool_files:tap(Number)]),
+    State#state{syncing = Monitor, synced = Size}.
+
+-spec rotate(#state{}) -> #state{}.
+%% A skipped number tells the reader that records were lost.
+rotate(#state{number = Number, deliveries = Deliveries} = State) ->
+    #state{problem = Problem} = Closed = close(State),
+    lists:foldl(fun add_delivery/2, open(Number + 1 + bit(Problem =/= none), Closed), maps:keys(Deliveries)).
+
+-spec close(#state{}) -> #state{}.
+close(State) ->
+    case flush(State) of
+        #state{file = none} = Failed ->
+            Failed;
+        #state{file = File} = Flushed ->
+            Result = file:datasync(File),
+            _ = file:close(File),
+            checked(Result, Flushed#state{file = none})
+    end.
+
+-spec open(pos_integer(), #state{}) -> #state{}.
+open(Number, State) ->
+    Next = State#state{number = Number, size = 0, synced = 0},
+    case file:open(rabbit_hot_backup_spool_files:tap(Number), [append, raw, binary]) of
+        {ok, File} -> Next#state{file = File};
+        Error -> checked(Error, Next)
+    end.
+
+-spec checked(ok | false | {error, term()}, #state{}) -> #state{}.
+%% After a failed write the file may end in half a record, so the next tick starts another.
+checked(false, State) ->
+    State;
+checked(ok, State) ->
+    State#state{problem = none};
+checked({error, Reason}, #state{file = File} = State) ->
+    _ = File =:= none orelse file:close(File),
+    State#state{file = none, problem = rabbit_hot_backup_spool_files:problem("write to", Reason)}.
