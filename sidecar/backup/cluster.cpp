@@ -4,6 +4,7 @@
 #include "sidecar/base/json_fields.hpp"
 #include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/base/version.hpp"
+#include "sidecar/repository/maintenance/cluster_slice.hpp"
 #include "sidecar/repository/maintenance/timeline.hpp"
 
 #include <algorithm>
@@ -121,10 +122,12 @@ ClusterManifest compose(const MapFields& publish, const PartOrder& order) {
     whole.stop = stop_summary(stop);
     whole.coverage.emplace();
     std::vector<DataIdentity> identities;
+    std::vector<PartSlice> slices;
     for (const auto& part : publish.maps("parts")) {
         const auto summary = summary_of(part);
         manifest.parts.push_back(describe(part, summary, held));
         identities.push_back(summary.identity);
+        slices.push_back({summary.node, summary.instant, summary.message_log});
         whole.cluster = summary.cluster;
         whole.started = std::min(whole.started, summary.started);
         whole.rabbitmq_version = newer(whole.rabbitmq_version, summary.rabbitmq_version);
@@ -156,6 +159,7 @@ ClusterManifest compose(const MapFields& publish, const PartOrder& order) {
              .since = node.find("since") ? std::optional(node.time("since")) : std::nullopt,
              .allowed_by = "--allow-missing"});
     }
+    whole.message_log = merge_slices(slices, whole.instant, !manifest.missing.empty());
     add_up(manifest);
     return manifest;
 }

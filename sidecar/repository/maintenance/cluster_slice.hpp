@@ -1,0 +1,21 @@
+// Cluster slice: merges the slice summaries of a cluster backup's parts.
+#pragma once
+
+#include "sidecar/repository/format/slice_summary.hpp"
+
+namespace hot_backup {
+
+// Each part has its own instant, so consecutive slices of a cluster meet only this closely.
+inline constexpr std::chrono::milliseconds cluster_slice_tolerance{500};
+
+struct PartSlice {
+    std::string node;
+    Timestamp instant;  // on the node's clock
+    std::optional<SliceSummary> slice;
+};
+
+// Nothing if no part has a slice. The result lists only real gaps, so none has `other_members`.
+std::optional<SliceSummary> merge_slices(const std::vector<PartSlice>& parts, Timestamp instant,
+                                         bool has_missing_nodes);
+
+}  // namespace hot_backup
