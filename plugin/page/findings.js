@@ -171,6 +171,7 @@ var keep_reasons = {
     other_timeline: 'on another timeline', tag: 'tagged',
     departed_node: 'last backup of a node that has left',
     after_departure: 'first backup after a node left',
+    message_log: 'part of the message log', message_log_start: 'a replay starts from it',
     last_complete: 'newer backups may lack messages',
     locked: 'under object lock',
     pinned: 'pinned by a restore, copy or other reader',

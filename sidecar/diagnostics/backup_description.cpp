@@ -1,5 +1,7 @@
 #include "sidecar/diagnostics/backup_description.hpp"
 
+#include "sidecar/base/plural.hpp"
+
 #include <algorithm>
 
 namespace hot_backup {
@@ -32,6 +34,23 @@ std::string describe_judged(const JudgedBackup& backup) {
                       " old, ") +
            (condition.checked ? "verified" : "not verified") +
            (condition.problems.empty() ? "" : ", " + describe_verdict(backup));
+}
+
+std::string describe_logged_period(const LoggedPeriod& period,
+                                   std::string (*time_text)(Timestamp)) {
+    return time_text(period.from) + " to " + time_text(period.to) +
+           (period.gap_count() == 0 ? " without gaps"
+                                    : " with " + plural(period.gap_count(), "gap", "gaps"));
+}
+
+std::string describe_log_gap(const LogGap& gap, std::string (*time_text)(Timestamp)) {
+    std::string text = "from " + time_text(gap.from) + " to " + time_text(gap.to);
+    if (!gap.queue.empty()) {
+        text += " in " + describe(QueueName{gap.vhost, gap.queue});
+    } else if (!gap.node.empty()) {
+        text += " in the classic queues of " + gap.node;
+    }
+    return text + ": " + gap.cause;
 }
 
 }  // namespace hot_backup

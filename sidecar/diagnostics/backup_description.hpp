@@ -1,4 +1,4 @@
-// Backup description: a backup's age and verdict as text.
+// Backup description: a backup's age, verdict and message log as text.
 #pragma once
 
 #include "sidecar/repository/maintenance/assessment.hpp"
@@ -15,5 +15,10 @@ std::string format_age(std::chrono::seconds age);
 std::string describe_verdict(const JudgedBackup& backup);
 // "20261122T073241.512Z of rabbit@a, 3 h old, verified", and the verdict unless it is good.
 std::string describe_judged(const JudgedBackup& backup);
+
+// "TIME to TIME with 2 gaps".
+std::string describe_logged_period(const LoggedPeriod& period, std::string (*time_text)(Timestamp));
+// "from TIME to TIME in queue orders in vhost /: CAUSE".
+std::string describe_log_gap(const LogGap& gap, std::string (*time_text)(Timestamp));
 
 }  // namespace hot_backup

@@ -9,6 +9,7 @@
 #include "sidecar/diagnostics/check_backups.hpp"
 #include "sidecar/diagnostics/check_cluster.hpp"
 #include "sidecar/diagnostics/check_keys.hpp"
+#include "sidecar/diagnostics/check_message_log.hpp"
 #include "sidecar/diagnostics/check_settings.hpp"
 #include "sidecar/diagnostics/check_standby.hpp"
 #include "sidecar/diagnostics/check_storage.hpp"
@@ -70,6 +71,7 @@ public:
         has_plugin_ = true;
         is_clustered_ = broker.identity().members.size() > 1;
         standby_ = find_active_standby(broker);
+        spool_ = ask_for_spool_status(access_);
         if (const auto error = node_->background_error()) {
             throw Error(*error);
         }
@@ -234,18 +236,19 @@ public:
             return {CheckResult::skipped, "the node is a standby"};
         }
         CheckResult result;
-        std::tie(result, newest_) =
+        std::tie(result, assessment_) =
             judge_backups(repository_ ? &*repository_ : nullptr,
                           "Run `rabbitmq-hot-backup create`, and check hot_backup.schedule.");
         return result;
     }
 
     CheckResult messages() const {
-        if (!newest_) {
+        const auto& newest = assessment_.last_good;
+        if (!newest) {
             return needs("a backup");
         }
-        const auto& id = newest_->origin.id;
-        const auto coverage = newest_->origin.of_cluster
+        const auto& id = newest->origin.id;
+        const auto coverage = newest->origin.of_cluster
                                   ? repository_->read_cluster(id).summary.coverage
                                   : repository_->read_manifest(id).summary().coverage;
         if (!coverage) {
@@ -265,6 +268,13 @@ public:
                 joined(findings, "; "), joined(fixes, " ")};
     }
 
+    CheckResult message_log() const {
+        return check_message_log(
+            {is_configured_ ? spool_ : std::nullopt, !settings_.next_backups.empty(),
+             is_clustered_ && ask_for_member_setup(access_).schedule_needs_all_nodes},
+            assessment_);
+    }
+
     CheckResult cluster() const {
         if (!exists_ && !is_new_) {
             return needs("the repository");
@@ -280,13 +290,15 @@ public:
         return check_active_standby(broker, *standby_, max_age());
     }
 
+    bool has_message_log() const { return (spool_ && is_configured_) || assessment_.message_log; }
     bool is_standby() const { return standby_.has_value(); }
     bool is_clustered() const { return is_clustered_; }
 
 private:
     bool is_shared() const {
-        return newest_ && newest_->origin.of_cluster &&
-               std::ranges::count(repository_->read_cluster(newest_->origin.id).parts,
+        const auto& newest = assessment_.last_good;
+        return newest && newest->origin.of_cluster &&
+               std::ranges::count(repository_->read_cluster(newest->origin.id).parts,
                                   repository_->id(), &ClusterPart::repository) > 1;
     }
 
@@ -341,11 +353,11 @@ private:
     }
 
     // `repository`: null before the first backup.
-    std::pair<CheckResult, std::optional<JudgedBackup>> judge_backups(
-        const Repository* repository, const std::string& fix) const {
+    std::pair<CheckResult, Assessment> judge_backups(const Repository* repository,
+                                                     const std::string& fix) const {
         const AgeLimit limit{max_age(), request_.max_age.has_value()};
         if (repository == nullptr) {
-            return {check_backups({}, {}, limit, fix), std::nullopt};
+            return {check_backups({}, {}, limit, fix), {}};
         }
         const HeldListing held(repository->file_system());
         auto origins = read_origins(*repository, few_samples);
@@ -354,7 +366,7 @@ private:
         const auto node = state ? *state : presumed_state(origins.readable);
         assign_lineages(*repository, origins.readable, 0, node);
         const auto assessment = assess(*repository, origins, node, BackupJudge(*repository));
-        return {check_backups(assessment, node, limit, fix), assessment.last_good};
+        return {check_backups(assessment, node, limit, fix), assessment};
     }
 
     Broker connect() const {
@@ -386,7 +398,8 @@ private:
     bool exists_ = false;
     bool is_new_ = false;  // the first backup will initialize it
     std::optional<Repository> repository_;
-    std::optional<JudgedBackup> newest_;
+    Assessment assessment_;
+    std::optional<SpoolStatus> spool_;
 };
 
 }  // namespace
@@ -416,6 +429,9 @@ void check_setup(const CheckRequest& request,
     run("space", [&] { return check.space(); });
     run("backup", [&] { return check.backup(); });
     run("messages", [&] { return check.messages(); });
+    if (check.has_message_log()) {
+        run("message_log", [&] { return check.message_log(); });
+    }
     if (check.is_standby()) {
         run("standby", [&] { return check.standby(); });
     }

@@ -1,4 +1,5 @@
 // `check`, `status` and `unlock` without a broker.
+#include "sidecar/diagnostics/check_message_log.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "tests/cli/check_items.hpp"
 #include "tests/cli/samples.hpp"
@@ -212,6 +213,21 @@ TEST_CASE("unlock removes only locks that are provably stale") {
     std::ofstream(path) << holder << '\n';
     CHECK(machine.run({"unlock"}).exit_code == 11);
     CHECK(read_file(path) == holder.dump() + '\n');
+}
+
+TEST_CASE("check fails for a message log that loses messages, and warns of one that will") {
+    SpoolStatus spool{.pattern = "^orders", .bytes = 1, .max_bytes = 2};
+    CHECK(check_message_log({spool, true, false}, {}).status == CheckResult::ok);
+    CHECK_THAT(check_message_log({spool, false, false}, {}).message, Contains("no schedule"));
+    CHECK_THAT(check_message_log({spool, true, true}, {}).fix, Contains("allow_missing"));
+    Assessment without_slice;
+    without_slice.last_good.emplace();
+    CHECK(check_message_log({spool, true, false}, without_slice).status == CheckResult::warning);
+    spool.dropping = true;
+    CHECK(check_message_log({spool}, {}).status == CheckResult::failed);
+    spool.dropping = false;
+    spool.problem = "cannot link";
+    CHECK(check_message_log({spool}, {}).status == CheckResult::failed);
 }
 
 }  // namespace check_cases

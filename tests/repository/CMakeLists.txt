@@ -8,7 +8,7 @@ target_link_libraries(repository_test_support PUBLIC hot_backup_repository)
 optimize(repository_test_support)
 
 foreach(name IN ITEMS
-        archive basics cluster cluster_manifest codec crypto damage disk_full earlier encryption fault file_system format lease lock manifest annotations repository retention store)
+        archive basics cluster cluster_manifest codec crypto damage disk_full earlier encryption fault file_system format lease lock manifest message_log annotations repository retention store)
     add_hot_backup_test(repository.${name}
         LABEL unit
         SOURCES ${name}_test.cpp

@@ -113,6 +113,21 @@ void show_deleted_queues(const std::vector<Repository>& repositories,
     print_deleted_queues(deleted, lineage.newest(), arguments, output);
 }
 
+std::optional<LoggedPeriod> logged_period_of(const QueueName& queue,
+                                             const std::vector<QueueDepth>& depths,
+                                             const Lineage& lineage) {
+    const auto was = [&](QueueType type) {
+        return std::ranges::any_of(depths, [&](const QueueDepth& depth) {
+            return depth.queue && depth.queue->type == type;
+        });
+    };
+    const bool is_classic = was(QueueType::classic);
+    if (!is_classic && !was(QueueType::quorum)) {
+        return std::nullopt;
+    }
+    return find_logged_period(lineage.backups, now(), {{queue, is_classic}});
+}
+
 void show_queue_history(const std::vector<Repository>& repositories,
                         const std::vector<Lineage>& lineages, const HistoryArguments& arguments,
                         Output& output) {
@@ -125,7 +140,8 @@ void show_queue_history(const std::vector<Repository>& repositories,
         print_unreadable_backups(history.unreadable, output);
         if (history.queue) {
             name_other_lineages(lineages, lineage, output);
-            print_history(history, arguments, output);
+            print_history(history, logged_period_of(*history.queue, history.depths, lineage),
+                          arguments, output);
             return;
         }
         unread += history.unread;

@@ -3,6 +3,7 @@
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/cli/given_keys.hpp"
+#include "sidecar/cli/inspect/message_log_output.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
@@ -176,7 +177,8 @@ void print_unreadable_backups(std::vector<UnreadableBackup> backups, Output& out
     }
 }
 
-void print_history(const QueueHistory& history, const HistoryArguments& arguments, Output& output) {
+void print_history(const QueueHistory& history, const std::optional<LoggedPeriod>& logged,
+                   const HistoryArguments& arguments, Output& output) {
     const auto& newest = history.depths.back();
     output.line("queue " + printable(history.queue->name) + " in vhost " +
                 printable(history.queue->vhost) + " of " + printable(source_name(*newest.backup)));
@@ -197,13 +199,15 @@ void print_history(const QueueHistory& history, const HistoryArguments& argument
         }));
     print_limits(estimated, history.unread, output);
     explain_last_unknown_count(history, output);
-    output.summary({{"vhost", history.queue->vhost},
-                    {"name", history.queue->name},
-                    {"source", to_json(*newest.backup)},
-                    {"backups", history.depths.size()},
-                    {"falls", history.falls.size()},
-                    {"estimated", estimated},
-                    {"unread", history.unread}});
+    OrderedJson summary{{"vhost", history.queue->vhost},     {"name", history.queue->name},
+                        {"source", to_json(*newest.backup)}, {"backups", history.depths.size()},
+                        {"falls", history.falls.size()},     {"estimated", estimated},
+                        {"unread", history.unread}};
+    if (logged) {
+        print_logged_period(*logged, output);
+        summary["message_log"] = to_json(*logged);
+    }
+    output.summary(std::move(summary));
 }
 
 void print_deleted_queues(const DeletedQueues& deleted, const BackupOrigin& newest,

@@ -5,12 +5,14 @@
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/contents/deleted_queues.hpp"
 #include "sidecar/contents/queue_history.hpp"
+#include "sidecar/repository/maintenance/logged_period.hpp"
 
 namespace hot_backup {
 
 void print_unreadable_backups(std::vector<UnreadableBackup> backups, Output& output);
 // Of a queue that was found.
-void print_history(const QueueHistory& history, const HistoryArguments& arguments, Output& output);
+void print_history(const QueueHistory& history, const std::optional<LoggedPeriod>& logged,
+                   const HistoryArguments& arguments, Output& output);
 void print_deleted_queues(const DeletedQueues& deleted, const BackupOrigin& newest,
                           const HistoryArguments& arguments, Output& output);
 

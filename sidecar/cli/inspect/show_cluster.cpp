@@ -1,6 +1,7 @@
 #include "sidecar/cli/inspect/show_cluster.hpp"
 
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/inspect/message_log_output.hpp"
 #include "sidecar/cli/inspect/show_list.hpp"
 #include "sidecar/cli/inspect/show_queues.hpp"
 #include "sidecar/cli/inspect_arguments.hpp"
@@ -116,6 +117,7 @@ void show_cluster(const std::vector<Repository>& repositories, const std::string
     show_encryption(repository, output);
     show_annotations(annotations, output);
     show_coverage(manifest.summary.coverage, output);
+    show_slice(manifest.summary.message_log, output);
     output.line("parts");
     print_parts(parts, output);
     print_missing(manifest, output);
@@ -145,6 +147,7 @@ void show_cluster(const std::vector<Repository>& repositories, const std::string
         add_states(json, parts);
         add_annotations(json, annotations);
         add_coverage(json, manifest.summary.coverage);
+        add_slice_summary(json, manifest.summary.message_log);
         json["encrypted"] = repository.master_keys() != nullptr;
         json["absent_files"] = to_json(absent);
         json["affected_queues"] = affected_json(manifest);

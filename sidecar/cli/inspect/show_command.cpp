@@ -1,5 +1,6 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
+#include "sidecar/cli/inspect/message_log_output.hpp"
 #include "sidecar/cli/inspect/show_cluster.hpp"
 #include "sidecar/cli/inspect/show_list.hpp"
 #include "sidecar/cli/inspect/show_queues.hpp"
@@ -214,6 +215,7 @@ ExitCode show_command(const ShowArguments& arguments, Output& output) {
     show_encryption(repository, output);
     show_annotations(annotations, output);
     show_coverage(summary.coverage, output);
+    show_slice(summary.message_log, output);
     const auto absent = absent_files(repository, id);
     print_absent_files(absent, output);
     std::optional<OrderedJson> files;
@@ -241,6 +243,7 @@ ExitCode show_command(const ShowArguments& arguments, Output& output) {
         add_verdict(json, judged.condition);
         add_annotations(json, annotations);
         add_coverage(json, summary.coverage);
+        add_slice_summary(json, summary.message_log);
         json["encrypted"] = repository.master_keys() != nullptr;
         json["absent_files"] = to_json(absent);
         json["vhosts"] = to_json(vhosts, queues);

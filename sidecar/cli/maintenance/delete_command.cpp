@@ -1,8 +1,10 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/maintenance/peer_repositories.hpp"
 #include "sidecar/cli/maintenance_arguments.hpp"
+#include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/backup_origin.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
 #include "sidecar/repository/open.hpp"
 
@@ -73,13 +75,31 @@ std::set<std::string> deletable_backups(const Repository& repository,
     return ids;
 }
 
+void warn_of_log_gap(const Repository& repository, const std::string& id, OrderedJson& summary,
+                     Output& output) {
+    BackupOrigin backup;
+    try {
+        backup = origin_in_manifest(repository, id);
+    } catch (const Error&) {
+        return;  // an unreadable backup is a gap already
+    }
+    if (const auto& slice = backup.message_log) {
+        output.warning("deleting " + id + " leaves a gap in the message log from " +
+                       moment_text(slice->from) + " to " + moment_text(backup.instant));
+        summary["message_log_gap"] = {{"from", to_text(slice->from)},
+                                      {"to", to_text(backup.instant)}};
+    }
+}
+
 // Returns the summary.
 OrderedJson delete_locally(const Repository& repository, const Lock& lock, const std::string& id,
                            const DeleteArguments& arguments, const std::vector<LivePin>& all_pins,
                            Output& output) {
+    OrderedJson json{{"backup", id}, {"deleted", !arguments.dry_run}, {"bytes_freed", 0}};
+    warn_of_log_gap(repository, id, json, output);
     if (arguments.dry_run) {
         output.line("would delete " + id);
-        return {{"backup", id}, {"deleted", false}, {"bytes_freed", 0}};
+        return json;
     }
     const auto removed = delete_backup(repository, lock, id, pins_that_block(arguments));
     output.line("deleted " + id + ", " + format_bytes(removed.bytes) + " freed");
@@ -91,7 +111,7 @@ OrderedJson delete_locally(const Repository& repository, const Lock& lock, const
                        " packs are kept, because an unreadable manifest may refer to them; "
                        "see rabbitmq-hot-backup verify --all");
     }
-    OrderedJson json{{"backup", id}, {"deleted", true}, {"bytes_freed", removed.bytes}};
+    json["bytes_freed"] = removed.bytes;
     if (const LivePin* pin = find_pin(all_pins, id)) {
         output.warning("backup " + id + " was " + pin->describe());
         json["overridden_pin"] = {{"holder", pin->holder}, {"until", to_text(pin->expires)}};

@@ -44,6 +44,10 @@ OrderedJson report_repository_status(const Repository& repository, Output& outpu
                      {"used_bytes", used},
                      {"last_good", nullptr},
                      {"newer_corrupt", newest.newer_bad}};
+    if (const auto& period = newest.message_log) {
+        status_line("message log", describe_logged_period(*period, moment_text), output);
+        json["message_log"] = to_json(*period);
+    }
     json["in_doubt"] = OrderedJson::array();
     for (const auto& [id, parts] : parts_in_doubt(repository)) {
         status_line(

@@ -55,6 +55,9 @@ OrderedJson to_json(const Assessment& assessment) {
     if (!assessment.failure.empty()) {
         json["failure"] = assessment.failure;
     }
+    if (assessment.message_log) {
+        json["message_log"] = to_json(*assessment.message_log);
+    }
     if (assessment.foreign_sequence) {
         json["foreign_sequence"] = *assessment.foreign_sequence;
     }

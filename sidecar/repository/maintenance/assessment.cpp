@@ -113,6 +113,7 @@ Assessment assess(const Repository& repository, const RepositoryOrigins& origins
         node.data.since > 0 &&
         std::ranges::count(origins.readable, node.data.timeline, &BackupOrigin::timeline) == 0;
     std::vector<const BackupOrigin*> own;
+    std::vector<const BackupOrigin*> history;
     for (const BackupOrigin& origin : origins.readable) {
         const auto relation = relation_of(origin, lineages[origin.lineage], node);
         const auto foreign = foreign_sequence(origin, node);
@@ -121,7 +122,12 @@ Assessment assess(const Repository& repository, const RepositoryOrigins& origins
         if (foreign || (origin.identity == node.data.id && other != timelines.end() &&
                         other->second.concurrent)) {
             assessment.relations["concurrent_timeline"].push_back(origin.id);
-        } else if (relation == BackupRelation::own) {
+            continue;
+        }
+        if (is_managed(relation) || relation == BackupRelation::other_timeline) {
+            history.push_back(&origin);
+        }
+        if (relation == BackupRelation::own) {
             own.push_back(&origin);
         } else if (is_inherited(origin, relation, node, has_lost_own)) {
             own.push_back(&origin);
@@ -131,6 +137,7 @@ Assessment assess(const Repository& repository, const RepositoryOrigins& origins
         }
     }
     judge_newest(repository, origins, own, judge, assessment);
+    assessment.message_log = find_logged_period(std::move(history), now());
     return assessment;
 }
 

@@ -2,6 +2,7 @@
 // `check` and `status` print it, and the plugin's status, health check and metrics build on it.
 #pragma once
 
+#include "sidecar/repository/maintenance/logged_period.hpp"
 #include "sidecar/repository/maintenance/verdict.hpp"
 
 namespace hot_backup {
@@ -30,6 +31,7 @@ struct Assessment {
     std::string failure;                         // what is wrong with the first of them
     std::vector<OtherHistory> other_identities;  // oldest first
     std::vector<OtherHistory> other_timelines;   // oldest first
+    std::optional<LoggedPeriod> message_log;
     std::optional<std::uint64_t>
         foreign_sequence;  // timeline.hpp; the node has to start a timeline
 };

@@ -8,6 +8,7 @@
 #include "sidecar/repository/maintenance/departed_nodes.hpp"
 #include "sidecar/repository/maintenance/doubtful_parts.hpp"
 #include "sidecar/repository/maintenance/lineage.hpp"
+#include "sidecar/repository/maintenance/log_window.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
 #include "sidecar/repository/maintenance/timeline.hpp"
 #include "sidecar/repository/object_lock.hpp"
@@ -226,6 +227,7 @@ private:
         for (const Lineage& branch : branches) {
             apply_rules(branch, is_superseded(branch, branches, scope_));
             keep_departed(branch);
+            keep_message_log(branch);
         }
         keep_locked();
     }
@@ -262,6 +264,18 @@ private:
         for (const auto& [origin, reason] : needed) {
             if (PruneDecision& decision = decision_of(*origin); !decision.kept()) {
                 decision.reasons = {reason};
+            }
+        }
+    }
+
+    void keep_message_log(const Lineage& branch) {
+        const auto roles = log_roles(branch.backups, request_.time);
+        for (std::size_t index = 0; index < roles.size(); ++index) {
+            PruneDecision& decision = decision_of(*branch.backups[index]);
+            if (decision.in_scope && roles[index] != LogRole::none) {
+                decision.reasons.push_back(roles[index] == LogRole::slice
+                                               ? RetentionReason::message_log
+                                               : RetentionReason::message_log_start);
             }
         }
     }

@@ -221,6 +221,10 @@ std::string_view name_of(RetentionReason reason) {
             return "departed_node";
         case RetentionReason::after_departure:
             return "after_departure";
+        case RetentionReason::message_log:
+            return "message_log";
+        case RetentionReason::message_log_start:
+            return "message_log_start";
     }
     return "";
 }

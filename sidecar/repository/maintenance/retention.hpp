@@ -58,6 +58,8 @@ enum class RetentionReason {
     other_timeline,     // the same: to another timeline
     departed_node,      // the same: departed_nodes.hpp
     after_departure,    // the same
+    message_log,        // the same: log_window.hpp
+    message_log_start,  // the same
 };
 
 // As it is written in JSON: "last", "protected", "newest_intact".

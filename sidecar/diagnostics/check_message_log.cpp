@@ -1,0 +1,100 @@
+#include "sidecar/diagnostics/check_message_log.hpp"
+
+#include "sidecar/base/text.hpp"
+#include "sidecar/broker/fields.hpp"
+#include "sidecar/diagnostics/backup_description.hpp"
+
+namespace hot_backup {
+namespace {
+
+void add_log_finding(CheckResult& all, const CheckResult& finding) {
+    all.status = std::max(all.status, finding.status);
+    all.message += (all.message.empty() ? "" : "; ") + finding.message;
+    all.fix += (all.fix.empty() || finding.fix.empty() ? "" : " ") + finding.fix;
+}
+
+void check_spool(const SpoolStatus& spool, CheckResult& result) {
+    if (!spool.problem.empty()) {
+        add_log_finding(result, {CheckResult::failed, "not capturing: " + spool.problem,
+                                 "Correct that, or clear hot_backup.message_log.queues."});
+    }
+    if (spool.dropping) {
+        add_log_finding(result, {CheckResult::failed, "the log is dropping messages",
+                                 "Create a backup now. Back up more often, free disk space, or "
+                                 "raise hot_backup.message_log.max_spool."});
+    }
+    add_log_finding(result, {CheckResult::ok, "spool " + format_bytes(spool.bytes) + " of " +
+                                                  format_bytes(spool.max_bytes)});
+}
+
+void check_newest_slice(const SpoolStatus& spool, const BackupOrigin& newest, CheckResult& result) {
+    if (const auto& slice = newest.message_log; !slice) {
+        add_log_finding(result, {CheckResult::warning, "the newest backup has no message log",
+                                 "Run `rabbitmq-hot-backup create`, and read its warnings."});
+    } else if (slice->queues == 0 && slice->pattern == spool.pattern) {
+        add_log_finding(result,
+                        {CheckResult::warning,
+                         "the pattern " + spool.pattern + " matched no queue in the newest backup",
+                         "Set hot_backup.message_log.queues to a regular expression for the names "
+                         "of classic or quorum queues."});
+    }
+}
+
+void check_log_schedule(const MessageLogSetup& setup, CheckResult& result) {
+    if (!setup.has_schedule) {
+        add_log_finding(result, {CheckResult::warning, "no schedule stores the log",
+                                 "Set hot_backup.schedule."});
+    } else if (setup.schedule_needs_all_nodes) {
+        add_log_finding(result, {CheckResult::warning, "the spool fills while any node is down",
+                                 "Run `rabbitmqctl set_hot_backup schedule.allow_missing true`."});
+    }
+}
+
+void check_logged_period(const LoggedPeriod& period, CheckResult& result) {
+    const auto time_text = [](Timestamp time) {
+        return iso_time(std::chrono::floor<std::chrono::seconds>(time));
+    };
+    CheckResult finding{CheckResult::ok, "covers " + describe_logged_period(period, time_text)};
+    if (period.gap_count() > 0) {
+        finding.status = CheckResult::warning;
+        finding.fix = "See a queue's gaps with `rabbitmq-hot-backup history --queue NAME`.";
+    }
+    if (!period.gaps.empty()) {
+        finding.message += ", the last " + describe_log_gap(period.gaps.back(), time_text);
+    }
+    add_log_finding(result, finding);
+}
+
+}  // namespace
+
+std::optional<SpoolStatus> ask_for_spool_status(const erlang::NodeOptions& node) {
+    const auto answer = erlang::NodeConnection(node).rpc("rabbit_hot_backup_message_log", "status",
+                                                         {}, node.timeout);
+    const auto* map = answer.as<erlang::Map>();
+    if (map == nullptr) {
+        return std::nullopt;
+    }
+    const MapFields fields("status of the message log", *map);
+    const auto* problem = fields.find("problem");
+    return SpoolStatus{
+        fields.text("pattern"), fields.count("spool_bytes"), fields.count("max_spool"),
+        fields.atom("dropping") == "true",
+        problem != nullptr && problem->is_atom("none") ? "" : fields.text("problem")};
+}
+
+CheckResult check_message_log(const MessageLogSetup& setup, const Assessment& assessment) {
+    CheckResult result;
+    if (setup.spool) {
+        check_spool(*setup.spool, result);
+        check_log_schedule(setup, result);
+        if (assessment.last_good) {
+            check_newest_slice(*setup.spool, assessment.last_good->origin, result);
+        }
+    }
+    if (assessment.message_log) {
+        check_logged_period(*assessment.message_log, result);
+    }
+    return result;
+}
+
+}  // namespace hot_backup
