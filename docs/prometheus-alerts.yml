@@ -218,6 +218,39 @@ groups:
           summary: "A backup of {{ $labels.rabbitmq_node }} has been running for six hours"
           description: "See its progress under Admin > Backups. Raise hot_backup.rate_limit, or check the storage."
 
+      - alert: RabbitMQMessageLogDropping
+        expr: |
+          (rabbitmq_hot_backup_message_log_dropping == 1)
+          * on (instance) group_left (rabbitmq_cluster, rabbitmq_node) instance:rabbitmq_node:info
+        labels:
+          severity: critical
+        annotations:
+          summary: "The message log of {{ $labels.rabbitmq_node }} is not recording all messages"
+          description: "Queues are not affected. Run `rabbitmq-hot-backup check` for the cause and the fix."
+
+      # The plugin requests a backup at half the limit.
+      - alert: RabbitMQMessageLogSpoolFilling
+        expr: |
+          (rabbitmq_hot_backup_message_log_spool_bytes / rabbitmq_hot_backup_message_log_spool_limit_bytes > 0.75)
+          * on (instance) group_left (rabbitmq_cluster, rabbitmq_node) instance:rabbitmq_node:info
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The message log of {{ $labels.rabbitmq_node }} has filled {{ $value | humanizePercentage }} of its spool"
+          description: "Check that backups succeed. Back up more often, or raise hot_backup.message_log.max_spool."
+
+      # It fires until the gap is older than hot_backup.message_log.keep.
+      - alert: RabbitMQMessageLogGap
+        expr: |
+          (rabbitmq_hot_backup_message_log_gaps > 0)
+          * on (instance) group_left (rabbitmq_cluster, rabbitmq_node) instance:rabbitmq_node:info
+        labels:
+          severity: warning
+        annotations:
+          summary: "The message log of {{ $labels.rabbitmq_node }} has gaps"
+          description: "A replay may lack messages. Run `rabbitmq-hot-backup check` for the period and the cause."
+
       # The lag includes the primary's backup interval. This threshold suits a backup every few minutes or more often.
       - alert: RabbitMQStandbyLags
         expr: |

@@ -123,6 +123,7 @@ lines(#{version := Version, program := Program, repository := Repository, runnin
      ["Restore drills: ", Planned(Drill, NextDrill)],
      ["Last success: ", success(Success)]]
         ++ last_copy(Status)
+        ++ [Line || #{message_log := #{} = Log} <- [Status], Line <- message_log(Log)]
         ++ [Line || #{standby := #{} = Standby} <- [Status], Line <- standby(Standby)]
         ++ [["Identity: ", Identity] || #{identity := <<Identity/binary>>} <- [Status]]
         ++ [["Timeline: ", Timeline] || #{timeline := <<Timeline/binary>>} <- [Status]]
@@ -146,6 +147,17 @@ lines(#{version := Version, program := Program, repository := Repository, runnin
 -spec backups(pos_integer()) -> iodata().
 backups(1) -> "1 backup";
 backups(Count) -> [integer_to_list(Count), " backups"].
+
+-spec message_log(map()) -> [iodata()].
+message_log(#{pattern := Pattern, spool_bytes := Bytes, max_spool_bytes := Limit} = Log) ->
+    [["Message log: queues matching ", Pattern, ", spool ", rabbit_hot_backup_cli:size_text(Bytes),
+      " of ", rabbit_hot_backup_cli:size_text(Limit)]]
+        ++ [["Message log covers: ", rabbit_hot_backup_cli:time_text(From), " to ",
+             rabbit_hot_backup_cli:time_text(To), ", gaps: ", integer_to_list(length(Gaps) + Unlisted)]
+            || #{coverage := #{<<"from">> := From, <<"to">> := To, <<"gaps">> := Gaps,
+                               <<"unlisted_gaps">> := Unlisted}} <- [Log]]
+        ++ ["WARNING: the message log is dropping messages." || #{dropping := true} <- [Log]]
+        ++ [["WARNING: the message log is not capturing: ", Problem] || #{problem := <<Problem/binary>>} <- [Log]].
 
 -spec standby(map()) -> [iodata()].
 standby(#{state := promoted} = Standby) ->

@@ -26,6 +26,7 @@ status() ->
       timeline => text(rabbit_hot_backup_identity:timeline()),
       timeline_change => change(timeline, [concurrent], Changes),
       in_doubt => [Id || Running =:= [], Id <- maps:get(<<"in_doubt">>, Assessment, [])],
+      message_log => message_log(rabbit_hot_backup_message_log:status(), Assessment),
       standby => standby(rabbit_hot_backup_standby_runner:status()),
       repository => repository(Path, Space, Error),
       program => rabbit_hot_backup_json:program(Port),
@@ -80,6 +81,14 @@ change(Kind, Fields, Changes) ->
         Others -> #{earlier => [maps:with([Kind, backups, newest | Fields], Other) || Other <- Others],
                     message => rabbit_hot_backup_identity_change:describe(Kind, Others)}
     end.
+
+-spec message_log(map() | off, rabbit_hot_backup_assessment:assessment()) -> part() | null.
+message_log(off, _) ->
+    null;
+message_log(#{keep := Keep, max_spool := Limit, problem := Problem} = Log, Assessment) ->
+    (maps:with([pattern, spool_bytes, dropping], Log))#{
+      keep_seconds => Keep, max_spool_bytes => Limit, problem => text(Problem),
+      coverage => maps:get(<<"message_log">>, Assessment, null)}.
 
 -spec standby(rabbit_hot_backup_standby_runner:status() | none) -> part() | null.
 standby(none) ->

@@ -135,6 +135,25 @@ tests:
           - {labels: '{alertname="RabbitMQBackupRepositoryUnreadable", rabbitmq_node="rabbit@a"}', value: 1}
           - {labels: '{alertname="RabbitMQBackupTakesTooLong", rabbitmq_node="rabbit@a"}', value: 1}
 
+  - name: a message log that is healthy, and then overflows
+    interval: 5m
+    input_series:
+      - {series: 'rabbitmq_identity_info{instance="a", rabbitmq_cluster="shop", rabbitmq_node="rabbit@a"}', values: 1+0x25}
+      - {series: 'rabbitmq_hot_backup_message_log_spool_limit_bytes{instance="a"}', values: 100+0x25}
+      - {series: 'rabbitmq_hot_backup_message_log_spool_bytes{instance="a"}', values: 60+0x12 100+0x12}
+      - {series: 'rabbitmq_hot_backup_message_log_dropping{instance="a"}', values: 0+0x12 1+0x12}
+      - {series: 'rabbitmq_hot_backup_message_log_gaps{instance="a"}', values: 0+0x12 2+0x12}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 1h
+        exp_samples: []
+      - expr: group by (alertname, rabbitmq_node) (ALERTS{alertstate="firing"})
+        eval_time: 2h
+        exp_samples:
+          - {labels: '{alertname="RabbitMQMessageLogDropping", rabbitmq_node="rabbit@a"}', value: 1}
+          - {labels: '{alertname="RabbitMQMessageLogSpoolFilling", rabbitmq_node="rabbit@a"}', value: 1}
+          - {labels: '{alertname="RabbitMQMessageLogGap", rabbitmq_node="rabbit@a"}', value: 1}
+
   - name: a standby that has stopped
     interval: 5m
     input_series:

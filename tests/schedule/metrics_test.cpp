@@ -1,7 +1,11 @@
 // What Prometheus gets of a real node, before and after real backups.
+#include "tests/cli/check_items.hpp"
+#include "tests/harness/amqp_client.hpp"
 #include "tests/harness/http_client.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/port.hpp"
+#include "tests/harness/rabbitmq.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
@@ -250,7 +254,7 @@ TEST_CASE("documentation, dashboard and alerts name metrics that exist") {
         CHECK(names.size() >= 5);
         for (const auto& name : names) {
             INFO(file << " names " << name);
-            CHECK(is_known(name));
+            CHECK((is_known(name) || name.starts_with(prefix + "message_log_")));  // the next case
         }
     }
     const auto documented = read_file(docs / "monitoring.md");
@@ -260,6 +264,75 @@ TEST_CASE("documentation, dashboard and alerts name metrics that exist") {
         CHECK(documented.find(family.type) != std::string::npos);
     }
     CHECK(nlohmann::json::accept(read_file(docs / "grafana/rabbitmq-hot-backup.json")));
+}
+
+TEST_CASE("retention and copies keep the message log, and a deleted backup is a reported gap") {
+    if (tested_version() < hot_backup::RabbitmqVersion::of("3.13.0")) {
+        skip("the message log needs RabbitMQ 3.13");
+    }
+    const TempDir files;
+    const auto copies = files / "copies";
+    const Monitored monitored(
+        "hot_backup.message_log.queues = ^orders\nhot_backup.retention.keep_last = 1\n"
+        "hot_backup.copy_to.retention.keep_last = 1\nhot_backup.copy_to = " +
+        copies.string() + "\n");
+    const Broker& broker = monitored.broker;
+    const auto run = [&](std::vector<std::string> arguments) {
+        arguments.insert(arguments.end(), {"-r", broker.repository(), "--json"});
+        return run_cli(arguments);
+    };
+    const auto ask = [&](const std::string& command) {
+        return run({command, "--node", broker.node(), "--cookie-file", broker.cookie_file()});
+    };
+    const auto check = [&] { return cli_test::check_item(ask("check"), "message_log"); };
+    const auto round = [&](int number) {
+        REQUIRE(schedule_tests::run_now(broker) == "done");
+        monitored.expect("completed_total", R"({kind="copy"})", number);
+    };
+    round(1);
+    CHECK_THAT(check(), Catch::StartsWith("warning") && Catch::Contains("matched no queue"));
+
+    AmqpClient client(broker.amqp_port());
+    client.declare_queue("orders");
+    client.declare_queue("audit");
+    client.publish("", "orders", "one");
+    REQUIRE(create_backup(broker, broker.repository()).exit_code == 0);
+    round(2);
+    const auto made = schedule_tests::backups(broker.repository());
+    REQUIRE(made.size() == 3);
+    CHECK(listed(copies) == listed(broker.repository()));
+    const auto plan = run_cli({"prune", "--keep-last=1", "--dry-run", "-r", copies, "--json"});
+    CHECK(plan.line("decision")["reasons"][0] == "message_log");
+    CHECK(run({"show", made[2]["backup"]}).line("summary")["message_log"]["from"] ==
+          made[1]["instant"]);
+    CHECK_THAT(check(), Catch::StartsWith("ok: spool") && Catch::EndsWith("without gaps"));
+    monitored.expect("message_log_gaps", "", 0);
+    monitored.expect("message_log_dropping", "", 0);
+    monitored.expect("message_log_spool_limit_bytes", "", 2147483648.0);
+
+    const auto deleted = run({"delete", made[1]["backup"], "--retry-lock=60"}).line("summary");
+    CHECK(deleted.at("message_log_gap").at("from") == made[0]["instant"]);
+    round(3);
+    const auto period = run({"history", "--queue", "orders"}).line("summary").at("message_log");
+    REQUIRE(period["gaps"].size() == 1);
+    CHECK(period["gaps"][0]["from"] == made[0]["instant"]);
+    CHECK(period["gaps"][0]["to"] == made[1]["instant"]);
+    CHECK_FALSE(run({"history", "--queue", "audit"}).line("summary").contains("message_log"));
+    CHECK(ask("status").line("summary")["message_log"] == period);
+    CHECK_THAT(check(), Catch::StartsWith("warning") && Catch::Contains("with 1 gap"));
+    monitored.expect("message_log_gaps", "", 1);
+    const auto status = broker.tool("rabbitmqctl", {"hot_backup_status"},
+                                    {{"ERL_LIBS", built_path("plugins")}}, 3min);
+    CHECK_THAT(status.output,
+               Catch::Contains("matching ^orders, spool") && Catch::Contains("gaps: 1"));
+    const auto families = monitored.scrape();
+    for (const std::string file : {"docs/monitoring.md", "docs/prometheus-alerts.yml"}) {
+        for (const auto& name :
+             exposition::names_in(read_file(source_path(file)), prefix + "message_log_")) {
+            INFO(file << " names " << name);
+            CHECK(families.contains(name));
+        }
+    }
 }
 
 }  // namespace metrics_cases

@@ -63,6 +63,7 @@
                      changes := rabbit_hot_backup_identity_change:changes(),
                      logged := rabbit_hot_backup_log_throttle:digest(),
                      copy_check => {Time :: float(), IsGood :: boolean()},
+                     logged_period => rabbit_hot_backup_program:object() | null,
                      last_copy => rabbit_hot_backup_last_copy:state(),
                      repository => repository()}.
 %% `unresolved`: the last failures of jobs that nothing of their sort has followed that went well.
@@ -327,9 +328,11 @@ with_repository(Metrics) ->
         false -> Metrics;
         unreadable -> Metrics#{readable := false};
         Repository ->
-            Changes = rabbit_hot_backup_identity_change:pending(rabbit_hot_backup_catalogue:assessment()),
+            Assessment = rabbit_hot_backup_catalogue:assessment(),
+            Changes = rabbit_hot_backup_identity_change:pending(Assessment),
             maps:fold(fun log_change/3,
                       with_pauses(Metrics#{readable := true, repository => with_space(Repository),
+                                           logged_period => maps:get(<<"message_log">>, Assessment, null),
                                            changes := Changes}),
                       Changes)
     end.

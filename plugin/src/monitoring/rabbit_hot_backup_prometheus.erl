@@ -74,6 +74,7 @@ uptime() ->
 %% A family without samples is left out: what is not known is not zero.
 families(Metrics) ->
     [Family || {_, _, _, [_ | _]} = Family <- jobs(Metrics) ++ repository(Metrics) ++ copies(Metrics)
+                   ++ spool(rabbit_hot_backup_message_log:status()) ++ log_gaps(Metrics)
                    ++ standby(rabbit_hot_backup_standby_state:summary())].
 
 -spec copies(rabbit_hot_backup_monitor:metrics()) -> [family()].
@@ -87,6 +88,23 @@ copies(#{last_copy := State}) ->
      {"last_copy_age_seconds", gauge, "Age of the newest backup that was copied off-site",
       [Now - Time || Time <- Times]}];
 copies(#{}) ->
+    [].
+
+-spec spool(map() | off) -> [family()].
+spool(#{spool_bytes := Bytes, max_spool := Limit, dropping := IsDropping, problem := Problem}) ->
+    [{"message_log_spool_bytes", gauge, "Size of the message log's spool", [Bytes]},
+     {"message_log_spool_limit_bytes", gauge, "Size at which the spool is full", [Limit]},
+     {"message_log_dropping", gauge, "Whether the message log drops messages or cannot capture them",
+      [case IsDropping orelse Problem =/= none of true -> 1; false -> 0 end]}];
+spool(off) ->
+    [].
+
+-spec log_gaps(rabbit_hot_backup_monitor:metrics()) -> [family()].
+log_gaps(#{logged_period := #{<<"gaps">> := Gaps, <<"unlisted_gaps">> := Unlisted}}) ->
+    [{"message_log_gaps", gauge, "Gaps in the period that the message log covers", [length(Gaps) + Unlisted]},
+     {"message_log_last_gap_timestamp_seconds", gauge, "End of the message log's last gap",
+      [rabbit_hot_backup_listing:time(<<"to">>, lists:last(Gaps)) || Gaps =/= []]}];
+log_gaps(#{}) ->
     [].
 
 -spec standby(rabbit_hot_backup_standby_state:summary() | none) -> [family()].
