@@ -77,7 +77,7 @@ bool ClassicReplay::check_slices() {
         for (const auto& gap : slice.table.gaps) {
             const bool is_own = gap.queue == queue_.name && gap.vhost == queue_.vhost;
             if (is_own) {
-                context_.report_gap(queue_, gap.from, gap.to, gap.cause);
+                gaps_.add(gap.from, gap.to, gap.cause);
             }
             if (is_own ||
                 (gap.queue.empty() && exists_ && residences_.back().node == slice.summary->node)) {
@@ -92,13 +92,13 @@ bool ClassicReplay::check_slices() {
 Timestamp ClassicReplay::last_empty() const {
     Timestamp last;
     const auto note = [&](Timestamp time) {
-        last = time <= context_.since() ? std::max(last, time) : last;
+        last = time <= period_.first_time() ? std::max(last, time) : last;
     };
     for (const auto& run : runs_) {
         note(run.entries->log().empty_at);
         scan_run(*run.entries, [&](const TappedMessage& tapped) {
             note(tapped.empty_at);
-            return tapped.time <= context_.since();
+            return tapped.time <= period_.first_time();
         });
     }
     return last;
@@ -128,6 +128,10 @@ void ClassicReplay::begin() {
         }
         return;
     }
+    // Otherwise a later slice may still cover this time.
+    if (!runs_.empty()) {
+        check_nodes();
+    }
     try {
         if (context_.is_start()) {
             start_ = last_empty();
@@ -136,7 +140,8 @@ void ClassicReplay::begin() {
                 before_ = open_image(previous);
             }
         }
-        if (!is_complete && (previous == nullptr || previous->set().instant <= context_.until())) {
+        if (!is_complete &&
+            (previous == nullptr || previous->set().instant <= period_.last_time())) {
             find_supplement();
         }
     } catch (const Error& error) {
@@ -225,8 +230,8 @@ std::optional<ReplayedMessage> ClassicReplay::next_missing() {
         const auto position = supplement_.next++;
         auto message =
             supplement_.is_missing[position] ? supplement_.image->read(position) : std::nullopt;
-        if (message && (context_.backup().set().instant <= context_.until() ||
-                        message->received.value_or(0) <= message_time_of(context_.until()))) {
+        if (message && (context_.backup().set().instant <= period_.last_time() ||
+                        message->received.value_or(0) <= message_time_of(period_.last_time()))) {
             ++supplied_[replay_identity(*message)];
             return ReplayedMessage{std::move(*message)};
         }
@@ -240,7 +245,7 @@ std::optional<ReplayedMessage> ClassicReplay::next_tapped() {
         for (auto& count = read_counts_[run.log().id]; run.index_after(count) != UINT64_MAX;) {
             count = run.index_after(count);
             const auto tapped = parse_tapped_message(run.read(count));
-            if (tapped.time < start_ || tapped.time > context_.until()) {
+            if (tapped.time < start_ || tapped.time > period_.last_time()) {
                 continue;
             }
             auto replayed = decode_tapped(tapped, version_);
@@ -252,7 +257,7 @@ std::optional<ReplayedMessage> ClassicReplay::next_tapped() {
                     continue;
                 }
             }
-            if (tapped.time < context_.since()) {
+            if (tapped.time < period_.first_time()) {
                 warn_of_early_start();
             }
             return replayed;
@@ -274,15 +279,18 @@ void ClassicReplay::warn_of_early_start() {
     }
 }
 
-void ClassicReplay::finish() const {
-    auto from = context_.period().kept_since.value_or(context_.since());
-    for (auto home = residences_.begin(); home != residences_.end(); ++home) {
-        const auto next_home = std::next(home);
-        context_.report_node_gaps(queue_, home->node, from,
-                                  next_home != residences_.end() ? next_home->first_seen
-                                                                 : context_.backup().set().instant);
-        from = home->last_seen;
+void ClassicReplay::check_nodes() {
+    if (residences_.empty()) {
+        return;
     }
+    for (; residences_.size() > 1; residences_.erase(residences_.begin())) {
+        context_.add_node_gaps(gaps_, residences_[0].node, checked_until_,
+                               residences_[1].first_seen);
+        checked_until_ = std::max(checked_until_, residences_[0].last_seen);
+    }
+    const auto instant = context_.backup().set().instant;
+    context_.add_node_gaps(gaps_, residences_[0].node, checked_until_, instant);
+    checked_until_ = std::max(checked_until_, instant);
 }
 
 }  // namespace hot_backup

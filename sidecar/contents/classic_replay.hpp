@@ -16,9 +16,9 @@ std::uint64_t replay_identity(const Message& message);
 
 class ClassicReplay {
 public:
-    // The context outlives it.
-    ClassicReplay(const ReplayContext& context, QueueName queue)
-        : context_(context), queue_(std::move(queue)) {}
+    // Both outlive it.
+    ClassicReplay(const ReplayContext& context, ReplayGaps& gaps)
+        : context_(context), gaps_(gaps) {}
 
     // Whether the next backup matters even if it has no such queue.
     bool is_following() const noexcept { return exists_; }
@@ -27,8 +27,8 @@ public:
     void begin();
     // After an Error, the next call continues after the message that caused it.
     std::optional<ReplayedMessage> next();
-    // After the last backup.
-    void finish() const;
+    // Adds the gaps of the queue's nodes up to the context's backup. Needed after the last one.
+    void check_nodes();
 
 private:
     // A time in which the queue was on one node. It lasts until the next one begins.
@@ -56,13 +56,16 @@ private:
     void warn_of_early_start();
 
     const ReplayContext& context_;
-    QueueName queue_;
+    const Period& period_ = context_.period();
+    ReplayGaps& gaps_;
+    const QueueName& queue_ = gaps_.queue();
     std::vector<Residence> residences_;
     std::map<std::string, std::uint64_t> read_counts_;  // by run
     std::unordered_map<std::uint64_t, std::uint64_t>
         supplied_;     // counts by identity; a late slice may repeat them
     Timestamp start_;  // earlier messages had left the queue, or are in `before_`
     Timestamp last_gap_end_;
+    Timestamp checked_until_ = period_.kept_since.value_or(period_.first_time());
     bool exists_ = false;
     bool has_warned_ = false;
 

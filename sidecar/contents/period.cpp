@@ -6,6 +6,15 @@
 
 namespace hot_backup {
 
+Timestamp Period::first_time() const {
+    return from_raft_time(to_raft_time(since.value_or(Timestamp())));
+}
+
+Timestamp Period::last_time() const {
+    constexpr std::chrono::microseconds rest_of_millisecond{999};
+    return from_raft_time(to_raft_time(until.value_or(Timestamp::max()))) + rest_of_millisecond;
+}
+
 bool Period::logs(const QueueName& queue) const {
     return std::ranges::any_of(patterns, [&](const std::string& pattern) {
         return queue.vhost == unknown_vhost || Pattern(pattern, {}).matches(queue.name);

@@ -36,6 +36,9 @@ struct Period {
     // Only what quorum queues held at `since`, which equals `until`.
     bool as_of = false;
 
+    // `since` and `until`, extended to whole milliseconds like the times in Raft logs.
+    Timestamp first_time() const;
+    Timestamp last_time() const;
     // Whether the message log has the queue, in any of the backups.
     bool logs(const QueueName& queue) const;
     bool reads_logs() const noexcept { return consumed || as_of || !patterns.empty(); }

@@ -204,7 +204,7 @@ void PeriodReader::finish() {
     if (std::exchange(is_finished_, true)) {
         return;
     }
-    for (const auto& [name, replay] : logged_) {
+    for (auto& [name, replay] : logged_) {
         replay.finish();
     }
     if (const auto& warn = callbacks_.warning) {

@@ -13,7 +13,7 @@ void QueueReplay::begin(std::size_t backup) {
     }
     quorum_.begin();
     quorum_.update_tracked(backup);
-    if (is_logged_ && !context_.period().as_of) {
+    if (is_logged_ && !period_.as_of) {
         classic_.begin();
     }
     // If the type has changed, the present one comes last.
@@ -21,13 +21,13 @@ void QueueReplay::begin(std::size_t backup) {
     types_left_ = 2;
 }
 
-void QueueReplay::report_rollback() const {
+void QueueReplay::report_rollback() {
     const auto from = context_.previous()->set().instant;
     Timestamp to;
     for (const auto& slice : context_.backup().slices()) {
         to = std::max(to, slice.from > from ? slice.from : context_.backup().set().instant);
     }
-    context_.report_gap(queue_, from, to, "the broker was restored or rolled back");
+    gaps_.add(from, to, "the broker was restored or rolled back");
 }
 
 std::optional<Message> QueueReplay::next() {
@@ -42,6 +42,7 @@ std::optional<Message> QueueReplay::next() {
                     quorum_.track(&last_backups_.back());
                 }
             }
+            gaps_.flush();
             return std::move(replayed->message);
         }
     }
@@ -49,7 +50,7 @@ std::optional<Message> QueueReplay::next() {
 }
 
 bool QueueReplay::is_repeat(const ReplayedMessage& replayed) {
-    if (!context_.period().has_restores) {
+    if (!period_.has_restores) {
         return false;
     }
     const auto identity = replay_identity(replayed.message);
@@ -67,15 +68,15 @@ bool QueueReplay::is_repeat(const ReplayedMessage& replayed) {
     return false;
 }
 
-void QueueReplay::finish() const {
+void QueueReplay::finish() {
     quorum_.finish();
-    classic_.finish();
-    const auto& until = context_.period().until;
+    classic_.check_nodes();
+    const auto& until = period_.until;
     if (const auto last = context_.backup().set().instant; is_logged_ && until && *until > last) {
-        context_.report_gap(
-            queue_, last, *until,
-            "there is no later backup yet. Create one, and read the period from then on");
+        gaps_.add(last, *until,
+                  "there is no later backup yet. Create one, and read the period from then on");
     }
+    gaps_.flush();
     if (repeats_ > 0) {
         context_.reports().warning(describe(queue_) + " got " +
                                    plural(repeats_, "message", "messages") +

@@ -28,19 +28,21 @@ public:
     // The last backup in which the `number`th message was read.
     Sighting last_seen(std::size_t number) const { return {last_backups_.at(number), 0}; }
     // After the last backup: reports what is still unaccounted for.
-    void finish() const;
+    void finish();
 
 private:
-    void report_rollback() const;
+    void report_rollback();
     bool is_repeat(const ReplayedMessage& replayed);
 
     const ReplayContext& context_;
+    const Period& period_ = context_.period();
     const MessageFilter& filter_;
     QueueName queue_;
     bool tracks_;
-    bool is_logged_ = context_.period().logs(queue_);
-    QuorumReplay quorum_{context_, queue_};
-    ClassicReplay classic_{context_, queue_};
+    bool is_logged_ = period_.logs(queue_);
+    ReplayGaps gaps_{period_, queue_, context_.reports().gap};
+    QuorumReplay quorum_{context_, gaps_};
+    ClassicReplay classic_{context_, gaps_};
     std::deque<std::size_t> last_backups_;
 
     std::deque<std::uint64_t> identities_;

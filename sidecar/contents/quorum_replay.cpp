@@ -21,16 +21,16 @@ std::vector<std::uint64_t> waiting_indexes(const BackupQueue& queue) {
 
 QuorumReplay::Log& QuorumReplay::add_log() {
     const auto* previous = context_.is_earlier() ? &context_.backup() : context_.previous();
-    const auto covered = previous != nullptr ? previous->set().instant : context_.since();
+    const auto covered = previous != nullptr ? previous->set().instant : period_.first_time();
     // A new timeline repeats entries of the one that it was restored from.
     const auto from =
-        context_.is_new_timeline() ? std::max(covered, context_.since()) : context_.since();
-    return logs_.emplace_back(Log{LogFollower(
-        {to_raft_time(from), to_raft_time(context_.until())},
-        covered > Timestamp() ? std::optional(to_raft_time(covered)) : std::nullopt,
-        [this](LogFollower::Interval gap, const std::string& cause) {
-            context_.report_gap(queue_, from_raft_time(gap.from), from_raft_time(gap.to), cause);
-        })});
+        context_.is_new_timeline() ? std::max(covered, period_.first_time()) : period_.first_time();
+    return logs_.emplace_back(
+        Log{LogFollower({to_raft_time(from), to_raft_time(period_.last_time())},
+                        covered > Timestamp() ? std::optional(to_raft_time(covered)) : std::nullopt,
+                        [this](LogFollower::Interval gap, const std::string& cause) {
+                            gaps_.add(from_raft_time(gap.from), from_raft_time(gap.to), cause);
+                        })});
 }
 
 QuorumReplay::Log* QuorumReplay::find_log(const std::string& uid, Timestamp opened) {
@@ -110,16 +110,16 @@ void QuorumReplay::begin() {
         log.waiting.reset();
     }
     assign_members();
-    if (context_.is_earlier() || (context_.period().as_of && !context_.is_start())) {
+    if (context_.is_earlier() || (period_.as_of && !context_.is_start())) {
         return;
     }
     for (auto& log : logs_) {
         begin(log);
     }
-    if (context_.period().as_of && !has_existed_) {
+    if (period_.as_of && !has_existed_) {
         throw Error(
             ErrorCode::failed,
-            "it was not a quorum queue at " + to_text(context_.since()) + ", or did not exist",
+            "it was not a quorum queue at " + to_text(period_.first_time()) + ", or did not exist",
             "See `rabbitmq-hot-backup history`.");
     }
     reading_ = logs_.begin();
@@ -184,7 +184,7 @@ std::optional<std::vector<std::uint64_t>> QuorumReplay::add_images(Log& log) try
     }
     return waiting;
 } catch (const Error& error) {
-    if (!context_.period().logs(queue_) || context_.period().as_of) {
+    if (!period_.logs(queue_) || period_.as_of) {
         throw;
     }
     if (dynamic_cast<const MembersNeeded*>(&error) == nullptr) {
@@ -192,7 +192,7 @@ std::optional<std::vector<std::uint64_t>> QuorumReplay::add_images(Log& log) try
     } else if (!lacks_members_) {
         // They may bring their entries to a later backup.
         const auto* previous = context_.previous();
-        lacks_members_ = {previous != nullptr ? previous->set().instant : context_.since(),
+        lacks_members_ = {previous != nullptr ? previous->set().instant : period_.first_time(),
                           error.what()};
     }
     return std::nullopt;
@@ -211,7 +211,7 @@ std::shared_ptr<RaLog> QuorumReplay::open_image(LoggedBackup* backup, const Log&
 // Replays the log from the previous backup, from the queue's declaration, or from a snapshot in
 // this backup that is old enough.
 std::optional<PastState> QuorumReplay::state_at_start(const Log& log, const RaLog* before) const {
-    const auto time = to_raft_time(context_.since()) + (context_.period().as_of ? 1 : 0);
+    const auto time = to_raft_time(period_.first_time()) + (period_.as_of ? 1 : 0);
     std::optional<PastState> past;
     if (before != nullptr) {
         past = replay_until(first_state(*before), log.entries, time);
@@ -248,9 +248,9 @@ void QuorumReplay::start(Log& log, const RaLog* before) {
     const bool is_exact =
         past && past->is_exact &&
         (log.exists || past->is_deleted || past->state.index < log.entries.last_index());
-    if (!is_exact && context_.period().as_of) {
+    if (!is_exact && period_.as_of) {
         throw Error(ErrorCode::failed,
-                    "no backup has its complete log up to " + to_text(context_.since()),
+                    "no backup has its complete log up to " + to_text(period_.first_time()),
                     "--at restores the last backup before that time. To restore any instant in "
                     "future, set hot_backup.message_log.queues.");
     }
@@ -262,7 +262,7 @@ void QuorumReplay::start(Log& log, const RaLog* before) {
         has_existed_ = true;
         log.waiting.emplace(past->state);
     }
-    if (!is_exact && log.exists && context_.period().logs(queue_)) {
+    if (!is_exact && log.exists && period_.logs(queue_)) {
         context_.reports().warning("the contents of " + describe(queue_) +
                                    " at --since are unknown, so older messages are included only "
                                    "if the next backup still had them");
@@ -281,7 +281,7 @@ std::optional<ReplayedMessage> QuorumReplay::next_of(Log& log) {
         message.state = stored.state;
         return ReplayedMessage{std::move(message)};
     }
-    auto logged = context_.period().as_of ? std::nullopt : log.follower.next();
+    auto logged = period_.as_of ? std::nullopt : log.follower.next();
     if (!logged) {
         log.waiting.reset();
         log.entries = {};
@@ -312,8 +312,7 @@ void QuorumReplay::update_tracked(std::size_t backup) const {
 
 void QuorumReplay::finish() const {
     if (lacks_members_) {
-        context_.report_gap(queue_, lacks_members_->first, context_.backup().set().instant,
-                            lacks_members_->second);
+        gaps_.add(lacks_members_->first, context_.backup().set().instant, lacks_members_->second);
     }
 }
 

@@ -15,9 +15,8 @@ namespace hot_backup {
 
 class QuorumReplay {
 public:
-    // The context outlives it.
-    QuorumReplay(const ReplayContext& context, QueueName queue)
-        : context_(context), queue_(std::move(queue)) {}
+    // Both outlive it.
+    QuorumReplay(const ReplayContext& context, ReplayGaps& gaps) : context_(context), gaps_(gaps) {}
 
     // Whether the next backup matters even if it has no such queue.
     bool is_following() const noexcept { return !logs_.empty(); }
@@ -63,7 +62,9 @@ private:
     std::optional<ReplayedMessage> next_of(Log& log);
 
     const ReplayContext& context_;
-    QueueName queue_;
+    const Period& period_ = context_.period();
+    ReplayGaps& gaps_;
+    const QueueName& queue_ = gaps_.queue();
     std::list<Log> logs_;            // the oldest first
     std::set<std::string> retired_;  // the UIDs of logs that have ended
     std::optional<std::pair<Timestamp, std::string>> lacks_members_;  // since when, and which

@@ -9,8 +9,6 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::chrono::microseconds rest_of_millisecond{999};
-
 const std::string& timeline_of(const LoggedBackup& backup) {
     return backup.set().with_metadata().summary.identity.timeline;
 }
@@ -62,45 +60,18 @@ void ReplayContext::add_coverage(const LoggedBackup::Slice& slice) {
                          [](const LogGap& gap) { return gap.queue.empty(); });
 }
 
-Timestamp ReplayContext::since() const {
-    return from_raft_time(to_raft_time(period_.since.value_or(Timestamp())));
-}
-
-Timestamp ReplayContext::until() const {
-    return from_raft_time(to_raft_time(period_.until.value_or(Timestamp::max()))) +
-           rest_of_millisecond;
-}
-
-void ReplayContext::report_gap(const QueueName& queue, Timestamp from, Timestamp to,
-                               const std::string& cause) const {
-    const bool logged = period_.logs(queue);
-    const auto first = logged && !period_.consumed ? period_.kept_since.value_or(since()) : since();
-    if (to < first || from > until() || period_.as_of) {
-        return;
-    }
-    reports_.gap({ErrorCode::failed,
-                  describe(queue) + " may lack consumed messages from " +
-                      to_text(std::max(from, first)) + " to " +
-                      to_text(std::min(to, period_.until.value_or(to))) + ": " + cause,
-                  logged ? "All other messages were read. `rabbitmq-hot-backup history` shows what "
-                           "the message log covers."
-                         : "RabbitMQ discards consumed messages when a node restarts or its "
-                           "write-ahead log is full. Repeating the command does not fill the gap. "
-                           "To keep them in future, set hot_backup.message_log.queues."});
-}
-
-void ReplayContext::report_node_gaps(const QueueName& queue, const std::string& node,
-                                     Timestamp from, Timestamp to) const {
+void ReplayContext::add_node_gaps(ReplayGaps& gaps, const std::string& node, Timestamp from,
+                                  Timestamp to) const {
     const auto report = [&](Timestamp begin, Timestamp end, const std::string& cause) {
         if (std::max(begin, from) < std::min(end, to)) {
-            report_gap(queue, std::max(begin, from), std::min(end, to), cause);
+            gaps.add(std::max(begin, from), std::min(end, to), cause);
         }
     };
     const auto absent = "no backup has the message log of " + node + " for that time";
     auto proven = from;
     if (const auto known = nodes_.find(node); known != nodes_.end()) {
         for (const auto& covered : known->second.covered) {
-            if (Pattern(covered.pattern, {}).matches(queue.name)) {
+            if (Pattern(covered.pattern, {}).matches(gaps.queue().name)) {
                 report(proven, covered.from, absent);
                 proven = std::max(proven, covered.to);
             }

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sidecar/contents/logged_backup.hpp"
-#include "sidecar/contents/period.hpp"
+#include "sidecar/contents/replay_gaps.hpp"
 #include "sidecar/rabbitmq/queue/fifo_state.hpp"
 
 namespace hot_backup {
@@ -31,9 +31,6 @@ public:
 
     const Period& period() const noexcept { return period_; }
     const Reports& reports() const noexcept { return reports_; }
-    // In whole milliseconds, like the times in Raft logs.
-    Timestamp since() const;
-    Timestamp until() const;
 
     LoggedBackup& backup() const { return *backup_; }
     // Null for the first.
@@ -48,12 +45,9 @@ public:
 
     bool is_restorer(const fifo::Pid& publisher) const { return restorers_.contains(publisher); }
 
-    // Reports the part of a gap that is in the period.
-    void report_gap(const QueueName& queue, Timestamp from, Timestamp to,
-                    const std::string& cause) const;
-    // The same for all times in [from, to] at which the node did not log this classic queue.
-    void report_node_gaps(const QueueName& queue, const std::string& node, Timestamp from,
-                          Timestamp to) const;
+    // Adds the times in [from, to] at which the node did not log that classic queue.
+    void add_node_gaps(ReplayGaps& gaps, const std::string& node, Timestamp from,
+                       Timestamp to) const;
 
 private:
     struct Covered {

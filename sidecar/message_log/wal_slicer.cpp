@@ -91,7 +91,10 @@ private:
                 if (record->uid_size) {
                     uid = files_.read(*file, record->uid_offset, *record->uid_size);
                 }
-                consume(uid, *record);
+                // Some releases begin a log with an empty entry 0.
+                if (record->index > 0) {
+                    consume(uid, *record);
+                }
                 spool_.on_read(record->end - offset);
                 offset = record->end;
             }
