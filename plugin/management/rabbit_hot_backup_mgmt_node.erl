@@ -44,7 +44,7 @@ answer(post, prune, #{body := Body, actor := Actor}) ->
         {ok, Fields} ->
             How = case Fields of
                       #{dry_run := true} -> dry_run;
-                      #{} -> {remove, 0}
+                      #{} -> remove
                   end,
             prune_asked(maps:remove(dry_run, Fields), How, Actor);
         {error, Error} ->

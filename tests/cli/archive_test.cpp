@@ -164,6 +164,25 @@ TEST_CASE("a signal ends an archive whose reader asks for nothing") {
     CHECK(waiting.output().empty());
 }
 
+TEST_CASE("a reader that kills the command at the end of the tar leaves no pin behind") {
+    const harness::TempDir files;
+    const auto id = make_backup(files / "r");
+    const auto whole = framed(files / "r", 99).output;
+    const auto frames = frames_of(whole);
+    REQUIRE(::mkfifo((files / "demand").c_str(), 0600) == 0);
+    // The summary is never asked for, so the command cannot reach its own end.
+    harness::Process command(
+        "/bin/sh",
+        {"-c", R"(exec 3<> "$2"; printf "$3" >&3; exec "$0" archive --framed -r "$1" <&3)",
+         harness::cli_path(), files / "r", files / "demand", std::string(frames.size() - 1, '.')});
+    harness::wait_for("the end of the tar", std::chrono::seconds(20), [&] {
+        return command.output().size() == whole.size() - 4 - frames.back().size();
+    });
+    command.signal(SIGKILL);
+    command.wait();
+    CHECK(run_cli({"delete", id, "-r", files / "r"}).exit_code == 0);
+}
+
 TEST_CASE("an error is a frame: the first one, or after an early end of the tar") {
     const harness::TempDir files;
     const auto none = framed(files / "nothing", 9);

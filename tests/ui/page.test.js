@@ -458,6 +458,7 @@ test('Prune says what would go, and asks before it does', async () => {
     await admin.button('plan_prune').click();
     await admin.page.locator('.form-popup-warn').getByText(/No retention policy is configured/).waitFor();
     await close_popup();
+    assert_no_complaints(admin, refused(409));
     await admin.page.fill('#hb-keep-last', 'many');
     await admin.button('plan_prune').click();
     await admin.page.locator('.form-popup-warn').getByText(/Invalid number of backups "many"/).waitFor();
@@ -466,7 +467,8 @@ test('Prune says what would go, and asks before it does', async () => {
     const before = await broker.backups();
     await admin.page.fill('#hb-keep-last', String(before.length - 1));
     await admin.button('plan_prune').click();
-    await admin.see(/1 backup would be deleted/);
+    await admin.see(/would be deleted/);
+    assert.match(await admin.text('.updatable:has(.hb-decisions)'), / 1 backup would be deleted/);
     const oldest = before.at(-1).backup;
     const rows = admin.page.locator('.hb-decisions tbody tr');
     assert.equal(await rows.count(), before.length);
@@ -483,7 +485,7 @@ test('Prune says what would go, and asks before it does', async () => {
     await admin.button('prune').waitFor({state: 'detached'});
     assert.match(await admin.text('[data-notice=prune]'),
                  new RegExp(`^Deleted 1 backup and freed [\\d.]+ \\w*B\\. ${before.length - 1} backups kept\\.$`));
-    assert_no_complaints(admin, refused(409));
+    assert_no_complaints(admin);
 });
 
 test('a manual backup takes tags, which the list and its page show', async () => {

@@ -34,7 +34,7 @@
 %% `used_bytes`: by all backups together.
 %% The file system that the repository is on.
 
--type pruning() :: dry_run | {remove, LockPatience :: non_neg_integer()}.
+-type pruning() :: dry_run | remove | {remove, LockPatience :: non_neg_integer()}.
 %% How long another writer of the repository is waited for, in milliseconds.
 
 -type question() :: list | space | encrypted | assessment
@@ -45,6 +45,8 @@
 -define(GLANCE, 5000).
 -define(LOOK, 60000).
 -define(REMOVE, 600000).
+%% How long a user's deletion waits for the lock, which a backup holds until just after its job ends.
+-define(BRIEF_WAIT, 5000).
 %% A change of protection may wait for several nodes that do not respond.
 -define(CHANGE, 300000).
 %% How old the space may be, and for how long what was wrong with a list is believed, in seconds.
@@ -257,7 +259,7 @@ delete(Backup) ->
 
 -spec delete(Backup :: binary(), this_node | all_nodes) -> ok | {error, rabbit_hot_backup_protocol:error()}.
 delete(Backup, Scope) ->
-    change(run("delete", Backup, ["--all-nodes" || Scope =:= all_nodes], ?REMOVE)).
+    change(run("delete", Backup, [retry_lock(?BRIEF_WAIT) | ["--all-nodes" || Scope =:= all_nodes]], ?REMOVE)).
 
 -spec prune([iodata()], pruning()) ->
           {ok, [rabbit_hot_backup_program:object()]}
@@ -266,12 +268,18 @@ delete(Backup, Scope) ->
 %% It concerns this node's own backups only.
 prune(Rules, dry_run) ->
     plan_prune(location(repository), Rules, rabbit_hot_backup_identity:current());
+prune(Rules, remove) ->
+    prune(Rules, {remove, ?BRIEF_WAIT});
 prune(Rules, {remove, LockPatience}) ->
-    Patience = ["--retry-lock=", integer_to_list(LockPatience div 1000)],
+    Patience = retry_lock(LockPatience),
     Result = rabbit_hot_backup_program:run(in_repository("prune") ++ own_backups() ++ [Patience | Rules],
                                            LockPatience + ?REMOVE),
     ok = changed(),
     Result.
+
+-spec retry_lock(Milliseconds :: non_neg_integer()) -> iodata().
+retry_lock(Milliseconds) ->
+    ["--retry-lock=", integer_to_list(Milliseconds div 1000)].
 
 -spec plan_prune(Location :: binary(), Rules :: [iodata()], rabbit_hot_backup_identity:identity() | none) ->
           {ok, [rabbit_hot_backup_program:object()]} | {error, rabbit_hot_backup_protocol:error()}.

@@ -49,6 +49,7 @@ void write_framed(const ArchiveArguments& arguments, Output& output) {
             {"backup", id}, {"name", archive.name() + ".tar"}, {"bytes", archive.bytes()}}));
         begun = true;
         archive.write([&](std::string_view bytes) { frames.write(bytes); });
+        pins.complete();  // the reader may kill this process as soon as it has the last frame
         frames.write_frame({});
         frames.write_frame(to_line(
             OrderedJson{{"message_type", "summary"}, {"backup", id}, {"bytes", archive.bytes()}}));
