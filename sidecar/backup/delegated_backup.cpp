@@ -2,6 +2,7 @@
 
 #include "erlang_port/plugin_error.hpp"
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/sleep.hpp"
 #include "sidecar/broker/fields.hpp"
 #include "sidecar/repository/open.hpp"
 
@@ -18,12 +19,13 @@ constexpr auto job_call_timeout = 15s;
 // The node's program has half a minute to accept, and as long to begin.
 constexpr auto job_start_timeout = 90s;
 constexpr auto job_poll_interval = 300ms;
+// For another backup, or another writer of the repository.
+constexpr std::chrono::milliseconds busy_timeout = 1h;
+// The node logs each refusal.
+constexpr auto busy_retry_interval = 5s;
 
 // What a function of rabbit_hot_backup says after `ok`.
-erlang::Term call_job_api(erlang::NodeConnection& connection, const std::string& function,
-                          erlang::Term argument, std::chrono::milliseconds patience) {
-    const auto answer =
-        connection.call("rabbit_hot_backup", function, {std::move(argument)}, patience);
+erlang::Term job_api_value(const erlang::NodeConnection& connection, const erlang::Term& answer) {
     const auto* tag = answer.element(0);
     const auto* value = answer.element(1);
     if (tag != nullptr && value != nullptr && tag->is_atom("ok")) {
@@ -34,6 +36,53 @@ erlang::Term call_job_api(erlang::NodeConnection& connection, const std::string&
     }
     throw Error(ErrorCode::failed, connection.node() + " has lost track of the backup job",
                 "The plugin was restarted. Check the broker's log.");
+}
+
+erlang::Term call_job_api(erlang::NodeConnection& connection, const std::string& function,
+                          erlang::Term argument, std::chrono::milliseconds patience) {
+    return job_api_value(connection, connection.call("rabbit_hot_backup", function,
+                                                     {std::move(argument)}, patience));
+}
+
+bool is_busy_answer(const erlang::Term& answer) {
+    const auto* value = answer.element(1);
+    const auto* error = value != nullptr ? value->as<erlang::Map>() : nullptr;
+    const auto* code = error != nullptr ? error->find("code") : nullptr;
+    return code != nullptr && code->is_atom("busy");
+}
+
+// Returns the job. A backup on another member shows only in a refusal.
+erlang::Term start_when_idle(erlang::NodeConnection& connection, const erlang::Term& options,
+                             const ProgressListener& listener) {
+    const auto deadline = std::chrono::steady_clock::now() + busy_timeout;
+    for (;;) {
+        const bool is_late = std::chrono::steady_clock::now() >= deadline;
+        auto pause = job_poll_interval;
+        if (is_late || connection.call("rabbit_hot_backup_jobs", "current", {}, job_call_timeout)
+                           .is_atom("none")) {
+            const auto answer =
+                connection.call("rabbit_hot_backup", "start_backup", {options}, job_start_timeout);
+            if (is_late || !is_busy_answer(answer)) {
+                return job_api_value(connection, answer);
+            }
+            pause = busy_retry_interval;
+        }
+        listener("waiting for the running backup", 0, 0);
+        sleep_interruptibly(pause);
+    }
+}
+
+erlang::Term schedule_options(erlang::NodeConnection& connection) {
+    const auto answer =
+        connection.call("rabbit_hot_backup_election", "options", {}, job_call_timeout);
+    const auto* scope = answer.as<erlang::Map>();
+    if (scope == nullptr) {
+        MapFields::throw_unexpected("answer", "options");
+    }
+    auto options = *scope;
+    options.pairs.emplace_back(erlang::atom("lock_patience"),
+                               erlang::integer(static_cast<std::uint64_t>(busy_timeout.count())));
+    return erlang::Term(std::move(options));
 }
 
 erlang::Term start_backup_options(const BackupRequest& request) {
@@ -119,6 +168,18 @@ void cancel_job(erlang::NodeOptions node, const erlang::Term& job) noexcept {
     }
 }
 
+BackupResult await_or_cancel(const erlang::NodeOptions& node, erlang::NodeConnection& connection,
+                             const erlang::Term& job, const ProgressListener& listener) {
+    try {
+        return await_job(connection, job, listener);
+    } catch (const Error& error) {
+        if (error.code() == ErrorCode::interrupted) {
+            cancel_job(node, job);
+        }
+        throw;
+    }
+}
+
 }  // namespace
 
 BackupResult delegate_backup(const erlang::NodeOptions& node, const BackupRequest& request,
@@ -126,16 +187,16 @@ BackupResult delegate_backup(const erlang::NodeOptions& node, const BackupReques
     erlang::NodeConnection connection(node);
     const auto job =
         call_job_api(connection, "start_backup", start_backup_options(request), job_start_timeout);
-    try {
-        auto result = await_job(connection, job, listener);
-        result.summary = open_repository(request.repository).read_manifest(result.id).summary();
-        return result;
-    } catch (const Error& error) {
-        if (error.code() == ErrorCode::interrupted) {
-            cancel_job(node, job);
-        }
-        throw;
-    }
+    auto result = await_or_cancel(node, connection, job, listener);
+    result.summary = open_repository(request.repository).read_manifest(result.id).summary();
+    return result;
+}
+
+std::string request_configured_backup(const erlang::NodeOptions& node,
+                                      const ProgressListener& listener) {
+    erlang::NodeConnection connection(node);
+    const auto job = start_when_idle(connection, schedule_options(connection), listener);
+    return await_or_cancel(node, connection, job, listener).id;
 }
 
 }  // namespace hot_backup

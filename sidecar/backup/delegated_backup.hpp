@@ -1,6 +1,6 @@
 // Delegated backup: `create` for nodes that use TLS distribution. Their connections are served by
 // Erlang processes, which do not run during the pause. So the node's own program, which is
-// connected through a pipe, creates the backup.
+// connected through a pipe, creates the backup. Readers of the message log request theirs likewise.
 #pragma once
 
 #include "erlang_port/node_connection.hpp"
@@ -15,5 +15,10 @@ namespace hot_backup {
 // the end. Error as of back_up(). Interrupted, the backup is cancelled.
 BackupResult delegate_backup(const erlang::NodeOptions& node, const BackupRequest& request,
                              const ProgressListener& listener);
+
+// Requests a backup with the repository and scope of the node's schedule, once no other backup
+// runs. Returns its ID. Errors and interruption as above.
+std::string request_configured_backup(const erlang::NodeOptions& node,
+                                      const ProgressListener& listener);
 
 }  // namespace hot_backup

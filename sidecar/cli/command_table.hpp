@@ -214,7 +214,8 @@ constexpr std::tuple command_table{
         .traits = [](const auto& arguments) -> CommandTraits {
             return {.prints_data = true,
                     .setup = arguments.directory.path.empty() ? RepositorySetup::locate
-                                                              : RepositorySetup::none};
+                                                              : RepositorySetup::none,
+                    .node = arguments.node};
         },
         .prepare = resolve_cluster_moment,
         .run = messages_command,
@@ -227,7 +228,9 @@ constexpr std::tuple command_table{
             "  sudo rabbitmq-hot-backup search order-1234 --queue orders --since \"2 hours ago\"\n",
         .bind = bind_search,
         .validate = validate_search,
-        .traits = query_traits,
+        .traits = [](const auto& arguments) -> CommandTraits {
+            return {.prints_data = true, .node = arguments.node};
+        },
         .run = search_command,
     },
     CommandEntry<ImportArguments>{

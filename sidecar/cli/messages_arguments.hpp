@@ -8,7 +8,13 @@
 
 namespace hot_backup {
 
+// The node whose message log a reader brings up to date.
+struct LogNodeArguments : NodeArguments {
+    bool given = false;  // by --node
+};
+
 struct MessagesArguments {
+    LogNodeArguments node;
     RepositoryArguments repository;
     BackupArguments backup;
     DirectoryArguments directory;
@@ -30,6 +36,7 @@ struct MessagesArguments {
 ExitCode messages_command(const MessagesArguments& arguments, Output& output);
 
 struct SearchArguments {
+    LogNodeArguments node;
     RepositoryArguments repository;
     PeriodArguments period;
     std::string source;

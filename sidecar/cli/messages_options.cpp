@@ -97,6 +97,7 @@ void bind_messages(CLI::App& command, MessagesArguments& arguments) {
                      "Read from a broker booted from the backup, not from the queue's files.");
     add_directory_source(command, arguments, add_sandbox(command, arguments.sandbox));
     add_messages_period(command, arguments);
+    add_log_node(command, arguments.node);
     add_allow_minority(command, arguments.allow_minority)
         ->excludes("--boot", "--serve", "--page", "--from-directory");
 }

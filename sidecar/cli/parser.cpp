@@ -161,6 +161,17 @@ CLI::Option* add_tags(CLI::App& command, const std::string& name, std::vector<st
         ->check(tag_problem);
 }
 
+void add_log_node(CLI::App& command, LogNodeArguments& node) {
+    command
+        .add_option(
+            "-n,--node", node.name,
+            "The node to ask for a backup if its message log has newer messages of the period. "
+            "Default: the local node, unless a repository is given.")
+        ->type_name("NODE")
+        ->each([&node](const std::string&) { node.given = true; });
+    add_connection(command, node.credentials);
+}
+
 void add_retry_lock(CLI::App& command, std::chrono::seconds& retry_lock) {
     add_duration(
         command, "--retry-lock", {1s, 0s, 24h, "0s to 1d", "30s or 5min"},

@@ -54,6 +54,7 @@ CLI::Option* add_duration(CLI::App& command, const std::string& name, const Dura
 // Repeatable; a value may have several, separated by commas.
 CLI::Option* add_tags(CLI::App& command, const std::string& name, std::vector<std::string>& tags,
                       const std::string& description);
+void add_log_node(CLI::App& command, LogNodeArguments& node);
 void add_retry_lock(CLI::App& command, std::chrono::seconds& retry_lock);
 std::vector<CLI::Option*> add_sandbox(CLI::App& command, SandboxArguments& sandbox);
 // --since and --until, after all other options of `restore`.

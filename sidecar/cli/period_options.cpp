@@ -96,6 +96,7 @@ void bind_search(CLI::App& command, SearchArguments& arguments) {
                     "Another repository that holds parts of a cluster's backups. Can be repeated.")
         ->type_name("DIR")
         ->allow_extra_args(false);
+    add_log_node(command, arguments.node);
 }
 
 void validate_search(const CLI::App&, SearchArguments& arguments) {

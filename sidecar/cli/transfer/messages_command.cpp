@@ -22,8 +22,8 @@ ExitCode messages_command(const MessagesArguments& arguments, Output& output) {
     if (arguments.has_period()) {
         return messages_of_period_command(arguments, output);
     }
-    const auto repositories =
-        open_cluster_repositories(arguments.repository, {arguments.backup.ids}, output);
+    const auto repositories = open_cluster_repositories(
+        arguments.repository, {arguments.backup.ids, arguments.node}, output);
     const auto id = choose_backup(repositories.front(), arguments.backup.id(), output);
     ReaderPins pins("messages", output, ReaderPins::Report::warning_only);
     if (!arguments.page && !arguments.serve) {

@@ -4,6 +4,7 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/reader_pins.hpp"
+#include "sidecar/cli/transfer/log_catch_up.hpp"
 #include "sidecar/cli/transfer/message_printer.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/transfer/source/period_queues.hpp"
@@ -12,10 +13,13 @@
 namespace hot_backup {
 
 ExitCode messages_of_period_command(const MessagesArguments& arguments, Output& output) {
-    const auto repositories = open_cluster_repositories(arguments.repository, {}, output);
+    const auto limits = catch_up_for_reading(arguments.repository, arguments.node, arguments.period,
+                                             arguments.backup.source, output);
+    const auto repositories =
+        open_cluster_repositories(arguments.repository, {.node = arguments.node}, output);
     const auto period = choose_period(
-        repositories.front(), arguments.period, arguments.backup.source,
-        [] { return RestoreDestination(); }, output);
+        repositories.front(), limits, arguments.backup.source, [] { return RestoreDestination(); },
+        output);
     ReaderPins pins("messages", output, ReaderPins::Report::warning_only);
     pins.add(repositories, period.all_backups());
     Selection selection;

@@ -8,6 +8,7 @@
 #include "sidecar/cli/restore_arguments.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/earlier_backup.hpp"
+#include "sidecar/cli/transfer/log_catch_up.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
 #include "sidecar/contents/foreign_storage.hpp"
@@ -232,6 +233,8 @@ RestoreResult restore_with_advice(const RestoreArguments& arguments, const Resto
 }  // namespace
 
 ExitCode restore_into_command(const RestoreArguments& arguments, Output& output) {
+    const auto request = restore_request(arguments, output);
+    const auto limits = catch_up_for_restore(arguments, request, output);
     RestoreEnvironment environment;
     environment.repositories = open_cluster_repositories(
         arguments.repository, {arguments.backup.ids, arguments.target.node()}, output);
@@ -245,14 +248,12 @@ ExitCode restore_into_command(const RestoreArguments& arguments, Output& output)
         return choose_backup_to_restore(repository, arguments.backup, destination, output);
     };
     environment.choose_period = [&] {
-        return choose_period(repository, arguments.period, arguments.backup.source, destination,
-                             output);
+        return choose_period(repository, limits, arguments.backup.source, destination, output);
     };
     environment.boot = [&](const BackupSet& backup, const Poll& poll) {
         return boot_backup(backup, arguments.sandbox, output, poll, arguments.target.node());
     };
 
-    const auto request = restore_request(arguments, output);
     RestorePrinter printer(request, output);
     const auto result = restore_with_advice(arguments, request, environment, printer);
     printer.print_summary(result);

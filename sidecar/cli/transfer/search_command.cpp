@@ -4,6 +4,7 @@
 #include "sidecar/cli/messages_arguments.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/reader_pins.hpp"
+#include "sidecar/cli/transfer/log_catch_up.hpp"
 #include "sidecar/transfer/source/message_search.hpp"
 
 #include <algorithm>
@@ -63,10 +64,13 @@ void throw_if_not_all_searched(const std::vector<Error>& errors) {
 }  // namespace
 
 ExitCode search_command(const SearchArguments& arguments, Output& output) {
-    const auto repositories = open_cluster_repositories(arguments.repository, {}, output);
+    const auto limits = catch_up_for_reading(arguments.repository, arguments.node, arguments.period,
+                                             arguments.source, output);
+    const auto repositories =
+        open_cluster_repositories(arguments.repository, {.node = arguments.node}, output);
     const auto period = choose_period(
-        repositories.front(), arguments.period, arguments.source,
-        [] { return RestoreDestination(); }, output);
+        repositories.front(), limits, arguments.source, [] { return RestoreDestination(); },
+        output);
     ReaderPins pins("search", output);
     pins.add(repositories, period.all_backups());
     PeriodSelection selection(

@@ -1,0 +1,164 @@
+#include "sidecar/cli/transfer/log_catch_up.hpp"
+
+#include "sidecar/backup/delegated_backup.hpp"
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/moment.hpp"
+#include "sidecar/cli/transfer/transfer_ends.hpp"
+#include "sidecar/repository/open.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
+#include "sidecar/storage/store_settings.hpp"
+
+#include <algorithm>
+#include <filesystem>
+
+namespace hot_backup {
+namespace {
+
+// A node whose log has messages of the period that the repository lacks.
+struct LogBacklog {
+    erlang::NodeOptions node;
+    Repository repository;
+    Timestamp last_backup;
+};
+
+// A plugin without the message log answers with an error.
+bool logs_into(erlang::NodeConnection& node, const std::string& location,
+               std::chrono::milliseconds timeout) {
+    const auto status = node.rpc("rabbit_hot_backup_message_log", "status", {}, timeout);
+    if (status.as<erlang::Map>() == nullptr) {
+        return false;
+    }
+    const auto answer = node.rpc("rabbit_hot_backup_settings", "repository", {}, timeout);
+    const auto* configured = answer.as<erlang::Binary>();
+    std::error_code error;
+    return configured != nullptr &&
+           (is_same_location(configured->bytes, location) ||
+            std::filesystem::equivalent(configured->bytes, location, error));
+}
+
+// The node's newest backup, provided that one of its backups has a slice.
+std::optional<BackupOrigin> newest_if_logged(const Repository& repository,
+                                             const std::string& node) {
+    std::optional<BackupOrigin> newest;
+    const auto ids = repository.list();
+    for (auto id = ids.rbegin(); id != ids.rend(); ++id) {
+        throw_if_interrupted();
+        try {
+            if (const auto origin = origin_in_manifest(repository, *id); origin.is_of(node)) {
+                newest = newest.value_or(origin);
+                if (origin.message_log) {
+                    return newest;
+                }
+            }
+        } catch (const Error&) {
+            continue;  // the reader reports it
+        }
+    }
+    return std::nullopt;
+}
+
+std::optional<LogBacklog> find_log_backlog(const erlang::NodeOptions& node,
+                                           const std::string& location,
+                                           const PeriodArguments& period,
+                                           const std::string& source) {
+    erlang::NodeConnection connection(node);
+    if (!logs_into(connection, location, node.timeout)) {
+        return std::nullopt;
+    }
+    auto repository = open_repository(location);
+    const auto newest = newest_if_logged(repository, connection.node());
+    if (!newest || !newest->matches(source) || (period.until && *period.until <= newest->instant)) {
+        return std::nullopt;
+    }
+    return LogBacklog{node, std::move(repository), newest->instant};
+}
+
+void warn_of_failed_catch_up(const Error& error, Output& output) {
+    output.warning("cannot back up the newest messages of the message log: " +
+                   printable(error.what()));
+}
+
+PeriodArguments store_log_backlog(const LogBacklog& backlog, PeriodArguments period,
+                                  Output& output) {
+    output.note("creating a backup, because the repository has the message log only up to " +
+                moment_text(backlog.last_backup));
+    try {
+        const auto id = request_configured_backup(
+            backlog.node, [&](std::string_view phase, std::uint64_t done, std::uint64_t total) {
+                output.progress("backup: " + std::string(phase), done, total);
+            });
+        const auto& repository = backlog.repository;
+        refresh_listing(repository.file_system(), repository.directory());
+        const auto instant = instant_of(repository, id);
+        output.message(
+            {{"message_type", "log_backup"}, {"backup", id}, {"instant", to_text(instant)}});
+        period.until = period.until.value_or(std::max(instant, period.since.value_or(instant)));
+    } catch (const Error& error) {
+        throw_if_interrupted();
+        warn_of_failed_catch_up(error, output);
+    }
+    return period;
+}
+
+// What the real run will store is neither a gap nor an error.
+PeriodArguments announce_log_backlog(const LogBacklog& backlog, PeriodArguments period,
+                                     Output& output) {
+    output.note(
+        "the restore will first create a backup, to include the newest messages of the "
+        "message log. This dry run ends at the last backup, " +
+        moment_text(backlog.last_backup));
+    output.message(
+        {{"message_type", "log_backup_needed"}, {"instant", to_text(backlog.last_backup)}});
+    period.until = backlog.last_backup;
+    period.since = std::min(period.since, period.until);
+    return period;
+}
+
+}  // namespace
+
+PeriodArguments catch_up_for_reading(const RepositoryArguments& repository,
+                                     const LogNodeArguments& node, const PeriodArguments& period,
+                                     const std::string& source, Output& output) {
+    if (repository.given && !node.given) {
+        return period;
+    }
+    std::optional<LogBacklog> backlog;
+    try {
+        if (const auto access = node.given ? node_access(node.credentials, node.name)
+                                           : local_node_access(node.credentials, node.name)) {
+            backlog = find_log_backlog(*access, repository.path, period, source);
+        }
+    } catch (const Error& error) {
+        throw_if_interrupted();
+        if (node.given) {
+            warn_of_failed_catch_up(error, output);
+        }
+    }
+    return backlog ? store_log_backlog(*backlog, period, output) : period;
+}
+
+PeriodArguments catch_up_for_restore(const RestoreArguments& arguments,
+                                     const RestoreRequest& request, Output& output) {
+    const auto& period = arguments.period;
+    const auto& target = arguments.target;
+    if (!request.period || target.amqp) {
+        return period;
+    }
+    std::optional<LogBacklog> backlog;
+    try {
+        backlog = find_log_backlog(node_access(target.credentials, target.node().name),
+                                   arguments.repository.path, period, arguments.backup.source);
+    } catch (const Error&) {
+        throw_if_interrupted();  // the restore itself reports a node or repository that is unusable
+    }
+    if (!backlog || find_interrupted_period(request, backlog->repository,
+                                            connect_to_target(target)->identity().cluster,
+                                            [](const std::string&) {})) {
+        return period;
+    }
+    return arguments.dry_run ? announce_log_backlog(*backlog, period, output)
+                             : store_log_backlog(*backlog, period, output);
+}
+
+}  // namespace hot_backup

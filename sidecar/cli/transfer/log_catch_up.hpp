@@ -1,0 +1,23 @@
+// Log catch-up: the message log reaches the repository only with a backup. So a command whose
+// period ends after the newest backup first asks the node for another one.
+//
+// Both functions return the period to read: an open one ends at the new backup. A failed backup is
+// a warning. Call them before open_cluster_repositories(), whose view of the backups is fixed.
+#pragma once
+
+#include "sidecar/cli/messages_arguments.hpp"
+#include "sidecar/cli/restore_arguments.hpp"
+
+namespace hot_backup {
+
+// For `search` and `messages`. Without --node, only if the repository is the local node's by
+// default.
+PeriodArguments catch_up_for_reading(const RepositoryArguments& repository,
+                                     const LogNodeArguments& node, const PeriodArguments& period,
+                                     const std::string& source, Output& output);
+
+// A resumed restore keeps its backups. A dry run creates none, and ends at the newest backup.
+PeriodArguments catch_up_for_restore(const RestoreArguments& arguments,
+                                     const RestoreRequest& request, Output& output);
+
+}  // namespace hot_backup
