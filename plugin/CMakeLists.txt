@@ -100,7 +100,7 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
 # templates become one.
 set(plugin_www ${plugin_directory}/priv/www)
 set(page_scripts)
-foreach(part format requests advice listing jobs findings chart timeline pages sections restoring copies history filter messages settings actions hot-backup)
+foreach(part format requests advice listing jobs findings chart timeline pages sections restoring copies history replay filter messages settings actions hot-backup)
     list(APPEND page_scripts ${CMAKE_CURRENT_SOURCE_DIR}/page/${part}.js)
 endforeach()
 file(GLOB page_templates CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/page/templates/*.ejs)

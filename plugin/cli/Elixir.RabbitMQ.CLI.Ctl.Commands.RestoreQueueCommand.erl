@@ -7,9 +7,13 @@
          merge_defaults/2, validate/2, banner/2, run/2, output/2]).
 
 -spec extra_options() -> [{Key :: atom(), boolean | string, Usage :: binary(), Help :: binary()}].
-%% Keys of rabbit_hot_backup_restore_options that version 1.0.0 of the plugin would ignore.
+%% Keys of rabbit_hot_backup_restore_options that an older version of the plugin would ignore.
 extra_options() ->
-    [{allow_eviction, boolean, <<"--allow-eviction">>,
+    [{since, string, <<"--since <time>">>, <<"replay the messages of the period that begins at this time">>},
+     {until, string, <<"--until <time>">>, <<"the end of that period; default: now">>},
+     {as_of, string, <<"--as-of <time>">>,
+      <<"restore a quorum queue as it was at this time, from the message log">>},
+     {allow_eviction, boolean, <<"--allow-eviction">>,
       <<"restore even if the queue's limits would drop live messages">>},
      {allow_minority, boolean, <<"--allow-minority">>,
       <<"read a quorum queue or stream from a minority of its members">>},
@@ -81,15 +85,25 @@ run([Queue], #{vhost := VHost, backup := Backup, missing := Missing, append := A
     Selection = (maps:with([at, as, source, missing | Extra], Options))#{
                   queues => [queue_argument(VHost, Queue)],
                   if_empty => not (Missing orelse Append)},
-    case Extra =/= [] andalso rabbit_hot_backup_cli:call(Options, code, which,
-                                                         [rabbit_hot_backup_restore_options]) of
-        {answer, non_existing} ->
+    case unknown_options(Extra, Options) of
+        [Unknown | _] ->
             rabbit_hot_backup_cli:failure(rabbit_hot_backup_protocol:error(
-                unsupported, "the node does not support the option ~ts", [hd(Extra)],
+                unsupported, "the node does not support the option ~ts", [Unknown],
                 "Enable or upgrade the plugin rabbitmq_hot_backup there."));
-        _ ->
+        [] ->
             rabbit_hot_backup_cli:start(Options, start_restore,
                                         [Backup, Selection, rabbit_hot_backup_cli:actor()])
+    end.
+
+-spec unknown_options([atom()], rabbit_hot_backup_cli:options()) -> [atom()].
+unknown_options([], _) ->
+    [];
+unknown_options(Keys, Options) ->
+    case rabbit_hot_backup_cli:call(Options, rabbit_hot_backup_restore_options, types, []) of
+        {answer, Types} -> Keys -- maps:keys(Types);
+        {error, _, _} -> Keys;
+        %% The next call reports a node that is down.
+        {badrpc, _} -> []
     end.
 
 -spec queue_argument(VHost :: binary(), Pattern :: binary()) -> binary().
@@ -105,16 +119,20 @@ queue_argument(VHost, Pattern) ->
 output({ok, Job}, Options) ->
     case rabbit_hot_backup_cli:is_json(Options) of
         true -> {ok, rabbit_hot_backup_cli:json(Job)};
-        false -> {ok, iolist_to_binary(report(Job))}
+        false -> {ok, iolist_to_binary(report(Job, Options))}
     end;
 output(Other, Options) ->
     'Elixir.RabbitMQ.CLI.DefaultOutput':output(Other, Options).
 
--spec report(map()) -> iodata().
+-spec report(map(), rabbit_hot_backup_cli:options()) -> iodata().
 report(#{state := done, result := #{<<"backup">> := Backup, <<"messages">> := Messages,
-                                    <<"warnings">> := Warnings, <<"source">> := Source}}) ->
+                                    <<"warnings">> := Warnings, <<"source">> := Source}}, Options) ->
+    From = case rabbit_hot_backup_restore_options:has_period(maps:with([since, as_of], Options)) of
+               true -> "the backups";
+               false -> ["backup ", Backup]
+           end,
     [[["WARNING: ", Warning, "\n"] || Warning <- Warnings],
-     "Restored ", integer_to_list(Messages), " message", ["s" || Messages =/= 1], " from backup ",
-     Backup, " of ", maps:values(maps:with([<<"node">>, <<"cluster">>], Source))];
-report(#{id := Id}) ->
+     "Restored ", integer_to_list(Messages), " message", ["s" || Messages =/= 1], " from ",
+     From, " of ", maps:values(maps:with([<<"node">>, <<"cluster">>], Source))];
+report(#{id := Id}, _) ->
     ["Job ", integer_to_list(Id), " was started; see `rabbitmqctl hot_backup_status`"].

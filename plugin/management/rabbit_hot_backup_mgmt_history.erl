@@ -48,6 +48,7 @@ history(VHost, Name) ->
         {ok, Objects} ->
             {ok, (gaps(Objects))#{depths => of_type(<<"depth">>, Objects),
                                   falls => of_type(<<"fall">>, Objects),
+                                  message_log => hd([Log || #{<<"message_log">> := Log} <- Objects] ++ [null]),
                                   present_messages => live_depth({VHost, Name})}};
         {error, Error} ->
             {error, Error}

@@ -60,19 +60,30 @@ of_backup(Name, Backup, Request) ->
               rabbit_hot_backup_mgmt_resource:request()) -> reply().
 restore(Name, Repository, Backup, #{body := Body, actor := Actor, bindings := #{id := Id}, query := Query}) ->
     At = rabbit_hot_backup_mgmt_page:text(<<"at">>, Query, <<>>),
-    Origin = #{repository => Repository, was_latest => {Id, At} =:= {<<"latest">>, <<>>}},
-    case {Name, selection(Body)} of
-        {plan, {ok, Selection}} ->
-            case rabbit_hot_backup:plan_restore(Backup, maps:merge(Selection, Origin)) of
-                {ok, Objects} -> {ok, rabbit_hot_backup_json:report(Objects)};
-                {error, Error} -> {error, Error}
+    WasLatest = {Id, At} =:= {<<"latest">>, <<>>},
+    case selection(Body) of
+        {ok, Fields} ->
+            Selection = Fields#{repository => Repository},
+            case rabbit_hot_backup_restore_options:has_period(Selection) of
+                false -> run_restore(Name, Backup, Selection#{was_latest => WasLatest}, Actor);
+                true when WasLatest -> run_restore(Name, Id, Selection, Actor);
+                true -> {error, rabbit_hot_backup_protocol:error(
+                                  usage, "\"since\" and \"as_of\" cannot be combined with a backup ID or \"at\"",
+                                  [], "Use the ID latest: the times select the backups.")}
             end;
-        {restore, {ok, Selection}} ->
-            rabbit_hot_backup_mgmt_reply:started(
-              rabbit_hot_backup:start_restore(Backup, maps:merge(Selection, Origin), Actor));
-        {_, {error, Error}} ->
+        {error, Error} ->
             {error, Error}
     end.
+
+-spec run_restore(plan | restore, Backup :: binary(), rabbit_hot_backup:selection(),
+                  rabbit_hot_backup_jobs:actor()) -> reply().
+run_restore(plan, Backup, Selection, _) ->
+    case rabbit_hot_backup:plan_restore(Backup, Selection) of
+        {ok, Objects} -> {ok, rabbit_hot_backup_json:report(Objects)};
+        {error, Error} -> {error, Error}
+    end;
+run_restore(restore, Backup, Selection, Actor) ->
+    rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_restore(Backup, Selection, Actor)).
 
 -spec selection(map()) ->
           {ok, rabbit_hot_backup:selection()} | {error, rabbit_hot_backup_protocol:error()}.

@@ -197,6 +197,9 @@ var actions = {
     plan_queue: function() {
         return plan_queue(page);
     },
+    plan_replay: function() {
+        return plan_replay(page);
+    },
     choose_backup: function(column) {
         choose_backup(page, column.getAttribute('data-backup'));
     },
@@ -298,6 +301,7 @@ function listen() {
     listen_to_sections();
     listen_to_restore();
     listen_to_queue_page();
+    listen_to_replay();
     listen_to_messages();
     listen_to_settings();
     $(document).on('click', '#main [data-action], .form-popup-warn [data-action]', function(event) {

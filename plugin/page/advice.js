@@ -14,6 +14,7 @@ var page_words = [
     [/ \((?:--)?rate[-_]limit\)/g, ' ("Rate limit" under Settings)'],
     [/use --transient(?: or set hot_backup\.transient_messages = true)?/, 'set "Transient messages" to "include" under Settings'],
     [/--allow-eviction accepts/, '"Allow eviction" in the dry run accepts'],
+    [/--since must be earlier than --until/, '"From" must be earlier than "Until"'],
     [/use --allow-minority \(.*?\)/, 'select "Allow minority" under "Restore queues"'],
     [/ with --new-repository: .*$/, '.'],
     [/, or pass --allow-missing \S+ to /g, ', or '],

@@ -1,4 +1,4 @@
-// The message filter of the page that browses a queue.
+// The message filter of the page that browses a queue, and of a replay.
 
 // The filled-in fields, as the API takes them. A text area has one value on each line.
 function read_filter() {

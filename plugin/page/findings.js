@@ -57,6 +57,12 @@ function finding_text(finding) {
         return 'this data also has backups on another timeline; the newest is ' + origin_text(finding);
     case 'candidate':
         return 'possible match: ' + origin_text(finding);
+    case 'log_backup':
+        return 'backup ' + finding.backup + ' was created to include the newest messages';
+    case 'period':
+        return finding.since === finding.until ? 'as it was at ' + fmt_time(finding.since) :
+            'period from ' + fmt_time(finding.since) + ' to ' +
+                (finding.until ? fmt_time(finding.until) : 'the last backup');
     case 'blocked':
         return 'the broker temporarily blocked publishing because of an alarm: ' +
             fmt_value(finding.alarms);
@@ -141,7 +147,8 @@ function other_warnings(report) {
     var plan = plan_of(report.findings || []);
     var listed = plan.left_out.concat(plan.changed, plan.short_lived);
     return ((report.result || {}).warnings || []).filter(function(warning) {
-        return !listed.some(function(finding) { return warning.endsWith(': ' + finding.reason); });
+        return !listed.some(function(finding) { return warning.endsWith(': ' + finding.reason); }) &&
+            !plan.not_restored.some(function(finding) { return warning === finding.reason; });
     });
 }
 
@@ -158,7 +165,8 @@ function plan_of(lines) {
     return {queues: of_type('queue'), left_out: of_type('left_out'), changed: of_type('changed'),
             short_lived: of_type('short_lived'), delayed: of_type('delayed'),
             missing: of_state('missing'), differing: of_state('differs'),
-            withheld: of_state('withheld'),
+            withheld: of_state('withheld'), not_restored: of_type('not_restored'),
+            backup_needed: of_type('log_backup_needed')[0],
             evicts: of_type('eviction').some(function(queue) { return queue.present_messages > 0; })};
 }
 

@@ -20,6 +20,7 @@ function add_queue_section() {
                 leaving: new AbortController()};
     }
     var section = $(templates.queue_section(queue_section_view(page)).trim());
+    section.find('.hb-part').each(function() { this.hb_markup = this.innerHTML; });
     var last = $('#main input[name=mode]').filter('[value=delete], [value=purge]').last()
         .closest('.section, .section-hidden');
     if (last.length > 0) {
@@ -54,7 +55,7 @@ function load_restore_job(section) {
 
 function load_queue_section(section) {
     // The management UI reloads the whole page after 200 refreshes without interaction.
-    if (section.choice || section.plan || section.job) update_counter = 0;
+    if (section.choice || section.edited || section.plan || section.job) update_counter = 0;
     return load_restore_job(section).then(function() {
         return section.opened.history && load_history(section);
     }).then(function() {

@@ -119,6 +119,6 @@ function listen_to_messages() {
         refresh();
     });
     $(document).on('keydown', 'input[data-filter], #hb-from', function(event) {
-        if (event.key === 'Enter') document.getElementById('hb-look').click();
+        if (event.key === 'Enter') $('#hb-look, [data-action=plan_replay]')[0].click();
     });
 }

@@ -23,6 +23,10 @@ function source_path(restore, rest) {
     return (restore.copy ? path_of_copy(restore.id) : path_of(restore.id)) + rest;
 }
 
+function restore_path(restore, selection) {
+    return is_replay(selection) ? path_of('latest', '/restore') : source_path(restore, '/restore');
+}
+
 function load_restore(restore) {
     var paths = {status: '/status'};
     if (restore.job) paths.job = '/jobs/' + restore.job;
@@ -133,7 +137,7 @@ function plan_selection(restore, selection) {
     return dry_run(restore, selection).then(function(all) {
         if (!all) return undefined;
         // The missing messages alone may fit into a queue that all of them would overflow.
-        var compare = all.evicts && present_messages(all.queues, selection) > 0;
+        var compare = (all.evicts || is_replay(selection)) && present_messages(all.queues, selection) > 0;
         return Promise.resolve(compare && dry_run(restore, selection, {missing: true})).then(function(missing) {
             restore.plan = {all: all, missing: missing || all};
             restore.selection = selection;
@@ -145,7 +149,7 @@ function plan_selection(restore, selection) {
 // Undefined after a complaint. A dry run that refuses an eviction is repeated, to get its plan.
 function dry_run(restore, selection, options) {
     var body = Object.assign({}, selection, options);
-    return request('POST', source_path(restore, '/restore/plan'), body).then(function(answer) {
+    return request('POST', restore_path(restore, selection) + '/plan', body).then(function(answer) {
         if (!answer.ok && !body.allow_eviction && /--allow-eviction/.test(answer.error.message)) {
             return dry_run(restore, body, {allow_eviction: true});
         }
@@ -168,7 +172,7 @@ function planned_text(queue, selection) {
     if (selection.messages) {
         return fmt_plural(selection.messages.split(',').length, 'message', 'messages');
     }
-    if (filter_criteria(selection).length > 0) return 'all matching messages';
+    if (filter_criteria(selection).length > 0 && !is_replay(selection)) return 'all matching messages';
     return is_number(queue.expected_messages) ?
         (queue.estimated ? 'about ' : '') + fmt_plural(queue.expected_messages, 'message', 'messages') :
         'an unknown number of messages';
@@ -193,7 +197,7 @@ function start_restore(restore) {
                                        'can create duplicates. Restore anyway?')) {
         return undefined;
     }
-    return send('POST', source_path(restore, '/restore'), selection).then(function(answer) {
+    return send('POST', restore_path(restore, selection), selection).then(function(answer) {
         if (!answer.ok) return;
         restore.job = answer.body.id;
         restore.target = only_target(restore);

@@ -52,7 +52,7 @@ function fill_settings(drawn) {
 function wanted_value(setting, text) {
     if (text === setting_text(setting.default)) return null;
     if (text !== '') return text;
-    if (/schedule$|^copy_to$|keep_tag$/.test(setting.name)) return 'none';
+    if (/schedule$|^copy_to$|keep_tag$|^message_log\.queues$/.test(setting.name)) return 'none';
     return /(^|\.)retention\./.test(setting.name) ? 0 : null;
 }
 
@@ -106,7 +106,7 @@ function save_settings() {
 var features = {
     'scheduled backups': /^schedule$/, 'scheduled restore drills': /^drill\.schedule$/,
     'retention': /^retention\.(?!keep_tag)/, 'off-site copies': /^copy_to$/,
-    'off-site retention': /^copy_to\.retention\.(?!keep_tag)/
+    'the message log': /^message_log\.queues$/, 'off-site retention': /^copy_to\.retention\.(?!keep_tag)/
 };
 
 function is_on(value) {

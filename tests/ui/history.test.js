@@ -1,10 +1,12 @@
-// The section Backups on the page of a queue, and the deleted queues on the list of backups.
+// The section Backups on the page of a queue with its replay, and the deleted queues on the list of backups.
 'use strict';
 
 const assert = require('node:assert/strict');
+const {randomBytes} = require('node:crypto');
 const {after, before, test} = require('node:test');
 const {Broker} = require('./broker.js');
-const {assert_no_complaints, launch, Session} = require('./browser.js');
+const {assert_no_complaints, launch, patience, Session} = require('./browser.js');
+const {until} = require('./until.js');
 
 const odd = '<img src=x onerror=alert(1)> a/b%2F&';
 const backups = [];
@@ -145,6 +147,162 @@ test('the restore that history recommends works for a deleted queue', async () =
                                   {queues: ['//orders'], missing: true});
     await broker.finished(id);
     assert.equal(await broker.messagesIn('/', 'orders'), 24);
+});
+
+// ---------------------------------------------------------------------------------------------
+// The message log
+
+// Publishes and consumes, so that no backup has these messages in the queue.
+async function pass_through(queue, ...bodies) {
+    await publish(queue, ...bodies);
+    assert.deepEqual(await consume(queue), bodies);
+}
+
+async function publish(queue, ...bodies) {
+    for (const payload of bodies) {
+        await broker.api('POST', '/exchanges/%2F/amq.default/publish',
+                         {properties: {delivery_mode: 2}, routing_key: queue, payload, payload_encoding: 'string'});
+    }
+}
+
+async function consume(queue) {
+    const got = await broker.api('POST', `/queues/%2F/${queue}/get`,
+                                 {count: 100, ackmode: 'ack_requeue_false', encoding: 'auto'});
+    return got.map(message => message.payload);
+}
+
+// A whole second, as the form takes it, between all that has happened and all that follows.
+async function next_second() {
+    const time = Math.ceil((Date.now() + 1) / 1000) * 1000;
+    await until('the next second', patience, () => Date.now() > time);
+    return new Date(time).toISOString();
+}
+
+function fill_time(key, time) {
+    return admin.page.fill(`#hb-replay-${key}`, time.slice(0, 19).replace(/:00$/, ''));
+}
+
+async function backup_count() {
+    return (await broker.backups()).length;
+}
+
+function log_test(name, body) {
+    test(name, async context => {
+        const {rabbitmq_version: version} = await broker.api('GET', '/overview');
+        if (/^3\.(\d|1[0-2])\./.test(version)) return context.skip('the message log needs RabbitMQ 3.13');
+        await body();
+        assert_no_complaints(admin);
+    });
+}
+
+async function set_log_pattern(pattern) {
+    await admin.openList();
+    await admin.page.fill('[name="message_log.queues"]', pattern);
+    await admin.button('save_settings').click();
+    await admin.see('Settings saved.');
+}
+
+log_test('a replay up to now creates a backup, which its dry run only announces', async () => {
+    await set_log_pattern('^logged');
+    await broker.addQueue('/', 'logged');
+    await broker.addQueue('/', 'logged.quorum', 0, 'quorum');
+    await broker.backUp();
+    const since = await next_second();
+    await pass_through('logged', 'invoice 1', 'ping', 'invoice 2');
+    await broker.backUp();
+    await pass_through('logged', 'invoice 3');
+    const count = await backup_count();
+
+    await open_queue(admin, 'logged');
+    await admin.see(/The backups cover .* UTC to .* UTC, without gaps\./);
+    assert.equal(await admin.page.locator('[name=hb-replay-mode]').count(), 0);
+    await admin.button('plan_replay').click();
+    await admin.page.locator('.form-popup-warn').getByText(/A time is missing/).waitFor();
+    await admin.page.click('.form-popup-warn span');
+    await fill_time('since', since);
+    await admin.button('plan_replay').click();
+    await admin.see(/3 messages\s+into classic queue logged in/);
+    await admin.page.fill('#hb-replay-as', 'replayed');
+    await admin.button('restore').waitFor({state: 'detached'});
+    await admin.page.fill('#hb-grep', 'invoice');
+    await admin.page.press('#hb-grep', 'Enter');
+    await admin.see(/2 messages\s+into classic queue replayed in/);
+    await admin.see('until the start of the replay (contains: invoice).');
+    await admin.see('A backup will be created first');
+    await screenshot('ui-replay', '#hb-queue');
+    assert.equal(await backup_count(), count);
+
+    await restore_now(3);
+    assert.doesNotMatch(await admin.text('#hb-queue'), /unknown finding|create a backup first/);
+    assert.deepEqual(await consume('replayed'), ['invoice 1', 'invoice 2', 'invoice 3']);
+    assert.equal(await backup_count(), count + 1);
+    assert.equal(await admin.page.inputValue('#hb-grep'), 'invoice');
+    await assert.rejects(broker.api('POST', `/hot-backup/backups/${backups[0]}/restore`, {all: true, since}),
+                         / 400 .*cannot be combined/);
+});
+
+log_test('a quorum queue is restored as it was after the last backup', async () => {
+    await pass_through('logged.quorum', 'before');
+    await publish('logged.quorum', 'first', 'second');
+    const time = await next_second();
+    await consume('logged.quorum');
+    await pass_through('logged.quorum', 'after');
+    await open_queue(admin, 'logged.quorum');
+    await admin.page.check('#hb-replay [value=instant]');
+    await fill_time('as_of', time);
+    await admin.button('plan_replay').click();
+    await restore_now(2);
+    assert.deepEqual(await consume('logged.quorum'), ['first', 'second']);
+
+    // The repository has that time now.
+    const count = await backup_count();
+    assert.match(await broker.rabbitmqctl('restore_queue', 'logged.quorum', '--as-of', time, '--as', 'then'),
+                 /Restored 2 messages from the backups of /);
+    assert.equal(await backup_count(), count);
+});
+
+log_test('a replay waits for a running backup, and continues if its own fails', async () => {
+    const since = await next_second();
+    await pass_through('logged', 'stored');
+    await broker.backUp();
+    await broker.api('PUT', '/hot-backup/settings', {rate_limit: 1000});
+    const other = await broker.api('POST', '/hot-backup/backups', {full: true});
+    const {id} = await broker.api('POST', '/hot-backup/backups/latest/restore',
+                                  {queues: ['//logged'], since, as: 'replayed'});
+    await until('the replay to wait', patience, async () =>
+        /waiting for the running backup/.test((await broker.api('GET', `/hot-backup/jobs/${id}`)).phase));
+    // Too much for the replay's own backup to finish at this rate.
+    await publish('then', randomBytes(500_000).toString('base64'));
+    await broker.api('DELETE', `/hot-backup/jobs/${other.id}`);
+    const own = await until('its backup', patience, async () => (await broker.api('GET', '/hot-backup/jobs'))
+        .find(job => job.kind === 'backup' && job.id > id));
+    await broker.api('DELETE', `/hot-backup/jobs/${own.id}`);
+    await broker.api('PUT', '/hot-backup/settings', {rate_limit: null});
+    assert.match((await broker.finished(id)).result.warnings[0], /^cannot back up the newest messages/);
+    assert.deepEqual(await consume('replayed'), ['stored']);
+});
+
+log_test('a gap is shown before, in the dry run and in the result', async () => {
+    const since = await next_second();
+    await pass_through('logged', 'before');
+    await broker.backUp();
+    await pass_through('logged', 'lost');
+    await broker.api('DELETE', `/hot-backup/backups/${await broker.backUp()}`);
+    await pass_through('logged', 'after');
+    await broker.backUp();
+
+    await open_queue(admin, 'logged');
+    await admin.see(/The backups cover .* with 1 gap:/);
+    await fill_time('since', since);
+    await fill_time('until', await next_second());
+    await admin.button('plan_replay').click();
+    await admin.see('Will be incomplete');
+    const gaps = admin.page.locator('#hb-queue').getByText(/may lack consumed messages from/);
+    assert.equal(await gaps.count(), 1);
+    await admin.button('restore').click();
+    await admin.outcome('restore', 'failed').locator('.status-red:text-is("incomplete")').waitFor();
+    assert.equal(await gaps.count(), 1);
+    assert.deepEqual(await consume('logged'), ['before', 'after']);
 });
 
 test('other users get no section', async () => {

@@ -178,13 +178,14 @@ start_restore(Backup, Selection, Actor) ->
 
 -spec plan_restore(Backup :: binary(), selection()) ->
           {ok, [rabbit_hot_backup_program:object()]} | {error, error()}.
-%% What start_restore/3 would do: the objects that a dry run prints.
+%% What start_restore/3 would do: the objects that a dry run prints. A period with gaps still has a
+%% plan, which lists them.
 plan_restore(Backup, Selection) ->
-    case check_request(Backup, Selection) of
-        ok -> rabbit_hot_backup_program:run(
-                restore_arguments(Backup, Selection)
-                ++ ["--repository", repository(Selection), "--dry-run"], ?PLAN);
-        {error, Error} -> {error, Error}
+    Arguments = restore_arguments(Backup, Selection) ++ ["--repository", repository(Selection), "--dry-run"],
+    case {check_request(Backup, Selection), rabbit_hot_backup_restore_options:has_period(Selection)} of
+        {ok, true} -> rabbit_hot_backup_program:run_to_summary(Arguments, ?PLAN);
+        {ok, false} -> rabbit_hot_backup_program:run(Arguments, ?PLAN);
+        {{error, Error}, _} -> {error, Error}
     end.
 
 -spec start_task(verify | drill | restore, selection(), Backup :: binary(),

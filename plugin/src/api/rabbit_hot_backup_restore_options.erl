@@ -2,7 +2,7 @@
 %% program its arguments. No option names a file.
 -module(rabbit_hot_backup_restore_options).
 
--export([types/0, filter_types/0, check_filter/1, arguments/1, describe/1]).
+-export([types/0, filter_types/0, has_period/1, check_filter/1, arguments/1, describe/1]).
 
 -export_type([selection/0]).
 
@@ -23,6 +23,9 @@ scope() ->
      {via_exchange, flag_or_text, "--via-exchange"},
      {to_origin, boolean, "--to-origin"},
      {at, text, "--at"},
+     {since, text, "--since"},
+     {until, text, "--until"},
+     {as_of, text, "--as-of"},
      {source, text, "--source"},
      {queue_type, text, "--queue-type"},
      {all, boolean, "--all"},
@@ -70,6 +73,11 @@ filter_types() ->
 -spec types([row()]) -> #{atom() => atom()}.
 types(Rows) ->
     maps:from_list([{Key, Type} || {Key, Type, _} <- Rows]).
+
+-spec has_period(selection()) -> boolean().
+%% Whether times select the backups, instead of an ID.
+has_period(Selection) ->
+    is_map_key(since, Selection) orelse is_map_key(as_of, Selection).
 
 -spec check_filter(selection()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
 %% Rejects what arguments cannot express: without any --only-id, all messages are selected.

@@ -6,7 +6,7 @@
 -module(rabbit_hot_backup_program).
 
 -export([check_id/1]).
--export([run/2, run_all/3, print/2]).
+-export([run/2, run_to_summary/2, run_all/3, print/2]).
 -export([start/1, tell/2, received/2, error_of/1, exited/1, interrupt/1, leave/2, kill/1]).
 -export([start_for_bytes/1, ask/1, receive_bytes/2]).
 
@@ -56,6 +56,22 @@ run(Arguments, Milliseconds) ->
         {ok, Objects} -> {ok, Objects};
         {error, Error, _} -> {error, Error};
         {late, _} -> {error, not_in_time()}
+    end.
+
+-spec run_to_summary([iodata()], Milliseconds :: pos_integer()) ->
+          {ok, [object()]} | {error, rabbit_hot_backup_protocol:error()}.
+%% Like run/2, but ignores an error after the summary, which only repeats the findings.
+run_to_summary(Arguments, Milliseconds) ->
+    case run_all(Arguments, Milliseconds, Milliseconds) of
+        {ok, Objects} ->
+            {ok, Objects};
+        {error, Error, Objects} ->
+            case lists:reverse(Objects) of
+                [#{<<"message_type">> := <<"summary">>} | _] -> {ok, Objects};
+                _ -> {error, Error}
+            end;
+        {late, _} ->
+            {error, not_in_time()}
     end.
 
 -spec run_all([iodata()], FirstLine :: pos_integer(), Milliseconds :: pos_integer()) -> result().
