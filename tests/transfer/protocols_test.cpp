@@ -149,6 +149,9 @@ TEST_CASE("a Celery worker runs every task from before the backup exactly once")
     };
     harness::wait_for("the worker", 2min,
                       [&] { return !worker.running() || done().size() >= restored; });
+    // A child runs the task, and the main process acknowledges it later, unless it is shutting
+    // down.
+    CHECK_NOTHROW(await_depth(broker, "celery", 0));
     worker.signal(SIGTERM);
     INFO(worker.wait().error_output);
     std::multiset<std::size_t> each_once;

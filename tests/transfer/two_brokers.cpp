@@ -210,6 +210,22 @@ std::size_t count(const harness::Broker& broker, const std::string& vhost,
     return ready.element(1)->as_unsigned().value();
 }
 
+void await_depth(const harness::Broker& broker, const std::string& queue, std::size_t messages) {
+    const auto query = "Name = <<\"" + queue + R"(">>,
+        {ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<"/">>, queue, Name)),
+        case amqqueue:get_pid(Q) of
+            {Member, _} ->
+                catch begin
+                    {ok, _, Leader} = ra:members({Member, node()}),
+                    {ok, #{machine := #{num_messages := N}}, _} = ra:member_overview(Leader),
+                    N
+                end;
+            _ -> proplists:get_value(messages, rabbit_amqqueue:info(Q, [messages]))
+        end.)";
+    harness::wait_for(std::to_string(messages) + " messages in " + queue, 2min,
+                      [&] { return broker.eval(query).as_unsigned() == messages; });
+}
+
 hot_backup::Json exported_definitions(const harness::Broker& broker) {
     auto definitions = hot_backup::Json::parse(broker.rabbitmqctl({"export_definitions", "-"}));
     for (auto& section : definitions) {
