@@ -5,6 +5,7 @@
 #include "sidecar/repository/file_reader.hpp"
 #include "sidecar/repository/format/decompressor.hpp"
 
+#include <algorithm>
 #include <functional>
 #include <list>
 
@@ -58,7 +59,8 @@ private:
     FileExtent next_ahead_;
     std::uint64_t ahead_end_ = 0;   // as run_bytes_, at next_ahead_
     std::deque<FileExtent> ahead_;  // in the decompressor
-    Decompressor decompressor_;
+    // Decompression is at most a third of a reader's work, and each thread costs up to 9 MB.
+    Decompressor decompressor_{std::min(spare_cores(), 3U)};
 };
 
 }  // namespace hot_backup
