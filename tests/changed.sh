@@ -28,6 +28,7 @@ suite_of() {
 tests_of() {
     case $1 in sidecar/*.[ch]pp | erlang_port/*.[ch]pp | docs/internals/architecture.md) echo 'tools[.]layers' ;; esac
     case $1 in *.md) echo 'tools[.]manual' ;; esac
+    case $1 in sidecar/*message_log* | plugin/src/message_log/*) echo replay ;; esac
     case $1 in
         LICENSE | .gitignore | .clang-* | .github/* | tests/lint.sh | tests/tidy.sh | docs/images/*) ;;
         tests/bench/* | tests/matrix/*) ;; # run by hand

@@ -16,13 +16,6 @@ using Catch::Contains;
 using harness::AmqpClient;
 using Texts = std::vector<std::string>;
 
-// Logs count in milliseconds, so it gets one of its own.
-std::string moment() {
-    const auto time = hot_backup::now() + 2ms;
-    harness::wait_for("the clock", 5s, [&] { return hot_backup::now() > time + 2ms; });
-    return hot_backup::to_text(time);
-}
-
 struct Shop {
     harness::TempDir directory;
     harness::Cluster cluster{3, {.repository = directory / "repository"}};

@@ -40,13 +40,6 @@ Texts concatenated(const std::vector<Texts>& parts) {
     return all;
 }
 
-// Streams count in milliseconds, so it gets one of its own.
-std::string moment() {
-    const auto time = hot_backup::now() + 2ms;
-    harness::wait_for("the clock", 5s, [&] { return hot_backup::now() > time + 2ms; });
-    return hot_backup::to_text(time);
-}
-
 std::vector<json> matches(const harness::CliResult& result) {
     std::vector<json> found;
     std::ranges::copy_if(result.lines, std::back_inserter(found),

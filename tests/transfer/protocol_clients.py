@@ -1,4 +1,4 @@
-"""Clients of AMQP 1.0, MQTT and STOMP for the tests in this folder.
+"""Clients of AMQP 1.0, MQTT and STOMP for the tests in this folder and in ../replay.
 
     protocol_clients.py FUNCTION PORT [ARGUMENT...]
 
@@ -35,6 +35,15 @@ def amqp_send(port, *names):
                 group_sequence=5, reply_to_group_id="r", creation_time=1795332761.123,
                 expiry_time=4000000000.0, annotations={proton.symbol("x-trace"): proton.ushort(3)},
                 properties={"at": proton.timestamp(1795332761123), "raw": b"\0\xff"}))
+    connection.close()
+
+
+def amqp_publish(port, name, *bodies):
+    connection = amqp_connect(port)
+    old = connection.conn.remote_properties["version"].startswith("3.")
+    sender = connection.create_sender(("/amq/queue/" if old else "/queues/") + name)
+    for body in bodies:
+        sender.send(proton.Message(body=body.encode(), inferred=True, durable=True))
     connection.close()
 
 
@@ -122,6 +131,13 @@ def mqtt_send(port):
     publisher.close()
 
 
+def mqtt_publish(port, routing_key, *bodies):
+    publisher = MqttClient(port)
+    for body in bodies:
+        publisher.publish(routing_key.replace(".", "/"), body)
+    publisher.close()
+
+
 def mqtt_receive(port):
     """The last message proves that the session has its subscription."""
     subscriber = MqttClient(port, client_id="meter")
@@ -185,6 +201,14 @@ def stomp_send(port):
         publisher.connection.send("/topic/news", f"news {number}", "text/plain", {
             "persistent": "true", "priority": "3", "correlation-id": "c", "desk": "a:b",
             "receipt": "sent"})
+        publisher.receipts.get(timeout=PATIENCE)
+    publisher.close()
+
+
+def stomp_publish(port, name, *bodies):
+    publisher = StompClient(port)
+    for body in bodies:
+        publisher.connection.send("/amq/queue/" + name, body, headers={"receipt": "sent"})
         publisher.receipts.get(timeout=PATIENCE)
     publisher.close()
 

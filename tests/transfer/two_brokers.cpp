@@ -236,6 +236,12 @@ hot_backup::Json exported_definitions(const harness::Broker& broker) {
     return definitions;
 }
 
+std::string moment() {
+    const auto time = hot_backup::now() + 2ms;
+    harness::wait_for("the clock", 5s, [&] { return hot_backup::now() > time + 2ms; });
+    return hot_backup::to_text(time);
+}
+
 std::string body(std::size_t n) {
     return "message " + std::to_string(n) + std::string(n % 1000, '.');
 }

@@ -88,6 +88,9 @@ void await_depth(const harness::Broker& broker, const std::string& queue, std::s
 // The output of `rabbitmqctl export_definitions`, sorted, because its order varies between runs.
 hot_backup::Json exported_definitions(const harness::Broker& broker);
 
+// The present, for --since or --until. Logs count in milliseconds, so it gets one of its own.
+std::string moment();
+
 // The body of the n-th message of fill().
 std::string body(std::size_t n);
 // Declares the queue, anew if there is one, and publishes so many messages to it.

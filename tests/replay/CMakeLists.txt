@@ -1,0 +1,13 @@
+# The message log against the clients' ledger. HOT_BACKUP_SOAK=1: ten rounds of the restarts and kills.
+add_hot_backup_test(replay.node
+    LABEL integration
+    TIMEOUT 3600
+    SOURCES ledger.cpp logged_queue.cpp site.cpp ledger_test.cpp traffic_test.cpp selection_test.cpp faults_test.cpp
+    LIBRARIES schedule_support transfer_support)
+add_hot_backup_test(replay.cluster
+    LABEL integration
+    TIMEOUT 3600
+    WITHOUT single_node
+    SOURCES traffic_test.cpp selection_test.cpp faults_test.cpp failover_test.cpp)
+set_property(TEST replay.cluster APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_CLUSTER=1)
+set_tests_properties(replay.node replay.cluster PROPERTIES COST ${cost_of_minutes})
