@@ -16,6 +16,7 @@ add_executable(bench
     increments.cpp
     indexes.cpp
     latency.cpp
+    message_log.cpp
     metadata.cpp
     pause.cpp
     plan.cpp

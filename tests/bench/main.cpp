@@ -18,6 +18,7 @@ namespace full_bench { Command command; }
 namespace increments_bench { Command command; }
 namespace indexes_bench { Command command; }
 namespace latency_bench { Command command; }
+namespace message_log_bench { Command command; }
 namespace metadata_bench { Command command; }
 namespace pause_bench { Command command; }
 namespace plan_bench { Command command; }
@@ -40,6 +41,7 @@ int main(int argc, char** argv) {
         {"increments", increments_bench::command},
         {"indexes", indexes_bench::command},
         {"latency", latency_bench::command},
+        {"message_log", message_log_bench::command},
         {"metadata", metadata_bench::command},
         {"pause", pause_bench::command},
         {"plan", plan_bench::command},

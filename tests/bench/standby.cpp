@@ -38,19 +38,6 @@ double seconds_since(Clock::time_point begin) {
     return std::chrono::duration<double>(Clock::now() - begin).count();
 }
 
-double processor_seconds(pid_t process) {
-    constexpr int fields_before_user_time = 13;
-    std::ifstream status("/proc/" + std::to_string(process) + "/stat");
-    std::string skipped;
-    for (int field = 0; field < fields_before_user_time; ++field) {
-        status >> skipped;
-    }
-    double user = 0;
-    double system = 0;
-    status >> user >> system;
-    return (user + system) / static_cast<double>(::sysconf(_SC_CLK_TCK));
-}
-
 std::vector<std::string> standby_command(const harness::Broker& standby,
                                          const std::string& action) {
     return {"standby", action, "--into", standby.node(), "--json"};
@@ -98,9 +85,9 @@ bool measure_idle_round(const harness::Broker& standby, const harness::Process& 
     std::vector<double> costs;
     backup = await_round(standby, backup);
     for (int round = 0; round < 3; ++round) {
-        const auto before = processor_seconds(follower.pid());
+        const auto before = bench::cpu_seconds(follower.pid());
         backup = await_round(standby, backup);
-        costs.push_back(processor_seconds(follower.pid()) - before);
+        costs.push_back(bench::cpu_seconds(follower.pid()) - before);
     }
     return report("CPU time of a round with nothing changed", bench::median(costs), 0.5);
 }

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <chrono>
+#include <ctime>
 #include <filesystem>
 
 namespace bench {
@@ -28,6 +29,16 @@ void settle(const harness::Broker& broker, std::size_t megabytes) {
                    "count=" + std::to_string(megabytes)});
     std::filesystem::remove(filler);
     ::sync();
+}
+
+double cpu_seconds(pid_t process) {
+    clockid_t clock{};
+    timespec time{};
+    if (::clock_getcpuclockid(process, &clock) != 0 || ::clock_gettime(clock, &time) != 0) {
+        throw hot_backup::Error(hot_backup::ErrorCode::failed,
+                                "cannot read the CPU time of process " + std::to_string(process));
+    }
+    return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_nsec) / 1e9;
 }
 
 }  // namespace bench

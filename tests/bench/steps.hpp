@@ -21,4 +21,7 @@ harness::Result checked(const std::string& program, const std::vector<std::strin
 // neither of them, by so many megabytes that are written and dropped.
 void settle(const harness::Broker& broker, std::size_t megabytes);
 
+// The user and system time of a running process so far.
+double cpu_seconds(pid_t process);
+
 }  // namespace bench

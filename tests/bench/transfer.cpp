@@ -40,21 +40,6 @@ constexpr double goal = 0.95;  // of the publisher's rate
 // Messages that are unconfirmed at a time, as in a delivery of the plugin.
 constexpr std::size_t window = 16'000;
 
-// Seconds of processor time that a process has taken so far, by /proc/PID/stat.
-double processor_time(pid_t process) {
-    std::ifstream file("/proc/" + std::to_string(process) + "/stat");
-    const std::string text{std::istreambuf_iterator<char>(file), {}};
-    std::istringstream fields(text.substr(text.rfind(')') + 2));
-    std::string skipped;
-    for (int n = 0; n < 11; ++n) {
-        fields >> skipped;
-    }
-    double user = 0;
-    double system = 0;
-    fields >> user >> system;
-    return (user + system) / static_cast<double>(::sysconf(_SC_CLK_TCK));
-}
-
 void publish(const harness::Broker& broker, const std::string& queue, std::size_t messages) {
     harness::AmqpClient client(broker.amqp_port());
     const std::string body(1024, 'x');
@@ -96,9 +81,9 @@ struct Samples {
 
     void add(std::size_t messages, const std::function<void()>& work) {
         const auto count = static_cast<double>(messages);
-        const double before = processor_time(target_broker().pid());
+        const double before = bench::cpu_seconds(target_broker().pid());
         rates.push_back(count / bench::seconds(work));
-        microseconds.push_back((processor_time(target_broker().pid()) - before) * 1e6 / count);
+        microseconds.push_back((bench::cpu_seconds(target_broker().pid()) - before) * 1e6 / count);
     }
 
     void print(const std::string& type, const char* what) const {
