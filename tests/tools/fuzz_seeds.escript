@@ -12,7 +12,7 @@ main([Directory]) ->
                {fuzz_content_filter, encoded_messages()}, {fuzz_xml, xml_documents()},
                {fuzz_classic_recovery, classic_segments()},
                {fuzz_backup_listing, [[json("[['/','q','quorum']]\n"), <<0:256, 2, 500:64>>]]},
-               {fuzz_node_configuration, configuration_files()},
+               {fuzz_node_configuration, configuration_files()}, {fuzz_message_log, spools()},
                {fuzz_wal_index, [<<0:At/unit:8, 1>> || At <- [0, 9, 14, 32, 40, 66, 69, 500]]}],
     [write(filename:join([Directory, Target, integer_to_list(erlang:phash2(Seed))]), Seed)
      || {Target, Seeds} <- Targets, Seed <- Seeds],
@@ -21,6 +21,18 @@ main([Directory]) ->
 write(Path, Bytes) ->
     ok = filelib:ensure_dir(Path),
     ok = file:write_file(Path, Bytes).
+
+%% ---- The message log
+
+spools() ->
+    Mark = fun(Count, Flags) -> <<2, 7:64, Count:64, 900000:64, 0:64, 5:64, Flags, 1:16, "/q">> end,
+    Taps = [<<3, 1:64, 1>>, Mark(0, 1), <<1, 7:64, 1:64, 9:64, 0:64, "a">>, <<5, 9:64, "p">>, <<>>,
+            Mark(3, 1), <<1, 7:64, 4:64, 1500000:64, 0:64, "b">>, Mark(4, 3), <<4, 1600000:64>>],
+    Entry = term_to_binary({'$usr', #{ts => 1000}, {e, 1, <<"a">>}, noreply}),
+    [[0 | [[byte_size(Body), Body] || Body <- Taps]],
+     [1, "RAWA", 1 | [<<1:40, "U", 0:32, (byte_size(Entry)):32, Index:64, 1:64, Entry/binary>>
+                      || Index <- [1, 2, 2, 5]]],
+     <<2, "RHML", 1, 1:32, 16:32, 0:128, 0:64, 0:32, 1:16, 0:320, 0:32, 1:32, 1:64, 2:64, 0:64, 9:64, 0:64>>].
 
 %% ---- Texts and terms
 
