@@ -49,6 +49,11 @@ TEST_CASE("check follows a broker from its first backup to a restart that would 
     CHECK(status["node"]["reachable"] == true);
     CHECK(status["node"]["next_backup"].is_string());
 
+    if (broker.version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
+        CHECK_THROWS_WITH(broker.rabbitmqctl({"set_hot_backup", "message_log.queues", "^orders"}),
+                          Contains("the message log requires RabbitMQ 3.13 or later"));
+    }
+
     std::ofstream(files / "cookie") << "wrong";
     const auto rejected =
         run({"check", "--cookie-file", files / "cookie", "-r", broker.repository()});

@@ -70,7 +70,7 @@ Left out: RabbitMQ $1, which tests/packages.sh installs with micromamba."
     sh "$project/tests/packages.sh" rabbitmq "$1"
     run_suites "$1: with brokers and in a browser" "$build" \
         env HOT_BACKUP_TEST_RABBITMQ="$1" \
-            ctest --test-dir "$build" --output-on-failure -j "$jobs" -L 'integration|ui' -LE debian -E 'screenshots|compiler' -R "$filter"
+            ctest --test-dir "$build" --output-on-failure -j "$jobs" -L 'integration|ui|broker' -LE debian -E 'screenshots|compiler' -R "$filter"
 }
 
 test_debian_release() {

@@ -43,6 +43,11 @@ endforeach()
 set_property(TEST plugin.setting APPEND PROPERTY ENVIRONMENT
     "HOT_BACKUP_QUANTITIES=${PROJECT_SOURCE_DIR}/tests/cli/quantities.txt")
 
+# The matrix runs it on every release.
+set_property(TEST plugin.message_log APPEND PROPERTY LABELS broker)
+file(STRINGS ${PROJECT_SOURCE_DIR}/tests/default_rabbitmq default_rabbitmq)
+set_property(TEST plugin.message_log APPEND PROPERTY ENVIRONMENT "HOT_BACKUP_DEFAULT_RABBITMQ=${default_rabbitmq}")
+
 # Where the library is that naps come from.
 if(HOT_BACKUP_PROGRAMS)
     set(native ${HOT_BACKUP_PROGRAMS})
@@ -66,7 +71,7 @@ add_watched_test(plugin.dialyzer plugin 900
     ${ESCRIPT_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/dialyzer.escript
         ${HOT_BACKUP_PLUGIN_EBIN} ${HOT_BACKUP_LOADER_EBIN} ${HOT_BACKUP_BEHAVIOUR_EBIN})
 set_tests_properties(plugin.dialyzer plugin.cron plugin.metadata PROPERTIES COST ${cost_of_computing})
-set_tests_properties(plugin.port PROPERTIES COST ${cost_of_minutes})
+set_tests_properties(plugin.port plugin.message_log PROPERTIES COST ${cost_of_minutes})
 
 # Clocks are put forward and back there, as in Berlin.
 set_property(TEST plugin.cron APPEND PROPERTY ENVIRONMENT "TZ=CET-1CEST,M3.5.0,M10.5.0/3")

@@ -5,7 +5,7 @@
 %% module `peer` does the like from OTP 25 on.)
 -module(hot_backup_vms).
 
--export([start/2, stop/1, node/1, call/2, cast/2, answer/1, call_all/2, signal/2]).
+-export([start/2, start_broker/0, stop/1, node/1, call/2, cast/2, answer/1, call_all/2, signal/2]).
 -export([main/0]).
 
 -export_type([vms/0, vm/0, dist/0]).
@@ -39,6 +39,48 @@ start(Count, Dist) ->
                           hot_backup_harness:eventually(fun() -> call(Vm, Unknown) =:= [] end)
                   end, Vms),
     {{Epmd, Directory, Vms}, Vms}.
+
+-spec start_broker() -> {vms(), vm()}.
+%% A RabbitMQ node with the plugin and the Erlang client, but without listeners or the program.
+start_broker() ->
+    Directory = hot_backup_harness:temp_dir(),
+    In = fun(Name) -> filename:join(Directory, Name) end,
+    ok = file:write_file(In("plugins"), "[amqp_client, rabbitmq_hot_backup].\n"),
+    Configuration = [{rabbit, [{tcp_listeners, []}]},
+                     {rabbitmq_hot_backup, [{port, false}, {executable, "/bin/false"}, {repository, In("backups")}]}],
+    ok = file:write_file(In("rabbitmq.config"), io_lib:format("~p.~n", [Configuration])),
+    EpmdPort = free_port(),
+    Epmd = start_epmd(EpmdPort),
+    Home = rabbitmq_home(),
+    [Tests, Modules, _] = code_paths(),
+    Environment =
+        [{"HOME", Directory}, {"TMPDIR", Directory}, {"SYS_PREFIX", Directory},
+         {"ERL_EPMD_PORT", integer_to_list(EpmdPort)},
+         {"PATH", filename:dirname(Home) ++ "/erlang/bin:" ++ os:getenv("PATH")},
+         %% Makes the script replace itself with the VM.
+         {"RUNNING_UNDER_SYSTEMD", "true"}
+         | [{"RABBITMQ_" ++ Name, Value}
+            || {Name, Value} <- [{"NODENAME", "broker@localhost"}, {"DIST_PORT", integer_to_list(free_port())},
+                                 {"MNESIA_BASE", In("data")}, {"LOG_BASE", In("log")},
+                                 {"CONFIG_FILE", In("rabbitmq.config")}, {"CONFIG_FILES", In("none")},
+                                 {"CONF_ENV_FILE", In("none")}, {"ENABLED_PLUGINS_FILE", In("plugins")},
+                                 {"PLUGINS_DIR", Home ++ "/plugins:" ++ filename:dirname(filename:dirname(Modules))}]]],
+    Arguments = ["-start_epmd", "false", "-kernel", "inet_dist_use_interface", "{127,0,0,1}", "-pa", Tests],
+    Broker = start_vm(Home ++ "/sbin/rabbitmq-server", "broker@localhost", Environment, Arguments),
+    {{Epmd, Directory, [Broker]}, Broker}.
+
+%% As tests/harness/rabbitmq.cpp selects it.
+rabbitmq_home() ->
+    Conda = fun(Version) ->
+                    filename:basedir(user_cache, "rabbitmq-hot-backup") ++ "/rabbitmq-" ++ Version ++ "/lib/rabbitmq"
+            end,
+    Debian = filelib:wildcard("/usr/lib/rabbitmq/lib/rabbitmq_server-*"),
+    case os:getenv("HOT_BACKUP_TEST_RABBITMQ", "") of
+        "" -> lists:last(Debian ++ filelib:wildcard(Conda(os:getenv("HOT_BACKUP_DEFAULT_RABBITMQ", ""))));
+        "debian" -> lists:last(Debian);
+        "/" ++ _ = Home -> Home;
+        Version -> Conda(Version)
+    end.
 
 -spec stop(vms()) -> ok.
 stop({Epmd, Directory, Vms}) ->
@@ -92,10 +134,13 @@ signal(#vm{os_pid = Pid}, Name) ->
 
 start_vm(Number, Environment, Arguments) ->
     Name = "vm" ++ integer_to_list(Number) ++ "@127.0.0.1",
+    start_vm(os:find_executable("erl"), Name, Environment, ["-name", Name | Arguments]).
+
+start_vm(Program, Name, Environment, Arguments) ->
     Settings = [{packet, 4}, binary, exit_status, nouse_stdio, hide,
                 {env, Environment},
-                {args, ["-name", Name | Arguments] ++ ["-run", ?MODULE_STRING, "main"]}],
-    {Keeper, Pid} = keep(os:find_executable("erl"), Settings, fun keep_vm/2),
+                {args, Arguments ++ ["-run", ?MODULE_STRING, "main"]}],
+    {Keeper, Pid} = keep(Program, Settings, fun keep_vm/2),
     #vm{node = list_to_atom(Name), keeper = Keeper, os_pid = Pid}.
 
 %% Ends when the pipe does.

@@ -59,12 +59,18 @@ handle_cast(_, Logged) ->
 handle_info(check, Logged) ->
     _ = erlang:send_after(?INTERVAL, self(), check),
     {noreply, check(Logged)};
+handle_info(check_taps, Logged) ->
+    _ = guarded(fun rabbit_hot_backup_message_log:check_taps/0),
+    {noreply, Logged};
 handle_info(_, Logged) ->
     {noreply, Logged}.
 
 -spec check(Logged :: problem()) -> problem().
 check(Logged) ->
+    Before = taps(),
     Failure = guarded(fun() -> rabbit_hot_backup_message_log:configure(settings(rabbit_hot_backup_parameter:read())) end),
+    %% A declaration that was in progress has missed both the decorator and the list of queues.
+    _ = taps() =:= Before orelse erlang:send_after(?INTERVAL, self(), check_taps),
     Problem = case {Failure, rabbit_hot_backup_message_log:status()} of
                   {none, #{problem := none, dropping := true}} ->
                       <<"the spool is full, or its disk is slow or low on space">>;
@@ -73,6 +79,11 @@ check(Logged) ->
               end,
     ok = log(Problem, Logged),
     Problem.
+
+-spec taps() -> term().
+%% Changes whenever taps are installed in existing queues.
+taps() ->
+    [{Pattern, whereis(rabbit_hot_backup_tap_writer)} || #{pattern := Pattern} <- [rabbit_hot_backup_message_log:status()]].
 
 -spec settings(rabbit_hot_backup_parameter:parameter()) -> rabbit_hot_backup_settings:message_log().
 %% A promoted standby appears to be `waiting` while its state cannot be read, as during a boot.

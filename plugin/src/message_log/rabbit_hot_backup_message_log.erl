@@ -7,7 +7,7 @@
 
 -behaviour(rabbit_queue_decorator).
 
--export([configure/1, status/0, is_stored_in/1, seal/1, release/3]).
+-export([configure/1, check_taps/0, status/0, is_stored_in/1, seal/1, release/3]).
 -export([active_for/1]).
 
 -export_type([status/0]).

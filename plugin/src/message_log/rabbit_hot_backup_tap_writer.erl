@@ -218,16 +218,14 @@ close(State) ->
 open(Number, State) ->
     Next = State#state{number = Number, size = 0, synced = 0},
     case file:open(rabbit_hot_backup_spool_files:tap(Number), [append, raw, binary]) of
-        {ok, File} -> Next#state{file = File};
+        {ok, File} -> Next#state{file = File, problem = none};
         Error -> checked(Error, Next)
     end.
 
 -spec checked(ok | false | {error, term()}, #state{}) -> #state{}.
 %% After a failed write the file may end in half a record, so the next tick starts another.
-checked(false, State) ->
+checked(Result, State) when is_atom(Result) ->
     State;
-checked(ok, State) ->
-    State#state{problem = none};
 checked({error, Reason}, #state{file = File} = State) ->
     _ = File =:= none orelse file:close(File),
     State#state{file = none, problem = rabbit_hot_backup_spool_files:problem("write to", Reason)}.
