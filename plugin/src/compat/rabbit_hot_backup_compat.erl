@@ -311,10 +311,11 @@ is_first_boot() ->
     boot_count() =:= 1.
 
 -spec boot_count() -> integer() | unknown.
-%% How often RabbitMQ has started on this data directory.
+%% How often RabbitMQ has started on this data directory. The migration to Khepri resets the count.
 boot_count() ->
     case file:consult(<<(data_dir())/binary, "/rabbit_serial">>) of
         {ok, [Count]} when is_integer(Count) -> Count;
+        {error, enoent} -> 0;
         _ -> unknown
     end.
 

@@ -105,8 +105,10 @@ active_for(Queue) ->
     try
         IsNew = rabbit_hot_backup_log_compat:is_declaration(process_info(self(), current_stacktrace)),
         _ = case rabbit_hot_backup_log_compat:describe(Queue) of
-                {classic, Name, Pid} when Pid =:= self() ->
-                    is_selected(Name) andalso rabbit_hot_backup_tap:install(Pid, Name, IsNew);
+                {classic, Name, Pid} ->
+                    %% Another process stores the record of a promoted mirror.
+                    is_selected(Name) andalso is_process_alive(Pid)
+                        andalso rabbit_hot_backup_tap:install(Pid, Name, IsNew andalso Pid =:= self());
                 {quorum, _, {Member, Nodes}} when IsNew -> ?SPOOL:expect(Member, Nodes);
                 _ -> ok
             end,

@@ -25,7 +25,7 @@
 -define(FILE_SIZE, (64 bsl 20)).
 -define(BATCH_SIZE, (1 bsl 20)).
 %% In milliseconds.
--define(BATCH_DELAY, 10).
+-define(BATCH_DELAY, 20).
 -define(SYNC_INTERVAL, 1000).
 
 -spec allow(Bytes :: integer()) -> ok.
@@ -55,6 +55,9 @@ announce_delivery() ->
 init([]) ->
     process_flag(trap_exit, true),
     _ = process_flag(message_queue_data, off_heap),
+    %% In words: room for a batch, which garbage collections would otherwise copy repeatedly.
+    _ = process_flag(min_heap_size, 1 bsl 16),
+    _ = process_flag(min_bin_vheap_size, 1 bsl 19),
     _ = monitor(process, rabbit_sup),
     ok = rabbit_hot_backup_tap:new_sink(),
     ok = rabbit_hot_backup_log_health:new(?MODULE),
