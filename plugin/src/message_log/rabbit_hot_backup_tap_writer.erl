@@ -25,7 +25,7 @@
 -define(FILE_SIZE, (64 bsl 20)).
 -define(BATCH_SIZE, (1 bsl 20)).
 %% In milliseconds.
--define(BATCH_DELAY, 10).
+-define(BATCH_DELAY, 20).
 -define(SYNC_INTERVAL, 1000).
 
 -spec allow(Bytes :: integer()) -> ok.
@@ -55,6 +55,9 @@ announce_delivery() ->
 init([]) ->
     process_flag(trap_exit, true),
     _ = process_flag(message_queue_data, off_heap),
+    %% In words: room for a batch, which garbage collections would otherwise copy repeatedly.
+    _ = process_flag(min_heap_size, 1 bsl 16),
+    _ = process_flag(min_bin_vheap_size, 1 bsl 19),
     _ = monitor(process, rabbit_sup),
     ok = rabbit_hot_backup_tap:new_sink(),
     ok = rabbit_hot_backup_log_health:new(?MODULE),
@@ -218,16 +221,14 @@ close(State) ->
 open(Number, State) ->
     Next = State#state{number = Number, size = 0, synced = 0},
     case file:open(rabbit_hot_backup_spool_files:tap(Number), [append, raw, binary]) of
-        {ok, File} -> Next#state{file = File};
+        {ok, File} -> Next#state{file = File, problem = none};
         Error -> checked(Error, Next)
     end.
 
 -spec checked(ok | false | {error, term()}, #state{}) -> #state{}.
 %% After a failed write the file may end in half a record, so the next tick starts another.
-checked(false, State) ->
+checked(Result, State) when is_atom(Result) ->
     State;
-checked(ok, State) ->
-    State#state{problem = none};
 checked({error, Reason}, #state{file = File} = State) ->
     _ = File =:= none orelse file:close(File),
     State#state{file = none, problem = rabbit_hot_backup_spool_files:problem("write to", Reason)}.
