@@ -64,7 +64,7 @@ foreach(name IN ITEMS archive at check tag cluster copy coverage diff history id
     add_hot_backup_test(cli.${name}
         LABEL unit
         SOURCES ${name}_test.cpp samples.cpp
-        LIBRARIES hot_backup_backup snapshot_builder repository_test_support)
+        LIBRARIES hot_backup_transfer snapshot_builder repository_test_support)
 endforeach()
 add_dependencies(cli_unit rabbitmq-hot-backup)
 
