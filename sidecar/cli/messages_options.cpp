@@ -97,6 +97,7 @@ void bind_messages(CLI::App& command, MessagesArguments& arguments) {
                      "Read from a broker booted from the backup, not from the queue's files.");
     add_directory_source(command, arguments, add_sandbox(command, arguments.sandbox));
     add_messages_period(command, arguments);
+    add_log_node(command, arguments.node);
     add_allow_minority(command, arguments.allow_minority)
         ->excludes("--boot", "--serve", "--page", "--from-directory");
 }
@@ -107,7 +108,9 @@ void validate_messages(const CLI::App&, MessagesArguments& arguments) {
     check_filter_options(arguments.filter);
     if (arguments.has_period() && !arguments.backup.is_latest()) {
         throw Error(ErrorCode::usage,
-                    std::string(arguments.period.consumed ? "--consumed" : "--since and --until") +
+                    std::string(arguments.period.as_of      ? "--as-of"
+                                : arguments.period.consumed ? "--consumed"
+                                                            : "--since and --until") +
                         " cannot be combined with a backup ID",
                     "Omit the ID: the period selects the backups.");
     }
