@@ -199,7 +199,7 @@ TEST_CASE("the logged period names the gaps within keep, and starts after older 
         backups.add(40, other);
         CHECK(backups.period(130, quorum) == "20-30");
         backups.add(50, slice(40));
-        CHECK(backups.period(130, quorum) == "20-50[30-40]");
+        CHECK(backups.period(130, quorum) == "20-50[30-40][40-50]");
     }
     SECTION("a rollback is a gap, and a concurrent timeline is ignored") {
         backups.add(38, slice(30)).sequence = 2;

@@ -6,6 +6,7 @@
 #include "sidecar/repository/maintenance/timeline.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace hot_backup {
 namespace {
@@ -16,10 +17,14 @@ public:
     explicit SliceChain(const std::optional<LoggedPeriodFilter>& filter) : filter_(filter) {}
 
     void add(const BackupOrigin& backup, bool is_within_keep) {
-        if (!backup.message_log || !selects(backup.message_log->pattern)) {
+        if (!backup.message_log) {
             return;
         }
         const SliceSummary& slice = *backup.message_log;
+        const bool was_selected = std::exchange(is_selected_, selects(slice.pattern));
+        if (!is_selected_) {
+            return;
+        }
         period_.from = last_ == nullptr ? slice.from : period_.from;
         period_.to = std::max(period_.to, backup.instant);
         is_within_keep_ = is_within_keep;
@@ -28,6 +33,11 @@ public:
         }
         last_ = &backup;
         add_break_before(backup);
+        // A summary does not say when its pattern took effect.
+        if (!was_selected) {
+            add_gap({"", "", "", slice.from, backup.instant,
+                     "the queue was logged for only part of this time"});
+        }
         for (const LogGap& gap : slice.gaps) {
             if (applies(gap) && !is_filled_by_node_backup(gap, backup)) {
                 add_gap(gap);
@@ -160,6 +170,7 @@ private:
     std::map<std::string, Node> nodes_;
     const BackupOrigin* last_ = nullptr;
     LoggedPeriod period_;
+    bool is_selected_ = true;      // the queue, in the current slice
     bool is_within_keep_ = false;  // the current slice
 };
 
