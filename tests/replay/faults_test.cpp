@@ -83,6 +83,7 @@ TEST_CASE("kill -9 leaves a gap only in a classic queue", "[single_node]") {
 
 TEST_CASE("a full spool leaves a gap, but waiting messages come from the backup") {
     auto queues = backed_up_queues();
+    const std::string padding(20'000, '.');
     // Refuses the backups that a half-full spool requests.
     site().set("min_free_space", "1000TiB");
     site().set("message_log.max_spool", "1MiB");
@@ -90,7 +91,7 @@ TEST_CASE("a full spool leaves a gap, but waiting messages come from the backup"
     const auto start = now();
     for (int round = 0; round < 5; ++round) {
         for (auto& queue : queues) {
-            queue.publish(20, std::string(20'000, '.'));
+            queue.publish(20, padding);
             queue.purge();
         }
         site().roll_over();
@@ -99,11 +100,13 @@ TEST_CASE("a full spool leaves a gap, but waiting messages come from the backup"
     traffic(queues);
     const Interval at_risk{start, now()};
     for (auto& queue : queues) {
-        queue.publish(10);
+        queue.publish(10, "waiting" + padding);
     }
     site().roll_over();
     site().roll_over();
     site().set("message_log.max_spool", "2GiB");
+    site().await_status("#{max_spool := 2147483648}");
+    site().await_idle_schedule();
     site().back_up();
     site().await_status("#{dropping := false}");
     site().set("min_free_space", "0");

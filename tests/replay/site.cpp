@@ -4,6 +4,7 @@
 #include "tests/harness/plugin_settings.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
+#include "tests/schedule/runs.hpp"
 #include "tests/transfer/two_brokers.hpp"
 
 #include <catch2/catch.hpp>
@@ -79,6 +80,11 @@ void Site::await_status(const std::string& pattern) {
     for (const auto& node : nodes_) {
         harness::await_message_log(node, pattern);
     }
+}
+
+void Site::await_idle_schedule() {
+    wait_for("the schedule", patience,
+             [&] { return std::ranges::all_of(nodes_, schedule_tests::is_idle); });
 }
 
 void Site::start_stopped_nodes() {

@@ -31,6 +31,7 @@ public:
     void set(const std::string& setting, const std::string& value);
     // Waits until the log's status matches an Erlang pattern on every node.
     void await_status(const std::string& pattern);
+    void await_idle_schedule();
 
     void start_stopped_nodes();
     // Fills the write-ahead log of each running node, until RabbitMQ has deleted it.

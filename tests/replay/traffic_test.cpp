@@ -3,7 +3,6 @@
 #include "tests/harness/paths.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/replay/logged_queue.hpp"
-#include "tests/schedule/runs.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -111,11 +110,6 @@ void pass_by_shovel(LoggedQueue& queue, const std::string& protocol) {
                 {"dest-exchange-key", queue.name}}}});
     route(queue, protocol + " shovel", sender(client, "", source));
     call_api("DELETE", "parameters/shovel/%2F/" + source, {});
-}
-
-void await_idle_schedule() {
-    harness::wait_for("the schedule", patience,
-                      [] { return std::ranges::all_of(site().nodes(), schedule_tests::is_idle); });
 }
 
 }  // namespace
@@ -228,7 +222,7 @@ TEST_CASE("scheduled backups, their retention and their copies keep the log") {
         {"retention.keep_last", "1"},
         {"copy_to.retention.keep_last", "1"},
         {"copy_to", copies},
-        {"schedule", "@every 5s"}};
+        {"schedule", "@every 2s"}};
     auto queues = both_types();
     for (const auto& [name, value] : settings) {
         site().set(name, value);
@@ -237,14 +231,13 @@ TEST_CASE("scheduled backups, their retention and their copies keep the log") {
         traffic(queues);
         const auto end = moment();
         harness::wait_for("a copy of a scheduled backup", patience, [&] {
-            await_idle_schedule();
             return std::ranges::any_of(
                 site().attempt({"list", "--repository", copies}).lines,
                 [&](const json& line) { return line.value("instant", "") > end; });
         });
     }
     site().set("schedule", "none");
-    await_idle_schedule();
+    site().await_idle_schedule();
     for (const auto& setting : settings) {
         site().set(setting.first, "none");
     }
