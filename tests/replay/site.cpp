@@ -19,6 +19,7 @@ Site::Site() {
     REQUIRE(harness::run_cli({"key", "generate", "--key-file", key}).exit_code == 0);
     const harness::BrokerOptions options{.configuration =
                                              "raft.wal_max_size_bytes = 1000000\n"
+                                             "hot_backup.max_pause = 10s\n"
                                              "hot_backup.message_log.queues = ^log[.]\n"
                                              "hot_backup.encryption.key_file = " +
                                              key + "\n",

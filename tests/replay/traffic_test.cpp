@@ -6,6 +6,9 @@
 
 #include <catch2/catch.hpp>
 
+#include <atomic>
+#include <future>
+
 namespace traffic_cases {
 namespace {
 
@@ -133,6 +136,36 @@ TEST_CASE("the messages of every protocol and route are replayed") {
         site().roll_over();
         site().back_up();
         queue.check(queue.printed());
+        queue.check(queue.restored());
+    }
+}
+
+TEST_CASE("backups during traffic neither lose nor repeat a message") {
+    auto queues = both_types();
+    for (auto& queue : queues) {
+        std::atomic<bool> is_done = false;
+        auto clients = std::async(std::launch::async, [&] {
+            constexpr std::size_t max_messages = 20'000;
+            while (!is_done && queue.ledger.size() < max_messages) {
+                site().await_links();
+                queue.publish(200);
+                queue.purge();
+            }
+        });
+        for (int backup = 0; backup < 3 * rounds(); ++backup) {
+            site().run({"create", "--node", site().front().node()});
+        }
+        is_done = true;
+        clients.get();
+    }
+    site().back_up();
+    check_printed(queues);
+}
+
+TEST_CASE("a restore replays up to now, by a backup of its own") {
+    site().back_up();
+    for (auto& queue : both_types()) {
+        queue.pass();
         queue.check(queue.restored());
     }
 }
