@@ -4,6 +4,7 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/reader_pins.hpp"
+#include "sidecar/cli/transfer/log_catch_up.hpp"
 #include "sidecar/cli/transfer/message_printer.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/transfer/source/period_queues.hpp"
@@ -12,10 +13,13 @@
 namespace hot_backup {
 
 ExitCode messages_of_period_command(const MessagesArguments& arguments, Output& output) {
-    const auto repositories = open_cluster_repositories(arguments.repository, {}, output);
+    const auto limits = catch_up_for_reading(arguments.repository, arguments.node, arguments.period,
+                                             arguments.backup.source, output);
+    const auto repositories =
+        open_cluster_repositories(arguments.repository, {.node = arguments.node}, output);
     const auto period = choose_period(
-        repositories.front(), arguments.period, arguments.backup.source,
-        [] { return RestoreDestination(); }, output);
+        repositories.front(), limits, arguments.backup.source, [] { return RestoreDestination(); },
+        output);
     ReaderPins pins("messages", output, ReaderPins::Report::warning_only);
     pins.add(repositories, period.all_backups());
     Selection selection;
@@ -23,10 +27,23 @@ ExitCode messages_of_period_command(const MessagesArguments& arguments, Output& 
     if (arguments.vhost) {
         selection.vhosts = {*arguments.vhost};
     }
-    const auto backup =
-        find_backup_set(repositories, find_definitions(repositories, period, selection));
+    std::string id = period.backups.empty() ? period.later.front() : period.backups.back();
+    std::set<QueueName> undefined;
+    try {
+        id = find_definitions(repositories, period, selection);
+    } catch (const Error& error) {
+        if (error.code() == ErrorCode::failed) {
+            undefined = find_logged_queues(repositories, period, selection);
+        }
+        if (undefined.empty()) {
+            throw;
+        }
+    }
+    const auto backup = find_backup_set(repositories, id);
     BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
-    const auto queue = find_queue(files, arguments.queue, arguments.vhost);
+    const auto queue = undefined.empty() ? find_queue(files, arguments.queue, arguments.vhost)
+                                         : choose_queue(undefined, arguments.queue,
+                                                        QueueHome::backup, arguments.vhost);
     const auto warn = [&](const std::string& text) { output.warning(printable(text)); };
     QueueGaps(backup, warn).warn_of_omissions(queue);
 
