@@ -4,6 +4,7 @@
 #include "tests/harness/plugin_settings.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
+#include "tests/schedule/runs.hpp"
 #include "tests/transfer/two_brokers.hpp"
 
 #include <catch2/catch.hpp>
@@ -18,6 +19,7 @@ Site::Site() {
     REQUIRE(harness::run_cli({"key", "generate", "--key-file", key}).exit_code == 0);
     const harness::BrokerOptions options{.configuration =
                                              "raft.wal_max_size_bytes = 1000000\n"
+                                             "hot_backup.max_pause = 10s\n"
                                              "hot_backup.message_log.queues = ^log[.]\n"
                                              "hot_backup.encryption.key_file = " +
                                              key + "\n",
@@ -79,6 +81,11 @@ void Site::await_status(const std::string& pattern) {
     for (const auto& node : nodes_) {
         harness::await_message_log(node, pattern);
     }
+}
+
+void Site::await_idle_schedule() {
+    wait_for("the schedule", patience,
+             [&] { return std::ranges::all_of(nodes_, schedule_tests::is_idle); });
 }
 
 void Site::start_stopped_nodes() {

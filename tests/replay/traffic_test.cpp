@@ -3,9 +3,11 @@
 #include "tests/harness/paths.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/replay/logged_queue.hpp"
-#include "tests/schedule/runs.hpp"
 
 #include <catch2/catch.hpp>
+
+#include <atomic>
+#include <future>
 
 namespace traffic_cases {
 namespace {
@@ -113,11 +115,6 @@ void pass_by_shovel(LoggedQueue& queue, const std::string& protocol) {
     call_api("DELETE", "parameters/shovel/%2F/" + source, {});
 }
 
-void await_idle_schedule() {
-    harness::wait_for("the schedule", patience,
-                      [] { return std::ranges::all_of(site().nodes(), schedule_tests::is_idle); });
-}
-
 }  // namespace
 
 TEST_CASE("the messages of every protocol and route are replayed") {
@@ -139,6 +136,36 @@ TEST_CASE("the messages of every protocol and route are replayed") {
         site().roll_over();
         site().back_up();
         queue.check(queue.printed());
+        queue.check(queue.restored());
+    }
+}
+
+TEST_CASE("backups during traffic neither lose nor repeat a message") {
+    auto queues = both_types();
+    for (auto& queue : queues) {
+        std::atomic<bool> is_done = false;
+        auto clients = std::async(std::launch::async, [&] {
+            constexpr std::size_t max_messages = 20'000;
+            while (!is_done && queue.ledger.size() < max_messages) {
+                site().await_links();
+                queue.publish(200);
+                queue.purge();
+            }
+        });
+        for (int backup = 0; backup < 3 * rounds(); ++backup) {
+            site().run({"create", "--node", site().front().node()});
+        }
+        is_done = true;
+        clients.get();
+    }
+    site().back_up();
+    check_printed(queues);
+}
+
+TEST_CASE("a restore replays up to now, by a backup of its own") {
+    site().back_up();
+    for (auto& queue : both_types()) {
+        queue.pass();
         queue.check(queue.restored());
     }
 }
@@ -228,7 +255,7 @@ TEST_CASE("scheduled backups, their retention and their copies keep the log") {
         {"retention.keep_last", "1"},
         {"copy_to.retention.keep_last", "1"},
         {"copy_to", copies},
-        {"schedule", "@every 5s"}};
+        {"schedule", "@every 2s"}};
     auto queues = both_types();
     for (const auto& [name, value] : settings) {
         site().set(name, value);
@@ -237,14 +264,13 @@ TEST_CASE("scheduled backups, their retention and their copies keep the log") {
         traffic(queues);
         const auto end = moment();
         harness::wait_for("a copy of a scheduled backup", patience, [&] {
-            await_idle_schedule();
             return std::ranges::any_of(
                 site().attempt({"list", "--repository", copies}).lines,
                 [&](const json& line) { return line.value("instant", "") > end; });
         });
     }
     site().set("schedule", "none");
-    await_idle_schedule();
+    site().await_idle_schedule();
     for (const auto& setting : settings) {
         site().set(setting.first, "none");
     }
