@@ -68,15 +68,18 @@ SealedSpool seal_spool(Broker& broker, SliceSummary& summary) {
     return spool;
 }
 
-// Other Ra systems number their write-ahead logs separately.
+// The directory of the quorum queues may have any name.
 DataFile newest_quorum_wal(const std::vector<FileEntry>& image) {
     DataFile newest;
     for (const auto& file : image) {
-        const auto name = file.path.substr(file.path.rfind('/') + 1);
-        if ((file.path.starts_with("quorum") || file.path.starts_with("data/quorum")) &&
-            name.ends_with(".wal") && name > newest.path) {
-            newest = {name, file.size};
+        if (file.path.ends_with(".wal") &&
+            ('/' + file.path).find("/coordination") == std::string::npos) {
+            const auto name = file.path.substr(file.path.rfind('/') + 1);
+            newest = name > newest.path ? DataFile{name, file.size} : newest;
         }
+    }
+    if (newest.path.empty()) {
+        throw Error(ErrorCode::failed, "the node has no write-ahead log for quorum queues");
     }
     return newest;
 }

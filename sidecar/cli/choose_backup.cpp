@@ -247,7 +247,8 @@ Period choose_period(const Repository& repository, const PeriodArguments& argume
                                  : "See `rabbitmq-hot-backup list`.");
     }
     add_message_log(period, readable);
-    if (period.reads_logs() && !period.as_of && period.later.empty()) {
+    if (period.reads_logs() && !period.as_of && period.later.empty() &&
+        period.until != instants.at(period.backups.back())) {
         output.warning("messages that arrived after the last backup, at " +
                        moment_text(instants.at(period.backups.back())) +
                        ", are not included. To include them, create a backup first");

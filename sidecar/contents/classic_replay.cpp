@@ -110,13 +110,17 @@ std::unique_ptr<BackupQueue> ClassicReplay::open_image(LoggedBackup* backup) con
                ? backup->files().open(queue_)
                : nullptr;
 } catch (const MembersNeeded&) {
+    if (backup->files().lacks_part(queue_)) {
+        throw;
+    }
     return nullptr;
 }
 
 void ClassicReplay::begin() {
     auto* previous = context_.previous();
     version_ = context_.backup().files().version();
-    runs_ = context_.backup().logs_of(queue_, false);
+    const bool had_runs = !std::exchange(runs_, context_.backup().logs_of(queue_, false)).empty();
+    image_.reset();
     next_run_ = 0;
     before_.reset();
     held_.reset();
@@ -134,20 +138,50 @@ void ClassicReplay::begin() {
     }
     try {
         if (context_.is_start()) {
-            start_ = last_empty();
-            if (start_ == Timestamp() ||
-                (previous != nullptr && start_ < previous->set().instant)) {
-                before_ = open_image(previous);
-            }
+            begin_at_start();
         }
+        if (runs_.empty() && !had_runs && context_.backup().set().instant <= period_.last_time()) {
+            begin_unlogged();
+            return;
+        }
+        unlogged_.reset();
         if (!is_complete &&
             (previous == nullptr || previous->set().instant <= period_.last_time())) {
             find_supplement();
         }
     } catch (const Error& error) {
+        image_.reset();
         supplement_ = {};
         context_.reports().unreadable(queue_, error);
     }
+}
+
+void ClassicReplay::begin_at_start() {
+    auto* previous = context_.previous();
+    start_ = last_empty();
+    if (previous == nullptr || start_ >= previous->set().instant) {
+        return;
+    }
+    before_ = open_image(previous);
+    if (!before_ && previous->files().has_type(queue_, QueueType::classic)) {
+        context_.warn_of_unknown_start(queue_);
+    }
+}
+
+// Unlike a supplement, this reads only what has changed between the images.
+void ClassicReplay::begin_unlogged() {
+    image_ = open_image(&context_.backup());
+    if (!image_) {
+        return;
+    }
+    if (!unlogged_) {
+        unlogged_.emplace(filter_, queue_.name);
+        if (const auto given = open_image(context_.last_backup_of(residences_.back().node).get())) {
+            for (unlogged_->begin(*given, 0); unlogged_->next();) {
+            }
+        }
+    }
+    unlogged_->begin(*image_, 0);
 }
 
 void ClassicReplay::find_supplement() {
@@ -207,6 +241,11 @@ std::optional<ReplayedMessage> ClassicReplay::next() {
         return ReplayedMessage{std::move(*message)};
     }
     before_.reset();
+    if (auto message = image_ && unlogged_ ? unlogged_->next() : std::nullopt) {
+        ++supplied_[replay_identity(*message)];
+        return ReplayedMessage{std::move(*message)};
+    }
+    image_.reset();
     if (!held_) {
         held_ = next_tapped();
         if (const auto& positions = supplement_.positions; !held_) {

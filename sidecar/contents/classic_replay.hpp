@@ -5,6 +5,7 @@
 // backup's image supplies the messages that were still waiting.
 #pragma once
 
+#include "sidecar/contents/distinct_messages.hpp"
 #include "sidecar/contents/replay_context.hpp"
 
 #include <unordered_map>
@@ -16,9 +17,9 @@ std::uint64_t replay_identity(const Message& message);
 
 class ClassicReplay {
 public:
-    // Both outlive it.
-    ClassicReplay(const ReplayContext& context, ReplayGaps& gaps)
-        : context_(context), gaps_(gaps) {}
+    // All outlive it. The filter only saves work: messages that it rejects may still be given.
+    ClassicReplay(const ReplayContext& context, ReplayGaps& gaps, const MessageFilter& filter)
+        : context_(context), gaps_(gaps), filter_(filter) {}
 
     // Whether the next backup matters even if it has no such queue.
     bool is_following() const noexcept { return exists_; }
@@ -50,6 +51,8 @@ private:
     bool check_slices();
     Timestamp last_empty() const;
     std::unique_ptr<BackupQueue> open_image(LoggedBackup* backup) const;
+    void begin_at_start();
+    void begin_unlogged();
     void find_supplement();
     std::optional<ReplayedMessage> next_tapped();
     std::optional<ReplayedMessage> next_missing();
@@ -58,6 +61,7 @@ private:
     const ReplayContext& context_;
     const Period& period_ = context_.period();
     ReplayGaps& gaps_;
+    const MessageFilter& filter_;
     const QueueName& queue_ = gaps_.queue();
     std::vector<Residence> residences_;
     std::map<std::string, std::uint64_t> read_counts_;  // by run
@@ -65,13 +69,15 @@ private:
         supplied_;     // counts by identity; a late slice may repeat them
     Timestamp start_;  // earlier messages had left the queue, or are in `before_`
     Timestamp last_gap_end_;
-    Timestamp checked_until_ = period_.kept_since.value_or(period_.first_time());
+    Timestamp checked_until_ = period_.gaps_since(queue_);
+    std::optional<DistinctMessages> unlogged_;  // while the backups have no run of the queue
     bool exists_ = false;
     bool has_warned_ = false;
 
     // Of the current backup.
     RabbitmqVersion version_;
     std::unique_ptr<BackupQueue> before_;  // in the previous backup, at the start of the period
+    std::unique_ptr<BackupQueue> image_;   // that `unlogged_` reads
     std::vector<LoggedBackup::Log> runs_;
     std::size_t next_run_ = 0;
     Supplement supplement_;

@@ -21,22 +21,39 @@ bool Period::logs(const QueueName& queue) const {
     });
 }
 
+Timestamp Period::gaps_since(const QueueName& queue) const {
+    if (since || consumed) {
+        return first_time();
+    }
+    return kept && Pattern(kept->pattern, {}).matches(queue.name) ? kept->since : Timestamp::max();
+}
+
 void add_message_log(Period& period, const std::vector<BackupOrigin>& origins) {
-    const auto all = period.all_backups();
-    const std::set<std::string> ids(all.begin(), all.end());
-    std::optional<Timestamp> first;
-    Timestamp expired;
+    std::map<std::string_view, const BackupOrigin*> by_id;
     for (const auto& origin : origins) {
-        const auto& slice = origin.message_log;
-        if (slice && ids.contains(origin.id) && slice->from <= period.until.value_or(slice->from)) {
+        by_id[origin.id] = &origin;
+    }
+    Timestamp expired;
+    for (const auto& id : period.all_backups()) {
+        const auto* origin = by_id.contains(id) ? by_id.at(id) : nullptr;
+        if (origin == nullptr) {
+            continue;
+        }
+        const auto& slice = origin->message_log;
+        if (!slice && origin->instant <= period.last_time()) {
+            period.kept.reset();
+        } else if (slice && slice->from <= period.last_time()) {
             period.patterns.insert(slice->pattern);
             period.has_restores = period.has_restores || slice->has_restores;
-            first = std::min(first.value_or(origin.instant), origin.instant);
-            expired = std::max(expired, origin.instant - slice->keep);
+            if (!period.kept || period.kept->pattern != slice->pattern) {
+                // The first slice of a pattern began before it was set.
+                period.kept = {slice->pattern, origin->instant + std::chrono::milliseconds(1)};
+            }
         }
+        expired = slice ? origin->instant - slice->keep : expired;
     }
-    if (first && !period.since) {
-        period.kept_since = std::max(*first, expired);
+    if (period.kept) {
+        period.kept->since = std::max(period.kept->since, expired);
     }
     if (!period.reads_logs()) {
         period.earlier.clear();

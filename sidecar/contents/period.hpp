@@ -31,16 +31,22 @@ struct Period {
     // Of the message log in these backups. Queues that match one are read from it.
     std::set<std::string> patterns = {};
     bool has_restores = false;  // as in SliceSummary
-    // Without `since`: earlier gaps in the message log are not reported, because it has expired.
-    std::optional<Timestamp> kept_since = {};
     // Only what quorum queues held at `since`, which equals `until`.
     bool as_of = false;
+    // What the log promises at the period's last backup. None: it is turned off.
+    struct KeptLog {
+        std::string pattern;
+        Timestamp since;
+    };
+    std::optional<KeptLog> kept = {};
 
     // `since` and `until`, extended to whole milliseconds like the times in Raft logs.
     Timestamp first_time() const;
     Timestamp last_time() const;
     // Whether the message log has the queue, in any of the backups.
     bool logs(const QueueName& queue) const;
+    // Earlier gaps are not reported. Without `since`, only those in the kept log are.
+    Timestamp gaps_since(const QueueName& queue) const;
     bool reads_logs() const noexcept { return consumed || as_of || !patterns.empty(); }
 
     // Oldest first.

@@ -170,10 +170,34 @@ void PeriodReader::open_next_queue() {
         }
         following_->fingerprint.reset();
         open_ = files().open(name);
+        if (files().is_stream(name) && period_.logs(name)) {
+            check_stream(name);
+        }
         following_->messages.begin(*open_, backups_.size() - 1);
     } catch (const Error& error) {
         report_queue(error);
     }
+}
+
+// A stream is its own log, unless its retention is faster than the backups.
+void PeriodReader::check_stream(const QueueName& name) try {
+    auto* previous = context_.previous();
+    auto end = std::exchange(following_->stream_end, open_->counts().end_offset);
+    if (!end && previous != nullptr) {
+        end = previous->files().is_stream(name) ? previous->files().open(name)->counts().end_offset
+                                                : 0;
+    }
+    if (const auto first = open_->counts().first_offset;
+        previous != nullptr && end && first && *first > *end) {
+        const auto time = open_->read(0).value_or(Message()).in_stream.value_or(StreamPlace()).time;
+        ReplayGaps gaps(period_, name, callbacks_.gap);
+        gaps.add(previous->set().instant, from_raft_time(static_cast<std::int64_t>(time)),
+                 "its retention removed the offsets " + std::to_string(*end) + " to " +
+                     std::to_string(*first - 1) + " before a backup stored them");
+        gaps.flush();
+    }
+} catch (const Error& error) {
+    context_.reports().unreadable(name, error);
 }
 
 // Damage concerns only the messages that it has hit.

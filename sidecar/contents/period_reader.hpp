@@ -62,6 +62,7 @@ private:
         DistinctMessages messages;
         std::optional<Digest> fingerprint;  // of its files, if its last pass read all of them
         bool uses_shared_store = false;
+        std::optional<std::uint64_t> stream_end;  // of a logged stream
     };
     struct Chosen {
         QueueName queue;
@@ -75,6 +76,7 @@ private:
     const std::string& backup_id() const { return context_.backup().set().id; }
     void open_log(const QueueName& name);
     void open_next_queue();
+    void check_stream(const QueueName& name);
     std::optional<Message> read_queue();
     void warn_once(const std::function<void(const std::string&)>& warn, const std::string& text);
     void finish();

@@ -42,7 +42,7 @@ private:
     bool is_logged_ = period_.logs(queue_);
     ReplayGaps gaps_{period_, queue_, context_.reports().gap};
     QuorumReplay quorum_{context_, gaps_};
-    ClassicReplay classic_{context_, gaps_};
+    ClassicReplay classic_{context_, gaps_, filter_};
     std::deque<std::size_t> last_backups_;
 
     std::deque<std::uint64_t> identities_;

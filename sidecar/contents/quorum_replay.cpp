@@ -187,7 +187,8 @@ std::optional<std::vector<std::uint64_t>> QuorumReplay::add_images(Log& log) try
     if (!period_.logs(queue_) || period_.as_of) {
         throw;
     }
-    if (dynamic_cast<const MembersNeeded*>(&error) == nullptr) {
+    if (dynamic_cast<const MembersNeeded*>(&error) == nullptr ||
+        context_.backup().files().lacks_part(queue_)) {
         context_.reports().unreadable(queue_, error);
     } else if (!lacks_members_) {
         // They may bring their entries to a later backup.
@@ -263,9 +264,7 @@ void QuorumReplay::start(Log& log, const RaLog* before) {
         log.waiting.emplace(past->state);
     }
     if (!is_exact && log.exists && period_.logs(queue_)) {
-        context_.reports().warning("the contents of " + describe(queue_) +
-                                   " at --since are unknown, so older messages are included only "
-                                   "if the next backup still had them");
+        context_.warn_of_unknown_start(queue_);
     }
 }
 

@@ -3,8 +3,7 @@
 namespace hot_backup {
 
 void ReplayGaps::add(Timestamp from, Timestamp to, const std::string& cause) {
-    const auto first =
-        period_.consumed ? period_.first_time() : period_.kept_since.value_or(period_.first_time());
+    const auto first = period_.gaps_since(queue_);
     if (to >= first && from <= period_.last_time() && !period_.as_of) {
         from = std::max(from, first);
         pending_.insert({from, {std::max(from, std::min(to, period_.until.value_or(to))), cause}});
@@ -19,6 +18,10 @@ void ReplayGaps::flush() {
              next = pending_.erase(next)) {
             to = std::max(to, next->second.first);
         }
+        if (gap.key() >= last_reported_.first && to <= last_reported_.second) {
+            continue;
+        }
+        last_reported_ = {gap.key(), to};
         report_({ErrorCode::failed,
                  describe(queue_) + " may lack consumed messages from " + to_text(gap.key()) +
                      " to " + to_text(to) + ": " + cause,

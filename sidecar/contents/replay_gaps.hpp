@@ -27,6 +27,7 @@ private:
     QueueName queue_;
     std::function<void(const Error&)> report_;
     std::multimap<Timestamp, std::pair<Timestamp, std::string>> pending_;  // by their start
+    std::pair<Timestamp, Timestamp> last_reported_;
 };
 
 }  // namespace hot_backup

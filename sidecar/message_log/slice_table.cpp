@@ -78,13 +78,7 @@ std::string encode_slice_table(const SliceTable& table) {
     for (const auto& log : table.logs) {
         append_sliced_log(out, log);
     }
-    append_big_endian(out, table.gaps.size(), 4);
-    for (const auto& gap : table.gaps) {
-        append_queue_name(out, {gap.vhost, gap.queue});
-        append_log_time(out, gap.from);
-        append_log_time(out, gap.to);
-        append_long_string(out, gap.cause);
-    }
+    append_log_gaps(out, table.gaps);
     append_big_endian(out, table.restorers.size(), 4);
     for (const auto& restorer : table.restorers) {
         append_long_string(out, restorer);
@@ -99,11 +93,7 @@ SliceTable parse_slice_table(std::string_view bytes) try {
     for (auto left = reader.number(4); left > 0; --left) {
         table.logs.push_back(read_sliced_log(reader));
     }
-    for (auto left = reader.number(4); left > 0; --left) {
-        const auto queue = read_queue_name(reader);
-        table.gaps.push_back({"", queue.vhost, queue.name, read_log_time(reader),
-                              read_log_time(reader), std::string(reader.long_string())});
-    }
+    table.gaps = read_log_gaps(reader);
     for (auto left = reader.number(4); left > 0; --left) {
         table.restorers.emplace_back(reader.long_string());
     }
@@ -129,6 +119,26 @@ void append_queue_name(std::string& out, const QueueName& queue) {
 
 QueueName read_queue_name(FieldReader& reader) {
     return {std::string(reader.long_string()), std::string(reader.long_string())};
+}
+
+void append_log_gaps(std::string& out, const std::vector<LogGap>& gaps) {
+    append_big_endian(out, gaps.size(), 4);
+    for (const auto& gap : gaps) {
+        append_queue_name(out, {gap.vhost, gap.queue});
+        append_log_time(out, gap.from);
+        append_log_time(out, gap.to);
+        append_long_string(out, gap.cause);
+    }
+}
+
+std::vector<LogGap> read_log_gaps(FieldReader& reader) {
+    std::vector<LogGap> gaps;
+    for (auto left = reader.number(4); left > 0; --left) {
+        const auto queue = read_queue_name(reader);
+        gaps.push_back({"", queue.vhost, queue.name, read_log_time(reader), read_log_time(reader),
+                        std::string(reader.long_string())});
+    }
+    return gaps;
 }
 
 Timestamp from_raft_time(std::int64_t time) {

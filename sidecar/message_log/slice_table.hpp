@@ -62,6 +62,8 @@ void append_log_time(std::string& out, Timestamp time);
 Timestamp read_log_time(FieldReader& reader);
 void append_queue_name(std::string& out, const QueueName& queue);
 QueueName read_queue_name(FieldReader& reader);
+void append_log_gaps(std::string& out, const std::vector<LogGap>& gaps);
+std::vector<LogGap> read_log_gaps(FieldReader& reader);
 
 // The time of a Raft entry, which is in milliseconds, and the reverse.
 Timestamp from_raft_time(std::int64_t time);

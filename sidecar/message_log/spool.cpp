@@ -36,6 +36,7 @@ std::string encode_cursor(const SpoolCursor& cursor) {
         append_big_endian(out, run.count, 8);
         append_log_time(out, run.proven);
     }
+    append_log_gaps(out, cursor.gaps);
     return std::string(cursor_magic) + to_big_endian(crc32_of(out), 4) + out;
 }
 
@@ -63,6 +64,7 @@ std::optional<SpoolCursor> parse_cursor(std::string_view bytes) try {
         const auto number = reader.number(8);
         cursor.runs[number] = {read_queue_name(reader), reader.number(8), read_log_time(reader)};
     }
+    cursor.gaps = read_log_gaps(reader);
     return cursor;
 } catch (const Error&) {
     return std::nullopt;

@@ -29,6 +29,8 @@ struct SpoolCursor {
     std::uint64_t audited_tap = 0;  // the last file whose counts were checked
     std::uint64_t stored_tap = 0;   // the last before any with messages after the instant
     std::map<std::uint64_t, Run> runs = {};
+    // Those that end after the instant. The next slice repeats them, since it may outlive this one.
+    std::vector<LogGap> gaps = {};
 };
 
 std::string encode_cursor(const SpoolCursor& cursor);

@@ -3,6 +3,8 @@
 #include "sidecar/message_log/slice_reader.hpp"
 #include "sidecar/message_log/tap_audit.hpp"
 
+#include <algorithm>
+
 namespace hot_backup {
 namespace {
 
@@ -36,6 +38,10 @@ public:
         }
         cursor.audited_tap = std::max(previous, spool_.cursor.audited_tap);
         cursor.runs = audit_.finish();
+        auto& gaps = slice_.table.gaps;
+        std::ranges::copy_if(gaps, std::back_inserter(cursor.gaps),
+                             [&](const LogGap& gap) { return gap.to > spool_.instant; });
+        gaps.insert(gaps.begin(), spool_.cursor.gaps.begin(), spool_.cursor.gaps.end());
         for (const auto& [number, log] : logs_) {
             slice_.table.logs[log].is_open = cursor.runs.contains(number);
         }

@@ -21,7 +21,7 @@ why_not() {
         "sh plugin/release.sh"* | "sh plugin/archive.sh"*) echo "it ran before, for this Erlang; for all releases: install.release" ;;
         *" dnf "*) echo "wants an RPM system: install.release" ;;
         "docker "* | "kubectl "* | "skopeo "*) echo "wants an engine: install.container" ;;
-        *message_log.* | *--as-of*) echo "needs RabbitMQ 3.13: transfer.message_log" ;;
+        *message_log.* | *--as-of*) echo "needs RabbitMQ 3.13: replay.node" ;;
         *amqps://*) echo "wants a broker with TLS: transfer.amqp" ;;
         *s3://* | aws_* | "rclone "*) echo "wants a store: storage.s3" ;;
         *azure://* | *gs://*) echo "wants a store: clouds.azurite, clouds.stand_ins" ;;

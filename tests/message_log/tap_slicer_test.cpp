@@ -97,6 +97,9 @@ TEST_CASE("dropped messages are a gap, even if none follows them") {
     ++tap.count;
     CHECK(tap.slice(20) == "abc[q 14-16][q 19-23]");
     CHECK(tap.faults.at(0).cause.ends_with("dropped: 3)"));
+    CHECK(tap.slice(30) == "[q 19-23]");
+    CHECK(tap.faults.empty());
+    CHECK(tap.slice(40).empty());
 }
 
 TEST_CASE("a restart is a gap unless it was clean and the node never ran without the log") {

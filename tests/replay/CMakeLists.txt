@@ -2,7 +2,7 @@
 add_hot_backup_test(replay.node
     LABEL integration
     TIMEOUT 3600
-    SOURCES ledger.cpp logged_queue.cpp site.cpp ledger_test.cpp traffic_test.cpp selection_test.cpp faults_test.cpp
+    SOURCES ledger.cpp logged_queue.cpp site.cpp ledger_test.cpp limits_test.cpp traffic_test.cpp selection_test.cpp faults_test.cpp
     LIBRARIES schedule_support transfer_support)
 add_hot_backup_test(replay.cluster
     LABEL integration

@@ -116,7 +116,6 @@ Period period_of(const OrderedJson& line) {
             line.value("earlier", std::vector<std::string>()),
             line.value("patterns", std::set<std::string>()),
             line.value("has_restores", false),
-            std::nullopt,
             line.value("as_of", false)};
 }
 
