@@ -1,6 +1,8 @@
 // `check`, `status` and `create --tag` with a real broker, and with real object storage.
 #include "tests/cli/check_items.hpp"
+#include "tests/harness/paths.hpp"
 #include "tests/harness/s3_server.hpp"
+#include "tests/harness/wait.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -50,8 +52,19 @@ TEST_CASE("check follows a broker from its first backup to a restart that would 
     CHECK(status["node"]["next_backup"].is_string());
 
     if (broker.version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
-        CHECK_THROWS_WITH(broker.rabbitmqctl({"set_hot_backup", "message_log.queues", "^orders"}),
-                          Contains("the message log requires RabbitMQ 3.13 or later"));
+        const auto requirement = Contains("the message log requires RabbitMQ 3.13 or later");
+        const auto refused =
+            broker.tool("rabbitmqctl", {"set_hot_backup", "message_log.queues", "^orders"},
+                        {{"ERL_LIBS", built_path("plugins")}});
+        CHECK(refused.exit_code != 0);
+        CHECK_THAT(refused.error_output, requirement);
+        // The same value in the node's configuration is reported in the log.
+        broker.eval(R"(application:set_env(rabbitmq_hot_backup, message_log_queues, "^orders").)");
+        wait_for("the error", std::chrono::seconds(30), [&] {
+            return broker.log().find("not being logged: the message log requires") !=
+                   std::string::npos;
+        });
+        broker.eval("application:set_env(rabbitmq_hot_backup, message_log_queues, none).");
     }
 
     std::ofstream(files / "cookie") << "wrong";
