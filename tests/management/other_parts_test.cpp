@@ -1,5 +1,8 @@
 // With a repository on each node, any node reads the other parts through their nodes.
+#include "sidecar/base/timestamp.hpp"
 #include "tests/harness/amqp_client.hpp"
+#include "tests/harness/import_quirks.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/management/split_backup.hpp"
 
@@ -111,6 +114,68 @@ TEST_CASE_METHOD(RemoteQueue,
     CHECK_FALSE(has_remote_mark("pin_"));
     harness::AmqpClient(a.amqp_port()).delete_queue("relayed");
     harness::AmqpClient(a.amqp_port()).delete_queue("relayed.slow");
+}
+
+TEST_CASE_METHOD(RemoteQueue, "other parts: a period up to now gets a backup of the message log") {
+    if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
+        harness::skip("the message log needs RabbitMQ 3.13 or later");
+    }
+    const auto backs_up = [&](std::vector<std::string> arguments) {
+        const auto before = call(api_a, "GET", "/backups", 200).size();
+        arguments.insert(arguments.end(), {"--queue", "logged"});
+        run(arguments);
+        return call(api_a, "GET", "/backups", 200).size() > before;
+    };
+    harness::AmqpClient client(b.amqp_port());
+    const auto pass_through = [&](const std::string& body) {
+        client.publish("", "logged", body);
+        REQUIRE(client.get("logged") == body);
+    };
+    client.declare_queue("logged");
+    make_backup(api_a);
+    call(api_b, "PUT", "/settings", 200, {{"message_log.queues", "^logged$"}});
+    harness::wait_for("the log", std::chrono::minutes(1), [&] {
+        return !call(api_a, "GET", "/status", 200).at("message_log").is_null();
+    });
+    CHECK_FALSE(backs_up({"search", "no slice yet"}));
+    wait_until_idle(api_b);
+    make_backup(api_a);
+
+    const auto since = hot_backup::to_text(hot_backup::now());
+    pass_through("first");
+    CHECK_FALSE(backs_up({"restore", "--since", since, "--dry-run"}));
+    CHECK_THAT(run({"messages", "--queue", "logged", "--since", since}).output, Contains("first"));
+    pass_through("second");
+    CHECK_FALSE(backs_up({"search", "second", "--until", since}));
+    CHECK_FALSE(backs_up({"search", "second", "-r", files / "a"}));
+    CHECK_FALSE(backs_up({"search", "second", "-r", files / "b", "--node", a.node()}));
+    CHECK_THAT(run({"search", "second", "-r", files / "a", "--node", a.node()}).output,
+               Contains("1 message found"));
+
+    for (int count = 0; count < 40; ++count) {
+        pass_through(std::string(500'000, 'x'));
+    }
+    client.declare_queue("replayed");
+    const auto job = call(
+        api_a, "POST", "/backups/latest/restore", 201,
+        {{"queues", {"logged"}}, {"since", since}, {"as", "replayed"}, {"rate_limit", 500'000}});
+    harness::wait_for("a replayed message", std::chrono::minutes(1),
+                      [&] { return client.queue_length("replayed") > 0; });
+    call(api_a, "DELETE", "/jobs/" + job.at("id").dump(), 202);
+    wait_until_idle(api_a);
+    pass_through("too late");
+    const auto backups = call(api_a, "GET", "/backups", 200).size();
+    CHECK(run_job(api_a, "/backups/latest/restore",
+                  {{"queues", {"logged"}}, {"since", since}, {"as", "replayed"}})
+              .at("state") == "done");
+    CHECK(call(api_a, "GET", "/backups", 200).size() == backups);
+    CHECK(client.queue_length("replayed") == 42);
+    CHECK_THAT(settled_log(a), Contains("--as=replayed --since=" + since));
+
+    call(api_b, "PUT", "/settings", 200, {{"message_log.queues", nullptr}});
+    wait_until_idle(api_b);
+    client.delete_queue("logged");
+    client.delete_queue("replayed");
 }
 
 }  // namespace other_parts_cases

@@ -45,7 +45,8 @@ async function refreshed(session) {
 
 async function screenshot(name, selector) {
     if (!process.env.HOT_BACKUP_SCREENSHOTS) return;
-    await admin.page.locator(selector).screenshot({path: `${process.env.HOT_BACKUP_SCREENSHOTS}/${name}.png`});
+    await admin.page.locator(selector).screenshot({path: `${process.env.HOT_BACKUP_SCREENSHOTS}/${name}.png`,
+                                                   style: '#header { visibility: hidden; }'});
 }
 
 async function restore_now(messages) {
@@ -195,15 +196,11 @@ function log_test(name, body) {
     });
 }
 
-async function set_log_pattern(pattern) {
+log_test('a replay up to now creates a backup, which its dry run only announces', async () => {
     await admin.openList();
-    await admin.page.fill('[name="message_log.queues"]', pattern);
+    await admin.page.fill('[name="message_log.queues"]', '^logged');
     await admin.button('save_settings').click();
     await admin.see('Settings saved.');
-}
-
-log_test('a replay up to now creates a backup, which its dry run only announces', async () => {
-    await set_log_pattern('^logged');
     await broker.addQueue('/', 'logged');
     await broker.addQueue('/', 'logged.quorum', 0, 'quorum');
     await broker.backUp();
@@ -233,12 +230,12 @@ log_test('a replay up to now creates a backup, which its dry run only announces'
     assert.equal(await backup_count(), count);
 
     await restore_now(3);
-    assert.doesNotMatch(await admin.text('#hb-queue'), /unknown finding|create a backup first/);
     assert.deepEqual(await consume('replayed'), ['invoice 1', 'invoice 2', 'invoice 3']);
     assert.equal(await backup_count(), count + 1);
     assert.equal(await admin.page.inputValue('#hb-grep'), 'invoice');
     await assert.rejects(broker.api('POST', `/hot-backup/backups/${backups[0]}/restore`, {all: true, since}),
                          / 400 .*cannot be combined/);
+    assert.doesNotMatch(await admin.text('#hb-queue'), /unknown finding|create a backup first/);
 });
 
 log_test('a quorum queue is restored as it was after the last backup', async () => {
@@ -302,6 +299,7 @@ log_test('a gap is shown before, in the dry run and in the result', async () => 
     await admin.button('restore').click();
     await admin.outcome('restore', 'failed').locator('.status-red:text-is("incomplete")').waitFor();
     assert.equal(await gaps.count(), 1);
+    await screenshot('ui-replay-gap', '#hb-queue');
     assert.deepEqual(await consume('logged'), ['before', 'after']);
 });
 
