@@ -15,6 +15,7 @@ var page_words = [
     [/use --transient(?: or set hot_backup\.transient_messages = true)?/, 'set "Transient messages" to "include" under Settings'],
     [/--allow-eviction accepts/, '"Allow eviction" in the dry run accepts'],
     [/--since must be earlier than --until/, '"From" must be earlier than "Until"'],
+    [/^Its other messages were read\. `rabbitmq-hot-backup history` .*$/, ''],
     [/use --allow-minority \(.*?\)/, 'select "Allow minority" under "Restore queues"'],
     [/ with --new-repository: .*$/, '.'],
     [/, or pass --allow-missing \S+ to /g, ', or '],

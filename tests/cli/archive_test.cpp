@@ -180,7 +180,9 @@ TEST_CASE("a reader that kills the command at the end of the tar leaves no pin b
     });
     command.signal(SIGKILL);
     command.wait();
-    CHECK(run_cli({"delete", id, "-r", files / "r"}).exit_code == 0);
+    for (const auto& mark : std::filesystem::directory_iterator(files / "r" / "marks")) {
+        CHECK_THAT(mark.path().filename().string(), !Contains("pin_" + id));
+    }
 }
 
 TEST_CASE("an error is a frame: the first one, or after an early end of the tar") {
