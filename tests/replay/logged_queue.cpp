@@ -98,10 +98,17 @@ void LoggedQueue::remove() const {
     AmqpClient(home->amqp_port()).delete_queue(name);
 }
 
+// After a crash, a quorum queue requeues the messages of its lost consumers some time later.
 void LoggedQueue::purge() const {
     await_no_consumers();
-    AmqpClient(site().front().amqp_port()).purge_queue(name);
-    await_depth(0);
+    AmqpClient client(site().front().amqp_port());
+    harness::wait_for("the purge of " + name, patience, [&] {
+        const auto depth = transfer_tests::depth_of(site().front(), name);
+        if (depth > 0U) {
+            client.purge_queue(name);
+        }
+        return depth == 0U;
+    });
 }
 
 void LoggedQueue::await_depth(std::size_t messages) const {

@@ -3,6 +3,7 @@
 #include "tests/harness/paths.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/replay/logged_queue.hpp"
+#include "tests/schedule/runs.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -260,16 +261,20 @@ TEST_CASE("scheduled backups, their retention and their copies keep the log") {
     for (const auto& [name, value] : settings) {
         site().set(name, value);
     }
-    for (int backup = 0; backup < 2 + rounds(); ++backup) {
+    for (int backup = 0; backup < 1 + rounds(); ++backup) {
         traffic(queues);
         const auto end = moment();
-        harness::wait_for("a copy of a scheduled backup", patience, [&] {
-            return std::ranges::any_of(
-                site().attempt({"list", "--repository", copies}).lines,
-                [&](const json& line) { return line.value("instant", "") > end; });
+        harness::wait_for("a scheduled backup", patience, [&] {
+            return std::ranges::any_of(site().attempt({"list"}).lines, [&](const json& line) {
+                return line.value("instant", "") > end;
+            });
         });
     }
     site().set("schedule", "none");
+    site().await_idle_schedule();
+    // So frequent a schedule prunes and copies only once a minute.
+    traffic(queues);
+    REQUIRE(schedule_tests::run_now(site().front()) == "done");
     site().await_idle_schedule();
     for (const auto& setting : settings) {
         site().set(setting.first, "none");

@@ -210,7 +210,7 @@ std::size_t count(const harness::Broker& broker, const std::string& vhost,
     return ready.element(1)->as_unsigned().value();
 }
 
-void await_depth(const harness::Broker& broker, const std::string& queue, std::size_t messages) {
+std::optional<std::size_t> depth_of(const harness::Broker& broker, const std::string& queue) {
     const auto query = "Name = <<\"" + queue + R"(">>,
         {ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<"/">>, queue, Name)),
         case amqqueue:get_pid(Q) of
@@ -222,8 +222,12 @@ void await_depth(const harness::Broker& broker, const std::string& queue, std::s
                 end;
             _ -> proplists:get_value(messages, rabbit_amqqueue:info(Q, [messages]))
         end.)";
+    return broker.eval(query).as_unsigned();
+}
+
+void await_depth(const harness::Broker& broker, const std::string& queue, std::size_t messages) {
     harness::wait_for(std::to_string(messages) + " messages in " + queue, 2min,
-                      [&] { return broker.eval(query).as_unsigned() == messages; });
+                      [&] { return depth_of(broker, queue) == messages; });
 }
 
 hot_backup::Json exported_definitions(const harness::Broker& broker) {
