@@ -1,12 +1,12 @@
 #include "sidecar/backup/log_slice.hpp"
 
-#include "sidecar/base/pattern.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/fields.hpp"
 #include "sidecar/contents/live_directory.hpp"
 #include "sidecar/message_log/tap_slicer.hpp"
 #include "sidecar/message_log/wal_slicer.hpp"
 #include "sidecar/rabbitmq/queue/ra_config.hpp"
+#include "sidecar/repository/format/log_pattern.hpp"
 #include "sidecar/storage/node_file.hpp"
 
 #include <algorithm>
@@ -22,13 +22,13 @@ std::string read_spool_file(const std::string& path) {
 }
 
 // A member with an unreadable config stays unknown, so its entries are stored under its UID.
-void add_sealed_member(SealedSpool& spool, const MapFields& item, const Pattern& pattern) {
+void add_sealed_member(SealedSpool& spool, const MapFields& item) {
     const auto text = read_spool_file(item.text("config"));
     SealedSpool::Member member{.queue = {}, .exists = item.find("exists") != nullptr};
     try {
         member.config = parse_ra_config(text);
         member.queue = queue_of_ra_config(member.config);
-        if (member.queue && !pattern.matches(member.queue->name)) {
+        if (member.queue && !is_logged_by(spool.pattern, *member.queue)) {
             member.queue.reset();
         }
     } catch (const Error&) {
@@ -54,7 +54,6 @@ SealedSpool seal_spool(Broker& broker, SliceSummary& summary) {
     spool.cursor = parse_cursor(read_spool_file(head.text("directory") + "/cursor"))
                        .value_or(SpoolCursor{head.time("started")});
     summary.from = spool.cursor.instant;
-    const Pattern pattern(spool.pattern, {});
     for (const auto& map : items) {
         const MapFields item("message_log_seal", map);
         if (item.find("wal")) {
@@ -62,7 +61,7 @@ SealedSpool seal_spool(Broker& broker, SliceSummary& summary) {
         } else if (item.find("tap")) {
             spool.taps[item.count("number")] = item.text("tap");
         } else if (item.find("uid")) {
-            add_sealed_member(spool, item, pattern);
+            add_sealed_member(spool, item);
         }
     }
     return spool;

@@ -1,7 +1,7 @@
 #include "sidecar/contents/period.hpp"
 
-#include "sidecar/base/pattern.hpp"
 #include "sidecar/message_log/slice_table.hpp"
+#include "sidecar/repository/format/log_pattern.hpp"
 #include "sidecar/repository/maintenance/backup_origin.hpp"
 
 namespace hot_backup {
@@ -17,7 +17,7 @@ Timestamp Period::last_time() const {
 
 bool Period::logs(const QueueName& queue) const {
     return std::ranges::any_of(patterns, [&](const std::string& pattern) {
-        return queue.vhost == unknown_vhost || Pattern(pattern, {}).matches(queue.name);
+        return queue.vhost == unknown_vhost || is_logged_by(pattern, queue);
     });
 }
 
@@ -25,7 +25,7 @@ Timestamp Period::gaps_since(const QueueName& queue) const {
     if (since || consumed) {
         return first_time();
     }
-    return kept && Pattern(kept->pattern, {}).matches(queue.name) ? kept->since : Timestamp::max();
+    return kept && is_logged_by(kept->pattern, queue) ? kept->since : Timestamp::max();
 }
 
 void add_message_log(Period& period, const std::vector<BackupOrigin>& origins) {

@@ -46,7 +46,7 @@ private:
         bool is_gone = false;
         std::vector<LoggedBackup::Log> slices = {};
         MergedLog entries = {};
-        std::optional<QuorumBacklog> waiting = {};  // at the start of the period
+        std::optional<QuorumMessages> waiting = {};  // at the start of the period
         std::size_t next_waiting = 0;
     };
 

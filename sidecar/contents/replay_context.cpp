@@ -1,7 +1,7 @@
 #include "sidecar/contents/replay_context.hpp"
 
-#include "sidecar/base/pattern.hpp"
 #include "sidecar/rabbitmq/queue/fifo_terms.hpp"
+#include "sidecar/repository/format/log_pattern.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -77,7 +77,7 @@ void ReplayContext::add_node_gaps(ReplayGaps& gaps, const std::string& node, Tim
     auto proven = from;
     if (const auto known = nodes_.find(node); known != nodes_.end()) {
         for (const auto& covered : known->second.covered) {
-            if (Pattern(covered.pattern, {}).matches(gaps.queue().name)) {
+            if (is_logged_by(covered.pattern, gaps.queue())) {
                 report(proven, covered.from, absent);
                 proven = std::max(proven, covered.to);
             }

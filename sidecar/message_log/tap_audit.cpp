@@ -1,6 +1,6 @@
 #include "sidecar/message_log/tap_audit.hpp"
 
-#include "sidecar/base/pattern.hpp"
+#include "sidecar/repository/format/log_pattern.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -57,8 +57,7 @@ void TapAudit::count(const TapRecord& record) {
         }
         // The pattern may have changed during a restart.
         const auto& pattern = spool_.cursor.pattern;
-        const bool was_selected =
-            pattern == spool_.pattern || Pattern(pattern, {}).matches(record.queue.name);
+        const bool was_selected = pattern == spool_.pattern || is_logged_by(pattern, record.queue);
         if (!(record.is_seamless && was_selected) && record.opened >= from) {
             report(record.queue, from, record.opened, "the queue was not logged",
                    pattern == spool_.pattern);

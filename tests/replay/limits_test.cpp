@@ -54,6 +54,24 @@ TEST_CASE("a queue that is no longer logged is searched in all backups, without 
     check_search();
 }
 
+TEST_CASE("--as-of fails if no backup has the log up to that time") {
+    LoggedQueue queue("quorum");
+    queue.publish(3);
+    site().back_up();
+    queue.publish(3);
+    const auto time = moment();
+    const auto lost = site().back_up();
+    queue.check(queue.printed({"--as-of", time}));
+    queue.remove();
+    site().roll_over();
+    site().back_up();
+    site().run({"delete", lost, "--force", "--retry-lock", "3min"});
+    const auto replay = queue.printed({"--as-of", time});
+    CHECK(replay.exit_code == 1);
+    CHECK(replay.bodies.empty());
+    CHECK_THAT(replay.report, Catch::Contains("no backup has its complete log"));
+}
+
 TEST_CASE("a corrupt slice is reported with status 3, and the others are replayed") {
     auto queues = both_types();
     traffic(queues);

@@ -32,7 +32,7 @@ struct EarlierReplay {
 };
 
 // Every entry counts: a member that is elected commits all that it has.
-QuorumBacklog replay_log(const RaLog& log) {
+QuorumMessages replay_log(const RaLog& log) {
     auto* cache = log.data().scan_cache();
     auto* kept = cache != nullptr
                      ? &cache->value_of<std::optional<EarlierReplay>>(log.directory() + "/config")
@@ -46,7 +46,7 @@ QuorumBacklog replay_log(const RaLog& log) {
             fifo::apply_entry(state, state.index + 1, erlang::TermView::of_message(bytes));
         });
     }
-    QuorumBacklog backlog(state);
+    QuorumMessages backlog(state);
     if (kept != nullptr && log.has(state.index)) {
         const auto last_entry = checksum(log.read(state.index));
         *kept = EarlierReplay{std::move(state), last_entry};
@@ -94,7 +94,7 @@ public:
 
 private:
     RaLog log_;
-    QuorumBacklog backlog_;
+    QuorumMessages backlog_;
 };
 
 }  // namespace
@@ -128,13 +128,13 @@ PastState replay_until(fifo::State state, const MergedLog& log, std::int64_t tim
     return {std::move(state), true};
 }
 
-QueueCounts QuorumBacklog::counts() const {
+QueueCounts QuorumMessages::counts() const {
     return {.messages = backlog_.indexes.size(),
             .dead_letters = backlog_.indexes.size() - backlog_.dead_letters_begin,
             .unacknowledged = backlog_.ready_begin};
 }
 
-StoredMessage QuorumBacklog::message(std::uint64_t position, std::string_view entry) {
+StoredMessage QuorumMessages::message(std::uint64_t position, std::string_view entry) {
     const auto index = backlog_.indexes.at(position);
     const auto message = fifo::message_in(erlang::TermView::of_message(entry));
     term_.assign(1, erlang::version_byte);

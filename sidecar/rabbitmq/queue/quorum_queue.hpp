@@ -34,9 +34,9 @@ fifo::State first_state(const RaLog& log);
 PastState replay_until(fifo::State state, const MergedLog& log, std::int64_t time);
 
 // The messages of a state.
-class QuorumBacklog {
+class QuorumMessages {
 public:
-    explicit QuorumBacklog(const fifo::State& state)
+    explicit QuorumMessages(const fifo::State& state)
         : backlog_(fifo::backlog_of(state)), annotations_(state.annotations) {}
 
     const std::vector<std::uint64_t>& indexes() const noexcept { return backlog_.indexes; }

@@ -1,6 +1,6 @@
 #include "sidecar/repository/maintenance/logged_period.hpp"
 
-#include "sidecar/base/pattern.hpp"
+#include "sidecar/repository/format/log_pattern.hpp"
 #include "sidecar/repository/maintenance/cluster_slice.hpp"
 #include "sidecar/repository/maintenance/log_window.hpp"
 #include "sidecar/repository/maintenance/timeline.hpp"
@@ -21,7 +21,8 @@ public:
             return;
         }
         const SliceSummary& slice = *backup.message_log;
-        const bool was_selected = std::exchange(is_selected_, selects(slice.pattern));
+        const bool was_selected =
+            std::exchange(is_selected_, !filter_ || is_logged_by(slice.pattern, filter_->queue));
         if (!is_selected_) {
             return;
         }
@@ -71,18 +72,6 @@ private:
         std::optional<LogGap> absence;       // from the cluster backups since then
         bool is_absence_within_keep = false;
     };
-
-    bool selects(const std::string& pattern) {
-        const auto [known, is_new] = selections_.try_emplace(pattern, true);
-        if (is_new && filter_) {
-            try {
-                known->second = Pattern(pattern, {}).matches(filter_->queue.name);
-            } catch (const Error&) {
-                known->second = false;
-            }
-        }
-        return known->second;
-    }
 
     bool applies(const LogGap& gap) const {
         return !filter_ || (gap.queue.empty() ? filter_->is_classic
@@ -166,7 +155,6 @@ private:
     }
 
     const std::optional<LoggedPeriodFilter>& filter_;
-    std::map<std::string, bool> selections_;  // by pattern
     std::map<std::string, Node> nodes_;
     const BackupOrigin* last_ = nullptr;
     LoggedPeriod period_;

@@ -55,7 +55,7 @@ std::string logged_scope(const RestoreRequest& request) {
     add(request.definitions_only, "definitions only");
     add(request.allow_eviction, "eviction allowed");
     add(request.allow_minority, "minority allowed");
-    add(request.period.has_value(), "all backups of a period");
+    add(request.period.has_value(), request.period ? request.period->text.c_str() : "");
     add(!request.messages.is_all(), "selected messages");
     add(request.non_empty == NonEmptyPolicy::only_missing, "missing messages");
     return text;
