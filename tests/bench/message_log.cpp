@@ -70,7 +70,6 @@ public:
         }
         publisher.wait();
         consumer.get();
-        transfer_tests::await_depth(broker_, "orders", 0);
     }
 
     // Small and transient, and purged instead of consumed.
@@ -97,6 +96,8 @@ private:
             for (std::size_t taken = 0; taken < messages; ++taken) {
                 client.acknowledge(client.next_delivery(2min).value().tag);
             }
+            // A closing channel drops the acknowledgements that it has not passed on.
+            transfer_tests::await_depth(broker_, "orders", 0);
         });
     }
 

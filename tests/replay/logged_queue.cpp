@@ -205,7 +205,9 @@ Replay LoggedQueue::restored(Texts options, const std::string& target) const {
     for (const auto& message : transfer_tests::consume_all(broker, "/", target)) {
         replay.bodies.push_back(message.body);
     }
-    transfer_tests::await_settled(broker, target);
+    if (target == name) {
+        purge();  // the consumer may have left before its last acknowledgements took effect
+    }
     return replay;
 }
 

@@ -252,39 +252,37 @@ TEST_CASE("a manual backup to another repository takes nothing from the log") {
 
 TEST_CASE("scheduled backups, their retention and their copies keep the log") {
     const std::string copies = site().directory() / "copies";
-    const std::vector<std::pair<std::string, std::string>> settings{
-        {"retention.keep_last", "1"},
-        {"copy_to.retention.keep_last", "1"},
-        {"copy_to", copies},
-        {"schedule", "@every 2s"}};
     auto queues = both_types();
-    for (const auto& [name, value] : settings) {
-        site().set(name, value);
-    }
-    for (int backup = 0; backup < 1 + rounds(); ++backup) {
+    site().set("retention.keep_last", "1");
+    site().set("copy_to.retention.keep_last", "1");
+    site().set("copy_to", copies);
+    for (int backup = 0; backup < 3; ++backup) {
         traffic(queues);
-        const auto end = moment();
-        harness::wait_for("a scheduled backup", patience, [&] {
-            return std::ranges::any_of(site().attempt({"list"}).lines, [&](const json& line) {
-                return line.value("instant", "") > end;
-            });
-        });
+        REQUIRE(schedule_tests::run_now(site().front()) == "done");
+        site().await_idle_schedule();
     }
-    site().set("schedule", "none");
-    site().await_idle_schedule();
-    // So frequent a schedule prunes and copies only once a minute.
-    traffic(queues);
-    REQUIRE(schedule_tests::run_now(site().front()) == "done");
-    site().await_idle_schedule();
-    for (const auto& setting : settings) {
-        site().set(setting.first, "none");
-    }
-    site().run({"prune", "--keep-last", "1", "--retry-lock", "3min"});
-    site().run({"verify", "--all"});
+    site().set("copy_to", "none");
     for (const auto& queue : queues) {
-        queue.check(queue.printed());
         queue.check(queue.restored({"--repository", copies}));
     }
+
+    // This comes last, because so frequent a schedule postpones copies.
+    site().set("schedule", "@every 2s");
+    for (int round = 0; round < rounds(); ++round) {
+        traffic(queues);
+    }
+    const auto end = moment();
+    harness::wait_for("a scheduled backup", patience, [&] {
+        return std::ranges::any_of(site().attempt({"list"}).lines, [&](const json& line) {
+            return line.value("instant", "") > end;
+        });
+    });
+    site().set("schedule", "none");
+    site().set("retention.keep_last", "none");
+    site().await_idle_schedule();
+    site().run({"prune", "--keep-last", "1", "--retry-lock", "3min"});
+    site().run({"verify", "--all"});
+    check_printed(queues);
 }
 
 TEST_CASE("the log is encrypted, and a drill leaves it alone", "[single_node]") {
