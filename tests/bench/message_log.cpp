@@ -149,7 +149,7 @@ bool measure_cost(const Options& options, const std::string& type) {
 bool report(const std::string& what, const harness::Result& result) {
     const auto megabytes = static_cast<double>(result.peak_rss_kib) * 1024 / 1e6;
     const bool met = megabytes < 150;
-    std::printf("  %-8s %6.1f s, %6.1f s of CPU, %4.0f MB of memory %s\n", what.c_str(),
+    std::printf("  %-26s %6.1f s, %6.1f s of CPU, %4.0f MB of memory %s\n", what.c_str(),
                 result.wall.count(), result.processor.count(), megabytes, met ? "" : "MISSED");
     return met;
 }
@@ -177,13 +177,18 @@ bool measure_replay(const Options& options, const std::string& type) {
     require_all(std::stoul(printed.output));
     met = report("messages", printed) && met;
 
-    // Into a classic queue, which is the cheapest target.
+    met = report("restore",
+                 node.run("$H restore --into $N --as replayed --scratch $R/.." + period)) &&
+          met;
     harness::AmqpClient client(node.broker().amqp_port());
-    client.declare_queue("replayed", transfer_tests::of_type("classic"));
-    const auto restored =
-        node.run("$H restore --into $N --as replayed --messages-only --scratch $R/.." + period);
     require_all(client.queue_length("replayed"));
-    return report("restore", restored) && met;
+    client.delete_queue("replayed");
+
+    // In a period with a restore, the reader remembers each message to recognize repeats.
+    node.back_up();
+    return report("messages after the restore",
+                  node.run("$H messages" + period + " > /dev/null")) &&
+           met;
 }
 
 }  // namespace

@@ -261,6 +261,12 @@ TEST_CASE("scheduled backups, their retention and their copies keep the log") {
         REQUIRE(schedule_tests::run_now(site().front()) == "done");
         site().await_idle_schedule();
     }
+    for (const auto& node : site().nodes()) {
+        harness::wait_for("the copies and their retention", patience, [&] {
+            return node.eval("element(2, sys:get_state(rabbit_hot_backup_copies)).")
+                .is_atom("none");
+        });
+    }
     site().set("copy_to", "none");
     for (const auto& queue : queues) {
         queue.check(queue.restored({"--repository", copies}));
