@@ -199,7 +199,7 @@ follow(Program, Client, Monitor) ->
                 {printed, #{<<"message_type">> := <<"complete">>}, Next} ->
                     erlang:demonitor(Monitor, [flush]),
                     %% Another reader may be idle already.
-                    _ = (catch register(?MODULE, self())),
+                    _ = try register(?MODULE, self()) catch error:badarg -> false end,
                     send(Client, done),
                     await_queue(Next);
                 {printed, #{<<"message_type">> := <<"error">>} = Object, _} ->

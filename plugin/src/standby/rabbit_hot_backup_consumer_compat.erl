@@ -152,7 +152,7 @@ purge(#consumer{queue = Queue}) ->
 %% Keeps this node's queues with `x-expires` alive, each four times in its period. The arguments are
 %% the Unix times of the previous call and this one, in milliseconds.
 renew_leases(Last, Now) ->
-    _ = [catch renew_lease(rabbit_hot_backup_queue_compat:type(Queue), Queue)
+    _ = [try renew_lease(rabbit_hot_backup_queue_compat:type(Queue), Queue) catch _:_ -> ok end
          || Queue <- rabbit_amqqueue:list(),
             {<<"x-expires">>, _, Period} <- amqqueue:get_arguments(Queue),
             4 * Last div Period =/= 4 * Now div Period, amqqueue:qnode(Queue) =:= node()],

@@ -69,8 +69,11 @@ init([]) ->
     process_flag(trap_exit, true),
     ?MODULE = ets:new(?MODULE, [named_table, protected]),
     %% Before the node accepts clients.
-    _ = [catch rabbit_hot_backup_standby_activity:observe()
-         || (catch rabbit_hot_backup_standby_state:is_standby()) =:= true],
+    _ = try
+            rabbit_hot_backup_standby_state:is_standby() andalso rabbit_hot_backup_standby_activity:observe()
+        catch
+            _:_ -> false
+        end,
     self() ! look,
     {ok, #state{not_before = now_ms()}}.
 

@@ -79,7 +79,7 @@ store(Parameter, State) ->
 -spec seal() -> ok.
 %% Makes a promotion by version 1.0 final.
 seal() ->
-    _ = [catch store(final_parameter(), State)
+    _ = [try store(final_parameter(), State) catch _:_ -> ok end
          || none <- [read(final_parameter())], {ok, #{<<"state">> := <<"promoted">>} = State} <- [read()]],
     ok.
 
