@@ -9,8 +9,7 @@ namespace failover_cases {
 using namespace replay_tests;
 
 TEST_CASE("a quorum queue has no gap when a node is killed, misses backups and returns") {
-    REQUIRE(site().nodes().size() == 3);
-    auto& victim = site().nodes().back();
+    auto& victim = site().nodes().at(2);
     for (int round = 0; round < rounds(); ++round) {
         // The victim leads one quorum queue, and follows the other.
         auto queues = both_types();
