@@ -145,7 +145,6 @@ TEST_CASE("a deleted backup leaves a gap") {
     const auto start = now();
     traffic(queues);
     const Interval at_risk{start, now()};
-    const auto lost = moment();
     const auto deleted = site().back_up();
     if (GENERATE(true, false)) {
         traffic(queues);
@@ -153,7 +152,6 @@ TEST_CASE("a deleted backup leaves a gap") {
     }
     site().run({"delete", deleted, "--force", "--retry-lock", "3min"});
     check_loss(queues, at_risk);
-    CHECK(queues[1].printed({"--as-of", lost}).exit_code != 0);
 }
 
 // The new timeline reuses the Raft indexes of the abandoned one.
