@@ -130,7 +130,8 @@ void LogSlice::write(BackupWriter& writer, const std::vector<FileEntry>& image, 
         spool.instant = summary.instant;
         spool.wal_at_instant = newest_quorum_wal(image);
         spool.on_read = [&, unreported = std::uint64_t{0}](std::uint64_t bytes) mutable {
-            if ((unreported += bytes) >= poll_bytes) {
+            unreported += bytes;
+            if (unreported >= poll_bytes) {
                 is_reading = false;
                 on_read(std::exchange(unreported, 0));
                 is_reading = true;

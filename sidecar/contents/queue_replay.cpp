@@ -1,6 +1,6 @@
 #include "sidecar/contents/queue_replay.hpp"
 
-#include "sidecar/base/text.hpp"
+#include "sidecar/base/plural.hpp"
 
 #include <algorithm>
 

@@ -1,4 +1,6 @@
-// The edges of the message log: streams, queues that are no longer logged, and corrupt slices.
+// The edges of the message log: standbys, streams, queues that are no longer logged, and corrupt
+// slices.
+#include "tests/harness/plugin_settings.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/replay/logged_queue.hpp"
 
@@ -8,6 +10,27 @@ namespace limits_cases {
 
 using namespace replay_tests;
 using hot_backup::now;
+
+TEST_CASE("a standby logs nothing until it is promoted") {
+    site().back_up();
+    const std::string key = site().directory() / "key";
+    const harness::Broker standby(
+        {.configuration =
+             "hot_backup.message_log.queues = .\nhot_backup.encryption.key_file = " + key +
+             "\nhot_backup.standby.repository = " + site().front().repository().string() + "\n"});
+    harness::wait_for("the standby", patience, [&] {
+        return standby.eval("map_get(backup, rabbit_hot_backup_standby_state:summary()) =/= <<>>.")
+            .is_atom("true");
+    });
+    standby.eval("rabbit_hot_backup_log_control:refresh().");
+    CHECK_FALSE(exists(standby.data_directory() / "hot_backup_spool"));
+    const auto promotion =
+        harness::run_cli({"standby", "promote", "--into", standby.node(), "--key-file", key},
+                         standby.client_options(), patience);
+    INFO(promotion.error_output);
+    REQUIRE(promotion.exit_code == 0);
+    harness::await_message_log(standby, "#{problem := none}");
+}
 
 TEST_CASE("what a stream's retention removed between two backups is a gap") {
     LoggedQueue stream("stream", {{"x-max-length-bytes", {20'000}},

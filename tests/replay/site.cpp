@@ -17,15 +17,18 @@ using harness::wait_for;
 Site::Site() {
     const std::string key = directory_ / "key";
     REQUIRE(harness::run_cli({"key", "generate", "--key-file", key}).exit_code == 0);
-    const harness::BrokerOptions options{.configuration =
-                                             "raft.wal_max_size_bytes = 1000000\n"
-                                             "hot_backup.max_pause = 10s\n"
-                                             "hot_backup.message_log.queues = ^log[.]\n"
-                                             "hot_backup.encryption.key_file = " +
-                                             key + "\n",
-                                         .cookie = "REPLAY",
-                                         .await = false,
-                                         .repository = directory_ / "repository"};
+    const std::string ra_system =
+        harness::tested_version() < hot_backup::RabbitmqVersion{4, 3, 0} ? "raft" : "quorum_queue";
+    const harness::BrokerOptions options{
+        .configuration = ra_system +
+                         ".wal_max_size_bytes = 1000000\n"
+                         "hot_backup.max_pause = 10s\n"
+                         "hot_backup.message_log.queues = ^log[.]\n"
+                         "hot_backup.encryption.key_file = " +
+                         key + "\n",
+        .cookie = "REPLAY",
+        .await = false,
+        .repository = directory_ / "repository"};
     auto with_protocols = options;
     with_protocols.plugins = {"rabbitmq_amqp1_0", "rabbitmq_management", "rabbitmq_mqtt",
                               "rabbitmq_shovel", "rabbitmq_stomp"};

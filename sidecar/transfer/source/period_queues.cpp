@@ -230,8 +230,9 @@ std::vector<Error> find_undefined_queues(const std::vector<Repository>& reposito
                                 describe(queue) +
                                     " is not restored: the message log has its messages, but no "
                                     "backup of the period has its definition",
-                                "Declare a queue, and pipe the output of `messages` for that "
-                                "period into `import`.");
+                                defined.empty() ? "Declare a queue, and pipe the output of "
+                                                  "`messages` for that period into `import`."
+                                                : "Restore it separately, with --queue.");
         }
     }
     return errors;
