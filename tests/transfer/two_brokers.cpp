@@ -203,10 +203,17 @@ std::vector<harness::Delivery> consume_all(const harness::Broker& broker, const 
 
 std::size_t count(const harness::Broker& broker, const std::string& vhost,
                   const std::string& queue) {
+    // RabbitMQ reports 0 if a quorum queue does not answer in time, by default 250 ms.
+    const auto stat = broker.eval(R"(fun(Q) ->
+        case erlang:function_exported(rabbit_quorum_queue, stat, 2) andalso amqqueue:get_type(Q) of
+            rabbit_quorum_queue -> rabbit_quorum_queue:stat(Q, 10000);
+            _ -> rabbit_amqqueue:stat(Q)
+        end
+    end.)");
     const auto ready = broker.call("rabbit_amqqueue", "with",
                                    {erlang::tuple({erlang::atom("resource"), erlang::binary(vhost),
                                                    erlang::atom("queue"), erlang::binary(queue)}),
-                                    broker.eval("fun rabbit_amqqueue:stat/1.")});
+                                    stat});
     return ready.element(1)->as_unsigned().value();
 }
 
