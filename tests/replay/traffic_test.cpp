@@ -136,8 +136,17 @@ TEST_CASE("the messages of every protocol and route are replayed") {
         }
         site().roll_over();
         site().back_up();
-        queue.check(queue.printed());
-        queue.check(queue.restored());
+        const auto printed = queue.printed();
+        queue.check(printed);
+        const auto restored = queue.restored();
+        if (queue.type == "quorum" &&
+            harness::tested_version() >= hot_backup::RabbitmqVersion{4, 3, 0}) {
+            // Messages without a priority overtake those of the AMQP client, which have priority 0.
+            CHECK(restored.exit_code == 0);
+            CHECK(std::ranges::is_permutation(restored.bodies, printed.bodies));
+        } else {
+            queue.check(restored);
+        }
     }
 }
 
