@@ -33,6 +33,9 @@ std::shared_ptr<LoggedBackup> ReplayContext::last_backup_of(const std::string& n
 void ReplayContext::advance(std::unique_ptr<LoggedBackup> backup, bool is_earlier) {
     previous_ = std::exchange(backup_, std::move(backup));
     backups_in_period_ += is_earlier ? 0 : 1;
+    if (!period_.reads_logs()) {
+        return;
+    }
     const auto& slices = backup_->slices();
     is_new_timeline_ = previous_ && timeline_of(*previous_) != timeline_of(*backup_) &&
                        !slices.empty() && std::ranges::none_of(slices, [&](const auto& slice) {
