@@ -104,7 +104,7 @@ ln -s /usr/lib/rabbitmq/lib/rabbitmq_server-* /opt/rabbitmq_server-NEW
 (cd /released && cmake -E tar xf "$project/tests/cli/released/1edb369.tar.xz")
 run_commands docs/
 
-[ "$(jq -r '.queues[].name' definitions.json)" = orders ] || fail "definitions.json lacks the queue"
+jq -r '.queues[].name' definitions.json | grep -qx orders || fail "definitions.json lacks the queue"
 [ -s backup.tar ] || fail "there is no backup.tar"
 [ -n "$(ls /mnt/offsite /srv/backups/*)" ] || fail "no backup was copied elsewhere"
 [ "$failures" -eq 0 ] || fail "$failures commands of the documents"
