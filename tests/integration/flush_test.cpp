@@ -156,12 +156,12 @@ TEST_CASE("messages that are dead-lettered between the flush and the pause are c
     };
     reject_one(1);
     // Holds the backup after its first flush.
-    const Patch patch(scene.broker, "rabbit_hot_backup_census",
-                      "send([#{dead_lettered := _} | _] = Items, Sink) -> "
+    const Patch patch(scene.broker, "rabbit_hot_backup_metadata",
+                      "write_all([#{dead_lettered := _} | _] = Items, Sink) -> "
                       "  [receive go -> persistent_term:put(gate, open) end "
                       "   || persistent_term:get(gate, shut) =:= shut, register(gate, self())], "
-                      "  original_send(Items, Sink); "
-                      "send(Items, Sink) -> original_send(Items, Sink).");
+                      "  original_write_all(Items, Sink); "
+                      "write_all(Items, Sink) -> original_write_all(Items, Sink).");
     auto created = std::async([&] { return scene.create(); });
     wait_for("the flush", 60s,
              [&] { return scene.broker.eval("is_pid(whereis(gate)).").is_atom("true"); });
