@@ -105,7 +105,7 @@ guarded(Fun) ->
     try Fun() of
         _ -> none
     catch
-        _:Reason -> unicode:characters_to_binary(io_lib:format("~0tP", [Reason, 30]))
+        _:Reason -> rabbit_hot_backup_reason:describe(Reason)
     end.
 
 -spec log(problem(), Logged :: problem()) -> ok.

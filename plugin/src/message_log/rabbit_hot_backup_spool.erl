@@ -143,7 +143,7 @@ attempt(Step, {State, Problems}) ->
         {Step(State), Problems}
     catch
         throw:{problem, Problem} -> {State, Problems ++ [Problem]};
-        error:Reason -> {State, Problems ++ [iolist_to_binary(io_lib:format("the spool failed: ~W", [Reason, 10]))]}
+        error:Reason -> {State, Problems ++ [<<"the spool failed: ", (rabbit_hot_backup_reason:describe(Reason))/binary>>]}
     end.
 
 -spec open(#state{}) -> #state{}.
