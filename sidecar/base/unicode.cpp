@@ -103,4 +103,18 @@ std::string normalize(std::string_view text, NormalForm form) {
     return {reinterpret_cast<const char*>(mapped), static_cast<std::size_t>(length)};
 }
 
+std::size_t display_width(std::string_view text) {
+    constexpr utf8proc_int32_t emoji_presentation = 0xFE0F;  // widens the preceding symbol
+    std::size_t width = 0;
+    while (!text.empty()) {
+        utf8proc_int32_t point = 0;
+        const auto length = utf8proc_iterate(code_units(text), std::ssize(text), &point);
+        width += length <= 0 || point == emoji_presentation
+                     ? 1
+                     : static_cast<std::size_t>(utf8proc_charwidth(point));
+        text.remove_prefix(length <= 0 ? 1 : static_cast<std::size_t>(length));
+    }
+    return width;
+}
+
 }  // namespace hot_backup

@@ -1,4 +1,4 @@
-// Unicode: byte order marks, UTF-16 and normalization. The wrapper of utf8proc.
+// Unicode: byte order marks, UTF-16, normalization and width. The wrapper of utf8proc.
 #pragma once
 
 #include <optional>
@@ -23,5 +23,8 @@ std::string to_utf16_file(std::string_view text);
 enum class NormalForm { nfc, nfd, nfkc, nfkd };
 // Bytes that are not well-formed UTF-8 are returned unchanged.
 std::string normalize(std::string_view text, NormalForm form);
+
+// The columns that the text takes in a terminal. A byte that is not UTF-8 takes one.
+std::size_t display_width(std::string_view text);
 
 }  // namespace hot_backup

@@ -19,8 +19,9 @@ struct Series {
     unsigned minor;
 };
 
-// What tests/run.sh runs on: 3.10.8, and 3.8.9, 4.0.5 and 4.3.6 with --matrix. In order.
-constexpr std::array tried_series{Series{3, 8}, Series{3, 10}, Series{4, 0}, Series{4, 3}};
+// The support matrix of docs/versions.md, in order.
+constexpr std::array tried_series{Series{3, 8}, Series{3, 10}, Series{3, 12}, Series{3, 13},
+                                  Series{4, 0}, Series{4, 1},  Series{4, 2},  Series{4, 3}};
 
 bool is_tried(const std::string& text) {
     const auto version = RabbitmqVersion::of(text);

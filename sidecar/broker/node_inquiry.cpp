@@ -40,7 +40,13 @@ FileAccess own_access(const Path& path) {
 
 erlang::Term NodeInquiry::ask(const char* module, const char* function,
                               std::vector<erlang::Term> values) {
-    return connection_.call(module, function, std::move(values), std::chrono::seconds(15));
+    // A node drops a connection that answers no ticks, as while a large repository is read.
+    const auto time = std::chrono::steady_clock::now();
+    if (time - used_ > std::chrono::seconds(5)) {
+        connection_ = std::make_unique<erlang::NodeConnection>(options_);
+    }
+    used_ = time;
+    return connection_->call(module, function, std::move(values), std::chrono::seconds(15));
 }
 
 erlang::Map NodeInquiry::ask_map(const char* module, const char* function) {

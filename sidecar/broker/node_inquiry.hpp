@@ -6,6 +6,7 @@
 #include "sidecar/storage/file_system.hpp"
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -37,9 +38,10 @@ FileAccess own_access(const Path& path);
 // Every function throws Error when the node does not answer.
 class NodeInquiry {
 public:
-    explicit NodeInquiry(const erlang::NodeOptions& options) : connection_(options) {}
+    explicit NodeInquiry(const erlang::NodeOptions& options)
+        : options_(options), connection_(std::make_unique<erlang::NodeConnection>(options)) {}
 
-    const std::string& name() const noexcept { return connection_.node(); }
+    std::string name() const { return connection_->node(); }
 
     // False while it boots, and after `rabbitmqctl stop_app`.
     bool runs_rabbitmq();
@@ -62,7 +64,9 @@ private:
                      std::vector<erlang::Term> values = {});
     erlang::Map ask_map(const char* module, const char* function);
 
-    erlang::NodeConnection connection_;
+    erlang::NodeOptions options_;
+    std::unique_ptr<erlang::NodeConnection> connection_;
+    std::chrono::steady_clock::time_point used_ = std::chrono::steady_clock::now();
 };
 
 // The node's resource limits as text for parse_node_limits(); empty if it has no plugin.

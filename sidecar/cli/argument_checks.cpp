@@ -57,14 +57,15 @@ std::string text_problem(const std::string& text) {
     return text.size() <= longest ? "" : "the text is longer than 1000 bytes";
 }
 
-Error moment_and_id_error() {
-    return {ErrorCode::usage, "--at and a backup ID cannot be used together",
-            "Omit the ID: --at selects the backup."};
+Error criteria_and_id_error(const BackupArguments& backup) {
+    const std::string option = backup.moment ? "--at" : "--tag";
+    return {ErrorCode::usage, option + " and a backup ID cannot be used together",
+            "Omit the ID: " + option + " selects the backup."};
 }
 
 void check_backup_choice(const BackupArguments& backup) {
-    if (backup.moment && !backup.is_latest()) {
-        throw moment_and_id_error();
+    if (backup.has_criteria() && !backup.is_latest()) {
+        throw criteria_and_id_error(backup);
     }
 }
 

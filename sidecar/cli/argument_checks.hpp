@@ -30,7 +30,7 @@ std::string numbers_problem(const std::string& text);
 // Of what becomes a line of JSON and of a table.
 std::string text_problem(const std::string& text);
 
-Error moment_and_id_error();
+Error criteria_and_id_error(const BackupArguments& backup);
 
 // Options that only make sense together. Error usage.
 void check_backup_choice(const BackupArguments& backup);

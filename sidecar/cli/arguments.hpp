@@ -39,10 +39,12 @@ struct BackupArguments {
     std::vector<std::string> ids = {"latest"};  // or unique prefixes
     std::optional<Timestamp> moment = {};       // --at
     std::string source = {};                    // a node, cluster, identity or timeline
+    std::vector<std::string> tags = {};         // it must have all of them
 
     // For commands that accept a single backup.
     const std::string& id() const { return ids.front(); }
     bool is_latest() const { return ids.size() == 1 && id() == "latest"; }
+    bool has_criteria() const { return moment || !tags.empty(); }
 };
 
 // Backups to delete or annotate. The source defaults to acting_node().

@@ -4,10 +4,12 @@
 #include "sidecar/cli/acting_node.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
+#include "sidecar/cli/tagged_backup.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/backup_set.hpp"
 #include "sidecar/repository/maintenance/timeline.hpp"
+#include "sidecar/repository/maintenance/verdict.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/storage/store_settings.hpp"
 
@@ -63,6 +65,18 @@ const BackupOrigin& report_found_at(const Repository& repository, const Reposito
                     {"moment", to_text(moment)},
                     {"seconds_before", std::chrono::duration<double>(before).count()}});
     return *found;
+}
+
+const BackupOrigin& choose_tagged(const Repository& repository, const RepositoryOrigins& origins,
+                                  const BackupArguments& arguments,
+                                  const std::function<bool(const BackupOrigin&)>& is_eligible,
+                                  Output& output) {
+    const auto& found = last_tagged(repository, origins, arguments, is_eligible);
+    if (arguments.moment) {
+        return report_found_at(repository, origins, &found, *arguments.moment, output);
+    }
+    output.note("latest with that tag is " + describe_origin(found));
+    return found;
 }
 
 Error no_such_source(const Repository& repository, const std::string& source) {
@@ -123,7 +137,7 @@ std::string choose_backup_to_change(const Repository& repository, const std::str
     auto origins = read_origins(repository);
     auto& readable = origins.readable;
     require_source(repository, readable, arguments.source);
-    if (readable.empty() && !arguments.moment) {
+    if (readable.empty() && !arguments.has_criteria()) {
         return repository.resolve(text);
     }
     const auto node = arguments.source.empty()
@@ -134,6 +148,15 @@ std::string choose_backup_to_change(const Repository& repository, const std::str
         choose_to_change(readable, {arguments.moment, arguments.source}, node);
     if (!candidates.empty()) {
         throw ambiguous_choice(candidates, output);
+    }
+    if (!arguments.tags.empty()) {
+        const auto lineages = lineages_of(readable);
+        const auto is_own = [&, last = chosen](const BackupOrigin& origin) {
+            return last != nullptr && origin.lineage == last->lineage &&
+                   origin.head == last->head && !foreign_sequence(origin, node) &&
+                   is_managed(relation_of(origin, lineages[origin.lineage], node));
+        };
+        return choose_tagged(repository, origins, arguments, is_own, output).id;
     }
     if (arguments.moment) {
         return report_found_at(repository, origins, chosen, *arguments.moment, output).id;
@@ -155,14 +178,19 @@ std::string choose_backup_to_change(const Repository& repository, const std::str
     return chosen->id;
 }
 
-std::string choose_backup_at(const Repository& repository, Timestamp moment, Output& output) {
+std::string choose_by_criteria(const Repository& repository, const BackupArguments& arguments,
+                               Output& output) {
     const auto origins = read_origins(repository, few_samples);
     std::vector<const BackupOrigin*> all;
     for (const BackupOrigin& origin : origins.readable) {
         all.push_back(&origin);
     }
-    const auto& found =
-        report_found_at(repository, origins, last_before(all, moment), moment, output);
+    const auto any = [](const BackupOrigin&) { return true; };
+    const auto& moment = arguments.moment;
+    const auto& found = arguments.tags.empty()
+                            ? report_found_at(repository, origins, last_before(all, moment.value()),
+                                              *moment, output)
+                            : choose_tagged(repository, origins, arguments, any, output);
     warn_of_other_data(origins.readable, found, output);
     return found.id;
 }
@@ -176,7 +204,7 @@ BackupOrigin choose_backup_to_restore(const Repository& repository,
     }
     auto origins = read_origins(repository);
     const auto& readable = origins.readable;
-    if (readable.empty() && !arguments.moment) {
+    if (readable.empty() && !arguments.has_criteria()) {
         return named_backup(repository, arguments.id(), arguments.source);
     }
     require_source(repository, readable, arguments.source);
@@ -185,6 +213,16 @@ BackupOrigin choose_backup_to_restore(const Repository& repository,
                    has_several_sources(readable) ? destination() : RestoreDestination()});
     if (!choice.candidates.empty()) {
         throw ambiguous_choice(choice.candidates, output);
+    }
+    if (!arguments.tags.empty()) {
+        // A tag never changes whose data is restored.
+        const auto is_own = [last = choice.chosen](const BackupOrigin& origin) {
+            return last != nullptr && origin.lineage == last->lineage &&
+                   is_in_history_of(origin, *last);
+        };
+        const auto& tagged = choose_tagged(repository, origins, arguments, is_own, output);
+        warn_of_other_data(readable, tagged, output);
+        return tagged;
     }
     if (arguments.moment) {
         report_found_at(repository, origins, choice.chosen, *arguments.moment, output);

@@ -30,9 +30,10 @@ std::string choose_backup(const Repository& repository, const std::string& text,
 std::string choose_backup_to_change(const Repository& repository, const std::string& text,
                                     const BackupsToChange& arguments, Output& output);
 
-// The last backup whose instant is not after the moment; it says which one that is, and warns of
-// each that cannot be read and may be a later one. Error not_found: there is none.
-std::string choose_backup_at(const Repository& repository, Timestamp moment, Output& output);
+// The last backup that --at and --tag admit; it says which one that is, and warns of each that
+// cannot be read and may be a later one. Error not_found: there is none.
+std::string choose_by_criteria(const Repository& repository, const BackupArguments& arguments,
+                               Output& output);
 
 // The backup of a restore: an ID, or what choose_for_restore() takes for `latest` or a moment.
 // `destination` is called only where it matters. Error usage: the choice is ambiguous, and the hint

@@ -8,10 +8,12 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/completion.hpp"
+#include "sidecar/cli/completion_names.hpp"
 #include "sidecar/cli/help_text.hpp"
 #include "sidecar/cli/invocation.hpp"
 #include "sidecar/cli/parser.hpp"
 #include "sidecar/cli/peer_options.hpp"
+#include "sidecar/cli/plugin_requests.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <tuple>
@@ -22,7 +24,7 @@ namespace hot_backup {
 template <class Options>
 struct CommandEntry {
     const char* name = "";
-    const char* description = "";  // empty: hidden, because only the plugin runs the command
+    const char* description = "";  // empty: hidden, because only programs run the command
     const char* examples = "";
     void (*bind)(CLI::App&, Options&) = nullptr;
     void (*validate)(const CLI::App&, Options&) = nullptr;
@@ -42,26 +44,40 @@ struct TextCommandEntry {
 
 struct NoArguments {};
 
+// A hidden command that takes its input from the plugin.
+template <ExitCode (*Run)(Output&)>
+constexpr CommandEntry<NoArguments> plugin_request(const char* name) {
+    return {
+        .name = name,
+        .bind = [](CLI::App& command, NoArguments&) { add_json(command, ""); },
+        .traits = [](const NoArguments&) -> CommandTraits {
+            return {.setup = RepositorySetup::none};
+        },
+        .run = [](const NoArguments&, Output& output) { return Run(output); },
+    };
+}
+
 template <class Options>
 void validate_backup_choice(const CLI::App&, Options& arguments) {
     check_backup_choice(arguments.backup);
 }
 
-// Converts --at to an ID. Commands with --source choose among that source's backups instead.
+// Converts --at and --tag to an ID. Commands with --source choose among its backups instead.
 template <class Options>
-void resolve_moment(Options& arguments, Output& output) {
-    if (const auto& moment = arguments.backup.moment) {
-        arguments.backup.ids.front() =
-            choose_backup_at(open_repository(arguments.repository.path), *moment, output);
+void resolve_criteria(Options& arguments, Output& output) {
+    if (arguments.backup.has_criteria()) {
+        arguments.backup.ids.front() = choose_by_criteria(
+            open_repository(arguments.repository.path), arguments.backup, output);
     }
 }
 
 // The same for a command that also reads the repositories of the other nodes.
 template <class Options>
-void resolve_cluster_moment(Options& arguments, Output& output) {
-    if (const auto& moment = arguments.backup.moment) {
+void resolve_cluster_criteria(Options& arguments, Output& output) {
+    if (arguments.backup.has_criteria()) {
         const auto repositories = open_cluster_repositories(arguments.repository, {}, output);
-        arguments.backup.ids.front() = choose_backup_at(repositories.front(), *moment, output);
+        arguments.backup.ids.front() =
+            choose_by_criteria(repositories.front(), arguments.backup, output);
     }
 }
 
@@ -128,7 +144,7 @@ constexpr std::tuple command_table{
         .bind = bind_show,
         .validate = validate_backup_choice,
         .traits = query_traits,
-        .prepare = resolve_cluster_moment,
+        .prepare = resolve_cluster_criteria,
         .run = show_command,
     },
     CommandEntry<DiffArguments>{
@@ -139,7 +155,7 @@ constexpr std::tuple command_table{
         .bind = bind_diff,
         .validate = validate_diff,
         .traits = query_traits,
-        .prepare = resolve_cluster_moment,
+        .prepare = resolve_cluster_criteria,
         .run = diff_command,
     },
     CommandEntry<HistoryArguments>{
@@ -167,8 +183,8 @@ constexpr std::tuple command_table{
         },
         .prepare =
             [](auto& arguments, Output& output) {
-                arguments.boot ? resolve_cluster_moment(arguments, output)
-                               : resolve_moment(arguments, output);
+                arguments.boot ? resolve_cluster_criteria(arguments, output)
+                               : resolve_criteria(arguments, output);
             },
         .run = verify_command,
     },
@@ -178,7 +194,7 @@ constexpr std::tuple command_table{
         .examples = "  sudo rabbitmq-hot-backup definitions latest --output definitions.json\n",
         .bind = bind_definitions,
         .validate = validate_definitions,
-        .prepare = resolve_cluster_moment,
+        .prepare = resolve_cluster_criteria,
         .run = definitions_command,
     },
     CommandEntry<RestoreArguments>{
@@ -217,7 +233,7 @@ constexpr std::tuple command_table{
                                                               : RepositorySetup::none,
                     .node = arguments.node};
         },
-        .prepare = resolve_cluster_moment,
+        .prepare = resolve_cluster_criteria,
         .run = messages_command,
     },
     CommandEntry<SearchArguments>{
@@ -287,7 +303,7 @@ constexpr std::tuple command_table{
         .examples = "  sudo rabbitmq-hot-backup archive latest --output backup.tar\n",
         .bind = bind_archive,
         .validate = validate_archive,
-        .prepare = resolve_moment,
+        .prepare = resolve_criteria,
         .run = archive_command,
     },
     CommandEntry<CopyArguments>{
@@ -300,7 +316,7 @@ constexpr std::tuple command_table{
         .traits = [](const auto& arguments) -> CommandTraits {
             return {.cache = CacheUse::routine, .copy_destination = arguments.to};
         },
-        .prepare = resolve_moment,
+        .prepare = resolve_criteria,
         .run = copy_command,
     },
     CommandEntry<DeleteArguments>{
@@ -351,11 +367,14 @@ constexpr std::tuple command_table{
     CommandEntry<PruneArguments>{
         .name = "prune",
         .description = "Delete backups according to retention rules.",
-        .examples = "  sudo rabbitmq-hot-backup prune --keep-daily 7 --keep-weekly 4 --dry-run\n",
+        .examples = "  sudo rabbitmq-hot-backup prune --keep-daily 7 --keep-weekly 4 --dry-run\n"
+                    "  sudo rabbitmq-hot-backup prune --configured\n",
         .bind = bind_prune,
         .validate = validate_prune,
         .traits = [](const auto& arguments) -> CommandTraits {
-            return {.prints_data = arguments.dry_run, .cache = CacheUse::routine};
+            return {.prints_data = arguments.dry_run,
+                    .cache = CacheUse::routine,
+                    .node = arguments.node};
         },
         .run = prune_command,
     },
@@ -447,6 +466,16 @@ constexpr std::tuple command_table{
         },
         .run = port_command,
     },
+    CommandEntry<CompleteArguments>{
+        .name = "complete-names",
+        .bind =
+            [](CLI::App& command, auto& arguments) {
+                command.add_option("KIND", arguments.kind)->required();
+                command.add_flag("--bash", arguments.bash);
+            },
+        .traits = [](const auto&) -> CommandTraits { return {.setup = RepositorySetup::none}; },
+        .run = complete_command,
+    },
     CommandEntry<RelayArguments>{
         .name = "relay",
         .bind =
@@ -459,12 +488,10 @@ constexpr std::tuple command_table{
         },
         .run = relay_command,
     },
-    CommandEntry<NoArguments>{
-        .name = "fingerprint",
-        .bind = [](CLI::App& command, auto&) { add_json(command, ""); },
-        .traits = [](const auto&) -> CommandTraits { return {.setup = RepositorySetup::none}; },
-        .run = [](const auto&, Output& output) { return fingerprint_command(output); },
-    },
+    plugin_request<fingerprint_command>("fingerprint"),
+    plugin_request<protection_command>("protection"),
+    plugin_request<probe_command>("probe"),
+    plugin_request<notify_command>("notify"),
 };
 
 }  // namespace hot_backup

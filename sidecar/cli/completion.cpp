@@ -7,9 +7,9 @@ namespace {
 
 // What the shell offers for a value.
 struct Candidates {
-    enum class Kind { words, files, directories };
+    enum class Kind { words, files, directories, names };
     Kind kind = Kind::words;
-    std::string words;  // separated by spaces; may be empty
+    std::string words;  // separated by spaces; may be empty. For names: their kind
 };
 
 Candidates candidates_of(const CommandTree& tree, const KnownOption& option) {
@@ -21,7 +21,17 @@ Candidates candidates_of(const CommandTree& tree, const KnownOption& option) {
         return {Kind::directories, {}};
     }
     if (option.value == "ID") {
-        return {Kind::words, "latest"};
+        return {Kind::names, "backups"};
+    }
+    if (option.value == "TAG") {
+        return {Kind::names, "tags"};
+    }
+    const auto name = option.names.empty() ? "" : option.names.back();
+    if (name == "--queue" || name == "--exclude-queue") {
+        return {Kind::names, "queues"};
+    }
+    if (name.ends_with("-vhost")) {
+        return {Kind::names, "vhosts"};
     }
     const bool is_command = option.names.empty() && option.value == "COMMAND";
     return {Kind::words, joined(is_command ? tree.command_names() : option.choices, " ")};
@@ -71,6 +81,8 @@ std::string bash_offer(const Candidates& candidates) {
             return "offer=(-f)";
         case Candidates::Kind::directories:
             return "offer=(-d)";
+        case Candidates::Kind::names:
+            return "names=" + candidates.words;
         case Candidates::Kind::words:
             break;
     }
@@ -96,17 +108,18 @@ std::string bash_branches(const CommandTree& tree, const KnownCommand& command,
 std::string bash_script(const CommandTree& tree) {
     std::string text = R"sh(# bash completion for rabbitmq-hot-backup
 _rabbitmq_hot_backup() {
-    local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]}
-    local command='' options='' offer=() i
+    local current=${COMP_WORDS[COMP_CWORD]} previous
+    local command='' options='' names='' offer=() i=$COMP_CWORD
     # Bash splits --option=value into three words, and s3://bucket too.
-    if [[ $current == = ]]; then
-        current=''
-    elif [[ $previous == = ]]; then
-        previous=${COMP_WORDS[COMP_CWORD - 2]}
-    fi
+    [[ $current == = ]] && current=''
+    while ((i > 1)) && [[ ${COMP_WORDS[i - 1]} != -* ]] &&
+        [[ ${COMP_WORDS[i]} == [:=@]* || ${COMP_WORDS[i - 1]} != *[^:=@]* ]]; do
+        ((i--))
+    done
+    previous=${COMP_WORDS[i - 1]}
     for ((i = 1; i < COMP_CWORD; i++)); do
         case ${COMP_WORDS[i]} in
-            = | : | )sh";
+            = | : | @ | )sh";
     text += joined(leading_value_options(tree), " | ") +
             ") [[ ${COMP_WORDS[i + 1]} == = ]] || ((i++)) ;;\n            " +
             joined(tree.command_names(), " | ") + R"sh() command=${COMP_WORDS[i]}; break ;;
@@ -122,7 +135,14 @@ _rabbitmq_hot_backup() {
             command.arguments.empty() ? Candidates() : candidates_of(tree, command.arguments[0]));
     }
     return text + R"sh(    esac
-    [[ $current == -* && -n $options ]] && offer=(-W "$options")
+    if [[ $current == -* && -n $options ]]; then
+        offer=(-W "$options")
+    elif [[ -n $names ]]; then
+        # Not through compgen, which would expand them.
+        mapfile -t COMPREPLY < <(printf '%s\0' "$COMP_LINE" "${COMP_LINE:0:COMP_POINT}" "$2" |
+            command rabbitmq-hot-backup complete-names --bash "$names" 2> /dev/null)
+        return
+    fi
     [[ ${offer[0]} == -W ]] || compopt -o filenames
     mapfile -t COMPREPLY < <(compgen "${offer[@]}" -- "$current")
 }
@@ -139,6 +159,8 @@ std::string zsh_value(const CommandTree& tree, const KnownOption& option) {
             return message + "_files";
         case Candidates::Kind::directories:
             return message + "_files -/";
+        case Candidates::Kind::names:
+            return message + "{_rabbitmq-hot-backup-names " + candidates.words + "}";
         case Candidates::Kind::words:
             break;
     }
@@ -168,9 +190,15 @@ std::string zsh_specifications(const CommandTree& tree, const KnownCommand& comm
 
 std::string zsh_script(const CommandTree& tree) {
     std::string text = R"sh(#compdef rabbitmq-hot-backup
+_rabbitmq-hot-backup-names() {
+    local -a expl names=(${(f)"$(printf '%s\0' "${(@Q)typed_words}" |
+        command rabbitmq-hot-backup complete-names $1 2> /dev/null)"})
+    _wanted $1 expl $1 compadd -a names
+}
 _rabbitmq-hot-backup() {
     local curcontext=$curcontext state state_descr line
     local -A opt_args
+    local -a typed_words=("${words[@]}")
     local -a subcommands=(
 )sh";
     for (const auto& command : tree.commands) {
@@ -204,6 +232,8 @@ std::string fish_offer(const Candidates& candidates) {
             return " -F";
         case Candidates::Kind::directories:
             return " -f -a '(__fish_complete_directories)'";
+        case Candidates::Kind::names:
+            return " -f -a '(__rabbitmq_hot_backup_names " + candidates.words + ")'";
         case Candidates::Kind::words:
             break;
     }
@@ -244,6 +274,10 @@ function __rabbitmq_hot_backup_is
         set -e words[1]
     end
     test "$words[1]" = "$argv[1]"
+end
+function __rabbitmq_hot_backup_names
+    command -q rabbitmq-hot-backup; or return
+    string join0 -- (commandline -op) | command rabbitmq-hot-backup complete-names $argv 2> /dev/null
 end
 complete -c rabbitmq-hot-backup -f
 )sh" + fish_lines(tree, tree.program, "");

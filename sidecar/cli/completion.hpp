@@ -1,5 +1,5 @@
 // Shell completion: generates a script that completes commands, options, their choices and paths.
-// The script is static: it never runs the program, and so never opens a repository.
+// For the names in a repository it runs the program on $PATH: see completion_names.hpp.
 #pragma once
 
 #include "sidecar/cli/command_tree.hpp"

@@ -1,5 +1,7 @@
 #include "sidecar/cli/confirmation.hpp"
 
+#include "sidecar/base/interrupt.hpp"
+
 #include <poll.h>
 #include <unistd.h>
 
@@ -41,6 +43,13 @@ bool confirm(const std::string& question, const std::function<void()>& poll) {
     std::cerr << escape_controls(question) << " [y/N] " << std::flush;
     constexpr std::array agreements{"y", "Y", "yes", "Yes", "YES"};
     return std::ranges::find(agreements, read_answer(poll)) != agreements.end();
+}
+
+void confirm_deletion(const std::string& question) {
+    if (!confirm(question, throw_if_interrupted)) {
+        throw Error(ErrorCode::failed, "nothing was deleted: the deletion was not confirmed",
+                    "Answer y, or add --yes.");
+    }
 }
 
 }  // namespace hot_backup

@@ -13,5 +13,7 @@ bool is_interactive(const Output& output);
 
 // Whether the answer is yes. `poll` is called while it waits, and may throw to end that.
 bool confirm(const std::string& question, const std::function<void()>& poll);
+// Error failed: the answer is not yes.
+void confirm_deletion(const std::string& question);
 
 }  // namespace hot_backup

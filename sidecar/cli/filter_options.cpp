@@ -51,6 +51,9 @@ std::vector<CLI::Option*> add_message_filter(CLI::App& command, MessageChoice& c
                    "Select messages whose ID is in this file, one per line.", options);
     add_id_options(command, "--skip-id", choice.skip_ids,
                    "Skip messages whose ID is in this file, one per line.", options);
+    options.push_back(
+        repeatable_filter(command.add_option("--only-digest", choice.only_digests), "DIGEST")
+            ->group(""));
     return options;
 }
 

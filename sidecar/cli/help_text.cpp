@@ -48,18 +48,29 @@ std::string option_entry(const KnownOption& option) {
             (option.default_value.empty() ? "" : " Default: " + option.default_value + "."));
 }
 
-// An option that requires another one is listed under the first option of that chain.
+// The first option in its chain of prerequisites; empty if it has none.
+std::string first_prerequisite(const KnownCommand& command, const KnownOption& option) {
+    std::string first = option.prerequisite;
+    for (std::size_t depth = 0; depth < command.options.size(); ++depth) {
+        if (const auto* needed = command.find(first); needed && !needed->prerequisite.empty()) {
+            first = needed->prerequisite;
+        }
+    }
+    return first;
+}
+
+// Options with the same prerequisite get a section if there are at least three.
 std::string section_of(const KnownCommand& command, const KnownOption& option) {
     if (option.common || option.names.back() == "--version") {
         return "Common options:";
     }
-    const auto* first = &option;
-    for (std::size_t depth = 0; depth < command.options.size(); ++depth) {
-        if (const auto* needed = command.find(first->prerequisite)) {
-            first = needed;
-        }
-    }
-    return first == &option ? "Options:" : "Options for " + first->names.back() + ":";
+    const auto first = first_prerequisite(command, option);
+    const auto is_related = [&](const KnownOption& other) {
+        return first_prerequisite(command, other) == first;
+    };
+    return first.empty() || std::ranges::count_if(command.options, is_related) < 3
+               ? "Options:"
+               : "Options for " + first + ":";
 }
 
 std::string option_sections(const KnownCommand& command) {
@@ -73,7 +84,10 @@ std::string option_sections(const KnownCommand& command) {
     std::string text;
     for (const auto& title : titles) {
         std::string entries;
-        for (const auto& option : command.options) {
+        for (auto option : command.options) {
+            if (title == titles.front() && !option.prerequisite.empty()) {
+                option.description += " Requires " + option.prerequisite + '.';
+            }
             entries += section_of(command, option) == title ? option_entry(option) : "";
         }
         text += entries.empty() ? "" : title + '\n' + entries + '\n';

@@ -31,14 +31,19 @@ void bind_history(CLI::App& command, HistoryArguments& arguments) {
                     "Additional repositories that hold parts of cluster backups.")
         ->type_name("DIR");
     command.add_flag("--exact", arguments.exact,
-                     "Read every backup and count exactly, without a time limit.");
+                     "Read every backup and count exactly, without a time limit. Implies --deleted "
+                     "unless --queue is given.");
+    command.add_option("--samples", arguments.samples)->group("");
+    command.add_flag("--backlogs", arguments.backlogs)->group("");
     add_node_state(command, arguments.node_state);
     command.callback([&arguments, queue, deleted] {
         if (const auto& node = arguments.node_state) {
             arguments.source = node->node;
             arguments.identity = node->data.id;
         }
-        if (queue->count() == 0 && deleted->count() == 0) {
+        if (queue->count() == 0 && arguments.exact) {
+            arguments.deleted = true;
+        } else if (queue->count() == 0 && deleted->count() == 0) {
             throw Error(ErrorCode::usage, "history needs --queue or --deleted",
                         "Name a queue with --queue, or list the deleted ones with --deleted.");
         }

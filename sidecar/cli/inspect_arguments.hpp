@@ -13,6 +13,7 @@ struct ListArguments {
     std::optional<NodeState> node_state;  // from the plugin
     std::string source;                   // a node or cluster
     std::vector<std::string> tags;
+    std::optional<std::size_t> latest;  // how many of the newest
     bool parts = false;
     std::optional<std::string> unless;  // a stamp from an earlier run
     bool only_changes = false;          // since that stamp
@@ -52,6 +53,8 @@ struct HistoryArguments {
     std::string queue;                    // NAME or VHOST/NAME; with `vhost`, NAME
     std::optional<std::string> vhost;
     bool deleted = false;
+    bool backlogs = false;    // for the plugin, with `deleted`
+    std::size_t samples = 0;  // for the plugin: see BackupSeries
     bool all = false;
     std::optional<Timestamp> since;
     std::optional<Timestamp> until;

@@ -63,6 +63,7 @@ struct DeleteArguments {
     std::chrono::seconds retry_lock{0};
     bool force = false;
     bool dry_run = false;
+    bool yes = false;
 };
 ExitCode delete_command(const DeleteArguments& arguments, Output& output);
 
@@ -111,7 +112,11 @@ struct PruneArguments {
     std::string named_zone;  // such as Europe/Berlin; replaces local time
     bool dry_run = false;
     bool yes = false;
+    bool configured = false;  // take the rules, the scope and the time zone from `node`
+    NodeArguments node;
 };
+// Reads the options that the plugin passes to `prune`. Error failed: they are invalid.
+PruneArguments parse_prune_options(const std::vector<std::string>& options);
 ExitCode prune_command(const PruneArguments& arguments, Output& output);
 
 struct KeyArguments {

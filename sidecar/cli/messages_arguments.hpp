@@ -44,8 +44,13 @@ struct SearchArguments {
     std::vector<std::string> queues;
     std::vector<std::string> vhosts;
     bool allow_minority = false;
+    // From the plugin. With `hits`, the search is limited, and begins with the newest backups.
+    std::optional<NodeState> node_state;
+    std::size_t hits = 0;
+    std::size_t seconds = 0;
 };
 ExitCode search_command(const SearchArguments& arguments, Output& output);
+ExitCode recent_search_command(const SearchArguments& arguments, Output& output);
 
 struct ImportArguments {
     TargetArguments target;

@@ -28,7 +28,7 @@ void add_directory_source(CLI::App& messages, MessagesArguments& arguments,
         "Read a stopped node's data directory instead of a backup. It is not modified.");
     from->type_name("DIR");
     for (const char* of_a_backup :
-         {"ID", "--at", "--repository", "--with", "--serve", "--page", "--boot"}) {
+         {"ID", "--at", "--tag", "--repository", "--with", "--serve", "--page", "--boot"}) {
         from->excludes(messages.get_option(of_a_backup));
     }
     for (auto* option : sandbox_options) {
@@ -130,7 +130,7 @@ void bind_import(CLI::App& command, ImportArguments& arguments) {
         ->type_name("N")
         ->check(count_problem);
     command
-        .add_option("--into", arguments.target.into,
+        .add_option("-n,--into,--node", arguments.target.into,
                     "The target node (environment: RABBITMQ_NODENAME), or the URL of any broker, "
                     "which needs no plugin: amqp[s]://USER@HOST:PORT/VHOST.")
         ->type_name("NODE|URL");

@@ -66,7 +66,7 @@ void add_backup(CLI::App& command, BackupArguments& backup) {
     command.add_option("ID", backup.ids, "Backup ID, a unique prefix of it, or latest.")
         ->expected(1)
         ->capture_default_str();
-    add_moment(command, backup);
+    add_backup_criteria(command, backup);
 }
 
 void add_backups_to_change(CLI::App& command, BackupsToChange& backup) {
@@ -84,14 +84,17 @@ CLI::Option* add_time(CLI::App& command, const std::string& name, std::optional<
         ->type_name("TIME");
 }
 
-void add_moment(CLI::App& command, BackupArguments& backup) {
+void add_backup_criteria(CLI::App& command, BackupArguments& backup) {
     add_time(command, "--at,--before", backup.moment,
              "Use the last backup at or before this time instead of an ID. For example: "
              "\"2026-12-18 14:05\", 14:05 or \"2 hours ago\".");
+    add_tags(
+        command, "--tag", backup.tags,
+        "With latest or --at: consider only backups with this tag. If repeated, with all of them.");
 }
 
 void require_backup(CLI::App& command, CLI::Option& id, BackupsToChange& backup) {
-    add_moment(command, backup);
+    add_backup_criteria(command, backup);
     add_node_state(command, backup.node_state);
     command
         .add_option("--source", backup.source,

@@ -37,8 +37,8 @@ void add_backup(CLI::App& command, BackupArguments& backup);
 void add_backups_to_change(CLI::App& command, BackupsToChange& backup);
 CLI::Option* add_time(CLI::App& command, const std::string& name, std::optional<Timestamp>& time,
                       const std::string& description);
-// --at, and its alias for `latest --before`.
-void add_moment(CLI::App& command, BackupArguments& backup);
+// --at, its alias for `latest --before`, and --tag.
+void add_backup_criteria(CLI::App& command, BackupArguments& backup);
 // Requires `id` or --at: nothing is deleted or annotated by default. Sets the command's callback.
 void require_backup(CLI::App& command, CLI::Option& id, BackupsToChange& backup);
 // Hidden: only the plugin passes it.

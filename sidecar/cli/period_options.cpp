@@ -54,8 +54,8 @@ void add_restore_period(CLI::App& restore, PeriodArguments& period) {
         ->needs(since);
     add_consumed(restore, period)->needs(since);
     auto* as_of = add_as_of(restore, period);
-    for (const auto* other :
-         {"--target-dir", "--at", "--message", "--boot", "--definitions-only", "--delayed-only"}) {
+    for (const auto* other : {"--target-dir", "--at", "--tag", "--message", "--boot",
+                              "--definitions-only", "--delayed-only"}) {
         since->excludes(restore.get_option(other));
         as_of->excludes(restore.get_option(other));
     }
@@ -71,7 +71,7 @@ void add_messages_period(CLI::App& messages, MessagesArguments& arguments) {
           add_limit(messages, "--until", period.until, period.typed,
                     "End of the period. Default: now."),
           add_consumed(messages, period), add_as_of(messages, period)}) {
-        limit->excludes("--at", "--boot", "--serve", "--page", "--from-directory");
+        limit->excludes("--at", "--tag", "--boot", "--serve", "--page", "--from-directory");
     }
     messages
         .add_option("--source", arguments.backup.source,
@@ -116,6 +116,11 @@ void bind_search(CLI::App& command, SearchArguments& arguments) {
         ->type_name("DIR")
         ->allow_extra_args(false);
     add_log_node(command, arguments.node);
+    // For the plugin, whose TEXT may look like an option.
+    command.add_option("--grep", arguments.filter.text)->group("");
+    command.add_option("--hits", arguments.hits)->group("");
+    command.add_option("--seconds", arguments.seconds)->group("");
+    add_node_state(command, arguments.node_state);
 }
 
 void validate_search(const CLI::App&, SearchArguments& arguments) {

@@ -109,33 +109,37 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
     auto& request = arguments.request;
     auto& scope = request.scope;
     auto* into = restore.add_option(
-        "--into", arguments.target.into,
+        "-n,--into,--node", arguments.target.into,
         "Restore queues and messages into this running broker. Either a node with the plugin, or "
-        "any broker as amqp[s]://USER@HOST:PORT/VHOST. Default with --queue: the local node.");
+        "any broker as amqp[s]://USER@HOST:PORT/VHOST. Default with --queue or --vhost: the local "
+        "node.");
     into->type_name("NODE|URL")->excludes("--target-dir")->excludes("--force");
     into->excludes("--salvage")->excludes("--owner")->excludes("--part");
     into->excludes("--beside-cluster", "--assume-down", "--single-directory", "--crash-recovery");
     const auto with_into = [&](CLI::Option* option) { option->needs(into); };
     // The parser calls this before it checks which options need others.
-    const auto take_queues = [&arguments, &restore, into](const std::vector<std::string>& queues) {
-        arguments.request.scope.selection.queues = queues;
-        if (into->count() == 0 && restore.count("--target-dir") == 0) {
-            arguments.target.into = default_node();
-            into->add_result(arguments.target.into);
-        }
+    const auto select = [&arguments, &restore, into](std::vector<std::string>& selected) {
+        return [&arguments, &restore, into, &selected](const std::vector<std::string>& names) {
+            selected = names;
+            if (into->count() == 0 && restore.count("--target-dir") == 0) {
+                arguments.target.into = default_node();
+                into->add_result(arguments.target.into);
+            }
+        };
     };
     with_into(restore
                   .add_option_function<std::vector<std::string>>(
-                      "--queue", take_queues,
+                      "--queue", select(scope.selection.queues),
                       "Queue to restore, or a shell pattern. The vhost defaults to --vhost, then "
                       "to the default vhost. May be repeated.")
                   ->type_name("[VHOST/]NAME")
                   ->expected(1)
                   ->take_all());
     with_into(restore
-                  .add_option("--vhost", scope.selection.vhosts,
-                              "The vhost of --queue NAME. Without --queue, restore all its queues. "
-                              "May be repeated.")
+                  .add_option_function<std::vector<std::string>>(
+                      "--vhost", select(scope.selection.vhosts),
+                      "The vhost of --queue NAME. Without --queue, restore all its queues. "
+                      "May be repeated.")
                   ->type_name("VHOST")
                   ->expected(1)
                   ->take_all());
@@ -191,8 +195,9 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
 std::optional<std::string> quote_reusable_options(const CLI::App& restore) {
     // An eviction that was accepted for one backup is not accepted for another.
     static const std::set<std::string> replaced{
-        "ID",         "--at",      "--queue",   "--vhost", "--all",        "--missing",
-        "--if-empty", "--journal", "--dry-run", "--json",  "--was-latest", "--allow-eviction"};
+        "ID",     "--at",         "--tag",           "--queue",   "--vhost",
+        "--all",  "--missing",    "--if-empty",      "--journal", "--dry-run",
+        "--json", "--was-latest", "--allow-eviction"};
     // Numbers belong to one backup, the command may contain the password, and an exchange also
     // feeds queues that lost nothing.
     static const std::set<std::string> obstacles{"--message", "--password-command",
@@ -224,7 +229,8 @@ std::string backup_selector(const CLI::App& restore, const BackupArguments& back
         return {};
     }
     return (backup.moment ? "--at " + restore.get_option("--at")->as<std::string>() : "latest") +
-           (backup.source.empty() ? "" : " --source " + backup.source);
+           (backup.source.empty() ? "" : " --source " + backup.source) +
+           (backup.tags.empty() ? "" : " --tag " + joined(backup.tags, ","));
 }
 
 }  // namespace

@@ -48,6 +48,11 @@ void bind_list(CLI::App& command, ListArguments& arguments) {
              "List only the backups with this tag. If repeated, with all of them.")
         ->excludes(unless);
     command
+        .add_option("--latest", arguments.latest, "List only the newest N of the matching backups.")
+        ->type_name("N")
+        ->check(CLI::Range(1, 1'000'000))
+        ->excludes(unless);
+    command
         .add_flag("--changes", arguments.only_changes,
                   "For scripts: list only the backups that are new or changed since the stamp.")
         ->needs(unless);
@@ -88,13 +93,13 @@ void bind_diff(CLI::App& command, DiffArguments& arguments) {
                                 "Two backups, each as an ID, an ID prefix or latest. The second "
                                 "defaults to latest.")
                     ->expected(1, 2);
-    add_moment(command, arguments.backup);
+    add_backup_criteria(command, arguments.backup);
     command.add_flag("--all", arguments.all,
                      "Show every changed queue, not only the 50 that changed most.");
     add_exact(command, arguments.exact);
     command.callback([&arguments, ids] {
         auto& backups = arguments.backup.ids;
-        if (arguments.backup.moment) {
+        if (arguments.backup.has_criteria()) {
             backups.insert(backups.begin(), "");
         } else if (ids->count() == 0) {
             throw CLI::RequiredError("ID");
@@ -105,8 +110,8 @@ void bind_diff(CLI::App& command, DiffArguments& arguments) {
 }
 
 void validate_diff(const CLI::App&, DiffArguments& arguments) {
-    if (arguments.backup.moment && arguments.backup.ids.size() > 2) {
-        throw moment_and_id_error();
+    if (arguments.backup.has_criteria() && arguments.backup.ids.size() > 2) {
+        throw criteria_and_id_error(arguments.backup);
     }
 }
 
@@ -115,7 +120,7 @@ void bind_verify(CLI::App& command, VerifyArguments& arguments) {
     add_backup(command, arguments.backup);
     auto* all = command.add_flag("--all", arguments.all, "Verify every backup in the repository.")
                     ->excludes("ID")
-                    ->excludes("--at");
+                    ->excludes("--at", "--tag");
     auto* boot = command
                      .add_flag("--boot", arguments.boot,
                                "Run a drill (test restore): boot an isolated broker from the "

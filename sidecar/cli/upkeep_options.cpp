@@ -26,7 +26,7 @@ void bind_copy(CLI::App& command, CopyArguments& arguments) {
     add_repository(command, arguments.repository);
     auto* id = command.add_option("ID", arguments.backup.ids,
                                   "Backups, each as an ID, an ID prefix or latest. Default: all.");
-    add_moment(command, arguments.backup);
+    add_backup_criteria(command, arguments.backup);
     command
         .add_option("--to", arguments.to,
                     "The destination repository: a directory or an object storage URL. It is "
@@ -54,8 +54,13 @@ void bind_copy(CLI::App& command, CopyArguments& arguments) {
                   "Copy an encrypted repository to an unencrypted destination.")
         ->excludes(key_file);
     add_retry_lock(command, arguments.retry_lock);
-    command.callback(
-        [&arguments, id] { arguments.all = id->count() == 0 && !arguments.backup.moment; });
+    command.callback([&arguments, id] {
+        arguments.all = id->count() == 0 && !arguments.backup.moment;
+        if (arguments.all && !arguments.backup.tags.empty()) {
+            throw Error(ErrorCode::usage, "copy --tag needs latest or --at",
+                        "`copy latest --tag TAG` copies the newest backup with the tag.");
+        }
+    });
 }
 
 void bind_delete(CLI::App& command, DeleteArguments& arguments) {
@@ -63,6 +68,7 @@ void bind_delete(CLI::App& command, DeleteArguments& arguments) {
     add_backups_to_change(command, arguments.backup);
     command.add_flag("--force", arguments.force,
                      "Delete a backup even if a running or unfinished restore has pinned it.");
+    command.add_flag("-y,--yes", arguments.yes, "Do not ask for confirmation.");
     add_retry_lock(command, arguments.retry_lock);
     command.add_flag("--dry-run", arguments.dry_run,
                      "Check that the backups can be deleted, without deleting anything.");
@@ -162,10 +168,37 @@ void bind_prune(CLI::App& command, PruneArguments& arguments) {
             [&arguments](const std::string& zone) { set_time_zone(arguments, zone); },
             "Time zone in which days begin: local (default), UTC or a name such as Europe/Berlin.")
         ->type_name("ZONE");
+    auto* configured = command.add_flag(
+        "--configured", arguments.configured,
+        "Apply the running node's hot_backup.retention to its own backups, as its schedule does.");
+    configured->excludes("--keep-within", "--keep-last", "--keep-hourly", "--keep-daily",
+                         "--keep-weekly", "--keep-monthly", "--keep-yearly", "--keep-tag",
+                         "--source", "--identity", "--timeline", "--time-zone", "--node-state");
+    command
+        .add_option("-n,--node", arguments.node.name,
+                    "With --configured: a node on this machine. Default: the local node.")
+        ->type_name("NODE")
+        ->needs(configured);
+    add_connection(command, arguments.node.credentials);
+}
+
+PruneArguments parse_prune_options(const std::vector<std::string>& options) {
+    PruneArguments arguments;
+    CLI::App command;
+    bind_prune(command, arguments);
+    try {
+        command.parse(std::vector<std::string>(options.rbegin(), options.rend()));
+    } catch (const CLI::ParseError& error) {
+        throw Error(ErrorCode::failed,
+                    std::string("cannot apply the node's retention: ") + error.what(),
+                    "Use the same version as the node's plugin. Nothing was deleted.");
+    }
+    validate_prune(command, arguments);
+    return arguments;
 }
 
 void validate_prune(const CLI::App&, PruneArguments& arguments) {
-    if (arguments.rules == RetentionRules{}) {
+    if (arguments.rules == RetentionRules{} && !arguments.configured) {
         throw Error(ErrorCode::usage, "prune needs a rule",
                     "Specify what to keep, such as --keep-daily 7. Nothing was deleted.");
     }

@@ -23,7 +23,7 @@ constexpr std::array<ForeignCommand, 6> foreign_commands{{
     {"snapshots", "Use `list` to list the backups."},
     {"info", "Use `list` to list the backups, and `show` for the details of one."},
     {"forget", "Use `prune` to apply retention rules, or `delete` to delete backups by ID."},
-    {"expire", "Use `prune` to apply retention rules."},
+    {"expire", "Use `prune` to apply retention rules, or `prune --configured` for the node's."},
 }};
 
 std::string did_you_mean(const std::string& name) {

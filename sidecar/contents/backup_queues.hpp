@@ -45,6 +45,7 @@ public:
 
     std::optional<Message> next() override { return read(position_++); }
     std::uint64_t skip(std::uint64_t count) override;
+    WorkDone work_done() const override { return WorkDone::messages(position_, counts_.messages); }
     std::uint64_t skip_rejected(const MakeMessageTest& make_test) override;
     // As in MessageScreen. The test is the same in each call.
     bool rules_out(std::uint64_t position, const MakeMessageTest& make_test);

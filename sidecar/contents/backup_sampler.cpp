@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cmath>
 
 namespace hot_backup {
 namespace {
@@ -31,7 +32,25 @@ std::vector<std::size_t> largest_drops(const std::vector<const BackupOrigin*>& b
     return indexes;
 }
 
-std::vector<std::size_t> sampling_order(const std::vector<const BackupOrigin*>& backups) {
+// Mostly the same backups after others were added or deleted, so that their listings are cached.
+// Half are spread over the series, and half are ever denser towards its end.
+std::vector<std::size_t> stable_sample(const BackupSeries& series) {
+    const std::size_t size = series.backups.size();
+    const auto half = static_cast<double>(series.samples) / 2;
+    const auto at_each_age = half / std::log(static_cast<double>(size));
+    std::vector<std::size_t> indexes;
+    for (std::size_t age = 1; age <= size; ++age) {
+        const auto lot = std::hash<std::string>()(series.backups[size - age]->id);
+        if (static_cast<double>(lot) / static_cast<double>(SIZE_MAX) <
+            half / static_cast<double>(size) + at_each_age / static_cast<double>(age)) {
+            indexes.push_back(size - age);
+        }
+    }
+    return indexes;
+}
+
+std::vector<std::size_t> sampling_order(const BackupSeries& series) {
+    const auto& backups = series.backups;
     constexpr std::size_t of_each_kind = 8;
     const std::size_t size = backups.size();
     std::vector<std::size_t> order;
@@ -52,12 +71,25 @@ std::vector<std::size_t> sampling_order(const std::vector<const BackupOrigin*>& 
     if (size > 0) {
         take(0);
     }
+    if (series.samples > 0 && series.samples < size) {
+        std::ranges::for_each(stable_sample(series), take);
+        return order;
+    }
     for (std::size_t stride = std::bit_floor(size); stride > 0; stride /= 2) {
         for (std::size_t age = 0; age < size; age += stride) {
             take(size - 1 - age);
         }
     }
     return order;
+}
+
+void report_backups(const BackupSeries& series, const char* task, std::size_t done,
+                    std::size_t total, const ReadDeadline& deadline) {
+    if (series.progress) {
+        auto work = WorkDone::backups(done, total);
+        work.deadline = deadline.end();
+        series.progress(task, work);
+    }
 }
 
 }  // namespace
@@ -95,7 +127,7 @@ BackupSampler::BackupSampler(const BackupSeries& series, Consume consume)
     : series_(series),
       sources_(std::make_unique<Sources>(series)),
       consume_(std::move(consume)),
-      order_(sampling_order(series.backups)),
+      order_(sampling_order(series)),
       tried_(series.backups.size()) {}
 
 BackupSampler::~BackupSampler() = default;
@@ -104,10 +136,13 @@ void BackupSampler::sample(const ReadDeadline& deadline) {
     for (std::size_t age = 0; age < tried_.size() && unreadable_.size() == age; ++age) {
         read(tried_.size() - 1 - age);
     }
+    std::size_t done = 0;
     for_each_index(order_.size(), series_.repositories.front().file_system().reads_at_once(),
                    [&](std::size_t place) {
                        if (!deadline.has_passed()) {
                            read(order_[place]);
+                           const std::lock_guard lock(mutex_);
+                           report_backups(series_, "list queues", ++done, order_.size(), deadline);
                        }
                    });
 }
@@ -147,6 +182,11 @@ bool BackupSampler::count(std::size_t index, const std::vector<StoredQueue*>& qu
     return count_messages(series_.repositories, series_.backups[index]->id, queues, series_.budget);
 }
 
+void BackupSampler::report_counted(std::size_t done, std::size_t total,
+                                   const ReadDeadline& deadline) const {
+    report_backups(series_, "count messages", done, total, deadline);
+}
+
 std::optional<std::size_t> BackupSampler::unread_between(std::size_t older,
                                                          std::size_t newer) const {
     std::vector<std::size_t> indexes;
@@ -159,7 +199,8 @@ std::optional<std::size_t> BackupSampler::unread_between(std::size_t older,
 }
 
 std::size_t BackupSampler::unread() const {
-    return static_cast<std::size_t>(std::count(tried_.begin(), tried_.end(), false));
+    return static_cast<std::size_t>(
+        std::ranges::count_if(order_, [&](std::size_t index) { return !tried_[index]; }));
 }
 
 }  // namespace hot_backup

@@ -6,6 +6,7 @@
 // totals of queues or messages dropped most; then ever finer samples of the rest.
 #pragma once
 
+#include "sidecar/base/work_done.hpp"
 #include "sidecar/contents/backup_listing.hpp"
 #include "sidecar/contents/message_counts.hpp"
 #include "sidecar/repository/maintenance/lineage.hpp"
@@ -21,6 +22,13 @@ struct BackupSeries {
     std::vector<const BackupOrigin*> backups;     // of one lineage, oldest first
     std::optional<ReadBudget> budget;             // none: everything is read and counted
     std::optional<Path> cache = {};               // the directory of the local cache
+    // Called in any thread, but never concurrently.
+    std::function<void(const char* task, const WorkDone&)> progress = {};
+    // For the page: about this many backups are read, and those that locate a loss. 0: all.
+    std::size_t samples = 0;
+
+    // Whether a queue's own count at the flush is used without counting in its files.
+    bool trusts_flush() const noexcept { return samples > 0 && backups.size() > 16; }
 };
 
 // The end of a time budget.
@@ -29,6 +37,7 @@ public:
     // After half the budget's time: a history lists queues first, and then counts messages.
     explicit ReadDeadline(const std::optional<ReadBudget>& budget);
     bool has_passed() const { return end_ && std::chrono::steady_clock::now() >= *end_; }
+    const auto& end() const noexcept { return end_; }
 
 private:
     std::optional<std::chrono::steady_clock::time_point> end_;
@@ -52,10 +61,14 @@ public:
     // it found damage.
     bool count(std::size_t index, const std::vector<StoredQueue*>& queues) const;
 
-    // Every index once.
+    // Reports the progress of counting.
+    void report_counted(std::size_t done, std::size_t total, const ReadDeadline& deadline) const;
+
+    // Every index once, or those of the sample.
     const std::vector<std::size_t>& order() const noexcept { return order_; }
     // The middle one of the backups between these two that were not tried yet.
     std::optional<std::size_t> unread_between(std::size_t older, std::size_t newer) const;
+    // Of order().
     std::size_t unread() const;
     const std::vector<UnreadableBackup>& unreadable() const noexcept { return unreadable_; }
 

@@ -164,7 +164,7 @@ void ClassicReplay::begin_at_start() {
     }
     before_ = open_image(previous);
     if (!before_ && previous->files().has_type(queue_, QueueType::classic)) {
-        context_.warn_of_unknown_start(queue_);
+        gaps_.add_unknown_start();
     }
 }
 

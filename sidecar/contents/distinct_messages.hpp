@@ -46,6 +46,8 @@ public:
     // The next wanted message that no earlier backup had. After an Error, the next call goes on
     // behind the message that caused it.
     std::optional<Message> next();
+    // In the queue of the present pass.
+    std::uint64_t position() const noexcept { return position_; }
     // In this backup the queue is as in the last one, which was read to its end.
     void repeat(std::size_t backup) { passes_.back() = backup; }
 

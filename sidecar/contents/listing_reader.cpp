@@ -112,6 +112,13 @@ RecordedDepth recorded_depth(const StoredQueue& queue, const Summary& summary) {
     // A flush does not record a count of zero. A stream's offsets do not lag.
     const bool is_current = known.last_offset || (*messages == 0 && !known.unflushed &&
                                                   is_counted_at_flush(queue.type, summary));
+    // So a queue that was counted is empty, whatever the statistics still say. Its files decide,
+    // because a quorum queue that did not respond looks the same.
+    if (!is_current && !known.unflushed &&
+        (queue.type == QueueType::classic || queue.type == QueueType::quorum) &&
+        is_counted_at_flush(queue.type, summary) && summary.coverage->uncounted_queues == 0) {
+        return {Basis::statistics, 0};
+    }
     return {is_current ? Basis::flush : Basis::statistics, *messages};
 }
 
@@ -178,7 +185,9 @@ void ListingReader::add_depths(const BackedUpNode& node, const FileEntry& file,
     const auto& catalogue = *listing.catalogue;
     const auto& summary = node.summary;
     const auto key =
-        catalogue.id() + summary.node + (summary.coverage ? '+' : '-') + summary.rabbitmq_version;
+        catalogue.id() + summary.node +
+        (summary.coverage ? '+' + std::to_string(summary.coverage->uncounted_queues) : "") + ' ' +
+        summary.rabbitmq_version;
     const auto last = last_statistics_.find(key);
     Statistics statistics;
     for (FileReader reader(*node.repository, file, node.backup);

@@ -49,6 +49,19 @@ std::optional<Message> PeriodReader::next() {
     }
 }
 
+WorkDone PeriodReader::work_done() const {
+    auto queues =
+        WorkDone{.done = std::max<std::size_t>(next_queue_, 1) - 1, .total = chosen_.size()};
+    if (open_ && following_ != nullptr) {
+        queues.part = WorkDone::messages(following_->messages.position(), open_->counts().messages)
+                          .fraction();
+    }
+    // Of the later backups, usually only the first few are read.
+    const auto expected = std::max(next_backup_, ids_.size() - period_.later.size());
+    return WorkDone::backups(std::max<std::size_t>(next_backup_, 1) - 1, expected,
+                             queues.fraction());
+}
+
 // False: there is no other.
 bool PeriodReader::open_next_backup() {
     const bool is_earlier = next_backup_ < period_.earlier.size();

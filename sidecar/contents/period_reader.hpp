@@ -44,6 +44,7 @@ public:
                  std::optional<MessageKey> key = {});
 
     std::optional<Message> next() override;
+    WorkDone work_done() const override;
     // Of the message that next() gave.
     const QueueName& queue() const { return chosen_.at(next_queue_ - 1).queue; }
     bool is_from_log() const { return chosen_.at(next_queue_ - 1).from_log; }

@@ -10,6 +10,9 @@ namespace {
 
 // In a longer series, a queue's own count at the flush is checked only where it matters.
 constexpr std::size_t longest_counted_series = 50;
+// What is examined in a sample of a long series.
+constexpr std::size_t sample_falls = 5;
+constexpr std::size_t sample_counts = 2;
 
 std::optional<std::uint64_t> depth_of(const QueueDepth& depth) {
     return depth.queue ? messages_of(*depth.queue) : std::nullopt;
@@ -40,12 +43,17 @@ public:
             // The latest fall is what the operator is looking for, so it has a budget of its own.
             refine_falls(ReadDeadline(series_.budget), 1);
             const ReadDeadline deadline(series_.budget);
-            refine_falls(deadline, SIZE_MAX);
+            const std::size_t most_falls = series_.trusts_flush() ? sample_falls : SIZE_MAX;
+            refine_falls(deadline, most_falls);
+            const auto total = static_cast<std::size_t>(std::ranges::count_if(
+                sampler_.order(), [&](std::size_t index) { return is_worth_counting(index); }));
+            std::size_t done = 0;
             for (const std::size_t index : sampler_.order()) {
                 if (!deadline.has_passed() && is_worth_counting(index)) {
+                    sampler_.report_counted(done++, total, deadline);
                     count(index);
                     if (series_.budget) {
-                        refine_falls(deadline, SIZE_MAX);
+                        refine_falls(deadline, most_falls);
                     }
                 }
             }
@@ -95,13 +103,17 @@ private:
     }
 
     bool is_worth_counting(std::size_t index) const {
+        if (series_.trusts_flush() && index + sample_counts < series_.backups.size()) {
+            return false;
+        }
         return is_uncounted(index) && (!series_.budget || points_.at(index).lags ||
                                        series_.backups.size() <= longest_counted_series);
     }
 
     bool is_uncounted(std::size_t index) const {
         const auto point = points_.find(index);
-        return point != points_.end() && point->second.depth.queue && !point->second.counted;
+        return point != points_.end() && point->second.depth.queue && !point->second.counted &&
+               (point->second.lags || !series_.trusts_flush());
     }
 
     void count(std::size_t index) {

@@ -263,8 +263,8 @@ void QuorumReplay::start(Log& log, const RaLog* before) {
         has_existed_ = true;
         log.waiting.emplace(past->state);
     }
-    if (!is_exact && log.exists && period_.logs(queue_)) {
-        context_.warn_of_unknown_start(queue_);
+    if ((past ? !past->is_exact : log.exists) && period_.logs(queue_)) {
+        gaps_.add_unknown_start();
     }
 }
 

@@ -63,12 +63,6 @@ void ReplayContext::add_coverage(const LoggedBackup::Slice& slice) {
                          [](const LogGap& gap) { return gap.queue.empty(); });
 }
 
-void ReplayContext::warn_of_unknown_start(const QueueName& queue) const {
-    reports_.warning("the contents of " + describe(queue) +
-                     " at --since are unknown, so older messages are included only if a later "
-                     "backup still had them");
-}
-
 void ReplayContext::add_node_gaps(ReplayGaps& gaps, const std::string& node, Timestamp from,
                                   Timestamp to) const {
     const auto report = [&](Timestamp begin, Timestamp end, const std::string& cause) {

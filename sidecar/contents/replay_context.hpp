@@ -45,7 +45,6 @@ public:
 
     bool is_restorer(const fifo::Pid& publisher) const { return restorers_.contains(publisher); }
 
-    void warn_of_unknown_start(const QueueName& queue) const;
     // Adds the times in [from, to] at which the node did not log that classic queue.
     void add_node_gaps(ReplayGaps& gaps, const std::string& node, Timestamp from,
                        Timestamp to) const;

@@ -10,6 +10,12 @@ void ReplayGaps::add(Timestamp from, Timestamp to, const std::string& cause) {
     }
 }
 
+void ReplayGaps::add_unknown_start() {
+    add(period_.first_time(), period_.first_time(),
+        "its contents at --since are unknown, so older messages are included only if a later "
+        "backup still had them");
+}
+
 void ReplayGaps::flush() {
     while (!pending_.empty()) {
         const auto gap = pending_.extract(pending_.begin());

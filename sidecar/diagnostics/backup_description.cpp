@@ -25,15 +25,24 @@ std::string describe_verdict(const JudgedBackup& backup) {
            (condition.problems.empty() ? "" : ": it " + describe_problems(origin, condition));
 }
 
-std::string describe_judged(const JudgedBackup& backup) {
+BackupSketch sketch_of(const JudgedBackup& backup) {
     const auto& [origin, condition] = backup;
-    return origin.id + " of " + origin.name + ", " +
-           (now() < plausible_from(origin)
-                ? "dated in the future, "
-                : format_age(std::chrono::floor<std::chrono::seconds>(now() - origin.instant)) +
-                      " old, ") +
-           (condition.checked ? "verified" : "not verified") +
-           (condition.problems.empty() ? "" : ", " + describe_verdict(backup));
+    return {origin.id,         origin.instant,
+            origin.name,       plausible_from(origin),
+            condition.checked, condition.problems.empty() ? "" : describe_verdict(backup)};
+}
+
+std::string describe_sketch(const BackupSketch& backup) {
+    const auto age =
+        now() < backup.plausible_from
+            ? "dated in the future"
+            : format_age(std::chrono::floor<std::chrono::seconds>(now() - backup.instant)) + " old";
+    if (backup.name.empty()) {
+        return backup.id + ", " + age;
+    }
+    return backup.id + " of " + backup.name + ", " + age +
+           (backup.checked ? ", verified" : ", not verified") +
+           (backup.flaws.empty() ? "" : ", " + backup.flaws);
 }
 
 std::string describe_logged_period(const LoggedPeriod& period,

@@ -1,7 +1,6 @@
 #include "sidecar/diagnostics/check_backups.hpp"
 
-#include "sidecar/diagnostics/backup_description.hpp"
-
+#include <algorithm>
 #include <ranges>
 
 namespace hot_backup {
@@ -9,66 +8,71 @@ namespace {
 
 constexpr const char* see_node_status = "See `rabbitmqctl hot_backup_status`.";
 
+std::vector<std::string> unacknowledged_timelines(const JudgedRepository& facts) {
+    auto timelines = facts.other_timelines;
+    std::erase_if(timelines, [&](const std::string& timeline) {
+        return std::ranges::count(facts.node.acknowledged, timeline) > 0;
+    });
+    return timelines;
+}
+
 // A restore is deliberate, so only a change that the node has detected itself is a failure.
-std::optional<CheckResult> check_replaced_data(const Assessment& assessment,
-                                               const NodeState& node) {
-    for (const OtherHistory& other : assessment.other_identities | std::views::reverse) {
-        if (!other.acknowledged) {
+std::optional<CheckResult> check_replaced_data(const JudgedRepository& facts) {
+    const auto& node = facts.node;
+    for (const auto& other : facts.other_identities | std::views::reverse) {
+        if (std::ranges::count(node.data.supersedes, other.identity) == 0) {
             return CheckResult{
                 CheckResult::failed,
                 "the identity of this node's data has changed: it is " + node.data.id +
-                    ", but backup " + other.newest.id + " has " + other.newest.identity,
+                    ", but backup " + other.newest_backup + " has " + other.identity,
                 "If the node has lost its data, restore that backup. If the change is intended, "
-                "run "
-                "`rabbitmqctl hot_backup_status --acknowledge-identity`, then create a backup."};
+                "run `rabbitmqctl hot_backup_status --acknowledge-identity`, then create a backup.",
+                "identity_changed"};
         }
     }
-    bool is_forked = assessment.foreign_sequence.has_value();
-    for (const OtherHistory& other : assessment.other_timelines) {
-        is_forked = is_forked || (!other.acknowledged && other.newest.timeline == node.forked_from);
-    }
-    if (is_forked) {
+    if (facts.has_foreign_backup ||
+        std::ranges::count(unacknowledged_timelines(facts), node.forked_from) > 0) {
         return CheckResult{CheckResult::failed,
                            "this node did not make all backups of its timeline: it was cloned, or "
                            "its disk was reverted",
-                           see_node_status};
+                           see_node_status, "timeline_changed"};
     }
     return std::nullopt;
 }
 
 }  // namespace
 
-CheckResult check_backups(const Assessment& assessment, const NodeState& node,
-                          const AgeLimit& limit, const std::string& fix) {
-    if (auto replaced = check_replaced_data(assessment, node)) {
+CheckResult check_backups(const JudgedRepository& facts, const AgeLimit& limit,
+                          const std::string& fix) {
+    if (auto replaced = check_replaced_data(facts)) {
         return *replaced;
     }
-    const auto& good = assessment.last_good;
-    const auto description = good ? describe_judged(*good) : "none";
-    if (!assessment.failure.empty()) {
-        return {CheckResult::failed, assessment.failure + "; last good backup: " + description,
-                "Create a new backup, and run `rabbitmq-hot-backup verify --all`."};
+    const auto& good = facts.last_good;
+    const auto description = good ? describe_sketch(good) : "none";
+    if (!facts.failure.empty()) {
+        return {CheckResult::failed, facts.failure + "; last good backup: " + description,
+                "Create a new backup, and run `rabbitmq-hot-backup verify --all`.", "backup_bad"};
     }
     if (!good) {
         return {limit.demanded ? CheckResult::failed : CheckResult::warning,
-                "no backup of this node yet", fix};
+                "no backup of this node yet", fix, limit.code_if_none};
     }
-    if (now() < plausible_from(good->origin)) {
-        return {CheckResult::failed, description, "Correct the clock, then create a new backup."};
+    if (now() < good.plausible_from) {
+        return {CheckResult::failed, description, "Correct the clock, then create a new backup.",
+                "clock_wrong"};
     }
-    if (now() - good->origin.instant > limit.age) {
-        return {CheckResult::failed, description + "; the limit is " + format_age(limit.age), fix};
+    if (now() - good.instant > limit.age) {
+        return {CheckResult::failed, description + "; the limit is " + format_age(limit.age), fix,
+                limit.code_if_old};
     }
-    if (!good->condition.problems.empty()) {
+    if (!good.flaws.empty()) {
         return {CheckResult::warning, description,
-                "See `rabbitmq-hot-backup show " + good->origin.id + "`."};
+                "See `rabbitmq-hot-backup show " + good.id + "`.", "backup_degraded"};
     }
-    for (const OtherHistory& other : assessment.other_timelines) {
-        if (!other.acknowledged) {
-            return {CheckResult::warning,
-                    description + "; retention does not apply to timeline " + other.newest.timeline,
-                    see_node_status};
-        }
+    if (const auto others = unacknowledged_timelines(facts); !others.empty()) {
+        return {CheckResult::warning,
+                description + "; retention does not apply to timeline " + others.front(),
+                see_node_status, "timeline_changed"};
     }
     return {CheckResult::ok, description};
 }

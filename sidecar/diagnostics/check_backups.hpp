@@ -1,18 +1,19 @@
-// Backup check: turns the assessment of a repository into a result of `check`.
+// Backup check: turns the facts of a repository into a result of `check`.
 #pragma once
 
-#include "sidecar/diagnostics/check_result.hpp"
-#include "sidecar/repository/maintenance/assessment.hpp"
+#include "sidecar/diagnostics/backup_facts.hpp"
 
 namespace hot_backup {
 
 struct AgeLimit {
     std::chrono::seconds age;
     bool demanded = false;  // by --max-age: having no backup is then a failure
+    const char* code_if_none = "";
+    const char* code_if_old = "";
 };
 
 // `fix`: how to get a recent backup.
-CheckResult check_backups(const Assessment& assessment, const NodeState& node,
-                          const AgeLimit& limit, const std::string& fix);
+CheckResult check_backups(const JudgedRepository& facts, const AgeLimit& limit,
+                          const std::string& fix);
 
 }  // namespace hot_backup

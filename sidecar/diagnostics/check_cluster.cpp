@@ -1,6 +1,5 @@
 #include "sidecar/diagnostics/check_cluster.hpp"
 
-#include "sidecar/base/text.hpp"
 #include "sidecar/diagnostics/check_storage.hpp"
 #include "sidecar/repository/format/names.hpp"
 
@@ -35,21 +34,23 @@ bool is_remote_storage(const Path& location) {
 }
 
 CheckResult check_member_setup(const MemberSetup& setup) {
-    std::vector<std::string> findings;
-    std::vector<std::string> fixes;
+    CheckResult result;
     if (setup.has_classic_queues && !setup.has_backups_elsewhere) {
-        findings.push_back("the classic queues of " + setup.node +
-                           " have their only backup on their own machine");
-        fixes.emplace_back("Set hot_backup.copy_to, or use a repository on shared storage.");
+        result.add(
+            {CheckResult::warning,
+             "the classic queues of " + setup.node + " have their only backup on their own machine",
+             "Set hot_backup.copy_to, or use a repository on shared storage.",
+             "only_local_backup"});
     }
     if (setup.schedule_needs_all_nodes) {
-        findings.emplace_back("scheduled backups fail while any node is down");
-        fixes.emplace_back("Run `rabbitmqctl set_hot_backup schedule.allow_missing true`.");
+        result.add({CheckResult::warning, "scheduled backups fail while any node is down",
+                    "Run `rabbitmqctl set_hot_backup schedule.allow_missing true`.",
+                    "needs_all_nodes"});
     }
-    if (findings.empty()) {
+    if (result.findings.empty()) {
         return {CheckResult::ok, "the settings tolerate the loss of " + setup.node};
     }
-    return {CheckResult::warning, joined(findings, "; "), joined(fixes, " ")};
+    return result;
 }
 
 }  // namespace hot_backup

@@ -7,54 +7,52 @@
 namespace hot_backup {
 namespace {
 
-void add_log_finding(CheckResult& all, const CheckResult& finding) {
-    all.status = std::max(all.status, finding.status);
-    all.message += (all.message.empty() ? "" : "; ") + finding.message;
-    all.fix += (all.fix.empty() || finding.fix.empty() ? "" : " ") + finding.fix;
-}
-
 void check_spool(const SpoolStatus& spool, CheckResult& result) {
     if (!spool.problem.empty()) {
-        add_log_finding(result, {CheckResult::failed, "not capturing: " + spool.problem,
-                                 "Correct that, or clear hot_backup.message_log.queues."});
+        result.add({CheckResult::failed, "the message log is not capturing: " + spool.problem,
+                    "Correct that. Or turn the log off with `rabbitmqctl set_hot_backup "
+                    "message_log.queues none`, which deletes the spool and the logged messages "
+                    "that no backup has stored."});
     }
     if (spool.dropping) {
-        add_log_finding(result, {CheckResult::failed, "the log is dropping messages",
-                                 "Create a backup now. Back up more often, free disk space, or "
-                                 "raise hot_backup.message_log.max_spool."});
+        result.add({CheckResult::failed, "the message log is dropping messages",
+                    "Create a backup now. Back up more often, free disk space, or "
+                    "raise hot_backup.message_log.max_spool."});
     }
-    add_log_finding(result, {CheckResult::ok, "spool " + format_bytes(spool.bytes) + " of " +
-                                                  format_bytes(spool.max_bytes)});
+    result.add({CheckResult::ok,
+                "spool " + format_bytes(spool.bytes) + " of " + format_bytes(spool.max_bytes)});
 }
 
-void check_newest_slice(const SpoolStatus& spool, const BackupOrigin& newest, CheckResult& result) {
-    if (const auto& slice = newest.message_log; !slice) {
-        add_log_finding(result, {CheckResult::warning, "the newest backup has no message log",
-                                 "Run `rabbitmq-hot-backup create`, and read its warnings."});
-    } else if (slice->queues == 0 && slice->pattern == spool.pattern) {
-        add_log_finding(result,
-                        {CheckResult::warning,
-                         "the pattern " + spool.pattern + " matched no queue in the newest backup",
-                         "Set hot_backup.message_log.queues to a regular expression for the names "
-                         "of classic or quorum queues."});
+void check_newest_slice(const SpoolStatus& spool, const BackupFacts& facts, CheckResult& result) {
+    if (facts.log_pattern.empty()) {
+        result.add({CheckResult::warning, "the newest backup has no message log",
+                    "Run `rabbitmq-hot-backup create`, and read its warnings."});
+    } else if (facts.logged_queues == 0 && facts.log_pattern == spool.pattern) {
+        result.add({CheckResult::warning,
+                    "the pattern " + spool.pattern + " matched no queue in the newest backup",
+                    "Set hot_backup.message_log.queues to a regular expression for the names "
+                    "of classic or quorum queues."});
     }
 }
 
 void check_log_schedule(const MessageLogSetup& setup, CheckResult& result) {
     if (!setup.has_schedule) {
-        add_log_finding(result, {CheckResult::warning, "no schedule stores the log",
-                                 "Set hot_backup.schedule."});
+        result.add({CheckResult::warning, "no schedule stores the message log",
+                    "Run `rabbitmqctl set_hot_backup schedule '@every 1min'`."});
     } else if (setup.schedule_needs_all_nodes) {
-        add_log_finding(result, {CheckResult::warning, "the spool fills while any node is down",
-                                 "Run `rabbitmqctl set_hot_backup schedule.allow_missing true`."});
+        result.add({CheckResult::warning, "the spool fills while any node is down",
+                    "Run `rabbitmqctl set_hot_backup schedule.allow_missing true`."});
     }
 }
 
-void check_logged_period(const LoggedPeriod& period, CheckResult& result) {
+}  // namespace
+
+CheckResult check_logged_period(const LoggedPeriod& period) {
     const auto time_text = [](Timestamp time) {
         return iso_time(std::chrono::floor<std::chrono::seconds>(time));
     };
-    CheckResult finding{CheckResult::ok, "covers " + describe_logged_period(period, time_text)};
+    CheckResult finding{CheckResult::ok,
+                        "the message log covers " + describe_logged_period(period, time_text)};
     if (period.gap_count() > 0) {
         finding.status = CheckResult::warning;
         finding.fix = "See a queue's gaps with `rabbitmq-hot-backup history --queue NAME`.";
@@ -62,10 +60,8 @@ void check_logged_period(const LoggedPeriod& period, CheckResult& result) {
     if (!period.gaps.empty()) {
         finding.message += ", the last " + describe_log_gap(period.gaps.back(), time_text);
     }
-    add_log_finding(result, finding);
+    return finding;
 }
-
-}  // namespace
 
 std::optional<SpoolStatus> ask_for_spool_status(const erlang::NodeOptions& node) {
     const auto answer = erlang::NodeConnection(node).rpc("rabbit_hot_backup_message_log", "status",
@@ -82,18 +78,16 @@ std::optional<SpoolStatus> ask_for_spool_status(const erlang::NodeOptions& node)
         problem != nullptr && problem->is_atom("none") ? "" : fields.text("problem")};
 }
 
-CheckResult check_message_log(const MessageLogSetup& setup, const Assessment& assessment) {
+CheckResult check_message_log(const MessageLogSetup& setup, const BackupFacts& facts) {
     CheckResult result;
     if (setup.spool) {
         check_spool(*setup.spool, result);
         check_log_schedule(setup, result);
-        if (assessment.last_good) {
-            check_newest_slice(*setup.spool, assessment.last_good->origin, result);
+        if (facts.last_good) {
+            check_newest_slice(*setup.spool, facts, result);
         }
     }
-    if (assessment.message_log) {
-        check_logged_period(*assessment.message_log, result);
-    }
+    result.add(facts.logged_period);
     return result;
 }
 

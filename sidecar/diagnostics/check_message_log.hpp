@@ -2,8 +2,7 @@
 #pragma once
 
 #include "erlang_port/node_connection.hpp"
-#include "sidecar/diagnostics/check_result.hpp"
-#include "sidecar/repository/maintenance/assessment.hpp"
+#include "sidecar/diagnostics/backup_facts.hpp"
 
 namespace hot_backup {
 
@@ -24,6 +23,8 @@ struct MessageLogSetup {
     bool schedule_needs_all_nodes = false;
 };
 
-CheckResult check_message_log(const MessageLogSetup& setup, const Assessment& assessment);
+CheckResult check_message_log(const MessageLogSetup& setup, const BackupFacts& facts);
+
+CheckResult check_logged_period(const LoggedPeriod& period);
 
 }  // namespace hot_backup

@@ -1,7 +1,9 @@
-// Check result: the outcome of one item of the setup check.
+// Check result: the outcome of one item of the setup check, and the verdict on all of them.
 #pragma once
 
+#include <functional>
 #include <string>
+#include <vector>
 
 namespace hot_backup {
 
@@ -11,6 +13,35 @@ struct CheckResult {
     Status status = ok;
     std::string message;
     std::string fix = {};
+    std::string code = {};  // of a problem: docs/openapi.json. Empty: ITEM_problem
+    std::vector<CheckResult> findings = {};
+
+    static CheckResult needs(const std::string& what) { return {skipped, "needs " + what}; }
+
+    // Combines several findings into one item. Ignores a skipped one.
+    void add(const CheckResult& finding);
+    // Its warnings and failures, each with a code.
+    std::vector<CheckResult> problems(const std::string& item) const;
+};
+
+using CheckListener = std::function<void(const char* item, const CheckResult&)>;
+
+// An Error becomes the failure of the item, with the hint as the fix; only an interruption is
+// thrown.
+void run_check_item(const char* item, const std::function<CheckResult()>& check,
+                    const CheckListener& report);
+
+class ProtectionVerdict {
+public:
+    void add(const std::string& item, const CheckResult& result);
+
+    // "protected", "warning" or "unprotected".
+    const char* name() const;
+    // Worst first.
+    const std::vector<CheckResult>& problems() const noexcept { return problems_; }
+
+private:
+    std::vector<CheckResult> problems_;
 };
 
 }  // namespace hot_backup

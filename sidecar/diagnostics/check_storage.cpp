@@ -1,11 +1,17 @@
 #include "sidecar/diagnostics/check_storage.hpp"
 
+#include "sidecar/base/descriptor.hpp"
 #include "sidecar/base/random_uuid.hpp"
+#include "sidecar/diagnostics/node_facts.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/storage/object/cache_control.hpp"
 #include "sidecar/storage/object/object_file_system.hpp"
 #include "sidecar/storage/object_store.hpp"
+#include "sidecar/storage/store_address.hpp"
+
+#include <fcntl.h>
+#include <unistd.h>
 
 #include <algorithm>
 
@@ -55,7 +61,55 @@ void require_writable(const Path& directory, NodeInquiry* node) {
     }
 }
 
+// A file without a name disturbs no first backup, and does not outlive a killed process. Network
+// file systems have none.
+bool can_write_unnamed_file(const Path& directory) {
+    const Descriptor file(::open(directory.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600));
+    return file && ::write(file.number(), "x", 1) == 1 && ::fsync(file.number()) == 0;
+}
+
 }  // namespace
+
+void test_proposed_location(const std::string& address) {
+    auto& file_system = storage_of(address);
+    const auto location = absolute_directory(address);
+    if (open_if_initialized(location) || is_in_store(location)) {
+        check_storage(location, nullptr);
+        return;
+    }
+    const auto directory = nearest_existing(location);
+    if (!own_access(directory).writable) {
+        throw Error(ErrorCode::failed, "RabbitMQ's user cannot write to " + directory.string(),
+                    "Create " + location.string() + " with that user as its owner.");
+    }
+    check_storage(location, nullptr);
+    if (!can_write_unnamed_file(directory)) {
+        write_read_list_delete(file_system, directory);
+    }
+}
+
+std::optional<Repository> open_if_initialized(const Path& location) {
+    try {
+        return open_repository(location);
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::not_found) {
+            throw;
+        }
+        return std::nullopt;
+    }
+}
+
+void throw_if_repository_replaced(const erlang::NodeOptions& node, const Path& location,
+                                  const std::string& id) {
+    const auto known = connect_to_plugin(node).describe(location.string()).repository_id;
+    if (!known.empty() && known != id) {
+        throw Error(ErrorCode::failed,
+                    "the repository that the node used in " + location.string() +
+                        (id.empty() ? " is missing" : " was replaced by another one"),
+                    missing_repository_advice(location.native()) +
+                        " If it is lost, run `rabbitmq-hot-backup create --new-repository`.");
+    }
+}
 
 Path nearest_existing(Path location) {
     while (location.has_relative_path() && !storage_of(location).status(location)) {

@@ -5,7 +5,6 @@
 #include "sidecar/diagnostics/check_result.hpp"
 
 #include <chrono>
-#include <functional>
 #include <optional>
 #include <string>
 
@@ -21,9 +20,7 @@ struct CheckRequest {
     std::optional<std::string> rabbitmq_home;  // parses the configuration; none: the installed one
 };
 
-// Reports each item as soon as it is known. An Error becomes the failure of its item, with the hint
-// as the fix; only an interruption is thrown.
-void check_setup(const CheckRequest& request,
-                 const std::function<void(const char* name, const CheckResult&)>& report);
+// Reports each item as soon as it is known. Only an interruption is thrown.
+void check_setup(const CheckRequest& request, const CheckListener& report);
 
 }  // namespace hot_backup

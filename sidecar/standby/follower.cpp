@@ -95,10 +95,11 @@ StandbyState attach_to_standby(PluginTarget& target, const std::vector<Repositor
 StandbyStopped::StandbyStopped(const StandbyState& state)
     : Error(ErrorCode::failed, "the standby has stopped following: " + state.reason,
             state.used_by_clients
-                ? "Keep what it has with `standby promote --as-is`, or discard the clients' "
-                  "changes with `standby resume`."
-                : "Fail over with `standby promote`. If the new data is the right one, `standby "
-                  "resume --new-source` replaces the standby's with it.") {}
+                ? "Keep what it has with `rabbitmq-hot-backup standby promote --as-is`, or discard "
+                  "the clients' changes with `rabbitmq-hot-backup standby resume`."
+                : "Fail over with `rabbitmq-hot-backup standby promote`. If the new data is the "
+                  "right one, `rabbitmq-hot-backup standby resume --new-source` replaces the "
+                  "standby's with it.") {}
 
 StandbyPromoted::StandbyPromoted(const std::string& node)
     : Error(ErrorCode::usage, node + " was promoted and is no longer a standby",

@@ -59,7 +59,7 @@ std::string strange_vhost() {
 
 TEST_CASE("a release that the tests run on gives no warning, nor one between these") {
     for (const auto* version :
-         {"3.8.9", "3.10.8", "3.12.1", "4.0.5", "4.2.4", "4.3.6", "4.3.7-rc.1"}) {
+         {"3.8.9", "3.10.8", "3.11.28", "4.0.5", "4.2.4", "4.3.6", "4.3.7-rc.1"}) {
         INFO(version);
         const auto attempt = back_up_node(node_with(version));
         CHECK(attempt.error.empty());
@@ -90,7 +90,7 @@ TEST_CASE("a release outside the tested range whose records are others is refuse
 }
 
 TEST_CASE("within the tested range a record that cannot be interpreted is a warning") {
-    for (const std::string version : {"3.10.8", "3.12.1"}) {
+    for (const std::string version : {"3.10.8", "3.11.28"}) {
         auto behaviour = node_with(version);
         behaviour.payloads.push_back(strange_vhost());
         repository_test::MemoryFileSystem files;
@@ -117,7 +117,7 @@ TEST_CASE("a node that has moved to another store since the hello is like the ot
     const harness::TempDir data;
     std::filesystem::create_directories(data / "coordination");
     std::filesystem::create_directories(data / "msg_stores/vhosts");
-    auto behaviour = node_with("4.1.8");
+    auto behaviour = node_with("4.4.0");
     behaviour.data_dir = data.path().string();
     behaviour.store_at_hello = "mnesia";
     behaviour.metadata_store = "khepri";
@@ -129,7 +129,7 @@ TEST_CASE("a node that has moved to another store since the hello is like the ot
 TEST_CASE("a RAM node is like the others without a log of Mnesia's") {
     const harness::TempDir data;
     std::filesystem::create_directories(data / "msg_stores/vhosts");
-    auto behaviour = node_with("3.12.1");
+    auto behaviour = node_with("3.11.28");
     behaviour.data_dir = data.path().string();
     CHECK_THAT(back_up_node(behaviour).error, Catch::Contains("LATEST.LOG"));
     behaviour.disc_node = false;

@@ -18,6 +18,9 @@ add_hot_backup_test(cli.output
     LABEL unit
     SOURCES output_test.cpp ${PROJECT_SOURCE_DIR}/sidecar/cli/output/output.cpp
         ${PROJECT_SOURCE_DIR}/sidecar/cli/output/printable.cpp
+        ${PROJECT_SOURCE_DIR}/sidecar/cli/output/progress_line.cpp
+        ${PROJECT_SOURCE_DIR}/sidecar/cli/output/terminal_layout.cpp
+        ${PROJECT_SOURCE_DIR}/sidecar/cli/bash_words.cpp
     LIBRARIES hot_backup_backup)
 
 add_hot_backup_test(cli.quantity
@@ -60,7 +63,7 @@ add_hot_backup_test(cli.check_broker
 # A packaged node describes its directories differently.
 also_on_debian(cli.check_broker)
 
-foreach(name IN ITEMS archive at check tag cluster copy coverage diff history identity verdict key list annotations pins prune relative_paths relay released released_1_0 dry_run terminal)
+foreach(name IN ITEMS archive at check tag cluster copy coverage diff history identity verdict key list annotations pins prune relative_paths relay released released_1_0 released_1_1 dry_run terminal)
     add_hot_backup_test(cli.${name}
         LABEL unit
         SOURCES ${name}_test.cpp samples.cpp

@@ -71,7 +71,7 @@ TEST_CASE("check passes on a good repository, during a backup, and leaves nothin
     const auto result = machine.check();
     INFO(result.output);
     CHECK(result.exit_code == 0);
-    CHECK(result.lines.size() == 13);
+    CHECK(result.lines.size() == 17);
     CHECK_THAT(check_item(result, "settings"), StartsWith("warning: not checked"));
     CHECK(check_item(result, "repository") == "ok: " + machine.repository.string());
     CHECK(check_item(result, "storage") == "ok: write, read, list and delete work");
@@ -220,8 +220,8 @@ TEST_CASE("check fails for a message log that loses messages, and warns of one t
     CHECK(check_message_log({spool, true, false}, {}).status == CheckResult::ok);
     CHECK_THAT(check_message_log({spool, false, false}, {}).message, Contains("no schedule"));
     CHECK_THAT(check_message_log({spool, true, true}, {}).fix, Contains("allow_missing"));
-    Assessment without_slice;
-    without_slice.last_good.emplace();
+    BackupFacts without_slice;
+    without_slice.last_good.id = "20261122T073241.512Z";
     CHECK(check_message_log({spool, true, false}, without_slice).status == CheckResult::warning);
     spool.dropping = true;
     CHECK(check_message_log({spool}, {}).status == CheckResult::failed);

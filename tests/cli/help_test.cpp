@@ -1,5 +1,6 @@
 // Help, `version` and shell completion. The commands are taken from the program's own help, so new
 // ones are covered automatically. Completion is tried in the real shells.
+#include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
@@ -158,7 +159,8 @@ TEST_CASE("the help of every command fits 100 columns and has an example") {
         CHECK((name.empty() ? run_cli({"help"}) : run_cli({"help", name})).output == help.output);
     }
     CHECK_THAT(run_cli({"help", "restore"}).output,
-               Contains("Options for --into:") && Contains("--owner USER[:GROUP]"));
+               Contains("Options for --into:") && Contains("--owner USER[:GROUP]") &&
+                   !Contains("Options for --since") && !Contains("Options for --amqp"));
     const auto typo = run_cli({"help", "crate"});
     CHECK(typo.exit_code == 2);
     CHECK_THAT(typo.error_output, Contains("Did you mean create?"));
@@ -188,7 +190,7 @@ TEST_CASE("each shell completes commands, choices and paths") {
         {"-r list --json restor", {"restore"}},
         {"--repository=/x restore --target-d", {"--target-dir"}},
         {"--repos", {"--repository"}},
-        {"show lat", {"latest"}},
+
         {"key rot", {"rotate"}},
         {"completion ", {"bash", "fish", "zsh"}},
         {"create --compression ", {"none", "zstd"}},
@@ -218,6 +220,70 @@ TEST_CASE("each shell completes every option of every command") {
         CAPTURE(shell, lines[i]);
         CHECK(offers[i] == expected[i]);
     }
+}
+
+TEST_CASE("each shell completes the names in a repository, as text") {
+    const std::string shell = GENERATE("bash", "zsh", "fish");
+    const harness::TempDir files;
+    const auto repository = files / "my r";
+    const auto old = cli_test::make_backup(
+        repository,
+        {.instant = "2025-01-01T00:00:00Z", .vhost = "shop eu", .queue_names = {"gone"}});
+    const std::string code = "b$(touch ran)`touch ran`;!x";
+    const std::string quotes = "it's \"x\" 'y'";
+    const auto id = cli_test::make_backup(
+        repository, {.queue_names = {"a b", code, quotes, "c:d=e@f", "g*[1]\\", "漢字",
+                                     "x\x1b[2J\ntouch ran"}});
+    run_cli({"tag", id, "--add", "before-upgrade", "-r", repository});
+    std::ofstream(files / "password") << "correct horse battery staple";
+    REQUIRE(
+        run_cli({"key", "create", "-r", files / "locked", "--password-file", files / "password"})
+            .exit_code == 0);
+
+    // The keys, and the arguments that must result.
+    std::vector<std::pair<std::string, std::string>> cases{
+        {"show -r nowhere lat\t", "|latest|"},
+        {"-r 'my r' show 2026\t", id + '|'},
+        {"delete --repository=my\\ r 2025\t", old + '|'},
+        {"show -r ~/my\\ r --tag bef\t", "|before-upgrade|"},
+        {"show -r locked 2\t", "|2|"},
+        {"show -r locked --password-command 'touch ran' 2\t", "|2|"},
+        {"show -r \"$(touch ran)\" 2\t\x15rabbitmq-hot-backup erased", "erased|"}};
+    for (const auto& [keys, name] : std::vector<std::pair<std::string, std::string>>{
+             {"--queue a", "a b"},
+             {"--queue=a\\ ", "--queue=a b"},
+             {"--queue b", code},
+             {"--queue \"b", code},
+             {"--queue it", quotes},
+             {"--queue 'it", quotes},
+             {"--queue c:d=e@", "c:d=e@f"},
+             {"--queue //g", "//g*[1]\\"},
+             {"--queue 漢", "漢字"},
+             {"--queue sho", "shop eu/gone"},
+             {"--vhost sho", "shop eu"},
+             {"--vhost 'shop eu' --queue g", "gone"}}) {
+        cases.emplace_back("restore -r 'my r' " + keys + '\t', '|' + name + '|');
+    }
+    std::vector<std::string> arguments{harness::source_path("tests/cli/type_into_shell.sh"), shell};
+    for (const auto& one : cases) {
+        arguments.push_back(one.first);
+    }
+    const harness::Environment environment{
+        {"HOME", files.path()},
+        {"LC_ALL", "C.UTF-8"},
+        {"PATH", harness::cli_path().parent_path().string() + ":/usr/bin:/bin"}};
+    const auto typed =
+        harness::run("bash", arguments, {environment, files.path()}, std::chrono::minutes(2));
+    const auto results = lines_of(cli_test::read_file(files / "arguments"));
+    CAPTURE(shell, results);
+    REQUIRE(results.size() == cases.size());
+    for (std::size_t i = 0; i < cases.size(); ++i) {
+        CHECK_THAT(results[i], Catch::EndsWith(cases[i].second));
+    }
+    CHECK_THAT(typed.output, !Contains("ERROR") && !Contains("Password for"));
+    CHECK_FALSE(std::filesystem::exists(files / "ran"));
+    CHECK_THAT(run_cli({"complete-names", "queues"}, {.input = "-r" + repository.string()}).output,
+               Contains("a b\n") && !Contains("[2J"));
 }
 
 }  // namespace help_cases

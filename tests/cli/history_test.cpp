@@ -6,6 +6,7 @@
 #include "sidecar/repository/pack_damage.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 #include "sidecar/repository/stored_statistics.hpp"
+#include "tests/cli/on_terminal.hpp"
 #include "tests/cli/released.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/definitions/snapshot_builder.hpp"
@@ -322,6 +323,22 @@ TEST_CASE("the history cache is encrypted if the repository is, and has a size l
         CHECK(print("1MiB") == expected);
         CHECK(contents() == cached);  // a miss would be encrypted with a new nonce
     }
+}
+
+TEST_CASE("history on a terminal shows progress, and folds a short table too") {
+    Backups backups;
+    for (const std::uint64_t depth : {5000U, 5000U, 5000U, 5000U, 5000U, 0U}) {
+        backups.add({{"q", depth}});
+    }
+    const auto shown = cli_test::on_terminal(
+        cli_test::shell_command({"history", "--queue", "q", "-r", backups.directory}),
+        {.environment = {{"RABBITMQ_HOT_BACKUP_CACHE_DIR", backups.cache}}});
+    CHECK_THAT(shown.output, Contains("list queues: 1 of 6 backups") &&
+                                 Contains("the same in 3 more backups") && Contains("<- dropped") &&
+                                 !Contains(backups.ids[2]));
+    CHECK_THAT(backups.run({"--queue", "q"}).output, Contains(backups.ids[2]));
+    backups.add({});
+    CHECK(backups.column({"--exact"}, "queue", "name") == Texts{"q"});
 }
 
 }  // namespace history_cases

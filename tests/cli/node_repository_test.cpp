@@ -1,9 +1,12 @@
 // Commands that are told no repository work in that of the node, whether it runs or not.
+#include "tests/cli/on_terminal.hpp"
 #include "tests/harness/broker.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <catch2/catch.hpp>
+
+#include <fstream>
 
 namespace node_repository_cases {
 
@@ -12,7 +15,7 @@ using namespace harness;
 namespace {
 
 // As an operator on the node's machine, whose RabbitMQ has its configuration elsewhere.
-CliResult run_beside(const Broker& broker, std::vector<std::string> arguments) {
+Environment environment_beside(const Broker& broker) {
     auto environment = broker.client_environment();
     environment.merge(
         Environment{{"RABBITMQ_NODENAME", broker.node()},
@@ -20,10 +23,15 @@ CliResult run_beside(const Broker& broker, std::vector<std::string> arguments) {
                     {"SYS_PREFIX", broker.directory()},
                     {"RABBITMQ_CONFIG_FILE", broker.directory() / "rabbitmq.conf"},
                     {"RABBITMQ_ADVANCED_CONFIG_FILE", broker.directory() / "advanced.config"}});
+    return environment;
+}
+
+CliResult run_beside(const Broker& broker, std::vector<std::string> arguments, int exit_code = 0) {
+    const auto environment = environment_beside(broker);
     arguments.emplace_back("--json");
     auto result = run_cli(arguments, {.environment = environment}, std::chrono::minutes(10));
     INFO(arguments.front() << ": " << result.output);
-    REQUIRE(result.exit_code == 0);
+    REQUIRE(result.exit_code == exit_code);
     return result;
 }
 
@@ -34,6 +42,56 @@ void check_commands(const Broker& broker, const std::filesystem::path& repositor
              {"show"}, {"restore", "--target-dir", files / "node"}}) {
         CHECK(run_beside(broker, command).line("summary")["repository"] == repository.string());
     }
+}
+
+void check_long_commands_on_terminal(const Broker& broker) {
+    const TempDir files;
+    const auto shown = [&](const std::vector<std::string>& words, const std::string& ending = "") {
+        const auto result =
+            cli_test::on_terminal(cli_test::shell_command(words) + ending,
+                                  {environment_beside(broker), files.path(), "y\n"});
+        INFO(result.output);
+        CHECK(result.exit_code == 0);
+        return result.output;
+    };
+    const std::string message = R"({"body":"x","properties":{"delivery_mode":2}})";
+    std::ofstream(files / "in") << message << '\n' << message << '\n';
+    for (const std::string queue : {"a", "b"}) {
+        broker.eval(R"(rabbit_amqqueue:declare(rabbit_misc:r(<<"/">>, queue, <<")" + queue +
+                    R"(">>), true, false, [], none, <<"test">>), ok.)");
+        CHECK_THAT(shown({"import", "--queue", queue, "in"}), Catch::Contains("of 92 B"));
+    }
+    run_beside(broker, {"create"});
+    CHECK_THAT(shown({"messages", "--queue", "a"}, " > out"), Catch::Contains("2 of 2 messages"));
+    CHECK_THAT(shown({"messages", "--queue", "a"}, " | cat"), !Catch::Contains("export"));
+    CHECK_THAT(shown({"search", "x"}), Catch::Contains("search: 1 of 2 backups"));
+    CHECK_THAT(shown({"restore", "--vhost", "/"}),
+               Catch::Contains("deliver to 2 queues: 4 of 4 messages"));
+    CHECK(run_beside(broker, {"restore", "-n", broker.node(), "--all", "--dry-run"})
+              .line("summary")["node"] == broker.node());
+    CHECK(run_cli({"complete-names", "queues"},
+                  {.environment = broker.client_environment(), .input = "--node=" + broker.node()})
+              .output == "a\nb\n");
+}
+
+void check_configured_prune(const Broker& broker) {
+    const TempDir files;
+    const std::string tagged =
+        run_beside(broker, {"create", "--tag", "keep"}).line("summary")["backup"];
+    run_beside(broker, {"create"});
+    run_beside(broker, {"copy", "--to", files / "copy"});
+    run_beside(broker, {"prune", "--configured"}, 1);
+    broker.rabbitmqctl({"set_hot_backup", "retention.keep_tag", "keep"});
+    broker.rabbitmqctl({"set_hot_backup", "retention.keep_last", "1"});
+    run_beside(broker, {"prune", "--configured", "--keep-last", "9"}, 2);
+    run_beside(broker, {"prune", "--configured", "-r", files / "copy"}, 2);
+    broker.eval("application:set_env(rabbitmq_hot_backup, time_zone, 42).");
+    run_beside(broker, {"prune", "--configured"}, 1);
+    broker.eval("application:set_env(rabbitmq_hot_backup, time_zone, local).");
+    CHECK_THAT(run_cli({"prune", "--configured", "--dry-run"}, {environment_beside(broker)}).output,
+               Catch::Contains("UTC+0900") && Catch::Contains("2 backups would be removed"));
+    CHECK(run_beside(broker, {"prune", "--configured"}).line("summary")["removed"].size() == 2);
+    CHECK(run_beside(broker, {"list"}).line("summary")["backup"] == tagged);
 }
 
 // A backup that the plugin makes, and its verification after it.
@@ -119,10 +177,13 @@ TEST_CASE("a node that is told a key makes encrypted backups, and the commands f
 }
 
 TEST_CASE("create, list, show and restore use the node's repository, running and stopped") {
-    Broker broker;
+    Broker broker({.environment = {{"TZ", "JST-9"}}});
     const auto created = run_beside(broker, {"create"}).line("summary");
     CHECK(created["repository"] == broker.repository().string());
     check_commands(broker, broker.repository());
+
+    check_long_commands_on_terminal(broker);
+    check_configured_prune(broker);
 
     // What the node goes by may be another one than its files name.
     const TempDir files;
@@ -133,6 +194,7 @@ TEST_CASE("create, list, show and restore use the node's repository, running and
     check_commands(broker, other);
 
     broker.stop();
+    run_beside(broker, {"prune", "--configured"}, 12);
     check_commands(broker, broker.repository());
 }
 

@@ -1,4 +1,7 @@
 #include "sidecar/cli/output/output.hpp"
+#include "sidecar/base/unicode.hpp"
+#include "sidecar/cli/bash_words.hpp"
+#include "sidecar/cli/output/terminal_layout.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -86,6 +89,60 @@ TEST_CASE("the pace of a phase is that of its own progress") {
 
     pace.begin(begin + 1h, 0);
     CHECK(pace.bytes_per_second(begin + 1h + 1s, 5) == 5U);
+}
+
+TEST_CASE("the progress line has a total and the remaining time, in any width") {
+    const Pace::Time begin{};
+    ProgressLine line;
+    CHECK(line.update(begin, "deliver to orders", WorkDone::messages(100, 1000)));
+    CHECK_FALSE(line.update(begin + 1ms, "deliver to orders", WorkDone::messages(101, 1000)));
+    CHECK(line.update(begin + 10s, "deliver to orders", WorkDone::messages(200, 1000)));
+    CHECK(line.text(79) == "deliver to orders: 200 of 1000 messages (20 %), 1 min 20 s left");
+    CHECK_THAT(line.text(39), Catch::EndsWith("1 min 20 s left"));
+    for (std::size_t width = 0; width < 80; ++width) {
+        CHECK(line.text(width).size() <= width);
+    }
+
+    line.update(begin, "search", WorkDone::backups(0, 20));
+    line.update(begin + 10s, "search", WorkDone::backups(0, 20, 0.25));
+    CHECK(line.text(79) == "search: 0 of 20 backups (25 % of the first), at least 30 s left");
+    line.update(begin + 40s, "search", WorkDone::backups(1, 20));
+    auto work = WorkDone::backups(5, 20);
+    line.update(begin + 44s, "search", work);
+    CHECK(line.text(79) == "search: 5 of 20 backups (25 %), 15 s left");
+    work.deadline = begin + 47s;
+    line.update(begin + 45s, "search", work);
+    CHECK_THAT(line.text(79), Catch::EndsWith(", 2 s left"));
+    line.update(begin + 46s, "search", WorkDone::backups(19, 20));
+    line.update(begin + 56s, "search", WorkDone::backups(19, 20, 0.25));
+    CHECK_THAT(line.text(79), Catch::EndsWith(", 30 s left"));
+}
+
+TEST_CASE("random text is fitted, and quoted for bash, without loss") {
+    const std::vector<std::string> pieces{"a", " ",  "漢", "e\u0301", "🐰", "\\",
+                                          "'", "\"", "$(", "!",       "=", "--"};
+    std::mt19937 random(56);
+    for (int round = 0; round < 5000; ++round) {
+        std::string text;
+        for (auto count = random() % 30; count > 0; --count) {
+            text += pieces[random() % pieces.size()];
+        }
+        const std::size_t width = 4 + random() % 30;
+        CAPTURE(text, width);
+        REQUIRE(split_bash_words(bash_replacement("x ", "", text).value()).words ==
+                std::vector{text});
+        bash_replacement(text, text.substr(random() % (text.size() + 1)), text);
+
+        auto lines = wrap_to(text, width);
+        auto rejoined = joined(lines, "");
+        lines.push_back(shorten_to(text, width));
+        for (const auto& line : lines) {
+            REQUIRE((is_utf8(line) && display_width(line) <= width));
+        }
+        std::erase(text, ' ');
+        std::erase(rejoined, ' ');
+        REQUIRE(rejoined == text);
+    }
 }
 
 }  // namespace output_cases

@@ -24,6 +24,10 @@ void add_file(BackupWriter& writer, std::string_view path, const char* kind,
 void add_metadata(BackupWriter& writer, const Sample& sample = {}) {
     namespace build = snapshot_builder;
     std::vector items{build::in_table("rabbit_vhost", build::vhost(sample.vhost))};
+    for (const auto& name : sample.queue_names) {
+        items.push_back(build::in_table("rabbit_durable_queue",
+                                        build::queue(sample.vhost, name, erlang::list({}))));
+    }
     if (!sample.internal_cluster_id.empty()) {
         items.push_back(
             build::in_table("rabbit_runtime_parameters",

@@ -18,6 +18,7 @@ struct Sample {
     std::uint64_t queues = 2;
     std::string vhost = "/";
     std::optional<hot_backup::Coverage> coverage = {};
+    std::vector<std::string> queue_names = {};  // in the metadata
 };
 
 // Makes a backup in the repository, and that first where need be. Returns its ID.

@@ -125,4 +125,57 @@ TEST_CASE("list selects by node, and shows the time with its zone") {
     CHECK(run_cli({"list", "-r", r, "--json"}).line("summary")["encrypted"] == false);
 }
 
+TEST_CASE("latest --tag and list --latest select the newest tagged backups") {
+    const harness::TempDir files;
+    const auto repository = files / "r";
+    const auto cli = [&](std::vector<std::string> words) {
+        words.insert(words.end(), {"--json", "-r", repository});
+        return harness::run_cli(words, {.environment = {{"RABBITMQ_NODENAME", "rabbit@here"}}});
+    };
+    const auto chosen = [&](const std::vector<std::string>& words) {
+        return cli(words).line("summary")["backup"];
+    };
+    const auto older = make_backup(repository, {.instant = "2026-11-20T00:00:00Z"});
+    const auto tagged = make_backup(repository, {.instant = "2026-11-21T00:00:00Z"});
+    const auto foreign = make_backup(repository, {.node = "rabbit@there"});
+    const auto newest = make_backup(repository, {.instant = "2026-11-23T00:00:00Z"});
+    cli({"tag", older, "--add", "a,b"});
+    cli({"tag", tagged, "--add", "a"});
+    cli({"tag", foreign, "--add", "a,theirs"});
+
+    CHECK(chosen({"list", "--latest", "1"}) == newest);
+    CHECK(chosen({"list", "--latest", "9"}) == older);
+    CHECK(chosen({"list", "--latest", "2", "--tag", "a"}) == tagged);
+    CHECK(chosen({"show", "latest", "--tag", "a"}) == foreign);
+    CHECK(chosen({"verify", "--tag", "a", "--tag", "b"}) == older);
+    CHECK(chosen({"show", "--tag", "a", "--at", "2026-11-20T12:00:00Z"}) == older);
+    CHECK(cli({"diff", "--tag", "b"}).line("summary")["from"] == older);
+    CHECK(cli({"copy", "latest", "--tag", "b", "--to", files / "c"}).line("summary")["copied"] ==
+          nlohmann::json::array({older}));
+    for (auto words : std::vector<std::vector<std::string>>{
+             {"delete"}, {"restore", "--target-dir", files / "rabbit@here"}}) {
+        words.insert(words.end(), {"latest", "--dry-run", "--tag", "a"});
+        CHECK(chosen(words) == tagged);
+        words.back() = "theirs";
+        CHECK(cli(words).exit_code == 10);
+    }
+    for (auto words : std::vector<std::vector<std::string>>{
+             {"delete"},
+             {"delete", newest},
+             {"verify", "--all"},
+             {"copy", "--to", files / "c"},
+             {"restore", "--queue", "q", "--since", "1 hour ago"}}) {
+        words.insert(words.end(), {"--tag", "a"});
+        CHECK(cli(words).exit_code == 2);
+    }
+
+    // An older backup never takes the place of one that cannot be read.
+    for (const auto& file : {repository / "marks" / (tagged + ".tags"),
+                             repository / "manifests" / (tagged + ".manifest")}) {
+        flip_last_bit(file);
+        CHECK(cli({"delete", "latest", "--tag", "a"}).exit_code == 3);
+        flip_last_bit(file);
+    }
+}
+
 }  // namespace tag_cases

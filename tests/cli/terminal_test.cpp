@@ -1,4 +1,6 @@
-// What reaches the terminal: --quiet, --verbose, and no control character from users' text.
+// What reaches the terminal: layout, progress, questions, --quiet, --verbose, and no control
+// character from users' text.
+#include "tests/cli/on_terminal.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/temp_dir.hpp"
@@ -111,6 +113,87 @@ TEST_CASE("no command prints a control character or bidirectional override of us
                              "'" + harness::cli_path().string() + "' definitions", "/dev/null"});
     CHECK(terminal.exit_code == 0);
     CHECK_THAT(terminal.output, Contains("\\u009bKz\\u202e") && !Contains("\xc2\x9b"));
+}
+
+TEST_CASE("list fits a terminal, and keeps every ID and problem") {
+    const harness::TempDir files;
+    const auto repository = files / "r";
+    const auto corrupt = make_backup(repository, {.node = "rabbit@漢字漢字漢字漢字漢字漢字漢字"});
+    flip_last_bit(repository / "packs" / (corrupt + ".0001.pack"));
+    REQUIRE(run_cli({"verify", "-r", repository}).exit_code == 3);
+    hot_backup::Coverage coverage;
+    coverage.unflushed_queues = 1;
+    const auto degraded = make_backup(repository, {.coverage = coverage});
+    REQUIRE(run_cli({"tag", degraded, "--add", "更新前更新前更新前更新前", "-r", repository})
+                .exit_code == 0);
+    run_cli({"protect", degraded, "-r", repository});
+    const auto unreadable = make_backup(repository);
+    const std::string cluster = "20261123T000000.000Z";
+    publish_parts(repository, cluster,
+                  {make_part(repository, cluster, "rabbit@a", true),
+                   make_part(repository, cluster, "rabbit@b", false)});
+    flip_last_bit(repository / "manifests" / (unreadable + ".manifest"));
+
+    const auto command = shell_command({"list", "--parts", "-r", repository}) + " 2> /dev/null";
+    for (const int columns : {24, 40, 60, 79, 80, 100, 200}) {
+        const auto listed = on_terminal(command, {}, columns);
+        CAPTURE(columns, listed.output);
+        CHECK(listed.exit_code == 3);
+        CHECK(widest_line(listed.output) <= columns);
+        for (const auto& text : Words{corrupt, degraded, unreadable, cluster, "CORRUPT",
+                                      "DEGRADED*", "UNREADABLE", "rabbit@b"}) {
+            CHECK_THAT(listed.output, Contains(text));
+        }
+    }
+    CHECK_THAT(on_terminal(command + " | cat").output, Contains("PROTECTED  NODE"));
+}
+
+TEST_CASE("verify and copy show one total for several backups") {
+    const harness::TempDir files;
+    const auto repository = files / "r";
+    for (const auto* content : {"a", "b", "c"}) {
+        make_backup(repository, {.content = content});
+    }
+    for (Words words : {Words{"verify", "--all"}, Words{"copy", "--to", files / "copy"}}) {
+        words.insert(words.end(), {"-r", repository});
+        CHECK_THAT(on_terminal(shell_command(words)).output,
+                   Contains(words[0] + ": 1 of 3 backups"));
+    }
+}
+
+TEST_CASE("delete asks only a person, and deletes only what was confirmed") {
+    const harness::TempDir files;
+    const auto repository = files / "r";
+    const auto exists = [&](const std::string& id) {
+        return std::filesystem::exists(repository / "manifests" / (id + ".manifest"));
+    };
+    const auto command = shell_command({"delete", "latest", "-r", repository});
+    const auto first = make_backup(repository);
+    for (const auto* answer : {"n\n", "\n", "\x04"}) {
+        const auto declined = on_terminal(command + " --quiet", {.input = answer});
+        CHECK(declined.exit_code == 1);
+        CHECK_THAT(declined.output, Contains(first) && Contains("Delete 1 backup? [y/N]"));
+    }
+    CHECK(on_terminal(command + " --dry-run").exit_code == 0);
+    for (const auto* ending : {" --yes", " --json", " < /dev/null", " | cat"}) {
+        const auto id = make_backup(repository);
+        CHECK_THAT(on_terminal(command + ending).output, !Contains("[y/N]"));
+        CHECK_FALSE(exists(id));
+    }
+    REQUIRE(exists(first));
+
+    // A newer backup arrives while the question is open.
+    const auto newer = make_backup(files / "other", {.instant = "2026-11-25T00:00:00Z"});
+    const auto raced = harness::run(
+        "bash",
+        {"-ec",
+         R"(coproc script -qec "$1" /dev/null; pid=$!; read -rd '?' <&"${COPROC[0]}"; )"
+         R"(sh -c "$2"; echo y >&"${COPROC[1]}"; wait $pid)",
+         "bash", command, shell_command({"copy", "-r", files / "other", "--to", repository})});
+    INFO(raced.error_output);
+    CHECK(raced.exit_code == 0);
+    CHECK_FALSE(exists(first));
+    CHECK(exists(newer));
 }
 
 }  // namespace terminal_cases

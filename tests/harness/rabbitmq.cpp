@@ -133,6 +133,10 @@ bool has_streams() {
     return tested_version() >= RabbitmqVersion{3, 9, 0};
 }
 
+bool has_quorum_reader() {
+    return tested_version() >= RabbitmqVersion{3, 10, 0};
+}
+
 std::vector<std::string> queue_types() {
     std::vector<std::string> types{"classic", "quorum"};
     if (has_streams()) {

@@ -37,6 +37,9 @@ hot_backup::RabbitmqVersion tested_version();
 bool has_streams();
 std::vector<std::string> queue_types();
 
+// Quorum queues are read from their files from RabbitMQ 3.10 on, and from a sandbox before.
+bool has_quorum_reader();
+
 // "mnesia" up to RabbitMQ 4.2, "khepri" from 4.0 on.
 std::vector<std::string> metadata_stores();
 bool has_metadata_store(const std::string& store);

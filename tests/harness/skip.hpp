@@ -1,6 +1,8 @@
 // Skipped test cases. A case that cannot run here says why, and tests/summary.sh counts it.
 #pragma once
 
+#include "tests/harness/rabbitmq.hpp"
+
 #include <string>
 
 namespace harness {
@@ -8,5 +10,11 @@ namespace harness {
 // Ends the current case, which then counts as skipped unless an assertion has failed. Call it on
 // the thread of the case, and not within an assertion.
 [[noreturn]] void skip(const std::string& reason);
+
+inline void skip_without_quorum_reader() {
+    if (!has_quorum_reader()) {
+        skip("quorum queues are read from their files from RabbitMQ 3.10 on");
+    }
+}
 
 }  // namespace harness

@@ -87,19 +87,27 @@ void name_other_lineages(const std::vector<Lineage>& lineages, const Lineage& sh
 }
 
 BackupSeries series_of(const std::vector<Repository>& repositories, const Lineage& lineage,
-                       const HistoryArguments& wanted) {
+                       const HistoryArguments& wanted, Output& output) {
+    const auto progress = [&output](const char* task, const WorkDone& work) {
+        output.show_work(task, work);
+    };
     if (wanted.exact) {
-        return {repositories, lineage.backups, std::nullopt};
+        return {repositories, lineage.backups, std::nullopt, std::nullopt, progress};
     }
-    return {repositories, lineage.backups, default_read_budget(repositories.front()),
-            configured_cache_directory()};
+    return {repositories,
+            lineage.backups,
+            default_read_budget(repositories.front()),
+            configured_cache_directory(),
+            progress,
+            wanted.samples};
 }
 
 void show_deleted_queues(const std::vector<Repository>& repositories,
                          const std::vector<Lineage>& lineages, const HistoryArguments& arguments,
                          Output& output) {
     const auto& lineage = lineages.front();
-    auto deleted = find_deleted_queues(series_of(repositories, lineage, arguments), arguments.all);
+    auto deleted =
+        find_deleted_queues(series_of(repositories, lineage, arguments, output), arguments.all);
     std::erase_if(deleted.queues, [&](const LastSeenQueue& seen) {
         return arguments.vhost && seen.queue.statistics.vhost != *arguments.vhost;
     });
@@ -109,6 +117,10 @@ void show_deleted_queues(const std::vector<Repository>& repositories,
         throw Error(
             ErrorCode::not_found, "no backup of " + source_name(lineage.newest()) + " can be read",
             "See the warnings. For cluster backups, add the other repositories with --with.");
+    }
+    if (arguments.backlogs) {
+        print_backlogs(find_queue_backlogs(series_of(repositories, lineage, arguments, output)),
+                       output);
     }
     print_deleted_queues(deleted, lineage.newest(), arguments, output);
 }
@@ -135,7 +147,7 @@ void show_queue_history(const std::vector<Repository>& repositories,
     std::string similar;
     for (const auto& lineage : lineages) {
         const auto history =
-            read_queue_history(series_of(repositories, lineage, arguments),
+            read_queue_history(series_of(repositories, lineage, arguments, output),
                                possible_queue_names(arguments.queue, arguments.vhost));
         print_unreadable_backups(history.unreadable, output);
         if (history.queue) {

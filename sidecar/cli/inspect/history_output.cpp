@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::size_t id_column = 22;
 constexpr std::size_t time_column = 28;
-// In a longer table, a run of backups with the same depth shows only its ends.
+// Output to a pipe is folded only in a longer table.
 constexpr std::size_t longest_full_table = 50;
 constexpr std::size_t most_commands = 5;
 
@@ -87,9 +87,33 @@ std::vector<std::string> depth_cells(const QueueHistory& history) {
     return cells;
 }
 
+// A run of backups with the same depth shows only its ends. On a terminal, an estimate equals an
+// exact count.
+std::vector<bool> folded_rows(const QueueHistory& history, std::vector<std::string> cells,
+                              bool on_terminal) {
+    std::vector<bool> folded(cells.size());
+    if (on_terminal) {
+        for (auto& cell : cells) {
+            std::erase(cell, '~');
+        }
+    } else if (cells.size() <= longest_full_table) {
+        return folded;
+    }
+    for (std::size_t row = 1; row + 1 < cells.size(); ++row) {
+        folded[row] = !history.depths[row].damaged && cells[row] == cells[row - 1] &&
+                      cells[row] == cells[row + 1];
+    }
+    // Folding a single row saves no line.
+    for (std::size_t row = 1; on_terminal && row + 1 < cells.size(); ++row) {
+        folded[row] = folded[row] && (folded[row - 1] || folded[row + 1]);
+    }
+    return folded;
+}
+
 void print_depths(const QueueHistory& history, Output& output) {
     const auto cells = depth_cells(history);
     output.line(pad("BACKUP", id_column) + pad("TIME", time_column) + "MESSAGES");
+    const auto is_folded = folded_rows(history, cells, output.width().has_value());
     std::size_t folded = 0;
     for (std::size_t row = 0; row < cells.size(); ++row) {
         const auto& depth = history.depths[row];
@@ -100,8 +124,7 @@ void print_depths(const QueueHistory& history, Output& output) {
             output.message(json);
             continue;
         }
-        if (cells.size() > longest_full_table && row > 0 && row + 1 < cells.size() &&
-            !depth.damaged && cells[row] == cells[row - 1] && cells[row] == cells[row + 1]) {
+        if (is_folded[row]) {
             ++folded;
             continue;
         }
@@ -130,7 +153,7 @@ void print_fall(const QueueHistory& history, const QueueFall& fall, bool with_te
         return;
     }
     output.line("");
-    output.line(
+    output.paragraph(
         (after.queue
              ? "Dropped from " + depth_text(*before.queue) + " to " + depth_text(*after.queue)
              : "Deleted") +
@@ -154,9 +177,10 @@ void explain_last_unknown_count(const QueueHistory& history, Output& output) {
 void print_limits(std::size_t estimated, std::size_t unread, Output& output) {
     if (estimated > 0) {
         output.line("");
-        output.line(plural(estimated, "count is", "counts are") +
-                    " as reported by the broker (~) or unknown (?). --exact counts the messages in "
-                    "every backup.");
+        output.paragraph(
+            plural(estimated, "count is", "counts are") +
+            " as reported by the broker (~) or unknown (?). --exact counts the messages in "
+            "every backup.");
     }
     if (unread > 0) {
         output.warning(plural(unread, "backup was", "backups were") +
@@ -243,6 +267,17 @@ void print_deleted_queues(const DeletedQueues& deleted, const BackupOrigin& newe
                     {"queues", deleted.queues.size()},
                     {"estimated", estimated},
                     {"unread", deleted.unread}});
+}
+
+void print_backlogs(const std::vector<QueueBacklog>& backlogs, Output& output) {
+    for (const auto& backlog : backlogs) {
+        auto json = depth_json("backlog", *backlog.backup, &backlog.queue);
+        json["vhost"] = backlog.queue.statistics.vhost;
+        json["name"] = backlog.queue.statistics.name;
+        json["lost_below"] = backlog.lost_below;
+        json["standing"] = backlog.is_standing;
+        output.message(json);
+    }
 }
 
 }  // namespace hot_backup

@@ -4,6 +4,7 @@
 #include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/contents/deleted_queues.hpp"
+#include "sidecar/contents/queue_backlogs.hpp"
 #include "sidecar/contents/queue_history.hpp"
 #include "sidecar/repository/maintenance/logged_period.hpp"
 
@@ -15,5 +16,7 @@ void print_history(const QueueHistory& history, const std::optional<LoggedPeriod
                    const HistoryArguments& arguments, Output& output);
 void print_deleted_queues(const DeletedQueues& deleted, const BackupOrigin& newest,
                           const HistoryArguments& arguments, Output& output);
+// Only as JSON.
+void print_backlogs(const std::vector<QueueBacklog>& backlogs, Output& output);
 
 }  // namespace hot_backup

@@ -1,5 +1,6 @@
 #include "sidecar/base/parallel.hpp"
 #include "sidecar/cli/inspect/list_etag.hpp"
+#include "sidecar/cli/inspect/list_table.hpp"
 #include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
@@ -8,6 +9,7 @@
 #include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/cli/output/verdict_output.hpp"
 #include "sidecar/diagnostics/backup_description.hpp"
+#include "sidecar/diagnostics/backup_facts.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/doubtful_parts.hpp"
 #include "sidecar/repository/maintenance/lineage.hpp"
@@ -15,7 +17,6 @@
 #include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
-#include <array>
 #include <optional>
 
 namespace hot_backup {
@@ -26,23 +27,13 @@ std::string messages_text(std::optional<std::uint64_t> messages) {
     return messages ? "~" + std::to_string(*messages) : "-";
 }
 
-constexpr std::size_t column_count = 12;
-
-std::string row(const std::array<std::string, column_count>& cells) {
-    constexpr std::array<std::size_t, column_count> widths{20, 26, 6, 8, 8, 9, 6, 9, 22, 9, 20, 0};
-    std::string text;
-    for (std::size_t i = 0; i < column_count; ++i) {
-        text += (i == 0 ? "" : "  ") + pad(cells[i], widths[i]);
-    }
-    return std::string(trimmed(text));
-}
-
 // What is said of one manifest.
 struct Entry {
     std::string id;
     std::string line;               // for people or for programs; empty: it is not listed
     std::vector<PlacedPart> parts;  // of a cluster's backup
     std::optional<ErrorCode> error;
+    ListRow row;
 };
 
 // Reads manifests and puts them into words, in any thread.
@@ -64,7 +55,7 @@ public:
 
     Entry describe(const std::string& id, bool is_cluster) const {
         Entry entry;
-        entry.id = id;
+        entry.id = entry.row.id = id;
         try {
             is_cluster ? describe_cluster(entry) : describe_node(entry);
         } catch (const Error& error) {
@@ -143,6 +134,8 @@ private:
             return;
         }
         entry.error = error.code();
+        entry.row.state = "UNREADABLE";
+        entry.row.problem = printable(error.what());
         OrderedJson json{{"backup", entry.id}, {"unreadable", error.what()}};
         add_annotations(json, annotations_of(entry));
         entry.line = output_.json() ? output_.summary_line(std::move(json))
@@ -155,15 +148,25 @@ private:
         if (origin.timeline != initial_timeline) {
             node += " (timeline " + origin.timeline + ')';
         }
-        if (const auto condition = judge_.judge(origin, annotations);
-            origin.bootable && !condition.problems.empty()) {
-            node += " (" + describe_verdict({origin, condition}) + ')';
+        const auto condition = judge_.judge(origin, annotations);
+        auto& row = entry.row;
+        row.state = list_state(condition, annotations);
+        // In a full line, the node's column says that a backup is not bootable.
+        if (!condition.problems.empty() && (origin.bootable || output_.width())) {
+            row.problem = printable(describe_verdict({origin, condition}));
         }
-        entry.line = row({entry.id, moment_text(origin.instant), format_age(age_of(origin.instant)),
-                          format_bytes(bytes), format_bytes(new_bytes), pause,
-                          std::to_string(origin.queues), messages_text(origin.messages),
-                          describe_checks(annotations, now_), annotations.protection ? "yes" : "-",
-                          printable(node), printable(joined(annotations.tags, ","))});
+        row.time = moment_text(origin.instant);
+        row.age = format_age(age_of(origin.instant));
+        row.size = format_bytes(bytes);
+        row.new_size = format_bytes(new_bytes);
+        row.pause = pause;
+        row.queues = std::to_string(origin.queues);
+        row.messages = messages_text(origin.messages);
+        row.checks = describe_checks(annotations, now_);
+        row.node = printable(node);
+        row.tags = printable(joined(annotations.tags, ","));
+        row.is_protected = annotations.protection.has_value();
+        entry.line = full_list_line(row);
     }
 
     void for_programs(Entry& entry, OrderedJson json, const Path& manifest,
@@ -199,7 +202,7 @@ public:
     void print(const std::vector<std::string>& ids, bool only_changes, const BackupJudge& judge) {
         const Describer describer(repository_, judge, arguments_, output_);
         constexpr std::size_t at_once = 1000;  // what is read is some kilobytes each
-        for (std::size_t begin = 0; begin < ids.size(); begin += at_once) {
+        for (auto begin = first_to_list(ids, describer); begin < ids.size(); begin += at_once) {
             std::vector<Entry> entries(std::min(at_once, ids.size() - begin));
             for_each_index(entries.size(), repository_.file_system().reads_at_once(),
                            [&](std::size_t index) {
@@ -207,6 +210,9 @@ public:
                                entries[index] = describer.describe(id, is_cluster(id));
                            });
             std::ranges::for_each(entries, [&](const Entry& entry) { print(entry); });
+        }
+        if (!fitted_.empty()) {
+            print_fitted_list(fitted_, output_.width().value(), output_);
         }
         if (backups_ == 0 && !only_changes) {
             const bool filters = !arguments_.source.empty() || !arguments_.tags.empty();
@@ -230,18 +236,31 @@ private:
         return std::ranges::binary_search(clusters_, id);
     }
 
+    std::size_t first_to_list(const std::vector<std::string>& ids,
+                              const Describer& describer) const {
+        auto first = arguments_.latest ? ids.size() : 0;
+        for (std::size_t found = 0; first > 0 && found < arguments_.latest;) {
+            const auto& id = ids[--first];
+            found += describer.describe(id, is_cluster(id)).line.empty() ? 0U : 1U;
+        }
+        return first;
+    }
+
     void print(const Entry& entry) {
         if (entry.line.empty()) {
             return;
         }
-        if (backups_++ == 0) {
-            output_.line(row({"ID", "TIME", "AGE", "SIZE", "NEW", "PAUSE", "QUEUES", "MESSAGES",
-                              "VERIFIED", "PROTECTED", "NODE", "TAGS"}));
+        const auto parts = arguments_.parts ? entry.parts : std::vector<PlacedPart>();
+        if (output_.width()) {
+            fitted_.emplace_back(entry.row).parts = parts;
+        } else {
+            if (backups_ == 0) {
+                output_.line(full_list_heading());
+            }
+            output_.json() ? output_.json_line(entry.line) : output_.line(entry.line);
+            print_parts(parts, output_);
         }
-        output_.json() ? output_.json_line(entry.line) : output_.line(entry.line);
-        if (arguments_.parts && !entry.parts.empty()) {
-            print_parts(entry.parts, output_);
-        }
+        ++backups_;
         unreadable_ += entry.error ? 1U : 0U;
         if (entry.error == ErrorCode::damaged) {
             code_ = ErrorCode::damaged;
@@ -259,7 +278,7 @@ private:
                 nodes += (nodes.empty() ? "" : ", ") + printable(node);
                 json["parts"].push_back({{"node", node}, {"backup", backup}});
             }
-            output_.line(id + "  in doubt (" + nodes + "), not a backup");
+            output_.paragraph(id + "  in doubt (" + nodes + "), not a backup");
             output_.message(json);
         }
     }
@@ -268,6 +287,7 @@ private:
     const ListArguments& arguments_;
     Output& output_;
     const std::vector<std::string> clusters_;
+    std::vector<ListRow> fitted_;  // for a terminal, whose layout depends on all rows
     std::size_t backups_ = 0;
     std::size_t unreadable_ = 0;
     ErrorCode code_ = ErrorCode::failed;
@@ -360,10 +380,13 @@ ExitCode list_command(const ListArguments& arguments, Output& output) {
     Listing listing(repository, arguments, output);
     listing.print(ids, changed.has_value(), judge);
     if (node) {
-        output.message(to_json(assess(repository, origins, *node, judge)));
+        const auto assessment = assess(repository, origins, *node, judge);
+        auto json = to_json(assessment);
+        json["facts"] = encode_backup_facts(gather_backup_facts(repository, origins, assessment));
+        output.message(json);
     }
     if (repository.master_keys()) {
-        output.line("the repository is encrypted (" + std::string(encryption_name) + ')');
+        output.paragraph("the repository is encrypted (" + std::string(encryption_name) + ')');
     }
     // Last, so that its space is that of now.
     report_space(repository.directory(), &repository, output);

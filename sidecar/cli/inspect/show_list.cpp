@@ -6,6 +6,7 @@
 #include "sidecar/cli/output/skipped_records_output.hpp"
 #include "sidecar/cli/pagination.hpp"
 #include "sidecar/contents/message_counts.hpp"
+#include "sidecar/diagnostics/notification.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/backup_log.hpp"
@@ -179,14 +180,15 @@ void print_lines(std::string_view content, Output& output) {
 
 // What the configuration only names may be a key: that is not shown.
 void print_configuration(const Backup& backup, const FileEntry& file, Output& output) {
-    const auto content =
+    const auto stored =
         file.path.starts_with(named_files_root) ? std::string() : read_content(backup, file);
+    const auto content = hide_notification_url(stored);
     print_file(file, output);
     print_lines(content, output);
     auto json = to_json(file);
     json.erase("checksums");
     json["content"] = content;
-    json["truncated"] = content.size() < file.size;
+    json["truncated"] = stored.size() < file.size;
     output.message(typed("configuration", std::move(json)));
 }
 

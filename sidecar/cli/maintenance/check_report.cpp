@@ -7,6 +7,11 @@ void CheckReport::add(const char* name, const CheckResult& result) {
     if (result.status == CheckResult::failed) {
         failed_.emplace_back(name);
     }
+    verdict_.add(name, result);
+    auto codes = OrderedJson::array();
+    for (const auto& problem : result.problems(name)) {
+        codes.push_back(problem.code);
+    }
     constexpr std::array labels{"ok", "WARNING", "FAILED", "skipped"};
     constexpr std::array keys{"ok", "warning", "failed", "skipped"};
     output_.line(pad(labels.at(result.status), 9) + pad(name, 12) + printable(result.message));
@@ -17,10 +22,12 @@ void CheckReport::add(const char* name, const CheckResult& result) {
                      {"check", name},
                      {"status", keys.at(result.status)},
                      {"message", replace_invalid_utf8(result.message)},
-                     {"hint", replace_invalid_utf8(result.fix)}});
+                     {"hint", replace_invalid_utf8(result.fix)},
+                     {"codes", std::move(codes)}});
 }
 
 ExitCode CheckReport::finish() {
+    output_.line(std::string("verdict: ") + verdict_.name());
     output_.line(std::to_string(counts_[CheckResult::ok]) + " ok, " +
                  plural(counts_[CheckResult::warning], "warning", "warnings") + ", " +
                  std::to_string(failed_.size()) + " failed, " +
@@ -28,7 +35,8 @@ ExitCode CheckReport::finish() {
     output_.summary({{"ok", counts_[CheckResult::ok]},
                      {"warnings", counts_[CheckResult::warning]},
                      {"failed", failed_.size()},
-                     {"skipped", counts_[CheckResult::skipped]}});
+                     {"skipped", counts_[CheckResult::skipped]},
+                     {"verdict", verdict_.name()}});
     if (failed_.empty()) {
         return exit_done;
     }

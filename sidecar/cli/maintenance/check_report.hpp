@@ -21,6 +21,7 @@ private:
     Output& output_;
     std::array<std::uint64_t, 4> counts_{};  // by status
     std::vector<std::string> failed_;
+    ProtectionVerdict verdict_;
 };
 
 }  // namespace hot_backup

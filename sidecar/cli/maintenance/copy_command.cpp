@@ -125,7 +125,7 @@ public:
         ledger_.save(*lock);
         BackupCopy copy(source_, target_, *lock,
                         {[&](std::uint64_t done, std::uint64_t total) {
-                             output_.progress(phase_, done, total);
+                             output_.progress_in("copy", series_, phase_, done, total);
                          },
                          throw_if_interrupted});
         copy.repair();
@@ -187,6 +187,8 @@ private:
     }
 
     void copy_each(BackupCopy& copy, const std::vector<std::string>& ids) {
+        series_.total += static_cast<std::uint64_t>(std::ranges::count_if(
+            ids, [&](const std::string& id) { return !ledger_.is_present(id); }));
         for (const auto& id : ids) {
             throw_if_interrupted();
             if (has_copy(source_, target_, id)) {
@@ -197,6 +199,7 @@ private:
                 ++present_;
             } else {
                 copy_one(copy, id);
+                ++series_.done;
             }
         }
     }
@@ -315,6 +318,7 @@ private:
     const Repository target_;
     CopyLedger ledger_;
     ReaderPins pins_;
+    WorkDone series_ = WorkDone::backups(0, 0);
     std::string phase_;
     std::vector<std::string> copied_;
     std::vector<std::string> not_copied_;

@@ -1,7 +1,9 @@
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/confirmation.hpp"
 #include "sidecar/cli/maintenance/peer_repositories.hpp"
 #include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/moment.hpp"
+#include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/backup_origin.hpp"
@@ -188,11 +190,40 @@ void delete_on_all_nodes(const Repository& repository, const DeleteArguments& ar
     }
 }
 
+std::string describe_for_deletion(const Repository& repository, const std::string& id) {
+    try {
+        const auto origin = origin_in_manifest(repository, id);
+        return printable(describe_origin(origin)) +
+               (origin.message_log ? ", with a part of the message log" : "");
+    } catch (const Error&) {
+        return "backup " + id + ", which is unreadable or incomplete";
+    }
+}
+
+// Replaces the selection with the confirmed IDs, because `latest` may change during the question.
+// It holds no lock, so that a question which nobody answers delays no backup.
+DeleteArguments ask_to_delete(const Repository& repository, DeleteArguments arguments,
+                              Output& output) {
+    const auto ids = deletable_backups(repository, arguments, output);
+    std::string question;
+    for (const auto& id : ids) {
+        question += describe_for_deletion(repository, id) + '\n';
+    }
+    confirm_deletion(question + "Delete " + plural(ids.size(), "backup", "backups") +
+                     (arguments.peers.all_nodes ? " on all nodes?" : "?"));
+    arguments.backup = BackupsToChange();
+    arguments.backup.ids.assign(ids.begin(), ids.end());
+    return arguments;
+}
+
 }  // namespace
 
-ExitCode delete_command(const DeleteArguments& arguments, Output& output) {
-    const auto repository = open_repository(arguments.repository.path);
-    prepare_as_peer(repository, arguments.peers, arguments.backup.ids);
+ExitCode delete_command(const DeleteArguments& given, Output& output) {
+    const auto repository = open_repository(given.repository.path);
+    prepare_as_peer(repository, given.peers, given.backup.ids);
+    // A script that captures the output may still have a terminal as its input.
+    const bool asks = !given.yes && !given.dry_run && is_interactive(output) && output.width();
+    const auto arguments = asks ? ask_to_delete(repository, given, output) : given;
     if (arguments.peers.all_nodes) {
         delete_on_all_nodes(repository, arguments, output);
         return exit_done;

@@ -1,7 +1,7 @@
-#include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/base/time_zone.hpp"
 #include "sidecar/cli/confirmation.hpp"
+#include "sidecar/cli/maintenance/configured_retention.hpp"
 #include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/maintenance/prune.hpp"
@@ -174,19 +174,33 @@ std::vector<std::string> ask_about(const Repository& repository, const PruneRequ
     auto predicted = predict_prune(repository, plan);
     predicted.removed.insert(predicted.removed.end(), failed.begin(), failed.end());
     std::ranges::sort(predicted.removed);
-    if (!predicted.removed.empty() &&
-        !confirm("Delete " + plural(predicted.removed.size(), "backup", "backups") + " (" +
-                     format_bytes(predicted.bytes_freed) + ")?",
-                 throw_if_interrupted)) {
-        throw Error(ErrorCode::failed, "nothing was deleted: the deletion was not confirmed",
-                    "Answer y, or add --yes.");
+    if (!predicted.removed.empty()) {
+        confirm_deletion("Delete " + plural(predicted.removed.size(), "backup", "backups") + " (" +
+                         format_bytes(predicted.bytes_freed) + ")?");
     }
     return std::move(predicted.removed);
 }
 
+// The node may have changed during the question, or the wait for the lock.
+void refresh_from_node(PruneArguments& arguments, const PruneArguments& given) {
+    const auto current = ask_for_retention(given).arguments;
+    if (current.rules != arguments.rules || current.utc != arguments.utc ||
+        current.named_zone != arguments.named_zone) {
+        throw Error(ErrorCode::failed, "the node's retention has just changed",
+                    "Run the command again. Nothing was deleted.");
+    }
+    arguments.node_state = current.node_state;
+}
+
 }  // namespace
 
-ExitCode prune_command(const PruneArguments& arguments, Output& output) {
+ExitCode prune_command(const PruneArguments& given, Output& output) {
+    auto arguments = given;
+    if (given.configured) {
+        const auto configured = ask_for_retention(given);
+        configured.adopt_local_time();
+        arguments = configured.arguments;
+    }
     std::optional<ScopedTimeZone> zone;
     if (!arguments.named_zone.empty()) {
         zone.emplace(arguments.named_zone);
@@ -205,6 +219,9 @@ ExitCode prune_command(const PruneArguments& arguments, Output& output) {
     const auto lock = arguments.dry_run
                           ? nullptr
                           : lock_for_writing(repository, "prune", arguments.retry_lock, output);
+    if (given.configured && lock) {
+        refresh_from_node(arguments, given);
+    }
     auto plan = plan_prune(repository, request());
     const auto backups = plan.size();
     auto failed = failed_in_scope(repository, plan);

@@ -33,8 +33,8 @@ OrderedJson report_repository_status(const Repository& repository, Output& outpu
                 std::to_string(count) + ", using " + format_bytes(used) +
                     (space.total > 0 ? "; " + format_bytes(space.available) + " free" : ""),
                 output);
-    status_line("last good", newest.last_good ? describe_judged(*newest.last_good) : "none",
-                output);
+    status_line("last good",
+                newest.last_good ? describe_sketch(sketch_of(*newest.last_good)) : "none", output);
     if (!newest.newer_bad.empty()) {
         status_line("corrupt", joined(newest.newer_bad, ", "), output);
     }
@@ -102,7 +102,8 @@ OrderedJson report_node_status(const StatusArguments& arguments, Output& output)
     }
 }
 
-void report_standby_status(const StatusArguments& arguments, Output& output) {
+// Whether the node is a standby.
+bool report_standby_status(const StatusArguments& arguments, Output& output) {
     try {
         Broker node(std::make_unique<erlang::NodeChannel>(
                         node_access(arguments.node.credentials, arguments.node.name)),
@@ -113,18 +114,38 @@ void report_standby_status(const StatusArguments& arguments, Output& output) {
             output.message({{"message_type", "standby"},
                             {"failing", result.status == CheckResult::failed},
                             {"message", result.message}});
+            return true;
         }
     } catch (const Error&) {
         throw_if_interrupted();  // the node's own line says why it is unavailable
     }
+    return false;
 }
 
 }  // namespace
 
 ExitCode status_command(const StatusArguments& arguments, Output& output) {
     // First, because a standby usually has no repository of its own yet.
-    report_standby_status(arguments, output);
-    auto json = report_repository_status(open_repository(arguments.repository.path), output);
+    const bool is_standby = report_standby_status(arguments, output);
+    OrderedJson json;
+    try {
+        json = report_repository_status(open_repository(arguments.repository.path), output);
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::not_found) {
+            throw;
+        }
+        status_line("repository", arguments.repository.path, output);
+        status_line("backups", "none", output);
+        report_node_status(arguments, output);
+        if (!is_standby) {
+            throw;
+        }
+        // If it were thrown, it would get the advice to create a backup.
+        output.error(Error(error.code(), error.what(),
+                           "A standby creates no backups until it is promoted. See "
+                           "`rabbitmq-hot-backup standby status`."));
+        return exit_code(error.code());
+    }
     json["node"] = report_node_status(arguments, output);
     output.summary(std::move(json));
     return exit_done;

@@ -46,11 +46,12 @@ OrderedJson report_parts(const std::vector<PartVerdict>& parts, Output& output) 
 
 // Returns whether the backup is whole. The first of the repositories has it.
 bool verify_one(const std::vector<Repository>& repositories, const std::string& id,
-                TrustedExtents trusted, const ReportsByNode& from_peers, Output& output) {
+                TrustedExtents trusted, const ReportsByNode& from_peers, const WorkDone& series,
+                Output& output) {
     const auto callbacks = [&](const std::string& node) {
         const auto phase = "verify " + id + (node.empty() ? "" : " of " + printable(node));
-        return VerifyCallbacks{[phase, &output](std::uint64_t done, std::uint64_t total) {
-                                   output.progress(phase, done, total);
+        return VerifyCallbacks{[phase, &series, &output](std::uint64_t done, std::uint64_t total) {
+                                   output.progress_in("verify", series, phase, done, total);
                                },
                                throw_if_interrupted};
     };
@@ -70,6 +71,9 @@ bool verify_one(const std::vector<Repository>& repositories, const std::string& 
                      {"files", verdict.files},
                      {"bytes", verdict.check.bytes},
                      {"findings", verdict.findings.size()}};
+    if (verdict.check.partial) {
+        json["partial"] = true;
+    }
     if (verdict.parts) {
         json["parts"] = report_parts(*verdict.parts, output);
         if (whole && !output.json()) {
@@ -91,10 +95,11 @@ std::size_t verify_all(const std::vector<Repository>& repositories,
                        PeerVerification* peers, Output& output) {
     std::size_t damaged = 0;
     std::optional<Error> first_error;
-    for (const auto& id : ids) {
+    for (std::size_t done = 0; const auto& id : ids) {
+        const auto series = WorkDone::backups(done++, ids.size());
         try {
             const auto from_peers = peers != nullptr ? peers->verify(id) : ReportsByNode();
-            damaged += verify_one(repositories, id, trusted, from_peers, output) ? 0U : 1U;
+            damaged += verify_one(repositories, id, trusted, from_peers, series, output) ? 0U : 1U;
         } catch (const Error& error) {
             if (error.code() == ErrorCode::interrupted) {
                 throw;

@@ -27,6 +27,9 @@ OrderedJson to_json(const std::optional<Check>& check, CheckKind kind) {
     OrderedJson json{{"when", to_text(check->when)}, {"outcome", outcome_of(*check, kind)},
                      {"findings", check->findings},  {"seconds", seconds_of(*check)},
                      {"bytes", check->bytes},        {"program", check->program}};
+    if (check->partial) {
+        json["partial"] = true;
+    }
     if (kind == CheckKind::booted) {
         json["rabbitmq_version"] = check->rabbitmq_version;
     }

@@ -38,9 +38,9 @@ void add_states(OrderedJson& json, const std::vector<PlacedPart>& parts) {
 void print_parts(const std::vector<PlacedPart>& parts, Output& output) {
     for (const PlacedPart& placed : parts) {
         const ClusterPart& part = placed.part;
-        output.line("  " + part.backup + "  " + pad(format_bytes(part.bytes), 8) + "  " +
-                    pad(format_pause(part.cut.pause_us), 9) + "  " + printable(part.node) + ", " +
-                    place_of(placed) + (part.metadata ? ", with the metadata" : ""));
+        output.paragraph("  " + part.backup + "  " + pad(format_bytes(part.bytes), 8) + "  " +
+                         pad(format_pause(part.cut.pause_us), 9) + "  " + printable(part.node) +
+                         ", " + place_of(placed) + (part.metadata ? ", with the metadata" : ""));
     }
 }
 

@@ -2,8 +2,10 @@
 
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/output/exit_code.hpp"
+#include "sidecar/cli/output/terminal_layout.hpp"
 
 #include <poll.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <array>
@@ -14,41 +16,18 @@
 namespace hot_backup {
 namespace {
 
-std::uint64_t percent(std::uint64_t done, std::uint64_t total) {
-    return done < total ? done * 100 / total : 100;
-}
-
-std::string format_whole_seconds(std::uint64_t seconds) {
-    return seconds < 60 ? std::to_string(seconds) + " s"
-                        : format_duration(static_cast<double>(seconds));
+bool is_output_a_file() {
+    struct stat status {};
+    return ::fstat(STDOUT_FILENO, &status) == 0 && S_ISREG(status.st_mode);
 }
 
 }  // namespace
 
-void Pace::begin(Time now, std::uint64_t done) {
-    begin_ = now;
-    done_at_begin_ = done;
-}
-
-std::optional<std::uint64_t> Pace::bytes_per_second(Time now, std::uint64_t done) const {
-    const double seconds = std::chrono::duration<double>(now - begin_).count();
-    if (seconds < 0.5 || done <= done_at_begin_) {
-        return std::nullopt;
-    }
-    return static_cast<std::uint64_t>(static_cast<double>(done - done_at_begin_) / seconds);
-}
-
-std::optional<std::uint64_t> Pace::seconds_left(Time now, std::uint64_t done,
-                                                std::uint64_t total) const {
-    const auto speed = bytes_per_second(now, done);
-    if (total == 0 || !speed || *speed == 0) {
-        return std::nullopt;
-    }
-    // The total is an estimate, which the work may exceed.
-    return done < total ? (total - done + *speed - 1) / *speed : 0;
-}
-
-Output::Output(bool json) : json_(json), terminal_(!json && ::isatty(STDERR_FILENO) == 1) {
+Output::Output(bool json)
+    : json_(json),
+      terminal_(!json && ::isatty(STDERR_FILENO) == 1),
+      width_(json ? std::nullopt : terminal_width(STDOUT_FILENO)),
+      goes_to_file_(is_output_a_file()) {
     if (::isatty(STDOUT_FILENO) == 1) {
         terminal_filter_.emplace(std::cout);
     }
@@ -57,11 +36,31 @@ Output::Output(bool json) : json_(json), terminal_(!json && ::isatty(STDERR_FILE
 void Output::name_repository(const std::string& path, std::string_view reason) {
     repository_ = path;
     if (terminal_ || verbosity_ == Verbosity::verbose) {
-        note("repository " + path + " (" + std::string(reason) + ")");
+        const auto text = printable("repository " + path + " (" + std::string(reason) + ")");
+        const auto columns = terminal_width(STDERR_FILENO);
+        for (const auto& piece : columns ? wrap_to(text, *columns) : std::vector{text}) {
+            note(piece);
+        }
     }
 }
 
 void Output::progress(std::string_view phase, std::uint64_t done, std::uint64_t total) {
+    report_status(phase, done, total);
+    show_work(phase, WorkDone::bytes(done, total));
+}
+
+void Output::progress_in(std::string_view task, WorkDone series, std::string_view phase,
+                         std::uint64_t done, std::uint64_t total) {
+    if (series.total <= 1) {
+        progress(phase, done, total);
+        return;
+    }
+    report_status(phase, done, total);
+    series.part = WorkDone::bytes(done, total).fraction();
+    show_work(task, series);
+}
+
+void Output::report_status(std::string_view phase, std::uint64_t done, std::uint64_t total) {
     if (is_quiet()) {
         return;
     }
@@ -70,14 +69,12 @@ void Output::progress(std::string_view phase, std::uint64_t done, std::uint64_t 
         detail("phase: " + std::string(phase));
         phase_ = phase;
         pace_.begin(now, done);
-    } else if (done != total && now - shown_at_ < std::chrono::milliseconds(200)) {
+    } else if (done != total && now - shown_at_ < progress_refresh) {
         return;
     }
     shown_at_ = now;
     if (json_) {
         progress_message(now, done, total);
-    } else if (terminal_) {
-        progress_line(now, done, total);
     }
 }
 
@@ -95,22 +92,24 @@ void Output::progress_message(Time now, std::uint64_t done, std::uint64_t total)
     std::cout << escape_controls(to_line(status)) << '\n' << std::flush;
 }
 
-void Output::progress_line(Time now, std::uint64_t done, std::uint64_t total) {
-    std::cerr << "\r\033[K" << printable(phase_);
-    if (done > 0 || total > 0) {
-        std::cerr << ": " << format_bytes(done);
+void Output::show_work(std::string_view task, const WorkDone& work) {
+    if (terminal_ && !is_quiet() &&
+        progress_line_.update(std::chrono::steady_clock::now(), task, work)) {
+        // A line that reaches the last column may wrap, and can then not be erased.
+        std::cerr << "\r\033[K" +
+                         progress_line_.text(terminal_width(STDERR_FILENO).value_or(1) - 1);
+        progress_shown_ = true;
     }
-    if (total > 0) {
-        std::cerr << " of " << format_bytes(total) << " (" << percent(done, total) << " %)";
+}
+
+void Output::paragraph(std::string_view text) {
+    if (!width_) {
+        line(text);
+        return;
     }
-    if (const auto speed = pace_.bytes_per_second(now, done)) {
-        std::cerr << ", " << format_bytes(*speed) << "/s";
+    for (const auto& piece : wrap_to(escape_controls(text), *width_)) {
+        line(piece);
     }
-    if (const auto left = pace_.seconds_left(now, done, total); left && *left > 0) {
-        std::cerr << ", " << format_whole_seconds(*left) << " left";
-    }
-    std::cerr << std::flush;
-    progress_shown_ = true;
 }
 
 void Output::line(std::string_view text) {
@@ -125,7 +124,9 @@ void Output::line(std::string_view text) {
         held_lines_.emplace_back(text);
         return;
     }
-    clear_progress();
+    if (!goes_to_file_) {
+        clear_progress();
+    }
     std::cout << escape_controls(text) << '\n';
 }
 
@@ -218,6 +219,7 @@ void Output::error(const Error& error) {
 }
 
 void Output::finish() {
+    clear_progress();
     if (!std::cout.flush()) {
         throw Error(ErrorCode::failed, "cannot write to standard output",
                     "Check for a full disk or a closed pipe.");

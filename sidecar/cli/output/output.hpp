@@ -10,6 +10,7 @@
 #include "sidecar/base/plural.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/output/printable.hpp"
+#include "sidecar/cli/output/progress_line.hpp"
 #include "sidecar/cli/output/verbosity.hpp"
 
 #include <chrono>
@@ -22,28 +23,14 @@
 
 namespace hot_backup {
 
-// How fast a phase of the work goes, by its own progress since it began. Nothing is known of its
-// first half second.
-class Pace {
-public:
-    using Time = std::chrono::steady_clock::time_point;
-
-    void begin(Time now, std::uint64_t done);
-    std::optional<std::uint64_t> bytes_per_second(Time now, std::uint64_t done) const;
-    // Rounded up. Nothing when `total` is 0, unknown.
-    std::optional<std::uint64_t> seconds_left(Time now, std::uint64_t done,
-                                              std::uint64_t total) const;
-
-private:
-    Time begin_;
-    std::uint64_t done_at_begin_ = 0;
-};
-
 class Output {
 public:
     explicit Output(bool json);
 
     bool json() const noexcept { return json_; }
+    // The width of standard output. Nothing if it is not a terminal, and with --json.
+    std::optional<std::size_t> width() const noexcept { return width_; }
+    bool goes_to_file() const noexcept { return goes_to_file_; }
     void set_verbosity(Verbosity verbosity) noexcept { verbosity_ = verbosity; }
     // Prints the lines that Verbosity::silent held back. They explain a failure.
     void print_held_lines();
@@ -55,8 +42,17 @@ public:
     // How far the work is; `total` is 0 when unknown. May be called often: it shows the beginning
     // of a phase, its end, and five states a second in between.
     void progress(std::string_view phase, std::uint64_t done, std::uint64_t total);
+    // Its two halves, for work that is not best measured in the phase's bytes: one for --json and
+    // --verbose, and one for a terminal.
+    void report_status(std::string_view phase, std::uint64_t done, std::uint64_t total);
+    void show_work(std::string_view task, const WorkDone& work);
+    // As progress(), for a phase that is the next step of `series`.
+    void progress_in(std::string_view task, WorkDone series, std::string_view phase,
+                     std::uint64_t done, std::uint64_t total);
     // A line for people; nothing with --json.
     void line(std::string_view text);
+    // The same, wrapped on a terminal. Not for a command that is meant to be copied.
+    void paragraph(std::string_view text);
     // A line for programs; nothing without --json. Adds "message_type":"summary".
     void summary(OrderedJson object);
     // The same in two steps, for thousands of them: the first is safe in any thread.
@@ -83,7 +79,6 @@ public:
 private:
     using Time = Pace::Time;
 
-    void progress_line(Time now, std::uint64_t done, std::uint64_t total);
     void progress_message(Time now, std::uint64_t done, std::uint64_t total);
     void clear_progress();
     void print_diagnostic(std::string_view text);
@@ -91,6 +86,8 @@ private:
 
     bool json_;
     bool terminal_;
+    std::optional<std::size_t> width_;
+    bool goes_to_file_;
     Verbosity verbosity_ = Verbosity::normal;
     std::deque<std::string> held_lines_;
     std::optional<EscapingFilter>
@@ -101,6 +98,7 @@ private:
     std::string phase_;
     Pace pace_;
     Time shown_at_;
+    ProgressLine progress_line_;
 };
 
 // The line that an Error is for programs, without its line feed: docs/json.md.

@@ -23,8 +23,10 @@ public:
     void resuming(const std::string& journal) override {
         output_.line("resuming the import from journal " + printable(journal));
     }
-    void progress(std::uint64_t bytes) override {
-        output_.progress("deliver to " + printable(queue_.name), bytes, 0);
+    void progress(std::uint64_t bytes, const WorkDone& input) override {
+        const auto phase = "deliver to " + printable(queue_.name);
+        output_.report_status(phase, bytes, 0);
+        output_.show_work(phase, input);
     }
     void blocked(const std::vector<std::string>& alarms) override {
         print_blocked(node_, alarms, output_);

@@ -40,14 +40,28 @@ std::uint64_t MessagePrinter::print(MessageSource& reader, const QueueName& queu
                                     const std::string& place) const {
     auto choice = wanted_.filter;
     choice.numbers = {{wanted_.from, std::numeric_limits<std::uint64_t>::max()}};
-    ChosenMessages messages(reader, choice, throw_if_interrupted);
     std::uint64_t printed = 0;
+    // A terminal shows the messages themselves, and so may the reader of a pipe.
+    const auto show_progress = [&] {
+        if (output_.goes_to_file()) {
+            const auto work = reader.work_done();
+            const bool ends_early =
+                wanted_.count && *wanted_.count < work.total && !choice.filters_content();
+            output_.show_work("export",
+                              ends_early ? WorkDone::messages(printed, *wanted_.count) : work);
+        }
+    };
+    ChosenMessages messages(reader, choice, [&] {
+        throw_if_interrupted();
+        show_progress();
+    });
     while (printed != wanted_.count) {
         const auto message = messages.next();
         if (!message) {
             break;
         }
         ++printed;
+        show_progress();
         // The few matches of a long search appear at once; a bulk export is buffered.
         constexpr std::uint64_t unbuffered = 1000;
         if (!print_message(message_line(messages.number(), *message, bodies_ ? &*bodies_ : nullptr),

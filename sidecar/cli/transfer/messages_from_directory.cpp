@@ -35,6 +35,7 @@ public:
         }
     }
     std::uint64_t skip(std::uint64_t count) override { return queue_.skip(count); }
+    WorkDone work_done() const override { return queue_.work_done(); }
 
     std::uint64_t unreadable() const noexcept { return unreadable_; }
     const std::string& first_error() const noexcept { return first_error_; }

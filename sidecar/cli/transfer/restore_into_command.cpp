@@ -9,6 +9,7 @@
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/earlier_backup.hpp"
 #include "sidecar/cli/transfer/log_catch_up.hpp"
+#include "sidecar/cli/transfer/restore_progress.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
 #include "sidecar/contents/foreign_storage.hpp"
@@ -83,6 +84,7 @@ public:
     }
 
     void surveyed(const QueueSurvey& survey) override {
+        progress_.surveyed(survey);
         for (const auto& [queue, counts] : survey.readable) {
             print_incomplete(queue, counts, output_);
             if (counts.messages == 0) {
@@ -112,6 +114,7 @@ public:
     }
 
     void declared(const TransferPlan& plan, std::uint64_t definitions) override {
+        progress_.begin(plan);
         const auto is_declared = [&](const DefinitionFinding& finding, const char* kind) {
             return finding.state == DefinitionFinding::State::missing && finding.kind == kind;
         };
@@ -130,7 +133,10 @@ public:
     }
 
     void progress(const PlannedQueue& queue, std::uint64_t, std::uint64_t bytes) override {
-        output_.progress("deliver to " + printable(queue.move.to.name), bytes, 0);
+        output_.report_status("deliver to " + printable(queue.move.to.name), bytes, 0);
+    }
+    void advanced(const PlannedQueue& queue, const WorkDone& work) override {
+        progress_.show(queue, work, output_);
     }
     void blocked(const std::vector<std::string>& alarms) override {
         print_blocked(node_, alarms, output_);
@@ -206,6 +212,7 @@ private:
 
     const RestoreRequest& request_;
     Output& output_;
+    RestoreProgress progress_;
     std::string node_;
     std::string backup_;
     std::vector<QueueName> empty_queues_;

@@ -5,7 +5,7 @@
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/transfer/log_catch_up.hpp"
-#include "sidecar/transfer/source/message_search.hpp"
+#include "sidecar/cli/transfer/search_hits.hpp"
 
 #include <algorithm>
 
@@ -33,19 +33,7 @@ void print_found(const FoundMessage& found, const SearchResult& result, Output& 
                 (found.excerpt.body.size() < found.excerpt.body_bytes
                      ? " (of " + std::to_string(found.excerpt.body_bytes) + " bytes)"
                      : ""));
-    output.message({{"message_type", "match"},
-                    {"vhost", replace_invalid_utf8(found.queue.vhost)},
-                    {"queue", replace_invalid_utf8(found.queue.name)},
-                    {"first_backup", first.id},
-                    {"first_seen", to_text(first.instant)},
-                    {"last_backup", last.id},
-                    {"last_seen", to_text(last.instant)},
-                    {"number", found.from_log ? OrderedJson() : OrderedJson(number)},
-                    {"exchange", replace_invalid_utf8(found.exchange)},
-                    {"routing_key", replace_invalid_utf8(found.routing_key)},
-                    {"body_bytes", found.body_bytes},
-                    {"excerpt", excerpt},
-                    {"found_in", field}});
+    output.message(match_json(found, result));
 }
 
 void throw_if_not_all_searched(const std::vector<Error>& errors) {
@@ -64,6 +52,9 @@ void throw_if_not_all_searched(const std::vector<Error>& errors) {
 }  // namespace
 
 ExitCode search_command(const SearchArguments& arguments, Output& output) {
+    if (arguments.hits > 0) {
+        return recent_search_command(arguments, output);
+    }
     const auto limits = catch_up_for_reading(arguments.repository, arguments.node, arguments.period,
                                              arguments.source, output);
     const auto repositories =
@@ -89,11 +80,12 @@ ExitCode search_command(const SearchArguments& arguments, Output& output) {
     };
     const auto before_read = [&](std::uint64_t size) {
         throw_if_interrupted();
-        output.progress("search", bytes += size, 0);
+        output.report_status("search", bytes += size, 0);
     };
     SearchCallbacks callbacks{left_out, before_read};
     const auto warn = [&](const std::string& text) { output.warning(printable(text)); };
     callbacks.log_warning = warn;
+    callbacks.progress = [&](const WorkDone& work) { output.show_work("search", work); };
     if (arguments.allow_minority) {
         callbacks.minority = warn;
     }

@@ -1,6 +1,7 @@
 // Message source: the messages of one queue, in order, from its files or from a booted broker.
 #pragma once
 
+#include "sidecar/base/work_done.hpp"
 #include "sidecar/rabbitmq/message/message.hpp"
 
 #include <cstdint>
@@ -28,6 +29,8 @@ public:
     virtual std::uint64_t skip_rejected(const MakeMessageTest& /*make_test*/) { return 0; }
     // Of a source that omits messages: the number of the last one in the whole queue.
     virtual std::optional<std::uint64_t> number_in_queue() const { return std::nullopt; }
+    // How much has been read or skipped. Only for display.
+    virtual WorkDone work_done() const { return {}; }
 };
 
 }  // namespace hot_backup

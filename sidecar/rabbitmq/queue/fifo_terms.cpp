@@ -2,6 +2,7 @@
 
 #include "erlang_port/external_term.hpp"
 #include "sidecar/base/big_endian.hpp"
+#include "sidecar/rabbitmq/message/counted_size.hpp"
 #include "sidecar/rabbitmq/queue/queue_contents.hpp"
 
 #include <algorithm>
@@ -233,20 +234,6 @@ void decode_dead_letters(TermView saved, State& state) {
     }
 }
 
-std::int64_t iodata_size(TermView data) {
-    std::int64_t size = 0;
-    for (std::vector<TermView> parts{data}; !parts.empty();) {
-        const auto part = parts.back();
-        parts.pop_back();
-        if (part.type() != Type::list) {
-            size += part.type() == Type::binary ? std::ssize(part.binary()) : 1;
-        } else if (const auto tail = part.for_each([&](TermView one) { parts.push_back(one); })) {
-            parts.push_back(*tail);
-        }
-    }
-    return size;
-}
-
 }  // namespace
 
 // The encodings of a node's name differ between Erlang releases, so bytes cannot be compared.
@@ -386,14 +373,9 @@ MessageFacts facts_of(TermView message) {
 
 // Version 8 counts the properties too.
 std::optional<std::int64_t> counted_size(TermView message, std::int64_t version) {
-    const auto data = message[message.is_record("mc") ? 2 : 3];
-    if (data.is_record("content") && (version < 8 || data[3].type() == Type::binary)) {
-        return iodata_size(data[5]) + (version < 8 ? 0 : iodata_size(data[3]));
-    }
-    if (version < 8 && (data.is_record("v1") || data.is_record("mqtt_msg"))) {
-        return iodata_size(data[data.is_record("v1") ? 2 : 6]);
-    }
-    return std::nullopt;
+    const auto size = counted_size_of_term(message);
+    return size ? std::optional(static_cast<std::int64_t>(size->total(version >= 8)))
+                : std::nullopt;
 }
 
 }  // namespace hot_backup::fifo

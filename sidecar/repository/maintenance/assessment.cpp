@@ -31,9 +31,6 @@ OtherHistories find_other_identities(const std::vector<BackupOrigin>& origins,
             extend_history(found[origin.identity], origin);
         }
     }
-    for (auto& [identity, history] : found) {
-        history.acknowledged = std::ranges::count(node.data.supersedes, identity) > 0;
-    }
     return found;
 }
 
@@ -51,7 +48,6 @@ OtherHistories find_other_timelines(const std::vector<BackupOrigin>& origins,
         }
     }
     for (auto& [timeline, history] : found) {
-        history.acknowledged = std::ranges::count(node.acknowledged, timeline) > 0;
         history.concurrent = history.newest.sequence >= timeline_start(node);
         // Only a single node can be renamed.
         if (const auto& all = names[timeline];

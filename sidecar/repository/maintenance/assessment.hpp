@@ -16,7 +16,6 @@ struct JudgedBackup {
 struct OtherHistory {
     std::size_t backups = 0;
     BackupOrigin newest;
-    bool acknowledged = false;
     bool concurrent = false;  // a timeline that got a backup after the node's own began
     std::string former_name;  // of the node on that timeline; empty: the same
 };

@@ -16,6 +16,7 @@ public:
 
     // Throws like the reader and ContentFilter.
     std::optional<Message> next() override;
+    WorkDone work_done() const override { return reader_.work_done(); }
     // The position of the last message that was read, selected or not.
     std::uint64_t number() const { return reader_.number_in_queue().value_or(number_); }
     const FilterCaveats& caveats() const noexcept { return caveats_; }

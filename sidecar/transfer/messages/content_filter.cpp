@@ -1,6 +1,7 @@
 #include "sidecar/transfer/messages/content_filter.hpp"
 
 #include "sidecar/base/text.hpp"
+#include "sidecar/contents/classic_replay.hpp"
 #include "sidecar/rabbitmq/message/basic_properties.hpp"
 #include "sidecar/rabbitmq/message/field_bytes.hpp"
 #include "sidecar/transfer/messages/decoded_body.hpp"
@@ -143,6 +144,10 @@ FilterVerdict ContentFilter::test(const Message& message) const try {
     if ((routing_key_ && !routing_key_->matches(message.routing_key)) || !has_fields(message)) {
         return {};
     }
+    if (const auto& digests = choice_.only_digests;
+        !digests.empty() && std::ranges::count(digests, selection_digest(message)) == 0) {
+        return {};
+    }
     auto by_id = test_id(message);
     if (text_ && !by_id.is_clear_miss()) {
         if (auto by_text = test_text(message); !by_text.matches) {
@@ -241,6 +246,10 @@ std::optional<std::string> ContentFilter::find_in_fields(const Message& message)
         }
     }
     return std::nullopt;
+}
+
+std::string selection_digest(const Message& message) {
+    return std::to_string(replay_identity(message));
 }
 
 MakeMessageTest message_tests(const MessageChoice& choice) {

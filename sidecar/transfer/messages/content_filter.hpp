@@ -54,6 +54,9 @@ private:
     std::optional<TopicPattern> routing_key_;
 };
 
+// Selects a message that has neither a number nor an ID, by its content and its time of arrival.
+std::string selection_digest(const Message& message);
+
 // Tests that reject only clear misses. None if the choice has no condition on the content.
 MakeMessageTest message_tests(const MessageChoice& choice);
 

@@ -37,7 +37,8 @@ std::string encode_filter_options(const MessageChoice& choice) {
     bytes += choice.ignore_case ? "i" : "";
     bytes += choice.routing_key ? sized_field('k', *choice.routing_key) : "";
     bytes += choice.match_by ? sized_field('m', choice.match_by->text()) : "";
-    for (auto [tag, conditions] : {std::pair('h', choice.headers), {'p', choice.properties}}) {
+    for (auto [tag, conditions] :
+         {std::pair('h', choice.headers), {'p', choice.properties}, {'d', choice.only_digests}}) {
         std::ranges::sort(conditions);
         add(tag, conditions);
     }

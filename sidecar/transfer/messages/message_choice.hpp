@@ -33,10 +33,11 @@ struct MessageChoice {
     // Where the IDs are, by default in message_id. If set, it also decides which messages are
     // equal.
     std::optional<MessageKey> match_by = {};
+    std::vector<std::string> only_digests = {};  // of selection_digest(); empty: any
 
     bool filters_content() const noexcept {
         return !text.empty() || !headers.empty() || !properties.empty() || routing_key ||
-               only_ids || skip_ids;
+               only_ids || skip_ids || !only_digests.empty();
     }
     bool is_all() const noexcept { return numbers.empty() && !filters_content(); }
 };

@@ -93,6 +93,7 @@ public:
     }
 
     std::string place(std::uint64_t /*number*/) const override { return name_; }
+    WorkDone work_done() const override { return WorkDone::messages(next_, bodies_.size()); }
 
 private:
     // msg-10000 follows msg-9999.

@@ -1,6 +1,7 @@
 // Message input: the sources that `import` reads, one message at a time.
 #pragma once
 
+#include "sidecar/base/work_done.hpp"
 #include "sidecar/rabbitmq/message/message.hpp"
 #include "sidecar/transfer/messages/body_directory.hpp"
 #include "sidecar/transfer/messages/json_splitter.hpp"
@@ -25,6 +26,8 @@ public:
     virtual std::string place(std::uint64_t number) const = 0;
     // Lets read() reject huge headers without parsing all of them.
     virtual void limit_properties(std::uint64_t /*frame_max*/) {}
+    // Of an input that knows how many messages it has.
+    virtual WorkDone work_done() const { return {}; }
 };
 
 // JSON objects, or arrays of them. `bodies`: the directory of {"$file": NAME}.

@@ -4,6 +4,7 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -21,6 +22,10 @@ PolledInput::PolledInput(const std::string& path, std::function<void()> while_wa
         fail_to("open");
     }
     input_ = Descriptor(number);
+    struct stat status {};
+    if (::fstat(number, &status) == 0 && S_ISREG(status.st_mode)) {
+        work_.total = static_cast<std::uint64_t>(status.st_size);
+    }
 }
 
 std::string_view PolledInput::read() {
@@ -32,6 +37,7 @@ std::string_view PolledInput::read() {
         }
         const auto got = ::read(input_.number(), buffer_.data(), buffer_.size());
         if (got >= 0) {
+            work_.done += static_cast<std::uint64_t>(got);
             return {buffer_.data(), static_cast<std::size_t>(got)};
         }
         if (errno != EINTR) {

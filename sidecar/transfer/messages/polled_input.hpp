@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sidecar/base/descriptor.hpp"
+#include "sidecar/base/work_done.hpp"
 
 #include <functional>
 #include <string>
@@ -17,6 +18,8 @@ public:
 
     // The next bytes, valid until the next call; none at the end. Error failed: it cannot be read.
     std::string_view read();
+    // Only a regular file has a total.
+    const WorkDone& work_done() const noexcept { return work_; }
 
 private:
     [[noreturn]] void fail_to(const char* action) const;
@@ -25,6 +28,7 @@ private:
     Descriptor input_;
     std::function<void()> while_waiting_;
     std::string buffer_;
+    WorkDone work_;
 };
 
 }  // namespace hot_backup

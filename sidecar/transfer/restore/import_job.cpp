@@ -203,8 +203,8 @@ private:
             wanted_.file != "-" && std::filesystem::is_directory(wanted_.file, ignored)) {
             return open_dump_directory(wanted_.file);
         }
-        const auto file = std::make_shared<PolledInput>(wanted_.file, [this] { poll(); });
-        return open_json_input([file] { return file->read(); },
+        file_.emplace(wanted_.file, [this] { poll(); });
+        return open_json_input([this] { return file_->read(); },
                                wanted_.body_directory
                                    ? std::optional<BodyDirectory>(*wanted_.body_directory)
                                    : std::nullopt);
@@ -219,7 +219,7 @@ private:
 
     void added() override {
         ++number_;
-        listener_.progress(bytes_);
+        listener_.progress(bytes_, file_ ? file_->work_done() : input_->work_done());
     }
 
     // Sends a partial batch while the input is slow.
@@ -334,6 +334,7 @@ private:
     const ImportRequest& wanted_;
     ImportListener& listener_;
     WarningSink warn_ = [this](const std::string& text) { listener_.warning(text); };
+    std::optional<PolledInput> file_;  // none: the input is a directory
     std::unique_ptr<MessageInput> input_;
     std::unique_ptr<TransferTarget> target_;
     QueueName queue_;

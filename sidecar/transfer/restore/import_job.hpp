@@ -4,6 +4,7 @@
 // its errors say where to resume.
 #pragma once
 
+#include "sidecar/base/work_done.hpp"
 #include "sidecar/storage/file_system.hpp"
 #include "sidecar/transfer/target/queue_audit.hpp"
 
@@ -33,7 +34,7 @@ public:
 
     virtual void started(TransferTarget&, const QueueName&) {}
     virtual void resuming(const std::string& /*journal*/) {}
-    virtual void progress(std::uint64_t /*bytes*/) {}
+    virtual void progress(std::uint64_t /*bytes*/, const WorkDone& /*input*/) {}
     virtual void blocked(const std::vector<std::string>& /*alarms*/) {}
     virtual void warning(const std::string&) {}
     // Also called if the delivery fails.

@@ -1,5 +1,5 @@
 // Stream delivery: brings a stream's messages in chunks, and then its tracking.
-// docs/restore-queues.md, "Streams".
+// docs/restore-streams.md.
 #pragma once
 
 #include "sidecar/contents/backup_queues.hpp"

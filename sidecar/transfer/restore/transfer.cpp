@@ -5,6 +5,7 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/transfer/restore/delayed_messages.hpp"
 #include "sidecar/transfer/restore/journaled_delivery.hpp"
+#include "sidecar/transfer/restore/legacy_records.hpp"
 #include "sidecar/transfer/restore/queue_keeper.hpp"
 #include "sidecar/transfer/target/live_messages.hpp"
 
@@ -120,9 +121,16 @@ private:
                        JournaledDelivery& delivery) {
         const auto& to = queue.move.to;
         delivery.entry().from_files = source.kind() != QueueSource::Kind::sandbox;
-        const auto reader = source.open(queue.move.from, [this] { poll(); });
+        std::unique_ptr<MessageSource> reader;
+        const Poll reading = [&] {
+            poll();
+            if (reader) {
+                listener_.advanced(queue, reader->work_done());
+            }
+        };
+        reader = source.open(queue.move.from, reading);
         outcome_.chosen |= reader->number_in_queue().has_value();
-        ChosenMessages chosen(*reader, choice_, [this] { poll(); });
+        ChosenMessages chosen(*reader, choice_, reading);
         MessageSource* messages = &chosen;
         std::optional<MissingMessages> missing;
         if (options_.missing) {
@@ -131,7 +139,7 @@ private:
                                  read_live_messages(*target_.plugin(), queue.move, queue.type,
                                                     sources_.rabbitmq_version, choice_.match_by,
                                                     source.kind() == QueueSource::Kind::sandbox),
-                                 [this] { poll(); });
+                                 reading);
         }
         const auto stream = begin_stream(queue, source, delivery);
         QueueAudit audit(target_, to, queue.type, queue.destination);
@@ -140,10 +148,15 @@ private:
         refused_ = &delivery.entry().refused;
         const auto name = queue.destination == Destination::queue ? describe(queue.move.from)
                                                                   : describe_exchange(to);
+        legacy_records_ =
+            !stream ? LegacyRecords()
+                    : LegacyRecords(sources_.rabbitmq_version, target_.identity().rabbitmq_version);
         delivery.run(*messages, name + " of the backup", audit, stream.get());
         chosen_ = nullptr;
         if (stream) {
-            outcome_.stream = stream->outcome();
+            auto result = stream->outcome();
+            legacy_records_.add_warning_to(result.warnings);
+            outcome_.stream = std::move(result);
         }
         outcome_.converted = delivery.transport().converted();
         outcome_.renamed = delivery.transport().renamed();
@@ -168,6 +181,7 @@ private:
 
     void adding(const Message& message) override {
         outcome_.dead_letters += message.state == MessageState::dead_letter ? 1U : 0U;
+        legacy_records_.inspect(message);
         throttle(message.size());
         bytes_ += message.size();
     }
@@ -175,6 +189,7 @@ private:
     void added() override {
         keeper_.keep();
         listener_.progress(*queue_, ++messages_, bytes_);
+        listener_.advanced(*queue_, chosen_->work_done());
     }
 
     void confirmed(std::uint64_t position) override { confirmed_ = position; }
@@ -236,6 +251,7 @@ private:
     const ChosenMessages* chosen_ = nullptr;
     std::vector<std::uint64_t>* refused_ = nullptr;
     QueueOutcome outcome_;
+    LegacyRecords legacy_records_;
     std::uint64_t confirmed_ = 0;
     std::string refusal_;  // why the target last refused a message
 };

@@ -173,6 +173,8 @@ public:
     // The totals of this run so far, over all queues.
     virtual void progress(const PlannedQueue&, std::uint64_t /*messages*/,
                           std::uint64_t /*bytes*/) {}
+    // How much of the queue has been read, including messages that are not delivered.
+    virtual void advanced(const PlannedQueue&, const WorkDone&) {}
     // The target blocks its publishers ("memory", "disk"). Empty: the alarms have cleared.
     virtual void blocked(const std::vector<std::string>& /*alarms*/) {}
 };

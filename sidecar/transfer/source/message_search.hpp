@@ -4,6 +4,9 @@
 #include "sidecar/transfer/messages/filter_caveats.hpp"
 #include "sidecar/transfer/source/period_queues.hpp"
 
+#include <chrono>
+#include <deque>
+
 namespace hot_backup {
 
 struct FoundMessage {
@@ -15,12 +18,21 @@ struct FoundMessage {
     std::string routing_key;
     std::uint64_t body_bytes = 0;
     MatchExcerpt excerpt;
+    std::optional<Timestamp> received;
+    std::string digest;  // only from a log: selection_digest()
 };
 
 struct SearchResult {
-    std::vector<FoundMessage> messages;         // in the order of their first appearance
+    std::deque<FoundMessage> messages;          // in the order of their first appearance
     std::vector<PeriodReader::Backup> backups;  // that were read, as the messages count them
     std::map<QueueName, FilterCaveats> caveats;
+    bool has_more = false;  // earlier matches were dropped
+    bool timed_out = false;
+};
+
+struct SearchLimits {
+    std::size_t messages = SIZE_MAX;  // the last ones are kept
+    std::chrono::steady_clock::time_point deadline = std::chrono::steady_clock::time_point::max();
 };
 
 struct SearchCallbacks {
@@ -28,11 +40,12 @@ struct SearchCallbacks {
     BackupDirectory::BeforeRead before_read;
     MinorityWarning minority = {};
     std::function<void(const std::string&)> log_warning = {};
+    std::function<void(const WorkDone&)> progress = [](const WorkDone&) {};
 };
 
 // Throws like ContentFilter.
 SearchResult search_messages(const std::vector<Repository>& repositories, const Period& period,
                              PeriodSelection& selection, const MessageChoice& choice,
-                             const SearchCallbacks& callbacks);
+                             const SearchCallbacks& callbacks, const SearchLimits& limits = {});
 
 }  // namespace hot_backup

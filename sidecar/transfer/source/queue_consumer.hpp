@@ -43,6 +43,7 @@ public:
     // The next message, in the queue's order; nothing when there are no more. Error failed: the
     // queue gives fewer than it counted, or nothing comes for a minute.
     std::optional<Message> next() override;
+    WorkDone work_done() const override { return WorkDone::messages(read_, count_.value_or(0)); }
 
 private:
     void connect(const AmqpAddress& address);

@@ -33,6 +33,7 @@ public:
     }
 
     std::optional<std::uint64_t> number_in_queue() const override { return chosen_.number(); }
+    WorkDone work_done() const override { return all_->work_done(); }
 
 private:
     std::unique_ptr<MessageSource> all_;

@@ -1,6 +1,7 @@
 #include "sidecar/transfer/target/queue_capacity.hpp"
 
 #include "sidecar/base/rabbitmq_version.hpp"
+#include "sidecar/rabbitmq/message/counted_size.hpp"
 
 #include <algorithm>
 
@@ -30,12 +31,9 @@ SizeRule size_rule(const AnyQueueType& type, const std::string& rabbitmq_version
 
 void QueueLoad::add(const Message& message, SizeRule rule) {
     ++messages;
-    bytes += rule == SizeRule::in_segment ? size_in_segment(message) : message.body.size();
-    if (rule == SizeRule::with_properties) {
-        // An upper bound: all but the property flags and the delivery mode.
-        constexpr std::size_t uncounted = 3;
-        bytes += std::max(message.properties.size(), uncounted) - uncounted;
-    }
+    bytes += rule == SizeRule::in_segment
+                 ? size_in_segment(message)
+                 : counted_size_bound(message, rule == SizeRule::with_properties);
 }
 
 QueueLoad measure_load(MessageSource& messages, SizeRule rule) {

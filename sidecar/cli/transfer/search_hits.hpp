@@ -1,0 +1,15 @@
+// Search hits: the JSON of the messages that `search` has found.
+#pragma once
+
+#include "sidecar/base/json.hpp"
+#include "sidecar/transfer/source/message_search.hpp"
+
+namespace hot_backup {
+
+OrderedJson match_json(const FoundMessage& found, const SearchResult& result);
+
+// For the HTTP API, it adds the ranges to highlight and the request that restores the message.
+OrderedJson hit_json(const FoundMessage& found, const SearchResult& result,
+                     const MessageChoice& choice, const Repository& repository);
+
+}  // namespace hot_backup

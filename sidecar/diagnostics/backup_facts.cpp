@@ -1,0 +1,128 @@
+#include "sidecar/diagnostics/backup_facts.hpp"
+
+#include "sidecar/backup/coverage_notices.hpp"
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/text.hpp"
+#include "sidecar/diagnostics/check_message_log.hpp"
+
+#include <ranges>
+
+template <>
+struct nlohmann::adl_serializer<hot_backup::Timestamp> {
+    static void to_json(json& value, hot_backup::Timestamp time) {
+        value = time.time_since_epoch().count();
+    }
+    static void from_json(const json& value, hot_backup::Timestamp& time) {
+        time = hot_backup::Timestamp(std::chrono::microseconds(value.get<std::int64_t>()));
+    }
+};
+
+namespace hot_backup {
+
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(CheckResult, status, message, fix, code)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupSketch, id, instant, name, plausible_from, checked, flaws)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(DrillFact, backup, time, passed)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(OtherIdentityFact, identity, newest_backup)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupFacts, last_good, last_checked, failure, other_identities,
+                                   other_timelines, has_foreign_backup, drill, logged_period,
+                                   messages, is_shared, log_pattern, logged_queues)
+
+namespace {
+
+CheckResult check_coverage(const std::optional<Coverage>& coverage) {
+    if (!coverage) {
+        return {CheckResult::skipped, "the backup does not record which messages it omits"};
+    }
+    const auto notices = coverage_notices(coverage);
+    if (notices.empty()) {
+        return {CheckResult::ok, "no omitted transient messages or unflushed queues"};
+    }
+    CheckResult all;
+    for (const auto& notice : notices) {
+        all.add({notice.is_warning ? CheckResult::warning : CheckResult::ok, notice.message,
+                 notice.hint});
+    }
+    return {all.status, all.message, all.fix, "messages_omitted"};
+}
+
+void add_manifest_facts(const Repository& repository, const BackupOrigin& newest,
+                        BackupFacts& facts) {
+    if (const auto& slice = newest.message_log) {
+        facts.log_pattern = slice->pattern;
+        facts.logged_queues = slice->queues;
+    }
+    try {
+        if (newest.of_cluster) {
+            const auto manifest = repository.read_cluster(newest.id);
+            facts.messages = check_coverage(manifest.summary.coverage);
+            facts.is_shared =
+                std::ranges::count(manifest.parts, repository.id(), &ClusterPart::repository) > 1;
+        } else {
+            facts.messages = check_coverage(repository.read_manifest(newest.id).summary().coverage);
+        }
+    } catch (const Error& error) {
+        throw_if_interrupted();
+        facts.messages = {CheckResult::failed, error.what(), error.hint()};
+    }
+}
+
+DrillFact find_last_drill(const Repository& repository, const RepositoryOrigins& origins,
+                          const Assessment& assessment) {
+    const auto is_foreign = [&](const std::string& id) {
+        return std::ranges::any_of(assessment.relations, [&](const auto& relation) {
+            return relation.first != "inherited" && std::ranges::count(relation.second, id) > 0;
+        });
+    };
+    try {
+        const AnnotationIndex annotations(repository);
+        const auto drilled = annotations.subjects_of("booted");
+        for (const BackupOrigin& origin : origins.readable | std::views::reverse) {
+            if (!std::ranges::binary_search(drilled, origin.id) || is_foreign(origin.id)) {
+                continue;
+            }
+            if (const auto drill = annotations.read(origin.id).booted) {
+                return {origin.id, drill->when, drill->findings == 0};
+            }
+        }
+    } catch (const Error&) {
+        throw_if_interrupted();  // a drill whose record cannot be read does not count
+    }
+    return {};
+}
+
+}  // namespace
+
+BackupFacts gather_backup_facts(const Repository& repository, const RepositoryOrigins& origins,
+                                const Assessment& assessment) {
+    BackupFacts facts;
+    if (assessment.last_good) {
+        facts.last_good = sketch_of(*assessment.last_good);
+        add_manifest_facts(repository, assessment.last_good->origin, facts);
+    }
+    if (assessment.last_checked) {
+        facts.last_checked = sketch_of(*assessment.last_checked);
+    }
+    facts.failure = assessment.failure;
+    for (const OtherHistory& other : assessment.other_identities) {
+        facts.other_identities.push_back({other.newest.identity, other.newest.id});
+    }
+    for (const OtherHistory& other : assessment.other_timelines) {
+        facts.other_timelines.push_back(other.newest.timeline);
+    }
+    facts.has_foreign_backup = assessment.foreign_sequence.has_value();
+    facts.drill = find_last_drill(repository, origins, assessment);
+    if (assessment.message_log) {
+        facts.logged_period = check_logged_period(*assessment.message_log);
+    }
+    return facts;
+}
+
+std::string encode_backup_facts(const BackupFacts& facts) {
+    return to_line(Json(facts));
+}
+
+BackupFacts decode_backup_facts(const std::string& text) {
+    return Json::parse(text).get<BackupFacts>();
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,53 @@
+// Backup facts: what the rules of `check` need to know about a repository.
+//
+// They are small, and depend neither on the settings nor on what the operator has acknowledged. So
+// the plugin can keep them with its list of backups, and have them judged without any storage.
+#pragma once
+
+#include "sidecar/diagnostics/backup_description.hpp"
+#include "sidecar/diagnostics/check_result.hpp"
+
+namespace hot_backup {
+
+struct DrillFact {
+    std::string backup;  // empty: there was none
+    Timestamp time;
+    bool passed = false;
+};
+
+struct OtherIdentityFact {
+    std::string identity;
+    std::string newest_backup;
+};
+
+// The first members are as in Assessment.
+struct BackupFacts {
+    BackupSketch last_good;
+    BackupSketch last_checked;
+    std::string failure;
+    std::vector<OtherIdentityFact> other_identities;
+    std::vector<std::string> other_timelines;
+    bool has_foreign_backup = false;
+    DrillFact drill;  // of the newest backup that had one
+    CheckResult logged_period = CheckResult::needs("a message log");
+
+    // Of `last_good`.
+    CheckResult messages = CheckResult::needs("a backup");
+    bool is_shared = false;   // the repository has the parts of several nodes
+    std::string log_pattern;  // empty: it has no message log
+    std::uint64_t logged_queues = 0;
+};
+
+// The facts, and the present state of the node that they were gathered for.
+struct JudgedRepository : BackupFacts {
+    NodeState node;
+};
+
+BackupFacts gather_backup_facts(const Repository& repository, const RepositoryOrigins& origins,
+                                const Assessment& assessment);
+
+// The text is private to one version of the program.
+std::string encode_backup_facts(const BackupFacts& facts);
+BackupFacts decode_backup_facts(const std::string& text);
+
+}  // namespace hot_backup

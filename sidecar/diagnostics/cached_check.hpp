@@ -1,0 +1,12 @@
+// Cached check: applies the protection rules to what the plugin knows of its repository and copies.
+// It reads no backup, so its time does not depend on their number.
+#pragma once
+
+#include "sidecar/base/json.hpp"
+
+namespace hot_backup {
+
+// `cache` is from rabbit_hot_backup_protection. Returns the answer to GET /protection.
+OrderedJson check_from_cache(const Json& cache);
+
+}  // namespace hot_backup

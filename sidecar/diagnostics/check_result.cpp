@@ -1,0 +1,80 @@
+#include "sidecar/diagnostics/check_result.hpp"
+
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/interrupt.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+enum class ProblemRank { failure, nothing_to_restore, no_new_backups, other };
+
+ProblemRank rank_of_problem(const CheckResult& problem) {
+    const auto& code = problem.code;
+    if (problem.status == CheckResult::failed) {
+        return ProblemRank::failure;
+    }
+    // These are only warnings, so that `check` passes on a new installation.
+    if (code == "no_backup" || code == "standby_waiting") {
+        return ProblemRank::nothing_to_restore;
+    }
+    return code == "no_schedule" || code == "backup_failing" || code == "backup_overdue"
+               ? ProblemRank::no_new_backups
+               : ProblemRank::other;
+}
+
+}  // namespace
+
+void CheckResult::add(const CheckResult& finding) {
+    if (finding.status == skipped) {
+        return;
+    }
+    status = std::max(status, finding.status);
+    message += (message.empty() ? "" : "; ") + finding.message;
+    if (fix.find(finding.fix) == std::string::npos) {
+        fix += (fix.empty() ? "" : " ") + finding.fix;
+    }
+    findings.push_back(finding);
+}
+
+std::vector<CheckResult> CheckResult::problems(const std::string& item) const {
+    std::vector<CheckResult> all;
+    for (const auto& finding : findings) {
+        std::ranges::copy(finding.problems(item), std::back_inserter(all));
+    }
+    if (findings.empty() && (status == warning || status == failed)) {
+        all.push_back({status, message, fix, code.empty() ? item + "_problem" : code});
+    }
+    return all;
+}
+
+void run_check_item(const char* item, const std::function<CheckResult()>& check,
+                    const CheckListener& report) {
+    CheckResult result;
+    try {
+        result = check();
+    } catch (const Error& error) {
+        result = {CheckResult::failed, error.what(), error.hint()};
+    }
+    throw_if_interrupted();
+    report(item, result);
+}
+
+void ProtectionVerdict::add(const std::string& item, const CheckResult& result) {
+    for (const auto& problem : result.problems(item)) {
+        problems_.insert(
+            std::ranges::upper_bound(problems_, rank_of_problem(problem), {}, rank_of_problem),
+            problem);
+    }
+}
+
+const char* ProtectionVerdict::name() const {
+    if (problems_.empty()) {
+        return "protected";
+    }
+    return rank_of_problem(problems_.front()) <= ProblemRank::nothing_to_restore ? "unprotected"
+                                                                                 : "warning";
+}
+
+}  // namespace hot_backup

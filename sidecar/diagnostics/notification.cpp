@@ -1,0 +1,131 @@
+#include "sidecar/diagnostics/notification.hpp"
+
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/sleep.hpp"
+#include "sidecar/base/text.hpp"
+#include "sidecar/broker/conf_file.hpp"
+#include "sidecar/storage/http/http_client.hpp"
+
+namespace hot_backup {
+namespace {
+
+constexpr int notification_attempts = 3;
+constexpr std::chrono::seconds notification_silence{10};
+// Discord rejects more than 2,000 characters.
+constexpr std::size_t longest_chat_text = 1500;
+constexpr const char* notification_hint =
+    "Check hot_backup.notify.url, and that the node can reach its server.";
+
+// Whether it was found.
+bool replace_every(std::string& text, std::string_view old, std::string_view replacement) {
+    const auto first = text.find(old);
+    for (auto at = first; at != text.npos; at = text.find(old, at + replacement.size())) {
+        text.replace(at, old.size(), replacement);
+    }
+    return first != text.npos;
+}
+
+std::string read_notification_url(const std::string& setting) {
+    if (!setting.starts_with('/')) {
+        return setting;
+    }
+    return std::string(trimmed(read_optional_file(setting).value_or(""), " \t\r\n"));
+}
+
+// Healthchecks and Uptime Kuma ignore the body, and would take a failure for a heartbeat if the URL
+// were used as they display it.
+HttpRequest notification_request(std::string address, bool has_failed) {
+    const bool has_code = replace_every(address, "{exit_status}", has_failed ? "1" : "0");
+    const bool has_status = replace_every(address, "{status}", has_failed ? "down" : "up");
+    const auto url = parse_http_url(address);
+    if (!url) {
+        throw Error(ErrorCode::failed, "the URL is invalid, or its file cannot be read",
+                    "Set hot_backup.notify.url to an https:// or http:// URL, or to a file with "
+                    "one that RabbitMQ's user can read.");
+    }
+    HttpRequest request;
+    request.url = *url;
+    auto& target = request.url.target;
+    const auto path = target.substr(0, target.find('?'));
+    const bool is_kuma = path.find("/api/push/") != path.npos;
+    const bool is_healthchecks = url->host == "hc-ping.com" || path.starts_with("/ping/");
+    if (has_failed && !has_code && !has_status) {
+        if (is_kuma) {
+            target = path + "?status=down&msg=failed";
+        } else if (is_healthchecks && !path.ends_with("/fail")) {
+            target.insert(path.size(), path.ends_with('/') ? "fail" : "/fail");
+        }
+    }
+    request.method = is_kuma ? "GET" : "POST";  // Uptime Kuma 1 accepts only GET
+    if (!url->user_info.empty()) {
+        request.headers["authorization"] = "Basic " + to_base64(url->user_info);
+    }
+    return request;
+}
+
+std::string notification_body(Json event, bool has_failed) {
+    const auto field = [&](const char* key) { return event.at(key).get<std::string>(); };
+    const auto text =
+        "RabbitMQ Hot Backup on " + field("node") + ": the scheduled " + field("kind") +
+        (has_failed ? " failed: " + field("error") : ' ' + field("backup") + " is done");
+    // Slack and Mattermost display `text`, and Discord displays `content`.
+    event["text"] = event["content"] = text.substr(0, longest_chat_text);
+    return to_line(event);
+}
+
+void deliver_notification(const HttpRequest& request) {
+    HttpClient client({{}, notification_silence, throw_if_interrupted, "SSL_CERT_FILE"});
+    for (int attempt = 1;; ++attempt) {
+        try {
+            const auto status = client.exchange(request).status;
+            if (status / 100 == 2) {
+                return;
+            }
+            throw HttpFailure("the server answered with status " + std::to_string(status),
+                              status >= 500 || status == 429);
+        } catch (const HttpFailure& failure) {
+            if (!failure.may_pass() || attempt == notification_attempts) {
+                throw;
+            }
+        }
+        sleep_interruptibly(std::chrono::seconds(attempt));
+    }
+}
+
+}  // namespace
+
+void send_notification(const std::string& setting, const Json& event) {
+    const bool has_failed = event.at("outcome") != "done";
+    auto request = notification_request(read_notification_url(setting), has_failed);
+    const auto body = notification_body(event, has_failed);
+    if (request.method == "POST") {
+        request.headers["content-type"] = "application/json";
+        request.body = body;
+    }
+    try {
+        deliver_notification(request);
+    } catch (const Error& error) {
+        std::string message = error.what();
+        replace_every(message, request.url.origin(), "the server");
+        replace_every(message, ' ' + request.url.host, " the server's name");
+        throw Error(error.code(), message, error.hint().empty() ? notification_hint : error.hint());
+    }
+}
+
+std::string hide_notification_url(std::string configuration) {
+    // In rabbitmq.conf it extends to the end of the line, and in advanced.config to the quote.
+    for (const auto& [name, ends] : {std::pair{"notify.url", "\n"}, {"notify_url", "\""}}) {
+        for (auto at = configuration.find(name); at != std::string::npos;
+             at = configuration.find(name, at + 1)) {
+            const auto begin =
+                configuration.find_first_not_of(" \t\r\n=,<\"", at + std::string_view(name).size());
+            const auto end = configuration.find_first_of(ends, begin);
+            if (configuration.find("://", begin) < end) {
+                configuration.replace(begin, end - begin, "(hidden)");
+            }
+        }
+    }
+    return configuration;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,18 @@
+// Notification: reports the outcome of a scheduled run to a heartbeat service or a webhook.
+// docs/monitoring.md, "Notifications".
+//
+// The URL is a secret, including its host name: no Error contains any part of it.
+#pragma once
+
+#include "sidecar/base/json.hpp"
+
+namespace hot_backup {
+
+// `setting`: the URL, or the path of a file that contains it. `event` is from
+// rabbit_hot_backup_notifier, which also limits the total time.
+void send_notification(const std::string& setting, const Json& event);
+
+// Blanks out the URL in the text of a configuration file.
+std::string hide_notification_url(std::string configuration);
+
+}  // namespace hot_backup

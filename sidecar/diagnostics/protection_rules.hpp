@@ -1,0 +1,66 @@
+// Protection rules: the items that `check` shares with the verdict of the management page.
+//
+// They judge facts and may ask the node, but never open a repository. setup_check.hpp reads the
+// facts from the storage, and cached_check.hpp takes them from the plugin. Scripts rely on the exit
+// status of `check`, so a new rule can only be a warning.
+#pragma once
+
+#include "sidecar/diagnostics/check_settings.hpp"
+#include "sidecar/diagnostics/node_facts.hpp"
+
+namespace hot_backup {
+
+class ProtectionRules {
+public:
+    // The caller sets the facts as it learns them. An item that lacks its facts is skipped.
+    erlang::NodeOptions access;
+    std::optional<NodeInquiry> node;
+    std::optional<std::chrono::seconds> demanded_age;  // --max-age
+    std::optional<Path> location;
+    bool is_configured = false;  // `location` is the node's own repository
+    bool is_remote = false;
+    std::optional<JudgedRepository> backups;
+    CheckResult without_backups = CheckResult::needs("the repository");  // why they are unknown
+
+    // These two come first, because they gather the facts about the node.
+    CheckResult plugin();
+    CheckResult settings();
+    CheckResult applied() const;
+    // `read` returns nothing if the copies are unknown.
+    CheckResult copies(const std::function<std::optional<JudgedRepository>(const Path&)>& read);
+    CheckResult hooks();
+    CheckResult space(const Space& disk);
+    // All items from "backup" on.
+    void report_remaining(const CheckListener& report);
+
+    const std::optional<NodeFacts>& plugin_facts() const noexcept { return plugin_; }
+    const SettingsFiles& files() const noexcept { return files_; }
+    bool is_standby() const;
+    DrillFact last_drill() const;
+
+private:
+    CheckResult backup() const;
+    CheckResult schedule();
+    CheckResult verified() const;
+    CheckResult drill() const;
+    CheckResult notify() const;
+    CheckResult message_log() const;
+    CheckResult cluster() const;
+
+    // Why the node's own jobs are not judged; nothing if they are.
+    std::optional<CheckResult> skip_jobs() const;
+    std::optional<CheckResult> skip_checks() const;
+    CheckResult failure_of(const char* kind, const char* what, const char* code,
+                           Timestamp resolved_at = {}) const;
+    CheckResult overdue(const std::string& kind, Timestamp newest, std::chrono::minutes grace);
+    bool is_elsewhere() const { return is_remote || (backups && backups->is_shared); }
+    std::uint64_t min_free_bytes(std::uint64_t total);
+    std::chrono::seconds max_age() const;
+
+    std::optional<NodeFacts> plugin_;
+    bool has_own_files_ = false;
+    SettingsFiles files_;
+    EffectiveSettings settings_;
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,31 @@
+// The repository that version 1.1.0 wrote on RabbitMQ 4.2.5: 1.1.0.tar.xz. It is encrypted, and has
+// the files that 1.0.0 did not write: message_log/, transient/ and wal_index/.
+//
+// Between its two backups, the queues `classic` and `quorum` got the messages QUEUE-1 to QUEUE-20.
+// The first ten were purged, and the last five are transient.
+#include "tests/cli/released.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace released_1_1_cases {
+
+TEST_CASE("the backups of version 1.1.0 are read, replayed, verified and restored") {
+    const cli_test::ReleasedSample repository("encrypted", "1.1.0");
+    for (const std::string queue : {"classic", "quorum"}) {
+        const auto check_messages = [&](std::vector<std::string> arguments, int next) {
+            arguments.insert(arguments.end(), {"--queue", queue});
+            for (const auto& line : repository.run(repository.with_key(arguments)).lines) {
+                if (line.contains("body")) {
+                    CHECK(line["body"] == queue + '-' + std::to_string(next++));
+                }
+            }
+            CHECK(next == 21);
+        };
+        check_messages({"messages"}, 11);
+        check_messages({"messages", "--since", "2026-12-30T12:59:08.832Z"}, 1);
+    }
+    repository.run(repository.with_key({"verify", "--all"}));
+    repository.run(repository.with_key({"restore", "latest", "--target-dir", repository / "node"}));
+}
+
+}  // namespace released_1_1_cases
