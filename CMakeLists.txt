@@ -15,7 +15,7 @@ if(NOT HOT_BACKUP_PROGRAMS)
     endif()
 endif()
 
-project(rabbitmq_hot_backup VERSION 1.0.0 LANGUAGES NONE)
+project(rabbitmq_hot_backup VERSION 1.1.0 LANGUAGES NONE)
 
 if(HOT_BACKUP_PROGRAMS)
     if(NOT HOT_BACKUP_PLUGIN)

@@ -89,6 +89,7 @@ title(s3) -> "[S3](s3.md)";
 title(azure) -> "[Azure](azure.md)";
 title(google) -> "[Google Cloud Storage](google.md)";
 title(standby) -> "[Standby](standby.md)";
+title(notify) -> "[Notifications](monitoring.md#notifications)";
 title(hooks) -> "[Hooks](schedule.md#hooks)".
 
 default_text(#{default := Default} = Setting) ->

@@ -43,7 +43,7 @@ validate(_, _) -> {validation_failure, not_enough_args}.
 -spec banner([binary()], map()) -> binary().
 banner([Name, Value], _) ->
     <<"Setting hot_backup.", (rabbit_hot_backup_parameter:setting_name(Name))/binary,
-      " to \"", Value/binary, "\" on all nodes ...">>.
+      " to \"", (rabbit_hot_backup_setting:shown(Name, Value))/binary, "\" on all nodes ...">>.
 
 -spec run([binary()], rabbit_hot_backup_cli:options()) -> term().
 run([Name, Value], Options) ->

@@ -55,7 +55,7 @@ added(true, Release, _, Description) ->
     loaded(code:ensure_loaded(rabbit_hot_backup_app), Release, Description).
 
 -spec loaded({module, module()} | {error, term()}, integer(), file:filename()) -> ok.
-loaded({module, _}, _, _) -> ok;
+loaded({module, _}, _, _) -> rabbit_hot_backup_app:unload_other_version();
 loaded({error, _}, Release, Description) -> removed(code:del_path(directory(Release, Description))).
 
 -spec removed(boolean() | {error, bad_name}) -> ok.

@@ -13,6 +13,7 @@
 %% All paths are below /api.
 dispatcher() ->
     [resource("/hot-backup/status", node, status),
+     resource("/hot-backup/protection", node, protection),
      resource("/hot-backup/failure/seen", node, seen),
      resource("/hot-backup/identity/acknowledge", node, acknowledge),
      resource("/hot-backup/succession/review", node, review),
@@ -25,7 +26,8 @@ dispatcher() ->
      resource("/hot-backup/health/checks/last-verified/within/:within/:unit", node, last_verified),
      resource("/hot-backup/jobs", jobs, jobs),
      resource("/hot-backup/jobs/:job", jobs, job),
-     resource("/hot-backup/timeline", backups, timeline),
+     resource("/hot-backup/timeline", timeline, timeline),
+     resource("/hot-backup/search", search, search),
      resource("/hot-backup/history", history, history),
      resource("/hot-backup/deleted-queues", history, deleted),
      resource("/hot-backup/backups", backups, backups),
@@ -54,7 +56,7 @@ dispatcher() ->
 web_ui() ->
     [{javascript, <<"hot-backup.js">>}].
 
--spec resource(string(), node | settings | jobs | history | copies | backups, atom()) ->
+-spec resource(string(), node | settings | jobs | history | timeline | search | copies | backups, atom()) ->
           {string(), module(), term()}.
 resource(Path, node, Name) ->
     {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_node, Name}};
@@ -64,6 +66,10 @@ resource(Path, jobs, Name) ->
     {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_jobs, Name}};
 resource(Path, history, Name) ->
     {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_history, Name}};
+resource(Path, timeline, Name) ->
+    {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_timeline, Name}};
+resource(Path, search, Name) ->
+    {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_search, Name}};
 resource(Path, copies, Name) ->
     {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_copies, Name}};
 resource(Path, backups, Name) ->

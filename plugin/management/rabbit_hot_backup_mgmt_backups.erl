@@ -2,9 +2,9 @@
 -module(rabbit_hot_backup_mgmt_backups).
 
 -export([methods/1, answer/3]).
--export([find/3, find_in_cluster/2, backups/2, page/2]).
+-export([find/3, find_in_cluster/2, find_to_read/2, page/2]).
 
--type name() :: backups | timeline | backup | queues | files | configuration | log | findings | definitions
+-type name() :: backups | backup | queues | files | configuration | log | findings | definitions
               | protection | messages.
 
 -type reply() :: rabbit_hot_backup_mgmt_reply:answer().
@@ -19,15 +19,7 @@ methods(_) -> [<<"HEAD">>, <<"GET">>].
 -spec answer(get | post | put | delete, name(), rabbit_hot_backup_mgmt_resource:request()) ->
           reply().
 answer(get, backups, #{query := Query}) ->
-    backups(repository, Query);
-answer(get, timeline, #{query := Query}) ->
-    Known = rabbit_hot_backup_mgmt_page:text(<<"unless">>, Query, <<>>),
-    case rabbit_hot_backup_catalogue:timeline(Known) of
-        unchanged ->
-            {ok, #{stamp => Known, changed => false, backups => []}};
-        {Stamp, Json} ->
-            {ok_text, <<"{\"stamp\":\"", Stamp/binary, "\",\"changed\":true,\"backups\":", Json/binary, "}">>}
-    end;
+    rabbit_hot_backup_mgmt_list:backups(repository, Query);
 answer(post, backups, #{actor := Actor, body := Body}) ->
     case rabbit_hot_backup_mgmt_body:fields(Body, #{this_node => boolean, new_repository => boolean,
                                                     full => boolean, allow_missing => texts,
@@ -39,16 +31,17 @@ answer(post, backups, #{actor := Actor, body := Body}) ->
             {error, Error}
     end;
 answer(post, messages, #{bindings := #{id := Id}, query := Query} = Request) ->
-    case find_in_cluster(Id, Query) of
+    case find_to_read(Id, Query) of
         {ok, Backup} -> of_one(post, messages, Backup, Request);
         {error, Error} -> {error, Error}
     end;
 answer(Method, Name, #{bindings := #{id := Id}, query := Query} = Request) ->
-    Purpose = case Method =:= put orelse Method =:= delete of
-                  true -> change;
-                  false -> read
-              end,
-    case find(repository, Id, Query, Purpose) of
+    Found = case Method =:= get andalso was_listed(Id) of
+                true -> {ok, Id};
+                false when Method =:= get -> find(repository, Id, Query, read);
+                false -> find(repository, Id, Query, change)
+            end,
+    case Found of
         {ok, Backup} -> of_one(Method, Name, Backup, Request);
         {error, Error} -> {error, Error}
     end.
@@ -143,62 +136,6 @@ list(Backup, List, Whose) ->
 
 -type objects() :: [#{atom() | binary() => term()}].
 
--spec backups(rabbit_hot_backup_catalogue:place(), [{binary(), binary() | true}]) -> reply().
-backups(Place, Query) ->
-    shown(rabbit_hot_backup_catalogue:view(Place, fun(Listing) -> select(Listing, Query) end)).
-
--spec select(rabbit_hot_backup_catalogue:listing(), [{binary(), binary() | true}]) ->
-          {ok, objects() | #{atom() => term()}} | {error, rabbit_hot_backup_protocol:error()}.
-%% The newest first, from one ID to another where the query names them: the beginning of an ID is one
-%% of that time.
-select(Listing, Query) ->
-    From = rabbit_hot_backup_mgmt_page:text(<<"from">>, Query, <<>>),
-    To = rabbit_hot_backup_mgmt_page:text(<<"to">>, Query, <<>>),
-    case {listed(Listing), utc_offsets(Query)} of
-        {{ok, Objects}, {ok, Offsets}} ->
-            Wanted = [Object || #{<<"backup">> := Id} = Object <- lists:reverse(Objects),
-                                Id >= From, To =:= <<>> orelse Id =< To],
-            rabbit_hot_backup_mgmt_page:select(Wanted, fun(Backup) -> labels(Backup, Offsets) end, Query);
-        {{error, Error}, _} ->
-            {error, Error};
-        {_, {error, Error}} ->
-            {error, Error}
-    end.
-
--spec utc_offsets([{binary(), binary() | true}]) ->
-          {ok, [Minutes :: integer()]} | {error, rabbit_hot_backup_protocol:error()}.
-%% One, or none.
-utc_offsets(Query) ->
-    Text = rabbit_hot_backup_mgmt_page:text(<<"utc_offset">>, Query, <<>>),
-    case re:run(Text, "^(-?[0-9]{1,3})?\\z", [{capture, none}]) of
-        match -> {ok, [binary_to_integer(Text) || Text =/= <<>>]};
-        nomatch -> {error, rabbit_hot_backup_protocol:error(
-                             usage, "invalid utc_offset \"~ts\": expected minutes, such as -300", [Text])}
-    end.
-
--spec labels(rabbit_hot_backup_program:object(), Offsets :: [integer()]) -> [binary()].
-%% What the filter searches: the ID, the tags, and the time as the page shows it.
-labels(#{<<"backup">> := Id} = Backup, Offsets) ->
-    [Id | maps:get(<<"tags">>, Backup, [])]
-        ++ [clock_time(floor(rabbit_hot_backup_listing:instant(Backup)), Offset)
-            || is_map_key(<<"instant">>, Backup), Offset <- Offsets].
-
--spec clock_time(UnixSeconds :: integer(), Offset :: integer()) -> binary().
-clock_time(Seconds, Offset) ->
-    <<Date:10/binary, "T", Time:8/binary, Zone/binary>> =
-        list_to_binary(calendar:system_time_to_rfc3339(Seconds, [{offset, Offset * 60}])),
-    iolist_to_binary([Date, " ", Time, " UTC" | [Zone || Offset =/= 0]]).
-
--spec shown({ok, objects() | #{atom() => term()}}
-            | {error, rabbit_hot_backup_protocol:error()}) -> reply().
-%% What was selected, as the API shows backups.
-shown({ok, #{items := Items} = Page}) ->
-    {ok, Page#{items := rabbit_hot_backup_json:backups(lists:reverse(Items))}};
-shown({ok, Items}) when is_list(Items) ->
-    {ok, rabbit_hot_backup_json:backups(lists:reverse(Items))};
-shown({error, Error}) ->
-    {error, Error}.
-
 -spec find(rabbit_hot_backup_catalogue:place(), Id :: binary(), [{binary(), binary() | true}]) ->
           {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
 %% The ID of an existing backup; unlike the program, it accepts no prefix of an ID. `latest` is the
@@ -209,18 +146,28 @@ find(Place, Id, Query) ->
 -spec find(rabbit_hot_backup_catalogue:place(), Id :: binary(), [{binary(), binary() | true}], read | change) ->
           {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
 find(Place, <<"latest">>, Query, Purpose) ->
-    Among = fun(Choose) ->
-                    rabbit_hot_backup_catalogue:view(
-                      Place, fun({Backups, Error}) -> Choose({eligible(Purpose, Backups), Error}) end)
-            end,
-    Text = rabbit_hot_backup_mgmt_page:text(<<"at">>, Query, <<>>),
-    case Text =/= <<>> andalso moment(Text) of
-        false -> Among(fun newest/1);
-        {ok, Moment} -> Among(fun(Listing) -> newest(Listing, Moment) end);
+    {_, {Entries, Error}} = rabbit_hot_backup_catalogue:index(Place),
+    Eligible = {eligible(Purpose, Entries), Error},
+    case rabbit_hot_backup_mgmt_page:time(<<"at">>, Query) of
+        none -> newest(Eligible);
+        {ok, Moment} -> newest(Eligible, Moment);
         {error, Invalid} -> {error, Invalid}
     end;
 find(Place, Id, _, _) ->
     rabbit_hot_backup_catalogue:view(Place, fun(Listing) -> known(Id, Listing) end).
+
+-spec was_listed(Id :: binary()) -> boolean().
+%% Saves a new listing for a request that waits for the program, which reports a deleted backup itself.
+was_listed(Id) ->
+    rabbit_hot_backup_catalogue:fetch(repository, [Id]) =/= [].
+
+-spec find_to_read(Id :: binary(), [{binary(), binary() | true}]) ->
+          {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
+find_to_read(Id, Query) ->
+    case was_listed(Id) of
+        true -> {ok, Id};
+        false -> find_in_cluster(Id, Query)
+    end.
 
 -spec find_in_cluster(Id :: binary(), [{binary(), binary() | true}]) ->
           {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
@@ -228,10 +175,10 @@ find(Place, Id, _, _) ->
 find_in_cluster(Id, Query) ->
     case {find(repository, Id, Query), nodes(), rabbit_hot_backup_program:check_id(Id)} of
         {{error, #{code := not_found}} = Absent, [_ | _], ok} ->
-            Selector = case {Id, moment(rabbit_hot_backup_mgmt_page:text(<<"at">>, Query, <<>>))} of
-                           {<<"latest">>, {ok, Seconds}} ->
+            Selector = case {Id, rabbit_hot_backup_mgmt_page:time(<<"at">>, Query)} of
+                           {<<"latest">>, {ok, Moment}} ->
                                %% The program rejects a time in the future.
-                               Time = min(round(Seconds * 1000), os:system_time(millisecond)),
+                               Time = min(Moment, os:system_time(millisecond)),
                                ["--at=", calendar:system_time_to_rfc3339(Time, [{unit, millisecond}, {offset, "Z"}])];
                            _ -> Id
                        end,
@@ -254,7 +201,7 @@ eligible(read, Backups) ->
 -spec known(Id :: binary(), rabbit_hot_backup_catalogue:listing()) ->
           {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
 known(Id, Listing) ->
-    case listed(Listing) of
+    case rabbit_hot_backup_mgmt_list:listed(Listing) of
         {ok, Objects} ->
             case lists:any(fun(Object) -> is_called(Id, Object) end, Objects) of
                 true -> {ok, Id};
@@ -272,33 +219,22 @@ is_called(_, _) -> false.
 no_backup(Which) ->
     rabbit_hot_backup_protocol:error(not_found, "there is no backup ~ts", [Which]).
 
--spec moment(binary()) -> {ok, float()} | {error, rabbit_hot_backup_protocol:error()}.
-%% In seconds of Unix time. A `+` that was not escaped has become a blank.
-moment(Text) ->
-    Zoned = re:replace(Text, " ([0-9:]+)$", "+\\1", [{return, list}]),
-    try {ok, calendar:rfc3339_to_system_time(Zoned, [{unit, millisecond}]) / 1000}
-    catch
-        error:_ -> {error, rabbit_hot_backup_protocol:error(
-                             usage, "invalid time \"~ts\" in the parameter \"at\"", [Text],
-                             "Use RFC 3339, such as 2026-12-18T14:05:00Z or 2026-12-18T14:05:00+01:00.")}
-    end.
-
 -spec newest(rabbit_hot_backup_catalogue:listing()) ->
           {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
 newest(Listing) ->
-    case listed(Listing) of
+    case rabbit_hot_backup_mgmt_list:listed(Listing) of
         {ok, []} -> {error, no_backup("latest")};
         {ok, Objects} -> {ok, latest(lists:reverse(Objects))};
         {error, Error} -> {error, Error}
     end.
 
--spec newest(rabbit_hot_backup_catalogue:listing(), Moment :: float()) ->
+-spec newest(rabbit_hot_backup_catalogue:listing(), UnixMilliseconds :: integer()) ->
           {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
 newest(Listing, Moment) ->
-    case listed(Listing) of
+    case rabbit_hot_backup_mgmt_list:listed(Listing) of
         {ok, Objects} ->
-            Dated = [{rabbit_hot_backup_listing:instant(Object), Id}
-                     || #{<<"backup">> := Id, <<"instant">> := _} = Object <- Objects],
+            Dated = [{rabbit_hot_backup_listing:milliseconds(Text), Id}
+                     || #{<<"backup">> := Id, <<"instant">> := Text} <- Objects],
             case [Before || {Instant, _} = Before <- Dated, Instant =< Moment] of
                 [] -> {error, no_backup("at or before that time")};
                 Earlier -> {ok, element(2, lists:max(Earlier))}
@@ -321,14 +257,6 @@ latest([#{<<"backup">> := Newest} | _] = Backups) ->
         [] ->
             Newest
     end.
-
--spec listed(rabbit_hot_backup_catalogue:listing()) ->
-          {ok, [rabbit_hot_backup_program:object()]} | {error, rabbit_hot_backup_protocol:error()}.
-%% What can be listed, also when something is wrong with some of it: the list says with what. Before
-%% the first backup there is no repository.
-listed({[], #{code := not_found}}) -> {ok, []};
-listed({[], Error}) when Error =/= undefined -> {error, Error};
-listed({Objects, _}) -> {ok, Objects}.
 
 -spec done(ok | {error, rabbit_hot_backup_protocol:error()}) -> reply().
 done(ok) -> no_content;

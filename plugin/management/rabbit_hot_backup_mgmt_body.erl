@@ -4,7 +4,11 @@
 
 -export([decode/1, fields/2]).
 
--type type() :: text | texts | boolean | positive | size | flag_or_text.
+-type type() :: text | texts | boolean | positive | {up_to, pos_integer()} | size | flag_or_text.
+
+%% Texts become arguments of the program. Linux limits each to 128 KiB, and all together to 2 MiB.
+-define(LONGEST_TEXT, 100000).
+-define(MOST_TEXTS, 25000).
 
 -spec decode(binary()) -> {ok, map()} | {error, rabbit_hot_backup_protocol:error()}.
 decode(Body) ->
@@ -46,16 +50,20 @@ field(Key, Value, Names, Types, Fields) ->
 
 -spec is_of(type(), term()) -> boolean().
 %% A text becomes an argument of a program, and such a one ends at a zero byte.
-is_of(text, Value) -> is_binary(Value) andalso binary:match(Value, <<0>>) =:= nomatch;
-is_of(texts, Value) -> is_list(Value) andalso lists:all(fun(Text) -> is_of(text, Text) end, Value);
+is_of(text, Value) ->
+    is_binary(Value) andalso byte_size(Value) =< ?LONGEST_TEXT andalso binary:match(Value, <<0>>) =:= nomatch;
+is_of(texts, Value) ->
+    is_list(Value) andalso length(Value) =< ?MOST_TEXTS andalso lists:all(fun(Text) -> is_of(text, Text) end, Value);
 is_of(size, Value) -> is_of(positive, Value) orelse is_of(text, Value);
 is_of(flag_or_text, Value) -> is_boolean(Value) orelse is_of(text, Value);
+is_of({up_to, Most}, Value) -> is_of(positive, Value) andalso Value =< Most;
 is_of(boolean, Value) -> is_boolean(Value);
 is_of(positive, Value) -> is_integer(Value) andalso Value > 0.
 
 -spec describe(type()) -> string().
-describe(text) -> "a string without NUL characters";
-describe(texts) -> "an array of strings without NUL characters";
+describe(text) -> "a string without NUL characters, of at most " ++ integer_to_list(?LONGEST_TEXT) ++ " bytes";
+describe(texts) -> "an array of at most " ++ integer_to_list(?MOST_TEXTS) ++ " items, each " ++ describe(text);
+describe({up_to, Most}) -> "an integer from 1 to " ++ integer_to_list(Most);
 describe(size) -> "a positive number of bytes, or a size such as \"50MB\"";
 describe(flag_or_text) -> "true, false or " ++ describe(text);
 describe(boolean) -> "true or false";

@@ -27,7 +27,7 @@ answer(_, Name, Request) ->
 
 -spec of_place(name(), place(), rabbit_hot_backup_mgmt_resource:request()) -> reply().
 of_place(copies, Place, #{query := Query}) ->
-    rabbit_hot_backup_mgmt_backups:backups(Place, Query);
+    rabbit_hot_backup_mgmt_list:backups(Place, Query);
 of_place(Name, Place, #{bindings := #{id := Id}, query := Query} = Request) ->
     case rabbit_hot_backup_mgmt_backups:find(Place, Id, Query) of
         {ok, Backup} -> of_copy(Name, Place, Backup, Request);

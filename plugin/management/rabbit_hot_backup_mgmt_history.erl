@@ -1,4 +1,4 @@
-%% Resources of the API: a queue's depth across backups, and the deleted queues.
+%% Resources of the API: a queue's depth across backups, and the deleted and emptied queues.
 -module(rabbit_hot_backup_mgmt_history).
 
 -export([methods/1, answer/3]).
@@ -8,6 +8,7 @@
 
 %% How long a live queue may take to tell its depth, in milliseconds.
 -define(DEPTH, 5000).
+-define(MOST_POINTS, 1000).
 
 -spec methods(name()) -> [binary()].
 methods(_) -> [<<"HEAD">>, <<"GET">>].
@@ -17,37 +18,44 @@ methods(_) -> [<<"HEAD">>, <<"GET">>].
 answer(get, history, #{query := Query}) ->
     VHost = rabbit_hot_backup_mgmt_page:text(<<"vhost">>, Query, <<"/">>),
     Name = rabbit_hot_backup_mgmt_page:text(<<"queue">>, Query, <<>>),
-    case is_name(VHost) andalso is_name(Name) of
-        true -> history(VHost, Name);
+    case is_name(VHost) andalso is_name(Name)
+        andalso rabbit_hot_backup_mgmt_page:count(<<"points">>, Query, ?MOST_POINTS) of
+        none -> history(VHost, Name, all);
+        {ok, Points} -> history(VHost, Name, Points);
+        {error, Error} -> {error, Error};
         false -> {error, rabbit_hot_backup_protocol:error(
                            usage, "the parameter \"queue\" is missing or invalid", [],
                            "Pass queue, and vhost unless it is /, as UTF-8.")}
     end;
 answer(get, deleted, #{query := Query}) ->
-    case rabbit_hot_backup_history:all_queues() of
-        {ok, Objects} ->
-            Deleted = [Queue || #{<<"vhost">> := VHost, <<"name">> := Name} = Queue
-                                    <- of_type(<<"queue">>, Objects),
-                                not rabbit_hot_backup_queue_compat:exists({VHost, Name})],
-            case rabbit_hot_backup_mgmt_page:select(Deleted, <<"name">>,
-                                                    Query ++ [{<<"page">>, <<"1">>}]) of
-                {ok, #{} = Page} -> {ok, maps:merge(Page, gaps(Objects))};
-                {error, Error} -> {error, Error}
-            end;
-        {error, Error} ->
-            {error, Error}
+    case rabbit_hot_backup_mgmt_page:flag(<<"emptied">>, Query) of
+        true -> lost(rabbit_hot_backup_history:queues_and_backlogs(), Query);
+        false -> lost(rabbit_hot_backup_history:all_queues(), Query);
+        {error, Error} -> {error, Error}
     end.
+
+-spec lost({ok, objects()} | {error, rabbit_hot_backup_protocol:error()}, [{binary(), binary() | true}]) ->
+          rabbit_hot_backup_mgmt_reply:answer().
+lost({ok, Objects}, Query) ->
+    case rabbit_hot_backup_mgmt_page:select(rabbit_hot_backup_lost_queues:find(Objects), <<"name">>,
+                                            Query ++ [{<<"page">>, <<"1">>}]) of
+        {ok, #{} = Page} -> {ok, maps:merge(Page, gaps(Objects))};
+        {error, Error} -> {error, Error}
+    end;
+lost({error, Error}, _) ->
+    {error, Error}.
 
 -spec is_name(binary()) -> boolean().
 is_name(Text) ->
     Text =/= <<>> andalso unicode:characters_to_binary(Text) =:= Text.
 
--spec history(VHost :: binary(), Name :: binary()) -> rabbit_hot_backup_mgmt_reply:answer().
-history(VHost, Name) ->
-    case rabbit_hot_backup_history:of_queue(VHost, Name) of
+-spec history(VHost :: binary(), Name :: binary(), Points :: pos_integer() | all) ->
+          rabbit_hot_backup_mgmt_reply:answer().
+history(VHost, Name, Points) ->
+    case rabbit_hot_backup_history:of_queue(VHost, Name, Points) of
         {ok, Objects} ->
-            {ok, (gaps(Objects))#{depths => of_type(<<"depth">>, Objects),
-                                  falls => of_type(<<"fall">>, Objects),
+            {ok, (gaps(Objects))#{depths => rabbit_hot_backup_program:of_type(<<"depth">>, Objects),
+                                  falls => rabbit_hot_backup_program:of_type(<<"fall">>, Objects),
                                   message_log => hd([Log || #{<<"message_log">> := Log} <- Objects] ++ [null]),
                                   present_messages => live_depth({VHost, Name})}};
         {error, Error} ->
@@ -66,10 +74,5 @@ live_depth(Queue) ->
 -spec gaps(objects()) -> #{unreadable := objects(), unread := non_neg_integer()}.
 %% The backups that the answer says nothing about.
 gaps(Objects) ->
-    #{unreadable => of_type(<<"passed_over">>, Objects),
+    #{unreadable => rabbit_hot_backup_program:of_type(<<"passed_over">>, Objects),
       unread => lists:sum([Count || #{<<"unread">> := Count} <- Objects])}.
-
--spec of_type(binary(), objects()) -> objects().
-of_type(Type, Objects) ->
-    rabbit_hot_backup_json:items([Object || #{<<"message_type">> := Its} = Object <- Objects,
-                                            Its =:= Type]).

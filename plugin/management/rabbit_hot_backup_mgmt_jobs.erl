@@ -26,6 +26,7 @@ answer(Method, job, #{bindings := #{job := Text}} = Request) ->
 answer(post, Name, #{bindings := #{id := Id}, query := Query} = Request) ->
     Found = case Name of
                 verification -> rabbit_hot_backup_mgmt_backups:find(repository, Id, Query);
+                plan -> rabbit_hot_backup_mgmt_backups:find_to_read(Id, Query);
                 _ -> rabbit_hot_backup_mgmt_backups:find_in_cluster(Id, Query)
             end,
     case Found of

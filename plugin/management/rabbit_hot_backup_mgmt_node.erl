@@ -4,17 +4,19 @@
 
 -export([methods/1, answer/3]).
 
--type name() :: status | seen | acknowledge | review | confirm | promote | resume | prune | last_verified.
+-type name() :: status | protection | seen | acknowledge | review | confirm | promote | resume | prune | last_verified.
 
 -type reply() :: rabbit_hot_backup_mgmt_reply:answer().
 
 -spec methods(name()) -> [binary()].
-methods(Name) when Name =:= status; Name =:= last_verified -> [<<"HEAD">>, <<"GET">>];
+methods(Name) when Name =:= status; Name =:= protection; Name =:= last_verified -> [<<"HEAD">>, <<"GET">>];
 methods(_) -> [<<"POST">>].
 
 -spec answer(get | post, name(), rabbit_hot_backup_mgmt_resource:request()) -> reply().
 answer(get, status, _) ->
     {ok, rabbit_hot_backup_overview:status()};
+answer(get, protection, _) ->
+    {ok, rabbit_hot_backup_protection:report()};
 answer(post, seen, #{body := Body, actor := Actor}) ->
     case rabbit_hot_backup_mgmt_body:fields(Body, #{'when' => text}) of
         {ok, Fields} -> seen(Fields, Actor);

@@ -10,7 +10,7 @@
 -export([select/3]).
 
 %% Of one that the program has.
--export([options/1, text/3, flag/2, of_part/3]).
+-export([options/1, text/3, flag/2, count/3, time/2, of_part/3]).
 
 -export_type([range/0]).
 
@@ -18,6 +18,9 @@
 -define(LARGEST_PAGE, 500).
 %% Bounds the backtracking of a regular expression in one text.
 -define(MATCH_STEPS, 100000).
+%% Of the filter `name`: its bytes, and its time for a whole list in milliseconds.
+-define(LONGEST_NAME, 1000).
+-define(FILTER_TIME, 3000).
 
 -type item() :: #{binary() => term()}.
 
@@ -30,9 +33,17 @@ select(Items, Key, Query) when is_binary(Key) ->
     select(Items, fun(Item) -> [maps:get(Key, Item, <<>>)] end, Query);
 select(Items, Texts, Query) ->
     case {matcher(Query), range(Query)} of
+        {all, {ok, Range}} ->
+            cut(Range, sort(Items, Query), length(Items));
         {{ok, Matches}, {ok, Range}} ->
-            Filtered = [Item || Item <- Items, lists:any(Matches, Texts(Item))],
-            cut(Range, sort(Filtered, Query), length(Items));
+            try [Item || Item <- Items, lists:any(Matches, Texts(Item))] of
+                Filtered -> cut(Range, sort(Filtered, Query), length(Items))
+            catch
+                throw:too_expensive ->
+                    {error, rabbit_hot_backup_protocol:error(
+                              usage, "the regular expression in \"name\" is too expensive", [],
+                              "Avoid nested repetition, such as (.*)*.")}
+            end;
         {{error, Error}, _} ->
             {error, Error};
         {_, {error, Error}} ->
@@ -74,6 +85,31 @@ flag(Key, Query) ->
         _ -> {error, rabbit_hot_backup_protocol:error(usage, "\"~ts\" must be true or false", [Key])}
     end.
 
+-spec count(Key :: binary(), [{binary(), binary() | true}], Most :: pos_integer()) ->
+          {ok, pos_integer()} | none | {error, rabbit_hot_backup_protocol:error()}.
+count(Key, Query, Most) ->
+    case lists:keymember(Key, 1, Query) andalso number(value(Key, Query, <<>>)) of
+        false -> none;
+        {ok, Number} when Number =< Most -> {ok, Number};
+        _ -> {error, rabbit_hot_backup_protocol:error(usage, "\"~ts\" must be an integer from 1 to ~b", [Key, Most])}
+    end.
+
+-spec time(Key :: binary(), [{binary(), binary() | true}]) ->
+          {ok, UnixMilliseconds :: integer()} | none | {error, rabbit_hot_backup_protocol:error()}.
+%% A `+` that was not escaped has become a blank.
+time(Key, Query) ->
+    Text = text(Key, Query, <<>>),
+    try
+        case re:replace(Text, " ([0-9:]+)$", "+\\1", [{return, binary}]) of
+            <<>> -> none;
+            Zoned -> {ok, rabbit_hot_backup_listing:milliseconds(Zoned)}
+        end
+    catch
+        error:_ -> {error, rabbit_hot_backup_protocol:error(
+                             usage, "invalid time \"~ts\" in the parameter \"~ts\"", [Text, Key],
+                             "Use RFC 3339, such as 2026-12-18T14:05:00Z or 2026-12-18T14:05:00+01:00.")}
+    end.
+
 -spec text(Key :: binary(), [{binary(), binary() | true}], Default :: binary()) -> binary().
 %% A parameter that becomes an argument of the program.
 text(Key, Query, Default) ->
@@ -101,12 +137,14 @@ of_part({Page, Size}, Items, #{<<"total">> := Total, <<"matched">> := Matched}) 
     page(Page, Size, Items, Matched, Total).
 
 -spec matcher([{binary(), binary() | true}]) ->
-          {ok, fun((binary()) -> boolean())} | {error, rabbit_hot_backup_protocol:error()}.
+          all | {ok, fun((binary()) -> boolean())} | {error, rabbit_hot_backup_protocol:error()}.
 matcher(Query) ->
     Name = value(<<"name">>, Query, <<>>),
     case {unicode:characters_to_binary(Name), value(<<"use_regex">>, Query, <<>>)} of
         {<<>>, _} ->
-            {ok, fun(_) -> true end};
+            all;
+        _ when byte_size(Name) > ?LONGEST_NAME ->
+            {error, rabbit_hot_backup_protocol:error(usage, "\"name\" is longer than ~b bytes", [?LONGEST_NAME])};
         {Name, <<"true">>} ->
             pattern(Name);
         {Name, _} ->
@@ -121,12 +159,22 @@ matcher(Query) ->
 pattern(Name) ->
     case re:compile(Name, [caseless, unicode]) of
         {ok, Pattern} ->
-            Options = [{capture, none}, {match_limit, ?MATCH_STEPS}],
-            {ok, fun(Text) -> re:run(Text, Pattern, Options) =:= match end};
+            Deadline = erlang:monotonic_time(millisecond) + ?FILTER_TIME,
+            {ok, fun(Text) -> is_match(Text, Pattern, Deadline) end};
         {error, {Reason, Position}} ->
             {error, rabbit_hot_backup_protocol:error(
                       usage, "\"name\" is not a valid regular expression: ~ts (at character ~b)",
                       [Reason, Position])}
+    end.
+
+-spec is_match(binary(), Pattern :: tuple(), Deadline :: integer()) -> boolean().
+%% Throws too_expensive.
+is_match(Text, Pattern, Deadline) ->
+    case erlang:monotonic_time(millisecond) < Deadline
+        andalso re:run(Text, Pattern, [{capture, none}, {match_limit, ?MATCH_STEPS}, report_errors]) of
+        match -> true;
+        nomatch -> false;
+        _ -> throw(too_expensive)
     end.
 
 -spec sort([item()], [{binary(), binary() | true}]) -> [item()].

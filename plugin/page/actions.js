@@ -1,24 +1,25 @@
 // What the buttons do. A button names its action and what it is about in its attributes:
 //     <button class="hb-button" data-action="verify" data-id="...">
 //
-// An action returns a promise; its button rests until that is kept and the page is loaded again.
+// An action gets its button and its page, and may return a promise. The button is disabled until that
+// is resolved and the page is refreshed.
 
 var actions = {
-    create: function() {
-        page.without = [];
+    create: function(button, view) {
+        view.without = [];
         var field = document.getElementById('hb-tags');
-        page.tags = field.value.split(',').map(function(tag) { return tag.trim(); }).filter(Boolean);
+        view.tags = field.value.split(',').map(function(tag) { return tag.trim(); }).filter(Boolean);
         return start_backup({}).then(function(answer) {
             if (answer.ok) field.value = '';
         });
     },
     // One node after the other is found missing, and was agreed to.
-    create_without: function(button) {
+    create_without: function(button, view) {
         var node = button.getAttribute('data-node');
         if (!confirm('Back up without ' + node + '? Data that exists only on that node will not ' +
                      'be in the backup.')) return undefined;
-        page.without = (page.without || []).concat(node);
-        return start_backup({allow_missing: page.without});
+        view.without = (view.without || []).concat(node);
+        return start_backup({allow_missing: view.without});
     },
     create_repository: function() {
         return confirm('Initialize a new repository? It will not contain the previous backups.') ?
@@ -30,14 +31,15 @@ var actions = {
             send('DELETE', '/jobs/' + encodeURIComponent(button.getAttribute('data-job'))) :
             undefined;
     },
-    open_restore: function(button) {
-        location.hash = '#/hot-backup' + path_of(id_of(button), '/restore');
+    open: function(button) {
+        location.hash = button.getAttribute('data-hash');
     },
-    restore_copy: function(button) {
-        location.hash = '#/hot-backup' + path_of_copy(id_of(button)) + '/restore';
+    reload: function(button, view) {
+        forget(view, button.getAttribute('data-part'));
     },
-    refresh_copies: function() {
-        forget_copies(page);
+    more_deleted: function(button, view) {
+        view.listings.deleted.page_size = 20;
+        view.all_deleted = true;
     },
     verify: function(button) {
         return send('POST', path_of(id_of(button), '/verification' + scope_of(button)));
@@ -74,7 +76,7 @@ var actions = {
         return confirm('Remove protection from backup ' + id_of(button) + '?') ?
             send('DELETE', path_of(id_of(button), '/protection')) : undefined;
     },
-    remove: function(button) {
+    remove: function(button, view) {
         var id = id_of(button);
         var scope = scope_of(button);
         if (!confirm('Delete backup ' + id + (scope ? ' on all nodes' : '') +
@@ -85,32 +87,32 @@ var actions = {
                 confirm(sentence(answer.error.message) + '\n\nDelete the part of this node only?');
             return here_only ? send('DELETE', path_of(id)) : answer;
         }).then(function(answer) {
-            if (answer.ok && page.id === id) location.hash = '#/hot-backup';
+            if (answer.ok && is_shown(view) && view.id === id) location.hash = '#/hot-backup';
         });
     },
-    plan_prune: function() {
+    plan_prune: function(button, view) {
         var rules = read_rules();
         if (!rules) return undefined;
-        page.prune = page.pruned = undefined;
+        view.prune = view.pruned = undefined;
         return send('POST', '/prune', Object.assign({dry_run: true}, rules))
             .then(function(answer) {
                 if (!answer.ok) return;
-                page.prune = {rules: rules, decisions: answer.body.findings,
+                view.prune = {rules: rules, decisions: answer.body.findings,
                               period: answer.body.result.keep_within};
             });
     },
-    prune: function() {
-        var count = page.prune.decisions.filter(function(one) { return !one.keep; }).length;
+    prune: function(button, view) {
+        var count = view.prune.decisions.filter(function(one) { return !one.keep; }).length;
         if (!confirm('Delete ' + fmt_plural(count, 'backup', 'backups') +
                      '? This cannot be undone.')) return undefined;
-        var rules = page.prune.rules;
-        page.prune = undefined;
+        var rules = view.prune.rules;
+        view.prune = undefined;
         return send('POST', '/prune', rules).then(function(answer) {
-            if (answer.ok) page.pruned = answer.body.result;
+            if (answer.ok) view.pruned = answer.body.result;
         });
     },
-    save_settings: function() {
-        return save_settings();
+    save_settings: function(button, view) {
+        return save_settings(view);
     },
     reset_settings: function() {
         return reset_settings();
@@ -126,100 +128,98 @@ var actions = {
         return confirm('Stop reporting these timelines? Their backups are kept.') ?
             send('POST', '/identity/acknowledge', {}) : undefined;
     },
-    review_succession: function(button) {
+    review_succession: function(button, view) {
         return send('POST', '/succession/review', {timeline: button.getAttribute('data-timeline')})
             .then(function(answer) {
-                page.succession = answer.ok ? answer.body : undefined;
+                view.succession = answer.ok ? answer.body : undefined;
             });
     },
-    confirm_succession: function() {
+    confirm_succession: function(button, view) {
         if (!confirm('Apply retention to this timeline? Deleted backups cannot be recovered.')) return undefined;
-        var token = page.succession.token;
-        page.succession = undefined;
+        var token = view.succession.token;
+        view.succession = undefined;
         return send('POST', '/succession/confirm', {token: token});
     },
-    close_succession: function() {
-        page.succession = undefined;
+    close_succession: function(button, view) {
+        view.succession = undefined;
     },
-    rehearse_promotion: function(button) {
+    rehearse_promotion: function(button, view) {
         var as_is = button.hasAttribute('data-as-is');
         return send('POST', '/standby/promote', {dry_run: true, as_is: as_is}).then(function(answer) {
-            page.promotion = answer.ok ? Object.assign(answer.body, {as_is: as_is}) : undefined;
+            view.promotion = answer.ok ? Object.assign(answer.body, {as_is: as_is}) : undefined;
         });
     },
-    promote: function() {
+    promote: function(button, view) {
         if (!confirm('Promote this standby? That cannot be undone. Make sure that the primary accepts ' +
                      'no more messages.')) return undefined;
-        return send('POST', '/standby/promote', {as_is: page.promotion.as_is}).then(function(answer) {
-            page.promotion = answer.ok ? answer.body : undefined;
+        return send('POST', '/standby/promote', {as_is: view.promotion.as_is}).then(function(answer) {
+            view.promotion = answer.ok ? answer.body : undefined;
         });
     },
-    close_promotion: function() {
-        page.promotion = undefined;
+    close_promotion: function(button, view) {
+        view.promotion = undefined;
     },
     resume_standby: function() {
         return confirm('Resume following? Messages that clients have published to this standby are discarded.') ?
             send('POST', '/standby/resume', {}) : undefined;
     },
-    toggle: function(button) {
-        var key = button.getAttribute('data-key');
-        page.open = page.open || {};
-        page.open[key] = button.getAttribute('aria-expanded') !== 'true';
-        return refresh().then(function() {
-            var again = document.querySelector('#main [data-key="' + key + '"]');
-            if (again) again.focus();
-        });
+    range: function(button, view) {
+        var hours = Number(button.getAttribute('data-hours'));
+        set_range(view, hours > 0 ? Date.now() - hours * 3600000 : undefined, undefined);
     },
-    all_days: function() {
-        page.all_days = true;
+    zoom_in: function(button, view) {
+        zoom_in(view);
     },
-    range: function(button) {
-        page.range = button.getAttribute('data-range');
+    select_moment: function(bar, view) {
+        select_moment(view, bar.getAttribute('data-instant'));
     },
-    find_moment: function() {
-        find_moment(page);
+    find_moment: function(button, view) {
+        find_moment(view);
     },
-    forget_moment: function() {
-        page.moment = undefined;
+    forget_moment: function(button, view) {
+        select_moment(view, undefined);
     },
-    restore_then: function(button) {
-        restore_then(button);
+    close_prune: function(button, view) {
+        view.prune = undefined;
     },
-    close_prune: function() {
-        page.prune = undefined;
+    choose_none: function(button, view) {
+        choose_none(view);
     },
-    choose_none: function() {
-        choose_none(page);
+    plan: function(button, view) {
+        return plan_restore(view);
     },
-    plan: function() {
-        return plan_restore(page);
+    plan_queue: function(button, view) {
+        return plan_queue(view);
     },
-    plan_queue: function() {
-        return plan_queue(page);
+    plan_replay: function(button, view) {
+        return plan_replay(view);
     },
-    plan_replay: function() {
-        return plan_replay(page);
+    choose_backup: function(column, view) {
+        choose_backup(view, column.getAttribute('data-backup'));
     },
-    choose_backup: function(column) {
-        choose_backup(page, column.getAttribute('data-backup'));
+    reload_history: function(button, view) {
+        view.changes++;
     },
-    reload_history: function() {
-        page.history = undefined;
+    restore: function(button, view) {
+        start_restore(view);
     },
-    restore: function() {
-        return start_restore(page);
+    search: function(button, view) {
+        return start_search(view);
     },
-    look: function(button) {
-        return look_from(page, button.getAttribute('data-from'));
+    search_older: function(button, view) {
+        return search_older(view);
     },
-    plan_ticked: function() {
-        return plan_ticked(page);
+    look: function(button, view) {
+        return look_from(view, button.getAttribute('data-from'));
     },
-    plan_found: function() {
-        return plan_messages(page, Object.assign({}, page.filter));
+    plan_ticked: function(button, view) {
+        return plan_ticked(view);
     },
-    sort: function(heading) {
-        sort_listing(page.listings[heading.getAttribute('data-listing')],
+    plan_found: function(button, view) {
+        return plan_found(view);
+    },
+    sort: function(heading, view) {
+        sort_listing(view.listings[heading.getAttribute('data-listing')],
                      heading.getAttribute('data-sort'));
     }
 };
@@ -242,7 +242,6 @@ function start_backup(options) {
 // An error is shown; the answer says whether there was one.
 function send(method, path, body) {
     return request(method, path, body).then(function(answer) {
-        expire_timeline();
         if (answer.ok) {
             hide_popup_warn();
         } else {
@@ -289,7 +288,9 @@ function read_rules() {
 // ---------------------------------------------------------------------------------------------
 
 function act(button) {
-    var promise = actions[button.getAttribute('data-action')](button);
+    if (!is_shown(page)) return;
+    page.acted_at = Date.now();
+    var promise = actions[button.getAttribute('data-action')](button, page);
     button.disabled = true;
     Promise.resolve(promise).then(refresh).then(function() {
         button.disabled = false;
@@ -299,11 +300,22 @@ function act(button) {
 // On the document, for the elements come and go.
 function listen() {
     listen_to_sections();
+    listen_to_timeline();
+    listen_to_plan();
     listen_to_restore();
     listen_to_queue_page();
     listen_to_replay();
     listen_to_messages();
     listen_to_settings();
+    window.addEventListener('hashchange', function() {
+        if (!is_shown(page)) leave_page();
+    });
+    // The pages have no <form>, because the management UI would route its submission.
+    $(document).on('keydown', '#main [data-submit] input', function(event) {
+        if (event.key !== 'Enter') return;
+        var form = this.closest('[data-submit]');
+        form.querySelector('[data-action=' + form.getAttribute('data-submit') + ']').click();
+    });
     $(document).on('click', '#main [data-action], .form-popup-warn [data-action]', function(event) {
         event.preventDefault();
         act(this);
@@ -311,7 +323,7 @@ function listen() {
     $(document).on('change', '#main [data-control]', function() {
         if (read_controls(page.listings[this.getAttribute('data-listing')], this)) {
             this.blur();
-            refresh();
+            update_page(page);
         }
     });
 }

@@ -16,7 +16,7 @@ var page_words = [
     [/--allow-eviction accepts/, '"Allow eviction" in the dry run accepts'],
     [/--since must be earlier than --until/, '"From" must be earlier than "Until"'],
     [/^Its other messages were read\. `rabbitmq-hot-backup history` .*$/, ''],
-    [/use --allow-minority \(.*?\)/, 'select "Allow minority" under "Restore queues"'],
+    [/use --allow-minority \(.*?\)/, 'select "Allow minority" in the options of the restore'],
     [/ with --new-repository: .*$/, '.'],
     [/, or pass --allow-missing \S+ to /g, ', or '],
     [/`show ID --all` lists the queues\. .*$/, 'The page of the backup lists its queues.'],
@@ -37,6 +37,11 @@ function sentence(text) {
         return word.charAt(0).toUpperCase() + word.slice(1);
     });
     return /[.!?\u2026]$/.test(said) ? said : said + '.';
+}
+
+// Markup in which the commands between backticks are code.
+function with_code(text) {
+    return escape_html(text).replace(/`([^`]+)`/g, '<code>$1</code>');
 }
 
 // What a button can do about it: [{action, node, text}].

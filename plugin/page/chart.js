@@ -1,98 +1,84 @@
-// The chart of size and pause over time: where its bars and points are.
-//
-// The template chart draws it. Each of the two has a scale of its own; hovering says the numbers. Of
-// many backups a bar stands for those of a span of time: the largest of them, and the longest pause.
+// The geometry of the timeline: its axes, and a bar for each of the broker's buckets.
 
-var chart_length = 40;
-var chart_spans = 120;
-var chart_size = {width: 640, height: 120, top: 10, bottom: 4};
+var chart_size = {width: 1080, height: 150, left: 70, right: 1050, top: 20, bottom: 118, buckets: 120};
 
-// What can be chosen, in hours. The last one is everything.
-var chart_ranges = {'2 hours': 2, '2 days': 48, '30 days': 720, all: Infinity};
+// By the field of a bucket.
+var chart_metrics = {
+    messages: {title: 'Queued messages', format: fmt_count},
+    bytes: {title: 'Backup size', format: fmt_size},
+    pause_us: {title: 'Longest pause', format: fmt_pause}
+};
 
-// Of backups from the newest to the oldest; it is drawn from left to right as time goes.
-function chart_of(backups, range) {
-    var known = backups.filter(function(backup) {
-        return is_number(backup.bytes);
+function chart_of(timeline, metric, moment) {
+    var size = chart_size;
+    var since = Date.parse(timeline.since);
+    var until = Date.parse(timeline.until);
+    var margin = Math.max(1000, (until - since) / size.buckets);
+    var start = since - margin;
+    var end = until + margin;
+    function x_of(time) {
+        return size.left + (time - start) / (end - start) * (size.right - size.left);
+    }
+    var top = scale_top(largest(timeline.buckets.map(function(bucket) { return bucket[metric]; })));
+    var places = timeline.buckets.map(function(bucket) {
+        return x_of((Date.parse(bucket.since) + Date.parse(bucket.until)) / 2);
     });
-    var since = known.length > 0 ?
-        new Date(known[0].instant) - (chart_ranges[range] || Infinity) * 3600000 : 0;
-    var shown = known.filter(function(backup) {
-        return new Date(backup.instant) >= since;
-    }).reverse();
-    var columns = shown.length > chart_length ? spans_of(shown) : shown.map(one_column);
-    var most_bytes = largest(columns.map(function(column) { return column.bytes; }));
-    var longest = largest(columns.map(function(column) { return column.pause; }));
-    var step = chart_size.width / Math.max(columns.length, 20);
-    var gap = columns.length > chart_length ? 0.5 : 1;
+    var chosen = bucket_at(timeline, moment);
     return {
-        width: chart_size.width, height: chart_size.height,
-        most_bytes: most_bytes, longest: longest, shown: shown, range: range,
-        ranges: known.length > chart_length ? Object.keys(chart_ranges) : [],
-        bars: columns.map(function(column, index) {
-            var top = chart_height(column.bytes, most_bytes);
-            return {title: column.title, bytes: column.bytes, x: index * step + gap,
-                    width: step - 2 * gap, y: top, height: chart_size.height - top};
-        }).filter(function(bar) {
-            return is_number(bar.bytes);
-        }),
-        points: columns.map(function(column, index) {
-            return {title: column.title, pause: column.pause, x: (index + 0.5) * step,
-                    y: chart_height(column.pause, longest)};
-        }).filter(function(point) {
-            return is_number(point.pause);
+        size: size, top: top, metric: chart_metrics[metric], chosen: chosen, moment: moment,
+        ticks: time_ticks(start, end).map(function(tick) { return Object.assign(tick, {x: x_of(tick.time)}); }),
+        bars: timeline.buckets.map(function(bucket, index) {
+            // A click selects the nearest bar.
+            var left = index > 0 ? (places[index - 1] + places[index]) / 2 : size.left;
+            var right = index + 1 < places.length ? (places[index] + places[index + 1]) / 2 : size.right;
+            return {instant: bucket.instant, title: bucket_text(bucket), x: places[index], left: left, step: right - left,
+                    kind: index === chosen ? 'chosen' : bucket.damaged > 0 ? 'fall' : 'backup',
+                    height: Math.max(2, (bucket[metric] || 0) / top * (size.bottom - size.top))};
         })
     };
 }
 
-function one_column(backup) {
-    return {title: fmt_time(backup.instant), bytes: backup.bytes, pause: pause_of(backup)};
+// The index of the last bucket that starts at or before the time, or -1.
+function bucket_at(timeline, time) {
+    return timeline.buckets.filter(function(bucket) { return Date.parse(bucket.since) <= Date.parse(time); }).length - 1;
 }
 
-// Equal spans of time. One in which there is no backup is left empty.
-function spans_of(backups) {
-    var first = new Date(backups[0].instant).getTime();
-    var length = Math.max(1, new Date(backups[backups.length - 1].instant) - first) / chart_spans;
-    var spans = [];
-    for (var number = 0; number < chart_spans; number++) spans.push([]);
-    backups.forEach(function(backup) {
-        var place = Math.floor((new Date(backup.instant) - first) / length);
-        spans[Math.min(chart_spans - 1, Math.max(0, place))].push(backup);
+function bucket_text(bucket) {
+    return fmt_time(bucket.instant) + (bucket.count > 1 ? ', the last of ' + fmt_count(bucket.count) + ' backups' : '') +
+        ': ' + fmt_estimate(true, fmt_count(bucket.messages)) + ' messages, ' + fmt_size(bucket.bytes) +
+        ', pause ' + fmt_pause(bucket.pause_us) + (bucket.damaged > 0 ? ', ' + fmt_count(bucket.damaged) + ' corrupt' : '');
+}
+
+// About ten round times of the browser's zone: [{time, clock, day}]. A day is named once.
+function time_ticks(start, end) {
+    var day = 86400;
+    var least = (end - start) / 1000 / 10;
+    var seconds = [1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 10800, 21600, 43200].find(function(step) {
+        return step >= least;
+    }) || Math.ceil(least / day) * day;
+    var step = seconds * 1000;
+    var ticks = [];
+    var named;
+    for (var local = Math.ceil((start + browser_offset(start) * 60000) / step) * step; ; local += step) {
+        var text = clock_time(local, 0);
+        var time = Date.parse(text.replace(' ', 'T'));
+        if (!(time <= end)) return ticks;
+        ticks.push({time: time, clock: seconds >= day ? '' : text.slice(11, seconds < 60 ? 19 : 16),
+                    day: named === text.slice(0, 10) ? '' : text.slice(0, 10)});
+        named = text.slice(0, 10);
+    }
+}
+
+// The top of a scale: an even number with one significant digit, or 1.2 or 1.6 times a power of ten.
+function scale_top(highest) {
+    var unit = Math.pow(10, Math.max(0, Math.floor(Math.log10(Math.max(1, highest))) - 1));
+    return unit * [2, 4, 6, 8, 10, 12, 16, 20, 30, 40, 60, 80, 100].find(function(factor) {
+        return unit * factor >= highest;
     });
-    return spans.map(function(some) {
-        if (some.length < 2) return some.length === 1 ? one_column(some[0]) : {};
-        return {title: fmt_time(some[0].instant) + ' to ' + fmt_time(some[some.length - 1].instant) +
-                       ', ' + fmt_plural(some.length, 'backup', 'backups') + ', maximum',
-                bytes: largest(some.map(function(backup) { return backup.bytes; })),
-                pause: longest_of(some)};
-    });
 }
 
-function longest_of(backups) {
-    var known = backups.map(pause_of).filter(is_number);
-    return known.length > 0 ? largest(known) : undefined;
-}
-
-function chart_height(value, most) {
-    var room = chart_size.height - chart_size.top - chart_size.bottom;
-    return chart_size.height - chart_size.bottom - (most > 0 ? value / most * room : 0);
-}
-
-// Ten thousand numbers are too many for the arguments of Math.max.
 function largest(numbers) {
     return numbers.reduce(function(most, number) {
         return is_number(number) && number > most ? number : most;
     }, 0);
-}
-
-// Of a cluster's backup the longest of a node.
-function pause_of(backup) {
-    var stop = backup.cut || backup.stop || backup;
-    return is_number(stop.pause_us) ? stop.pause_us : undefined;
-}
-
-function chart_line(points) {
-    return points.map(function(point) {
-        return point.x.toFixed(1) + ',' + point.y.toFixed(1);
-    }).join(' ');
 }

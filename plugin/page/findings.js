@@ -166,8 +166,7 @@ function plan_of(lines) {
             short_lived: of_type('short_lived'), delayed: of_type('delayed'),
             missing: of_state('missing'), differing: of_state('differs'),
             withheld: of_state('withheld'), not_restored: of_type('not_restored'),
-            backup_needed: of_type('log_backup_needed')[0],
-            evicts: of_type('eviction').some(function(queue) { return queue.present_messages > 0; })};
+            backup_needed: of_type('log_backup_needed')[0]};
 }
 
 // Why a backup outlives a pruning.

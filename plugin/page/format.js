@@ -39,15 +39,16 @@ function fmt_short(number) {
     return number.toFixed(number < 9.95 && number > 0 ? 1 : 0);
 }
 
+// As the CLI writes sizes: format_bytes in sidecar/base/text.cpp.
 function fmt_size(bytes) {
     if (!is_number(bytes)) return '-';
-    var units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+    var units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
     var unit = 0;
-    while (bytes >= 1024 && unit < units.length - 1) {
-        bytes /= 1024;
+    while (bytes >= 999.95 && unit < units.length - 1) {
+        bytes /= 1000;
         unit++;
     }
-    return (unit === 0 ? bytes.toFixed(0) : fmt_short(bytes)) + ' ' + units[unit];
+    return bytes.toFixed(unit === 0 ? 0 : 1) + ' ' + units[unit];
 }
 
 // What a backup takes in the repository, and what of that it added.
@@ -155,6 +156,15 @@ function fmt_value(value) {
 
 function fmt_label(key) {
     return key.replace(/_/g, ' ');
+}
+
+function unique(values) {
+    return Array.from(new Set(values));
+}
+
+// The address of a backup's page or, with more arguments, of a page below it.
+function backup_link() {
+    return '#/hot-backup/backups/' + Array.from(arguments).map(encodeURIComponent).join('/');
 }
 
 function include(name, view) {

@@ -1,11 +1,11 @@
-// The section Backups on RabbitMQ's own page of a queue, and the deleted queues of the list.
+// The section Backups on RabbitMQ's own page of a queue, and the notice of a standby there.
 //
 // The section is a page as those of pages.js, but it lives inside one of the management UI, whose
 // refresh replaces only what is marked `updatable`. It asks for the queue's history when it is
 // opened and when the user acts, never by a timer.
 
 function is_queue_section(some_page) {
-    return some_page !== undefined && some_page.template === 'hot-backup-queue_section';
+    return some_page !== undefined && some_page.template === 'queue_section';
 }
 
 // After the management UI has drawn a whole page.
@@ -14,12 +14,12 @@ function add_queue_section() {
     if (!names || current_template !== 'queue' || !user_administrator ||
         document.getElementById('hb-queue')) return;
     if (!is_queue_section(page) || !is_shown(page)) {
-        page = {template: 'hot-backup-queue_section', hash: location.hash,
-                vhost: decodeURIComponent(names[1]), queue: decodeURIComponent(names[2]),
-                load: load_queue_section, redraw: redraw_queue_section, opened: {},
-                leaving: new AbortController()};
+        leave_page();
+        page = make_page('queue_section', {vhost: decodeURIComponent(names[1]), queue: decodeURIComponent(names[2]),
+                                           draw: redraw_queue_section, history: pending, changes: 0},
+                         load_queue_section);
     }
-    var section = $(templates.queue_section(queue_section_view(page)).trim());
+    var section = $(templates.queue_section(page).trim());
     section.find('.hb-part').each(function() { this.hb_markup = this.innerHTML; });
     var last = $('#main input[name=mode]').filter('[value=delete], [value=purge]').last()
         .closest('.section, .section-hidden');
@@ -30,57 +30,42 @@ function add_queue_section() {
     }
     setup_visibility();
     section.children('h2').each(function() { track_section(this); });
+    update_page(page);
 }
 
-function load_history(section) {
-    section.history = section.history || request(
-        'GET', '/history?vhost=' + encodeURIComponent(section.vhost) + '&queue=' +
-        encodeURIComponent(section.queue), undefined, section.leaving.signal);
-    return section.history.then(function(answer) {
-        section.answer = answer;
-    });
-}
-
-// A job that has ended is not asked for again; it has changed the queue's depth.
-function load_restore_job(section) {
-    var known = section.job_answer;
-    if (!section.job || known && known.ok && known.body.id === section.job && is_over(known.body)) {
-        return Promise.resolve();
-    }
-    return request('GET', '/jobs/' + section.job).then(function(answer) {
-        section.job_answer = answer;
-        if (answer.ok && is_over(answer.body)) section.history = undefined;
-    });
-}
-
+// `changes` counts the user's actions that may have changed the queue.
 function load_queue_section(section) {
     // The management UI reloads the whole page after 200 refreshes without interaction.
-    if (section.choice || section.edited || section.plan || section.job) update_counter = 0;
-    return load_restore_job(section).then(function() {
-        return section.opened.history && load_history(section);
-    }).then(function() {
-        return queue_section_view(section);
-    });
-}
-
-function queue_section_view(section) {
-    var answer = section.answer;
-    var job = section.job ? section.job_answer : undefined;
-    return {answer: answer, chosen: answer && answer.ok ? chosen_backup(section) : undefined,
-            plan: section.plan, selection: section.selection,
-            // Its total is from the statistics, and may contradict the queue's exact count.
-            source: Object.assign({}, section.source, {messages: undefined}),
-            duplicates: section.duplicates, evict: section.evict, job: job,
-            busy: job !== undefined && job.ok && !is_over(job.body)};
+    if (section.choice || section.edited || section.restore) update_counter = 0;
+    if (section.status && standby_of(section.status)) section.is_standby = true;
+    need(section, 'status', '/status', section.is_standby && section.round);
+    if (!section.opened.history) return;
+    need(section, 'history', '/history?' + query_of({vhost: section.vhost, queue: section.queue, points: 200}),
+         section.changes);
 }
 
 function redraw_queue_section(section) {
-    var scratch = document.createElement('template');
-    scratch.innerHTML = templates.queue_section(section.view);
-    var after = scratch.content.querySelectorAll('.hb-part');
-    document.querySelectorAll('#hb-queue .hb-part').forEach(function(part, index) {
-        if (!part.querySelector('input:focus, select:focus')) replace_markup(part, after[index]);
-    });
+    redraw_regions(section, '.hb-part');
+    var standby = standby_of(section.status);
+    var notice = standby ? templates.standby_queue(standby) : '';
+    var title = document.querySelector('#main h1');
+    if (!title || (title.hb_notice || '') === notice) return;
+    title.hb_notice = notice;
+    $('#main .hb-standby').remove();
+    $(title).after(notice);
+    if (!standby || standby.state === 'stopped') return;
+    $('#main form').filter('[action="#/queues/get"], [action="#/exchanges/publish"]')
+        .before('<p class="hb-standby hb-alert hb-red">This broker is a standby. Submitting this form stops it.</p>');
+}
+
+// Undefined unless the broker is a standby that has not been promoted.
+function standby_of(status) {
+    var standby = status.ok && status.body.standby;
+    return standby && standby.state !== 'promoted' ? standby : undefined;
+}
+
+function shell_word(text) {
+    return /^[\w./-]+$/.test(text) ? text : '\'' + text.replace(/'/g, '\'\\\'\'') + '\'';
 }
 
 function backups_with_queue(history) {
@@ -113,7 +98,7 @@ function latest_fall(history) {
 
 // The user's choice; else the last backup before the latest fall; else the newest.
 function chosen_backup(section) {
-    var history = section.answer.body;
+    var history = section.history.body;
     if (depth_in(history, section.choice)) return section.choice;
     var fall = latest_fall(history);
     var newest = backups_with_queue(history).pop();
@@ -122,17 +107,12 @@ function chosen_backup(section) {
 
 function choose_backup(section, backup) {
     section.choice = backup;
-    section.job = undefined;
     forget_plan(section);
 }
 
-// Unless the user has chosen, backups that were made since the section was opened count, too.
 function plan_queue(section) {
-    if (!section.choice) section.history = undefined;
-    return load_history(section).then(function() {
-        section.id = section.answer.ok && chosen_backup(section);
-        return section.id && plan_selection(section, {queues: [queue_argument(section.vhost, section.queue)]});
-    });
+    var selection = {queues: [queue_argument(section.vhost, section.queue)]};
+    return plan_steps(section, [restore_step(path_of(chosen_backup(section)), selection)]);
 }
 
 function depth_text(depth) {
@@ -155,14 +135,6 @@ function fall_text(history, fall) {
 // ---------------------------------------------------------------------------------------------
 
 var depth_chart = {width: 600, height: 150, left: 55, right: 590, top: 14, bottom: 128, columns: 120};
-
-// The top of the scale: an even number with one significant digit, or 1.2 or 1.6 times a power of ten.
-function scale_top(highest) {
-    var unit = Math.pow(10, Math.max(0, Math.floor(Math.log10(Math.max(1, highest))) - 1));
-    return unit * [2, 4, 6, 8, 10, 12, 16, 20, 30, 40, 60, 80, 100].find(function(factor) {
-        return unit * factor >= highest;
-    });
-}
 
 // A column for each backup, and one for now. Of many backups, a column shows the deepest of several.
 function depth_chart_of(history, chosen) {
@@ -209,15 +181,11 @@ function listen_to_queue_page() {
             add_queue_section();
         }
     }).observe(document.body, {childList: true, subtree: true});
-    window.addEventListener('hashchange', function() {
-        if (!is_queue_section(page) || is_shown(page)) return;
-        page.leaving.abort();
-        page = undefined;
-    });
     // A purge, for one. The management UI has done it when this event has been handled.
     document.addEventListener('submit', function() {
         if (!is_queue_section(page)) return;
-        page.history = undefined;
+        page.changes++;
+        forget_plan(page);
         setTimeout(refresh, 0);
     }, true);
     $(document).on('change', '#hb-backup', function() {

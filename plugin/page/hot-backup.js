@@ -7,6 +7,15 @@ dispatcher_add(function(sammy) {
     sammy.get('#/hot-backup', function() {
         open_list();
     });
+    sammy.get('#/hot-backup/search', function() {
+        open_search();
+    });
+    sammy.get('#/hot-backup/settings', function() {
+        open_settings();
+    });
+    sammy.get('#/hot-backup/settings/:name', function() {
+        open_settings(this.params.name);
+    });
     sammy.get('#/hot-backup/backups/:id', function() {
         open_backup(this.params.id);
     });
@@ -34,7 +43,7 @@ NAVIGATION['Admin'][0]['Backups'] = ['#/hot-backup', 'administrator'];
 function offer_template(name) {
     var full_name = 'hot-backup-' + name;
     function draw() {
-        return templates[name](page.view);
+        return templates[name](page);
     }
     window.COMPILED_TEMPLATES = window.COMPILED_TEMPLATES || {};
     window.COMPILED_TEMPLATES[full_name] = draw;
@@ -51,7 +60,9 @@ function load_stylesheet() {
     document.head.appendChild(link);
 }
 
-['list', 'backup', 'restore', 'messages'].forEach(offer_template);
+['list', 'backup', 'restore', 'messages', 'search', 'settings', 'forbidden'].forEach(offer_template);
+// The UI throws if it reports a failed or aborted request before any has succeeded. This script's did.
+last_successful_connect = last_successful_connect || new Date();
 load_stylesheet();
 listen();
-setInterval(tick, 1000);
+setInterval(tick, tick_interval);

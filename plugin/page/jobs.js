@@ -36,37 +36,17 @@ function effect_text(effect) {
             degraded: 'complete, with fewer members'}[effect] || effect;
 }
 
-function space_text(backups) {
-    return backups > 1000 ? 'more than 1,000 more backups' :
-        fmt_plural(backups, 'more backup', 'more backups');
+// The running jobs that a page shows. A frequent schedule nearly always has one, which is shown only if it lasts.
+function followed_jobs(view) {
+    var status = view.jobs && view.status.ok ? view.status.body : {running: []};
+    return status.running.filter(function(job) {
+        return job.user !== 'schedule' || view.beat_at - Date.parse(job.requested) > 3000;
+    });
 }
 
-// In the schedule's time zone, whose offset comes with the settings.
-function next_backup_text(next, settings) {
-    var runs = settings.ok ? settings.body.next_runs_local.schedule : [];
-    return fmt_run_at(next, runs.length > 0 ? written_offset(runs[0]) : browser_offset(next));
-}
-
-// How the node stands with its backups, in sentences.
-function standing_text(status, settings) {
-    var last = status.last_success;
-    var next = status.schedule.next_backup;
-    var space = status.repository;
-    return [
-        last ? 'The newest backup is ' + fmt_age(seconds_since(last.instant)) + ' old.' :
-            space.error && !awaits_first_backup(space.error) ? '' : 'There are no backups yet.',
-        last && missing_nodes_text(last) ? 'It lacks ' + missing_nodes_text(last) + '.' : '',
-        next ? 'The next backup is scheduled for ' + next_backup_text(next, settings) + '.' :
-            status.schedule.suspended ? 'The schedule is suspended until the standby is promoted.' :
-            'No backup is scheduled.',
-        last_copy_text(status),
-        is_number(space.free_bytes) ? fmt_size(space.free_bytes) + ' of ' +
-            fmt_size(space.total_bytes) + ' free' +
-            (is_number(status.backups_left) ? ', enough for ' +
-                space_text(status.backups_left) : '') + '.' : '',
-        space.encrypted ? 'The repository is encrypted.' :
-            space.encrypted === false ? 'The repository is not encrypted.' : ''
-    ].filter(Boolean).join(' ');
+// For a cluster backup, the longest of a node.
+function pause_of(backup) {
+    return (backup.cut || backup.stop || {}).pause_us;
 }
 
 function duration_of(job) {
@@ -74,6 +54,7 @@ function duration_of(job) {
 }
 
 function status_colour(job) {
+    if (job.state === 'done' && ((job.result || {}).warnings || []).length > 0) return 'yellow';
     return {done: 'green', failed: 'red', cancelled: 'grey'}[job.state] || 'yellow';
 }
 
@@ -142,6 +123,9 @@ function outcome_text(job, backups) {
         return made && made.cut ?
             'The node was paused for ' + fmt_pause(made.cut.pause_us) + '.' : '';
     case 'verify':
+        if (result.whole && result.partial) {
+            return 'Incremental: read ' + fmt_size(result.bytes) + ' and found no corruption. The rest was verified earlier.';
+        }
         return result.whole ? 'Verified ' + fmt_plural(result.files, 'file', 'files') + ' (' +
             fmt_size(result.bytes) + '): no corruption found.' : '';
     case 'drill':

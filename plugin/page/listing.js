@@ -4,10 +4,10 @@
 // The management UI's own controls have handlers within the markup, which a strict content security
 // policy forbids, and there may be one list to a page.
 
-// `sort`: the column it is sorted by at first, the largest value on top.
-function make_listing(name, path, sort) {
-    return {name: name, path: path, sort: sort, reverse: true,
-            page: 1, page_size: 100, filter: '', regex: false};
+// `sort`: the column it is sorted by at first, the largest value on top. `query` has further filters.
+function make_listing(name, path, sort, page_size) {
+    return {name: name, path: path, sort: sort, reverse: true, query: {},
+            page: 1, page_size: page_size, filter: '', regex: false};
 }
 
 // The browser's UTC offset at the date in a filter, or else now.
@@ -25,34 +25,21 @@ function listing_path(listing) {
         parameters.use_regex = listing.regex;
         if (listing.has_times) parameters.utc_offset = filter_offset(listing.filter);
     }
-    return listing.path + '?' + Object.keys(parameters).map(function(key) {
-        return key + '=' + encodeURIComponent(parameters[key]);
-    }).join('&');
+    return listing.path + '?' + query_of(Object.assign(parameters, listing.query));
 }
 
-// A page that is not there any more, since something was deleted or filtered, is no error.
-function load_listing(listing) {
-    return request('GET', listing_path(listing)).then(function(answer) {
-        if (answer.status === 400 && listing.page > 1) {
-            listing.page = 1;
-            return load_listing(listing);
-        }
-        return answer;
-    });
+// As `need`. If its page no longer exists because items were deleted, the first page is shown.
+function need_listing(view, name, version) {
+    var listing = view.listings[name];
+    if (view[name] && view[name].status === 400 && listing.page > 1) {
+        listing.page = 1;
+        forget(view, name);
+    }
+    need(view, name, listing_path(listing), version);
 }
 
-// Loads a listing into list[name] without making the page wait, and again only when another part of
-// it is wanted or `version` has changed.
-function load_in_background(list, name, version) {
-    var listing = list.listings[name];
-    var wanted = JSON.stringify([listing_path(listing), version]);
-    if (listing.requested === wanted) return;
-    listing.requested = wanted;
-    load_listing(listing).then(function(answer) {
-        if (listing.requested !== wanted) return;
-        list[name] = answer;
-        if (is_shown(list)) refresh();
-    });
+function is_filtered(listing) {
+    return listing.filter !== '' || query_of(listing.query) !== '';
 }
 
 // Nothing to list, and not because of a filter.

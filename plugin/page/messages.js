@@ -1,7 +1,7 @@
 // The page that looks into a queue of a backup, and restores some of its messages.
 
 function open_messages(id, vhost, queue) {
-    open_page('messages', {id: id, vhost: vhost, queue: queue, filter: {}, ticked: []}, load_messages);
+    open_page('messages', {id: id, vhost: vhost, queue: queue, filter: {}, ticked: [], answer: pending}, need_status);
     if (user_administrator) ask_for_messages(page, question_from(page, 1));
 }
 
@@ -9,30 +9,17 @@ function question_from(look, from) {
     return Object.assign({queue: queue_argument(look.vhost, look.queue), from: from}, look.filter);
 }
 
-function load_messages(look) {
-    var paths = {status: '/status'};
-    if (look.job) paths.job = '/jobs/' + look.job;
-    return get_all(paths).then(function(answers) {
-        return with_status(answers.status, {
-            id: look.id, vhost: look.vhost, queue: look.queue, question: look.question,
-            answer: look.answer, ticked: look.ticked,
-            plan: look.plan, selection: look.selection, target: look.target, job: answers.job,
-            source: look.source, duplicates: look.duplicates, evict: look.evict
-        });
-    });
-}
-
 // The broker answers with 202, after some seconds each time, while it boots a sandbox for the queue.
 function ask_for_messages(look, question) {
     look.question = question;
-    look.answer = undefined;
-    request('POST', path_of(look.id, '/messages'), question).then(function(answer) {
+    look.answer = pending;
+    request('POST', path_of(look.id, '/messages'), question, look.leaving.signal).then(function(answer) {
         if (!is_shown(look) || look.question !== question) return;
         if (answer.status === 202) {
             ask_for_messages(look, question);
         } else {
             look.answer = answer;
-            refresh();
+            update_page(look);
         }
     });
 }
@@ -45,20 +32,27 @@ function look_from(look, from) {
         return;
     }
     if (!from) look.filter = read_filter();
+    if (!from && look.planner === plan_found) forget_plan(look);
     ask_for_messages(look, question_from(look, Number(first)));
 }
 
-function plan_ticked(look) {
-    if (look.ticked.length > 0) return plan_messages(look, {messages: look.ticked.join(',')});
-    show_error({message: 'no messages selected', hint: 'Select the messages to restore.'});
-    return undefined;
+// `ticked` has message numbers here, and indexes of hits on the search page.
+function plan_ticked(view, options) {
+    if (view.ticked.length === 0) return show_error({message: 'no messages selected', hint: 'Select the messages to restore.'});
+    view.planner = plan_ticked;
+    return view.hits ? plan_hits(view, options) : plan_messages(view, {messages: view.ticked.join(',')}, options);
 }
 
-function plan_messages(look, selection) {
+function plan_found(look, options) {
+    look.planner = plan_found;
+    return plan_messages(look, Object.assign({}, look.filter), options);
+}
+
+function plan_messages(look, selection, options) {
     selection.queues = [look.question.queue];
     var name = document.getElementById('hb-messages-as').value;
     if (name !== '') selection.as = name;
-    return plan_selection(look, selection);
+    return plan_steps(look, [restore_step(path_of(look.id), selection)], options);
 }
 
 // Of a body, an exchange or a routing key, which need not be UTF-8.
@@ -105,20 +99,16 @@ function properties_text(properties) {
 }
 
 function listen_to_messages() {
-    $(document).on('change', '#main [data-message]', function() {
-        var number = Number(this.getAttribute('data-message'));
-        page.ticked = page.ticked.filter(function(other) { return other !== number; });
-        if (this.checked) page.ticked.push(number);
-        page.ticked.sort(function(left, right) { return left - right; });
+    $(document).on('change', '#main [data-message], #hb-tick-all', function() {
+        var boxes = $('#main [data-message]');
+        if (this.id === 'hb-tick-all') boxes.prop('checked', this.checked);
+        var ticked = new Set(page.ticked);
+        boxes.each(function() { ticked[this.checked ? 'add' : 'delete'](Number(this.getAttribute('data-message'))); });
+        page.ticked = Array.from(ticked).sort(function(left, right) { return left - right; });
         forget_plan(page);
-        refresh();
+        update_page(page);
     });
     $(document).on('input', '#hb-messages-as', function() {
-        if (!page.plan) return;
-        forget_plan(page);
-        refresh();
-    });
-    $(document).on('keydown', 'input[data-filter], #hb-from', function(event) {
-        if (event.key === 'Enter') $('#hb-look, [data-action=plan_replay]')[0].click();
+        plan_again(page, page.planner);
     });
 }

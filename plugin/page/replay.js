@@ -1,5 +1,5 @@
 // Replay from the message log, in the section on a queue's page. A replay is a restore whose
-// selection has times instead of a backup, so it shares the dry run and the job of restoring.js.
+// selection has times instead of a backup, so it shares the dry run and the job of plan.js.
 
 function is_replay(selection) {
     return Boolean(selection && (selection.since || selection.as_of));
@@ -10,29 +10,24 @@ function is_quorum_queue(history) {
     return Boolean(newest) && newest.type === 'quorum';
 }
 
-// The times of the form, as the API takes them; undefined after a complaint.
+// The times of the form, as the API takes them; undefined if one is missing.
 function read_replay_times() {
-    var keys = $('#hb-replay [value=instant]').prop('checked') ? ['as_of'] : ['since', 'until'];
-    var times = {};
-    var valid = keys.every(function(key) {
-        var field = document.getElementById('hb-replay-' + key);
-        // A half-filled field has no value either, and must not mean "now".
-        if (key === 'until' && field.value === '' && !field.validity.badInput) return true;
-        times[key] = new Date(field.value).toJSON();
-        return times[key] !== null;
-    });
-    if (valid) return times;
-    show_error({message: 'a time is missing or incomplete', hint: 'Enter a date and a time.'});
-    return undefined;
+    var times = $('#hb-replay [value=instant]').prop('checked') ? {as_of: read_time('hb-replay-as_of')} :
+        {since: read_time('hb-replay-since'), until: read_time('hb-replay-until')};
+    return is_replay(times) && times.until !== null ? times : undefined;
 }
 
-function plan_replay(section) {
+function plan_replay(section, options) {
     var times = read_replay_times();
-    if (!times) return undefined;
+    if (!times) return show_error(incomplete_time);
     var selection = Object.assign({queues: [queue_argument(section.vhost, section.queue)]}, times, read_filter());
     var target = document.getElementById('hb-replay-as').value;
     if (target !== '') selection.as = target;
-    return plan_selection(section, selection);
+    return plan_steps(section, [restore_step(path_of('latest'), selection)], options);
+}
+
+function shows_replay(section) {
+    return Boolean(section.restore) && is_replay(section.restore.steps[0].selection);
 }
 
 // Made from the request, which "Replay now" repeats.
@@ -52,7 +47,8 @@ function listen_to_replay() {
     $(document).on('input', '#hb-replay input, #hb-replay textarea', function() {
         if (this.name === 'hb-replay-mode') $('#hb-replay').attr('data-mode', this.value);
         page.edited = true;
-        forget_plan(page);
-        refresh();
+        if (!shows_replay(page) || !read_replay_times()) forget_plan(page);
+        plan_again(page, plan_replay);
+        update_page(page);
     });
 }

@@ -50,18 +50,17 @@ function path_of(id, rest) {
     return '/backups/' + encodeURIComponent(id) + (rest || '');
 }
 
-// All of them at once: {name: answer} for {name: path}.
-function get_all(paths) {
-    var names = Object.keys(paths);
-    return Promise.all(names.map(function(name) {
-        return request('GET', paths[name]);
-    })).then(function(answers) {
-        var result = {};
-        names.forEach(function(name, index) {
-            result[name] = answers[index];
-        });
-        return result;
-    });
+// Omits undefined values.
+function query_of(parameters) {
+    return Object.keys(parameters).filter(function(key) { return parameters[key] !== undefined; }).map(function(key) {
+        return key + '=' + encodeURIComponent(parameters[key]);
+    }).join('&');
+}
+
+// A list comes alone, or as a page of one.
+function items_of(answer) {
+    if (!answer || !answer.ok) return [];
+    return Array.isArray(answer.body) ? answer.body : answer.body.items || [];
 }
 
 // In the management UI's own popup.

@@ -16,7 +16,7 @@ function track_section(heading) {
     var name = heading.parentNode.getAttribute('data-opens');
     if (!name || Boolean(page.opened[name]) === is_open(heading)) return;
     page.opened[name] = is_open(heading);
-    if (page.opened[name]) refresh();
+    if (page.opened[name]) update_page(page);
 }
 
 // The UI remembers which were open.

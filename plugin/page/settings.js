@@ -3,8 +3,32 @@
 // Only what the user has changed is sent: others may change settings, too. What the form shows comes
 // from the broker again and again; a field that was touched is left alone.
 
-// For how long one pauses when a word is written, in milliseconds.
-var typing_pause = 300;
+// `focus` names the setting that the user has come for.
+function open_settings(focus) {
+    open_page('settings', {focus: focus, checks: 0, draw: redraw_settings}, load_settings);
+}
+
+function load_settings(view) {
+    need_status(view);
+    need(view, 'current', '/settings', view.round);
+    // A failed refresh must not remove the form with its unsaved changes.
+    if (view.current.ok || !view.settings || !view.settings.ok) view.settings = view.current;
+}
+
+function redraw_settings(view) {
+    redraw_page(view);
+    if (!view.settings.ok) return;
+    fill_settings(view.settings);
+    focus_setting(view.focus);
+    view.focus = undefined;
+}
+
+function focus_setting(name) {
+    var field = setting_fields().find(function(one) { return one.name === name; });
+    if (!field) return;
+    field.focus({preventScroll: true});
+    field.scrollIntoView({block: 'center'});
+}
 
 function setting_of(settings, name) {
     return settings.filter(function(setting) { return setting.name === name; })[0];
@@ -19,13 +43,13 @@ function configured_text(setting) {
     var units = {keep_last: 'backups', keep_hourly: 'hours', keep_daily: 'days',
                  keep_weekly: 'weeks', keep_monthly: 'months', keep_yearly: 'years'};
     var unit = units[setting.name.replace(/^.*retention\./, '')];
-    return (setting_text(setting.default) || 'none') + (unit ? ' ' + unit : '');
+    return (setting_text(setting.default) || 'none') + (unit && setting.default ? ' ' + unit : '');
 }
 
 // What this page may not change, where it is set.
 function settings_of_files(settings) {
     return settings.filter(function(setting) {
-        return !setting.settable && setting.source !== 'default';
+        return !setting.settable && setting.source !== 'default' && !/^notify\./.test(setting.name);
     });
 }
 
@@ -37,9 +61,7 @@ function is_touched(field) {
     return field.hb_shown !== undefined && field.value !== field.hb_shown;
 }
 
-function fill_settings(drawn) {
-    var answer = drawn.view && drawn.view.settings;
-    if (!answer || !answer.ok) return;
+function fill_settings(answer) {
     setting_fields().forEach(function(field) {
         var setting = setting_of(answer.body.settings, field.name);
         if (is_touched(field)) return;
@@ -59,47 +81,52 @@ function wanted_value(setting, text) {
 function changed_settings() {
     var changed = {};
     setting_fields().filter(is_touched).forEach(function(field) {
-        var setting = setting_of(page.view.settings.body.settings, field.name);
+        var setting = setting_of(page.settings.body.settings, field.name);
         changed[field.name] = wanted_value(setting, field.value.trim());
     });
     return changed;
 }
 
-// Answers that are overtaken by another question are dropped.
-function check_settings() {
+// With `test`, the broker also writes to a changed repository or destination. Resolves to undefined
+// if the form has changed meanwhile.
+function check_settings(view, test) {
     var changed = changed_settings();
-    var number = page.checks = (page.checks || 0) + 1;
-    return request('POST', '/settings/check', changed).then(function(answer) {
-        if (!is_shown(page) || page.checks !== number || !page.view) return;
-        page.checked = Object.keys(changed).length > 0 && answer.ok ? answer.body : undefined;
-        page.view.checked = page.checked;
-        redraw_page(page);
+    var number = ++view.checks;
+    return request('POST', '/settings/check' + (test ? '?test=true' : ''), changed).then(function(answer) {
+        if (!is_shown(view) || view.checks !== number) return undefined;
+        view.checked = Object.keys(changed).length > 0 && answer.ok ? answer.body : undefined;
+        update_page(view);
+        return answer;
     });
 }
 
-function put_settings(changed, notice) {
-    page.settings_notice = undefined;
+function put_settings(view, changed, notice) {
     return send('PUT', '/settings', changed).then(function(answer) {
+        view.notice = answer.ok ? notice : undefined;
         if (!answer.ok) return;
-        forget_changes();
-        page.settings_notice = notice;
+        view.checks++;
+        view.checked = undefined;
+        view.settings = answer;
+        forget(view, 'current');
+        setting_fields().forEach(function(field) { field.hb_shown = field.value; });
     });
 }
 
-// What is shown next is what the broker has.
-function forget_changes() {
-    page.checks = (page.checks || 0) + 1;
-    page.checked = undefined;
-    setting_fields().forEach(function(field) {
-        field.hb_shown = field.value;
-    });
-}
-
-function save_settings() {
+function save_settings(view) {
     var changed = changed_settings();
-    if (Object.keys(changed).length > 0) return put_settings(changed, 'Settings saved.');
-    page.settings_notice = 'No changes to save.';
-    return undefined;
+    view.notice = 'No changes to save.';
+    if (Object.keys(changed).length === 0) return undefined;
+    clearTimeout(view.typing);
+    view.notice = 'Testing...';
+    update_page(view);
+    return check_settings(view, true).then(function(answer) {
+        view.notice = 'Nothing was saved.';
+        if (!answer) return undefined;
+        if (!answer.ok) return show_error(answer.error);
+        if (answer.body.problems.length > 0) return focus_setting(answer.body.problems[0].name);
+        return put_settings(view, changed, 'Settings saved.' +
+                            ((answer.body.tested || []).length > 0 ? ' The storage passed the write test.' : ''));
+    });
 }
 
 // Features that are on as long as one of their settings has a value.
@@ -135,12 +162,12 @@ function is_overridden(setting) {
 
 function reset_settings() {
     var changed = {};
-    var settings = page.view.settings.body.settings;
+    var settings = page.settings.body.settings;
     settings.filter(is_overridden).forEach(function(setting) {
         changed[setting.name] = null;
     });
     return confirm(reset_question(settings)) ?
-        put_settings(changed, 'Settings reset to the config file values.') : undefined;
+        put_settings(page, changed, 'Settings reset to the config file values.') : undefined;
 }
 
 // What is wrong with a field's value, as it is typed or as it is.
@@ -162,18 +189,25 @@ function next_runs_of(view, name) {
     return (view.checked || view.settings.body).next_runs_local[name] || [];
 }
 
+// A duration in words, as it is typed or as it is: `6m` is minutes here, and months in other tools.
+function period_text(view, setting) {
+    var period = view.checked ? (view.checked.periods || {})[setting.name] : setting.period;
+    if (!period || problem_of(view, setting.name)) return '';
+    if (setting.name === 'max_pause') return setting.name in changed_settings() ? 'At most ' + period + '.' : '';
+    return 'Keeps all ' + (/^copy_to/.test(setting.name) ? 'copies' : /^message_log/.test(setting.name) ?
+        'logged messages' : 'backups') + ' from the last ' + period + '.';
+}
+
 // Suggestions for the time zone field. The broker decides which names are valid.
 function zone_names() {
     var known = Intl.supportedValuesOf ? Intl.supportedValuesOf('timeZone') : [];
-    return Array.from(new Set(['local', 'UTC'].concat(known)));
+    return unique(['local', 'UTC'].concat(known));
 }
 
 function listen_to_settings() {
-    var timeout;
     $(document).on('input', '#hb-settings [name]', function() {
-        page.settings_notice = undefined;
-        if (page.view) page.view.settings_notice = undefined;
-        clearTimeout(timeout);
-        timeout = setTimeout(check_settings, typing_pause);
+        page.notice = undefined;
+        page.checks++;
+        after_typing(page, check_settings);
     });
 }

@@ -1,198 +1,95 @@
-// Many backups: by days, in them by hours, in them each one, and the one that shows a moment.
-//
-// The broker says of all of them at once what a group and the chart need, and only when that has
-// changed. The rows of an hour are asked for when it is open.
+// The filters that the timeline and the list of backups share, and the selected point in time.
 
-// With fewer there are rows and no groups, and a day with fewer has no hours.
-var fewest_grouped = 60;
-var fewest_in_hours = 12;
-// Older ones are shown when somebody wants them.
-var days_at_first = 31;
-// A timeline of so many backups is loaded again only after so many milliseconds, or after a user
-// has done something: a schedule may change it every few seconds.
-var long_timeline = 2000;
-var long_timeline_age = 60000;
-// The broker's largest page.
-var most_rows = 500;
+// In hours; 0 is unlimited.
+var timeline_ranges = {'Last hour': 1, 'Last day': 24, 'Last week': 168, 'All': 0};
 
-function expire_timeline() {
-    if (page && page.timeline) page.timeline.good_until = 0;
+function load_timeline(view, version) {
+    var filters = view.listings.backups.query;
+    need(view, 'timeline', '/timeline?' + query_of(Object.assign({buckets: chart_size.buckets}, filters)), version);
+    if (!view.moment) return;
+    if (!view.typing) need(view, 'earlier', '/backups?' + query_of({until: view.moment, page: 1, page_size: 50}));
+    var backup = backup_at_moment(view);
+    if (!backup) return;
+    view.listings.contents.path = path_of(backup.backup, '/queues');
+    need_listing(view, 'contents');
 }
 
-// Whether a job of a user has ended that the timeline may not show.
-function is_news_to(timeline) {
-    return function(job) {
-        if (job.user === 'schedule' || !is_over(job) || job.id in timeline.seen) return false;
-        timeline.seen[job.id] = true;
-        return true;
-    };
+// Another node's backups count only where this node has none.
+function backup_at_moment(view) {
+    var readable = items_of(view.earlier).filter(function(backup) { return !backup.unreadable; });
+    return readable.find(function(backup) { return !/^(other_node|concurrent_timeline)$/.test(backup.relation); }) ||
+        readable[0];
 }
 
-// Keeps it in `list.timeline`: {ok, error, backups}, the newest first.
-function load_timeline(list) {
-    var known = list.timeline || {stamp: '', backups: [], days: [], seen: {}};
-    if (Date.now() < known.good_until) return Promise.resolve(known);
-    return request('GET', '/timeline?unless=' + encodeURIComponent(known.stamp)).then(function(answer) {
-        if (answer.ok && answer.body.changed) {
-            known = {stamp: answer.body.stamp, backups: answer.body.backups,
-                     days: days_of(answer.body.backups), seen: known.seen,
-                     good_until: answer.body.backups.length < long_timeline ? 0 :
-                         Date.now() + long_timeline_age};
-            list.rows = {};
-        }
-        list.timeline = known;
-        return known;
-    });
+function relation_text(backup) {
+    return {other_node: 'belongs to another node', other_identity: 'has a different data identity than this node',
+            other_timeline: 'is on another timeline than this node',
+            concurrent_timeline: 'is on another timeline than this node'}[backup.relation];
 }
 
-// Sorted otherwise or filtered they are one list, in pages.
-function is_grouped(list) {
-    var listing = list.listings.backups;
-    return list.timeline.backups.length >= fewest_grouped && listing.filter === '' &&
-        listing.sort === 'instant' && listing.reverse;
+// The filter of the queues is kept, to follow one queue through time.
+function select_moment(view, time) {
+    view.moment = time;
+    view.earlier = pending;
+    view.listings.contents = view.listings.contents || make_listing('contents', undefined, 'messages', 10);
+    forget(view, 'earlier');
+    forget(view, 'contents');
+    // Rounded up, because the field has whole seconds and must find the same backup.
+    write_time('hb-moment', time && Math.ceil(Date.parse(time) / 1000) * 1000);
 }
 
-// Groups that follow from the beginning of each backup's local time, in the order of the backups.
-function groups_of(backups, length) {
-    var groups = {};
-    backups.forEach(function(backup) {
-        var key = backup.local.slice(0, length);
-        (groups[key] = groups[key] || []).push(backup);
-    });
-    return Object.keys(groups).map(function(key) {
-        return make_group(key, groups[key]);
-    });
-}
-
-function make_group(key, backups) {
-    return {
-        key: key, backups: backups,
-        from: backups[backups.length - 1].backup, to: backups[0].backup,
-        most_bytes: largest(backups.map(function(backup) { return backup.bytes; })),
-        longest: largest(backups.map(pause_of)),
-        damaged: backups.filter(function(backup) { return backup.verified === 'damaged'; }).length
-    };
-}
-
-function days_of(backups) {
-    backups.forEach(function(backup) { backup.local = fmt_time(backup.instant); });
-    var days = groups_of(backups, '2026-12-18'.length).map(function(day) {
-        day.hours = day.backups.length < fewest_in_hours ? [] :
-            groups_of(day.backups, '2026-12-18 14'.length);
-        return day;
-    });
-    // Newer ones that cannot be read have no instant: they stand on top.
-    days.slice(0, 1).forEach(function(day) {
-        [day].concat(day.hours.slice(0, 1)).forEach(function(group) { group.to = '9'; });
-    });
-    return days;
-}
-
-// The newest are open until somebody closes them.
-function is_group_open(list, group, index) {
-    var open = (list.open || {})[group.key];
-    return open === undefined ? index === 0 : open;
-}
-
-// The groups as they are to be drawn: {days, more}, with the rows of those that are open.
-function load_groups(list) {
-    var days = list.timeline.days;
-    var shown = list.all_days ? days : days.slice(0, days_at_first);
-    return Promise.all(shown.map(function(day, index) {
-        return load_group(list, day, is_group_open(list, day, index), index === 0);
-    })).then(function(groups) {
-        return {days: groups, more: days.length - shown.length};
-    });
-}
-
-function load_group(list, group, open, newest) {
-    var drawn = {group: group, open: open, hours: [], rows: []};
-    if (!open) return Promise.resolve(drawn);
-    if (!group.hours || group.hours.length === 0) {
-        return load_rows(list, group).then(function(rows) {
-            return Object.assign(drawn, {rows: rows});
-        });
+function find_moment(view) {
+    var time = read_time('hb-moment');
+    if (time) {
+        hide_popup_warn();
+        select_moment(view, time);
+    } else {
+        show_error({message: 'no point in time given', hint: 'Enter a date and a time, or click the timeline.'});
     }
-    return Promise.all(group.hours.map(function(hour, index) {
-        var state = (list.open || {})[hour.key];
-        return load_group(list, hour, state === undefined ? newest && index === 0 : state, false);
-    })).then(function(hours) {
-        return Object.assign(drawn, {hours: hours});
+}
+
+function read_filters(view) {
+    Object.assign(view.listings.backups, {page: 1, query: {
+        since: read_time('hb-since') || undefined, until: read_time('hb-until') || undefined,
+        tag: document.getElementById('hb-tag').value.trim() || undefined
+    }});
+}
+
+function set_range(view, since, until) {
+    write_time('hb-since', since);
+    write_time('hb-until', until);
+    read_filters(view);
+}
+
+// To a tenth of the period, around the selected time.
+function zoom_in(view) {
+    if (!view.timeline.ok) return;
+    var reach = Math.max(5000, (Date.parse(view.timeline.body.until) - Date.parse(view.timeline.body.since)) / 20);
+    set_range(view, Date.parse(view.moment) - reach, Date.parse(view.moment) + reach);
+}
+
+// The keys of a slider. A key that is held down loads only the backup at which it stops.
+function step_timeline(view, event) {
+    var buckets = view.timeline.body.buckets;
+    var steps = {ArrowLeft: -1, ArrowDown: -1, ArrowRight: 1, ArrowUp: 1, PageDown: -10, PageUp: 10,
+                 Home: -Infinity, End: Infinity}[event.key];
+    if (!steps || event.altKey || event.metaKey) return;
+    event.preventDefault();
+    var from = view.moment ? bucket_at(view.timeline.body, view.moment) : buckets.length;
+    select_moment(view, buckets[Math.max(0, Math.min(buckets.length - 1, from + steps))].instant);
+    after_typing(view, read_filters);
+    update_page(view);
+}
+
+function listen_to_timeline() {
+    $(document).on('keydown', '#hb-chart', function(event) {
+        step_timeline(page, event.originalEvent);
     });
-}
-
-// What is learnt of a backup later changes the timeline, and so the rows are asked for again.
-function load_rows(list, group) {
-    if (list.rows[group.key]) return Promise.resolve(list.rows[group.key]);
-    var rows = list.rows;
-    var pages = Array.from({length: Math.ceil(group.backups.length / most_rows)}, function(_, index) {
-        return request('GET', '/backups?page=' + (index + 1) + '&page_size=' + most_rows +
-                              '&from=' + group.from + '&to=' + group.to);
+    $(document).on('input', '#hb-range input', function() {
+        after_typing(page, read_filters);
     });
-    return Promise.all(pages).then(function(answers) {
-        var items = answers.flatMap(items_of).filter(function(backup) {
-            return backup.unreadable || fmt_time(backup.instant).indexOf(group.key) === 0;
-        });
-        if (answers.every(function(answer) { return answer.ok; })) rows[group.key] = items;
-        return items;
+    $(document).on('change', '#hb-metric', function() {
+        page.metric = this.value;
+        update_page(page);
     });
-}
-
-function group_text(group) {
-    return fmt_plural(group.backups.length, 'backup', 'backups') + ', up to ' +
-        fmt_size(group.most_bytes) + (group.longest > 0 ? ', pause up to ' + fmt_pause(group.longest) : '') +
-        (group.damaged > 0 ? ', ' + fmt_count(group.damaged) + ' corrupt' : '');
-}
-
-// "Fri 2026-12-18", "14:00 UTC+01:00".
-function group_title(group) {
-    return group.key.length === 10 ? fmt_day(group.key) :
-        group.key.slice(11) + ':00 ' + fmt_offset(browser_offset(group.backups[0].instant));
-}
-
-// ---------------------------------------------------------------------------------------------
-
-// The last one whose instant is not after the moment; undefined: there is none.
-function backup_at(backups, moment) {
-    return backups.reduce(function(found, backup) {
-        var instant = new Date(backup.instant);
-        return instant <= moment && (!found || instant > new Date(found.instant)) ? backup : found;
-    }, undefined);
-}
-
-// Shows it with its queues, below the field.
-function find_moment(list) {
-    var text = document.getElementById('hb-moment').value;
-    var moment = new Date(text);
-    if (text === '' || isNaN(moment)) {
-        show_error({message: 'no point in time given', hint: 'Enter a date and a time.'});
-        return;
-    }
-    // Another node's backups count only where this one has none.
-    var own = list.timeline.backups.filter(function(one) {
-        return one.foreign !== 'node' && one.foreign !== 'concurrent_timeline';
-    });
-    var backup = backup_at(own.length > 0 ? own : list.timeline.backups, moment);
-    if (!backup) {
-        show_error({message: 'no backup was taken at or before ' + fmt_time(moment)});
-        return;
-    }
-    hide_popup_warn();
-    list.moment = {backup: backup, before: (moment - new Date(backup.instant)) / 1000};
-    list.listings.then = Object.assign(
-        make_listing('then', path_of(backup.backup, '/queues'), 'messages'), {page_size: 10});
-}
-
-// Who comes from there has chosen the moment and the queue: what would happen is asked for at once.
-var plan_at_once = false;
-
-function restore_then(button) {
-    plan_at_once = true;
-    location.hash = button.getAttribute('data-hash');
-}
-
-function plan_if_chosen(restore) {
-    var wanted = plan_at_once;
-    plan_at_once = false;
-    if (wanted && is_shown(restore)) document.querySelector('#main [data-action=plan]').click();
 }

@@ -4,7 +4,16 @@
 
 -behaviour(application).
 
--export([start/2, prep_stop/1, stop/1]).
+-export([unload_other_version/0, start/2, prep_stop/1, stop/1]).
+
+-spec unload_other_version() -> ok.
+%% The directory of a disabled version stays in the code path, so a call from another node loads its
+%% module again. This runs once the directory of this version is in front of it.
+unload_other_version() ->
+    _ = [code:soft_purge(Module) andalso code:delete(Module)
+         || {Module, _} <- code:all_loaded(), lists:prefix("rabbit_hot_backup", atom_to_list(Module)),
+            lists:member(code:module_status(Module), [modified, removed])],
+    ok.
 
 -spec start(application:start_type(), term()) -> {ok, pid()} | {error, term()}.
 %% Loads all modules at once: an operation is known by its name only if the atom exists, and the

@@ -18,6 +18,7 @@ add_executable(bench
     latency.cpp
     message_log.cpp
     metadata.cpp
+    page.cpp
     pause.cpp
     plan.cpp
     readers.cpp

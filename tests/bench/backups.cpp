@@ -9,7 +9,6 @@
 #include "tests/bench/statistics.hpp"
 #include "tests/bench/steps.hpp"
 #include "tests/harness/cli.hpp"
-#include "tests/harness/http_client.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <CLI/CLI.hpp>
@@ -19,7 +18,6 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
-#include <thread>
 #include <vector>
 
 namespace backups_bench {
@@ -152,45 +150,6 @@ void measure_create(const harness::Broker& broker, const fs::path& repository,
     tell("create in this one", bench::median(among_all));
 }
 
-// What the page asks for its first view.
-void measure_page(const harness::Broker& broker, const fs::path& repository,
-                  const Options& options) {
-    broker.eval("application:set_env(rabbitmq_hot_backup, repository, \"" + repository.string() +
-                "\").");
-    // What changed within a minute of the last change is read again: by a schedule one backup,
-    // here hundreds.
-    std::this_thread::sleep_for(std::chrono::minutes(1));
-    time_command(repository, {"delete", "latest"});
-    const auto get = [&](const std::vector<std::string>& paths) {
-        const auto begin = Clock::now();
-        for (const auto& path : paths) {
-            const auto answer = harness::HttpClient(broker.management_port())
-                                    .request("GET", "/api/hot-backup/" + path);
-            if (answer.status != 200) {
-                throw std::runtime_error(answer.body);
-            }
-        }
-        return seconds_since(begin);
-    };
-    const auto view = [&] {
-        return get({"timeline", "status", "jobs", "settings", "backups?page=1&page_size=60",
-                    "backups?page=2&page_size=60"});
-    };
-    tell("the page, before the node has read the list", view());
-    tell("the page", median_of(options.rounds, view));
-    tell("the page after a backup", median_of(options.rounds, [&] {
-             create(broker, repository);
-             time_command(repository, {"verify", "latest"});
-             return view();
-         }));
-    const auto history = [&] { return get({"history?vhost=%2F&queue=q2"}); };
-    tell("a queue's history on the page", history());
-    tell("a queue's history on the page after a backup", median_of(options.rounds, [&] {
-             create(broker, repository);
-             return history();
-         }));
-}
-
 void write_repository(const harness::Broker& broker, const fs::path& repository,
                       const Options& options) {
     const harness::TempDir source;
@@ -242,7 +201,6 @@ void measure_backups(const Options& options) {
     if (!options.skip_periods) {
         measure_periods(broker, repository);
     }
-    measure_page(broker, repository, options);
     measure_create(broker, repository, options);
     tell("delete", median_of(options.rounds, [&] {
              return time_command(repository, {"delete", "latest"});

@@ -20,6 +20,7 @@ namespace indexes_bench { Command command; }
 namespace latency_bench { Command command; }
 namespace message_log_bench { Command command; }
 namespace metadata_bench { Command command; }
+namespace page_bench { Command command; }
 namespace pause_bench { Command command; }
 namespace plan_bench { Command command; }
 namespace readers_bench { Command command; }
@@ -43,6 +44,7 @@ int main(int argc, char** argv) {
         {"latency", latency_bench::command},
         {"message_log", message_log_bench::command},
         {"metadata", metadata_bench::command},
+        {"page", page_bench::command},
         {"pause", pause_bench::command},
         {"plan", plan_bench::command},
         {"readers", readers_bench::command},

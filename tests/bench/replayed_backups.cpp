@@ -5,6 +5,7 @@
 #include "sidecar/rabbitmq/wal_record.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/file_reader.hpp"
+#include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/stored_statistics.hpp"
 #include "sidecar/repository/write/backup_writer.hpp"
 #include "tests/rabbitmq/memory_directory.hpp"
@@ -112,6 +113,21 @@ private:
     std::string lines_after_;
 };
 
+// A backup without changes is only a manifest. Returns its ID.
+std::string repeat_backup(const Repository& repository, const std::string& original,
+                          Timestamp time) {
+    auto manifest = repository.read_manifest(original);
+    auto summary = manifest.summary();
+    summary.started = summary.finished = summary.instant = time;
+    summary.packs.clear();
+    auto id = next_backup_id(time, {});
+    const auto file = repository.file_system().new_file(repository.manifest_path(id));
+    write_manifest(file->content(), id, summary, manifest.lists(),
+                   read_uses(repository.file_system(), manifest.path(), original));
+    file->commit([] {});
+    return id;
+}
+
 // A writer lists its whole repository. So it works in one that has only the parent backup, and its
 // files are linked into the destination.
 void write_all(const Replay& replay, const fs::path& destination, const fs::path& scratch) {
@@ -119,10 +135,15 @@ void write_all(const Replay& replay, const fs::path& destination, const fs::path
     const auto all = Repository::open_or_create(posix_file_system(), destination);
     const auto staging = Repository::open_or_create(posix_file_system(), scratch);
     const Lock lock(posix_file_system(), staging.directory(), "create");
-    constexpr std::chrono::minutes interval(5);
+    const auto interval = replay.interval;
     Timestamp time = now() - interval * static_cast<int>(replay.backups);
     std::string parent;
     for (std::size_t number = 0; number < replay.backups; ++number, time += interval) {
+        const Check verified{time, 0, 1, 1, "1.0.0", ""};
+        if (number % replay.changes_every != 0) {
+            record_check(all, repeat_backup(all, parent, time), CheckKind::verified, verified);
+            continue;
+        }
         BackupWriter writer(staging, lock, time, {.compression = Compression::zstd});
         if (parent.empty()) {
             node.store_all(writer);
@@ -135,7 +156,7 @@ void write_all(const Replay& replay, const fs::path& destination, const fs::path
         fs::create_hard_link(staging.manifest_path(writer.id()), all.manifest_path(writer.id()));
         fs::remove(staging.manifest_path(parent));
         parent = writer.id();
-        record_check(all, parent, CheckKind::verified, {time, 0, 1, 1, "1.0.0", ""});
+        record_check(all, parent, CheckKind::verified, verified);
     }
 }
 

@@ -5,6 +5,7 @@
 // the first real one, a longer prefix of the second one's log, and statistics to match.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <filesystem>
 #include <string>
@@ -17,9 +18,12 @@ struct Replay {
     std::size_t backups = 0;
     std::size_t messages_per_backup = 10;
     std::size_t body_size = 1024;  // shorter log entries are not messages
+    std::chrono::seconds interval{300};
+    // Only every nth backup adds messages. The others repeat it, which is much faster to write.
+    std::size_t changes_every = 1;
 };
 
-// Creates a repository of verified backups, five minutes apart, that end at the present.
+// Creates a repository of verified backups that end at the present.
 void replay_backups(const Replay& replay, const std::filesystem::path& destination);
 
 }  // namespace bench

@@ -10,7 +10,7 @@ function(add_management_test name)
         LIBRARIES management_support)
 endfunction()
 
-add_management_test(api api_test.cpp restore_test.cpp shared_port_test.cpp)
+add_management_test(api api_test.cpp restore_test.cpp shared_port_test.cpp finding_test.cpp)
 add_management_test(cluster cluster_test.cpp all_nodes_test.cpp other_parts_test.cpp)
 add_management_test(download download_test.cpp)
 add_management_test(openapi openapi_test.cpp schema.cpp)

@@ -171,6 +171,7 @@ TEST_CASE("only administrators get in") {
         {"DELETE", "/jobs/1"},
         {"POST", "/prune"},
         {"GET", "/timeline"},
+        {"POST", "/search"},
         {"GET", "/history?queue=orders"},
         {"GET", "/deleted-queues"},
         {"GET", "/settings"},

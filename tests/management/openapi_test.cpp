@@ -199,8 +199,9 @@ TEST_CASE("every operation answers as the document says") {
                                     {.arguments = {{"x-queue-type", {std::string("stream")}}}});
         }
     }
-    // A job that failed, for the last failure.
     const auto id = make_backup(client);
+    harness::AmqpClient(broker.amqp_port()).purge_queue("orders");
+    // A job that failed, for the last failure.
     const auto failed = run_job(client, "/backups/" + id + "/restore", {{"queues", {"//nothing"}}});
     CHECK(failed["state"] == "failed");
     CHECK(mismatch(failed, document()["components"]["schemas"]["Job"], document()) == "");
@@ -218,6 +219,7 @@ TEST_CASE("every operation answers as the document says") {
     const Json orders{{"queues", {"//orders"}}, {"definitions_only", true}};
     const std::vector<Call> calls{
         {"GET", "/status", 200},
+        {"GET", "/protection", 200},
         {"POST", "/identity/acknowledge", 204},
         {"POST", "/standby/promote", 400, "", {{"dry_run", true}}},
         {"POST", "/standby/resume", 400},
@@ -227,6 +229,7 @@ TEST_CASE("every operation answers as the document says") {
         {"PUT", "/settings", 200, "", {{"schedule", "30 2 * * *"}, {"retention.keep_last", 3}}},
         {"PUT", "/settings", 400, "", {{"secrets", true}}},
         {"POST", "/settings/check", 200, "", {{"schedule", "never"}, {"max_pause", nullptr}}},
+        {"POST", "/settings/check", 200, "?test=true", {{"repository", nullptr}}},
         {"POST", "/settings/check", 400, "", Json::array()},
         {"PUT", "/settings", 200, "", {{"schedule", nullptr}, {"retention.keep_last", nullptr}}},
         {"GET", "/backups", 200},
@@ -238,6 +241,14 @@ TEST_CASE("every operation answers as the document says") {
         {"GET", "/history", 200, "?queue=orders"},
         {"GET", "/history", 200, "?vhost=none&queue=none"},
         {"GET", "/history", 400},
+        {"GET", "/history", 200, "?queue=orders&points=10"},
+        {"GET", "/timeline", 200, "?buckets=10"},
+        {"GET", "/timeline", 400, "?buckets=1001"},
+        {"GET", "/timeline", 400, "?buckets=1&since=2026-13-01T00:00:00.000000Z"},
+        {"POST", "/search", 200, "", {{"grep", "one"}}},
+        {"POST", "/search", 200, "", {{"routing_key", "#"}}},
+        {"POST", "/search", 400},
+        {"GET", "/deleted-queues", 200, "?emptied=true"},
         {"GET", "/deleted-queues", 200},
         {"GET", "/deleted-queues", 400, "?page=x"},
         {"GET", backup, 200},

@@ -1,8 +1,6 @@
 // Queue restores through each entry point: what they select, what they advise, and what they log.
-#include "tests/harness/administration.hpp"
-#include "tests/harness/amqp_client.hpp"
 #include "tests/harness/paths.hpp"
-#include "tests/management/support.hpp"
+#include "tests/management/tenant.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -25,23 +23,6 @@ harness::Result restore_queue(std::vector<std::string> arguments) {
     return managed_broker().tool("rabbitmqctl", arguments,
                                  {{"ERL_LIBS", harness::built_path("plugins")}});
 }
-
-// A client of a new vhost.
-struct Tenant : harness::AmqpClient {
-    explicit Tenant(const std::string& vhost) : AmqpClient(port_with(vhost), vhost) {}
-
-    static std::uint16_t port_with(const std::string& vhost) {
-        harness::add_vhost(managed_broker(), vhost);
-        return managed_broker().amqp_port();
-    }
-
-    void fill(const std::string& queue, const std::vector<std::string>& bodies) {
-        declare_queue(queue);
-        for (const auto& body : bodies) {
-            publish("", queue, body);
-        }
-    }
-};
 
 TEST_CASE("the audit log names who restored, imported or read what") {
     auto& broker = managed_broker();
@@ -229,8 +210,7 @@ TEST_CASE("the API and rabbitmqctl republish, and the log names the destination"
 
 TEST_CASE("the filter of the list finds tags and times") {
     const auto client = administrator(managed_broker());
-    const std::string id = run_job(client, "/backups", {{"tags", {"before-filtering"}}})["backup"];
-    wait_until_idle(client);
+    const auto id = make_backup(client, {{"tags", {"before-filtering"}}});
     const auto found = [&](const std::string& query) {
         return call(client, "GET", "/backups?from=" + id + "&name=" + query, 200).size();
     };

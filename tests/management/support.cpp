@@ -4,6 +4,8 @@
 
 #include <catch2/catch.hpp>
 
+#include <algorithm>
+
 namespace management_tests {
 
 using namespace std::chrono_literals;
@@ -73,11 +75,20 @@ void wait_until_idle(const harness::HttpClient& client) {
                       [&] { return call(client, "GET", "/status", 200).at("running").empty(); });
 }
 
-std::string make_backup(const harness::HttpClient& client) {
-    const auto job = run_job(client, "/backups");
+std::string make_backup(const harness::HttpClient& client, const Json& body) {
+    const auto job = run_job(client, "/backups", body);
     INFO(job.dump(2));
     REQUIRE(job["state"] == "done");
-    wait_until_idle(client);  // a verification follows it
+    // The node is idle for a moment before the verification starts.
+    if (call(client, "GET", "/status", 200)["settings"]["verify_after_backup"] == true) {
+        harness::wait_for("the verification of the backup", 2min, [&] {
+            const auto jobs = call(client, "GET", "/jobs", 200);
+            return std::any_of(jobs.begin(), jobs.end(), [&](const Json& other) {
+                return other["kind"] == "verify" && other["backup"] == job["backup"];
+            });
+        });
+    }
+    wait_until_idle(client);
     return job["backup"];
 }
 

@@ -39,8 +39,8 @@ Json run_job(const harness::HttpClient& client, const std::string& path,
              const Json& body = nullptr);
 // Waits until no job of any kind runs.
 void wait_until_idle(const harness::HttpClient& client);
-// Makes a backup and returns its ID. Nothing runs afterwards.
-std::string make_backup(const harness::HttpClient& client);
+// Makes a backup and returns its ID. Its verification has ended, and nothing runs.
+std::string make_backup(const harness::HttpClient& client, const Json& body = nullptr);
 
 // The broker's log with all that has been logged by now: it is written with some delay.
 std::string settled_log(const harness::Broker& broker);

@@ -54,9 +54,11 @@ rabbitmq() ->
       "get_type_state({q, _, rabbit_quorum_queue, _, _}) -> #{nodes => #{b@host => <<\"ID\">>}};"
       "get_type_state(_) -> #{}."]},
      {ra,
-      ["consistent_query(no_leader = Server, _, _) -> {timeout, Server};"
+      ["process_command(Server, _, _) -> put(has_applied_log, true), {ok, ok, Server}.",
+       "consistent_query(no_leader = Server, _, _) -> {timeout, Server};"
        "consistent_query(dead, _, _) -> {error, noproc};"
        "consistent_query(Server, {Module, Function, []}, _) ->"
+       "    true = get(has_applied_log),"
        "    {ok, Module:Function(Server), leader}."]},
      {rabbit_fifo,
       ["query_messages_ready({Ready, _}) -> Ready.",

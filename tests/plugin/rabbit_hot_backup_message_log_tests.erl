@@ -18,7 +18,7 @@ broker_test_() ->
     Cases = [fun off_by_default/0, fun short_lived_queues/0, fun emptiness/0, fun hibernation/0,
              fun new_pattern/0, fun released_wals/0, fun stalled_writer/0, fun failed_write/0,
              fun killed_processes/0, fun full_spool/0, fun low_disk/0, fun restarts/0,
-             fun disabling/0, fun unusable_spool/0, fun reset_while_stalled/0],
+             fun invalid_pattern/0, fun disabling/0, fun unusable_spool/0, fun reset_while_stalled/0],
     {setup, fun start/0, fun({Vms, _}) -> hot_backup_vms:stop(Vms) end,
      fun({_, Broker}) ->
              [{atom_to_list(element(2, erlang:fun_info(Case, name))),
@@ -201,6 +201,15 @@ restarts() ->
     restart(fun() -> write_plugins([]) end),
     restart(fun() -> write_plugins([rabbitmq_hot_backup]) end),
     ?assertEqual([stop, {start, 0}], starts_and_stops()).
+
+invalid_pattern() ->
+    ok = application:set_env(rabbitmq_hot_backup, message_log_queues, "("),
+    set(queues, null),
+    ok = rabbit_hot_backup_log_control:refresh(),
+    ?assert(filelib:is_dir(spool(""))),
+    turn_on(),
+    ok = application:set_env(rabbitmq_hot_backup, message_log_queues, none),
+    assert_logging().
 
 disabling() ->
     Queue = pid(<<"a.classic">>),

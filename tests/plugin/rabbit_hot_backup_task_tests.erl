@@ -31,6 +31,7 @@ program_test_() ->
       with(fun a_long_line_comes_whole/1),
       with(fun the_list_is_kept_until_the_repository_changes/1),
       with(fun object_storage_is_asked_only_after_a_change/1),
+      with(fun waiting_requests_share_one_look/1),
       with(fun of_a_known_list_only_changes_are_told/1),
       with(fun a_repository_that_does_not_answer_is_asked_once/1),
       with(fun a_node_without_descriptors_has_a_list_again_later/1),
@@ -152,7 +153,7 @@ object_storage_is_asked_only_after_a_change(Directory) ->
     Runs = fun() ->
                    {[#{}], undefined} = rabbit_hot_backup_catalogue:list(),
                    ok = rabbit_hot_backup_catalogue:view(fun(_) -> ok end),
-                   {_, <<"[]">>} = rabbit_hot_backup_catalogue:timeline(<<>>),
+                   {none, {[#{}], undefined}} = rabbit_hot_backup_catalogue:index(repository),
                    unknown = rabbit_hot_backup_catalogue:space(),
                    runs_of(Directory)
            end,
@@ -168,6 +169,21 @@ object_storage_is_asked_only_after_a_change(Directory) ->
     ?assertEqual(5, Runs()),
     hot_backup_harness:set(#{repository => "s3://bucket/two"}),
     ?assertEqual(6, Runs()),
+    gen_server:stop(Catalogue).
+
+waiting_requests_share_one_look(Directory) ->
+    use(Directory, ["echo >> ", Directory, "/runs; echo '{\"message_type\":\"summary\"}'"]),
+    {ok, Catalogue} = rabbit_hot_backup_catalogue:start_link(),
+    ok = sys:suspend(Catalogue),
+    1 = erlang:trace(Catalogue, true, ['receive']),
+    Callers = [spawn_monitor(fun() -> rabbit_hot_backup_catalogue:index(repository) end) || _ <- lists:seq(1, 50)],
+    [receive {trace, Catalogue, 'receive', {'$gen_call', _, _}} -> ok end || _ <- Callers],
+    1 = erlang:trace(Catalogue, false, ['receive']),
+    ok = sys:resume(Catalogue),
+    [receive {'DOWN', Monitor, _, _, Reason} -> ?assertEqual(normal, Reason) end || {_, Monitor} <- Callers],
+    ?assertEqual(1, runs_of(Directory)),
+    _ = rabbit_hot_backup_catalogue:list(),
+    ?assertEqual(2, runs_of(Directory)),
     gen_server:stop(Catalogue).
 
 of_a_known_list_only_changes_are_told(Directory) ->

@@ -4,6 +4,7 @@
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/schedule/runs.hpp"
+#include "tests/schedule/webhook.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -74,10 +75,13 @@ TEST_CASE("a cluster has one backup by schedule, verified and kept on every node
     // The cluster is there before the first, and its backup before the second.
     const auto first = (std::time(nullptr) / minute + 2) * minute;
     const auto second = first + 2 * minute;
+    Webhook webhook;
     // Three nodes: Khepri needs a majority when one is down.
-    Cluster cluster(3, {.configuration = "hot_backup.time_zone = utc\nhot_backup.schedule = " +
-                                         minutes(first, second) +
-                                         " * * * *\nhot_backup.retention.keep_last = 2\n"});
+    Cluster cluster(
+        3, {.configuration =
+                "hot_backup.time_zone = utc\nhot_backup.schedule = " + minutes(first, second) +
+                " * * * *\nhot_backup.retention.keep_last = 2\nhot_backup.notify.url = " +
+                webhook.origin() + "\n"});
     REQUIRE(std::time(nullptr) < first);
     std::vector<Broker*> nodes{&cluster.at(0), &cluster.at(1), &cluster.at(2)};
     std::ranges::sort(nodes, {}, &Broker::node);
@@ -89,6 +93,8 @@ TEST_CASE("a cluster has one backup by schedule, verified and kept on every node
     CHECK(backups(follows.repository())[0]["coordinator"] == conducts.node());
     wait_for("the other node to leave it to the first", 20s,
              [&] { return count(follows.log(), "is due: " + conducts.node() + " runs it") == 1; });
+    CHECK(nlohmann::json::parse(webhook.next().body)["node"] == conducts.node());
+    CHECK(webhook.received().size() == 1);
 
     // Down when the next is due, and all started together.
     cluster.kill9();
@@ -108,11 +114,18 @@ TEST_CASE("a cluster has one backup by schedule, verified and kept on every node
     expect_backups(cluster, 2);
     CHECK(backups(follows.repository())[1]["coordinator"] == follows.node());
 
+    const auto prune_as_configured = [&] {
+        return run_cli({"prune", "--configured", "--json", "-n", conducts.node()},
+                       conducts.client_options());
+    };
+    CHECK(prune_as_configured().line("summary").at("removed").empty());
+
     // Nothing goes anywhere while a part is not known to be intact.
     const TempDir files;
     damage_what_is_verified(follows, files / "program");
     CHECK(run_now(conducts) == "failed");
     expect_last_failure(conducts, "the part of " + follows.node());
+    CHECK(prune_as_configured().exit_code == 1);
     CHECK(ids(conducts).size() == 3);
     set(follows, "executable", "\"" + cli_path().string() + "\"");
 

@@ -97,6 +97,8 @@ TEST_CASE("the plugin follows a repository, and keeps its schedule off until the
     AmqpClient(standby.amqp_port()).publish("", "followed", "stray");
     await("state", "stopped");
     await("follower", nullptr);
+    CHECK_THAT(erlang::to_string(standby.eval("rabbit_hot_backup_protection:report()."), 4000),
+               Contains("standby_stopped") && Contains("unprotected") && !Contains("no_backup"));
     const auto printed = standby.rabbitmqctl({"hot_backup_status"});
     CHECK_THAT(printed, Contains("Standby: stopped"));
     CHECK_THAT(printed, Contains("clients published 1 message"));

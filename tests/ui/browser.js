@@ -23,7 +23,7 @@ class Session {
         const session = new Session();
         session.broker = broker;
         session.context = await browser.newContext({
-            viewport: {width: 1280, height: 800}, locale: 'en-GB', timezoneId: 'UTC', ...options
+            viewport: {width: 1366, height: 800}, locale: 'en-GB', timezoneId: 'UTC', ...options
         });
         session.page = await session.context.newPage();
         session.page.setDefaultTimeout(patience);
@@ -45,6 +45,9 @@ class Session {
                 this.complaints.push(`${message.text()} (${message.location().url})`);
             }
         });
+        this.page.on('request', request => {
+            if (request.url().endsWith('/restore/plan')) this.planned = request.postDataJSON();
+        });
         this.page.on('pageerror', error => this.complaints.push(String(error)));
         // `answer`: what the next dialogs are answered with; null cancels.
         this.page.on('dialog', dialog => {
@@ -61,17 +64,46 @@ class Session {
     async openList() {
         await this.visit('#/hot-backup');
         await this.page.waitForSelector('#main h1:text-is("Backups")');
+        await this.loaded();
+    }
+
+    async openSettings() {
+        await this.visit('#/hot-backup/settings');
+        await this.page.waitForSelector('#hb-settings');
+    }
+
+    // A page is drawn before its parts have arrived.
+    loaded() {
+        return this.page.locator('#main .hb-loading').first().waitFor({state: 'detached'});
+    }
+
+    // Asserts that there are such elements, and that all are visible without scrolling.
+    async assertOnFirstScreen(selector) {
+        await this.page.waitForSelector(selector);
+        const bottom = await this.page.evaluate(all => window.scrollY + Math.max(
+            ...[...document.querySelectorAll(all)].map(each => each.getBoundingClientRect().bottom)), selector);
+        assert.ok(bottom > 0 && bottom <= 800, `${selector} ends at ${bottom}`);
+    }
+
+    // Clicks "Restore now", and asserts that it sends the body of the last dry run. Returns that body.
+    async restoreAsPlanned() {
+        const starting = this.page.waitForRequest(/\/restore$/);
+        await this.button('restore').click();
+        const body = (await starting).postDataJSON();
+        assert.deepEqual(body, this.planned);
+        return body;
     }
 
     async openBackup(id) {
         await this.visit(`#/hot-backup/backups/${id}`);
         await this.page.waitForSelector(`#main h1:has-text("${id}")`);
+        await this.loaded();
     }
 
-    // The button of an action, of one backup where there are several.
+    // The button of an action, of one backup where there are several. The verdict may repeat it.
     button(action, id) {
         const about = id === undefined ? '' : `[data-id="${id}"]`;
-        return this.page.locator(`#main button[data-action="${action}"]${about}`);
+        return this.page.locator(`#main button[data-action="${action}"]${about}:not(.hb-verdict *)`);
     }
 
     // The heading that opens and closes a section.

@@ -109,11 +109,12 @@ test('a node that is missing is named, with the queues that it matters for', asy
     await admin.openList();
     await admin.see(new RegExp(`It lacks ${other.settings.NODE}\\.`));
     const has = async (node, id) => (await node.backups()).some(each => each.backup === id);
+    await admin.openBackup(known[0]);
     await admin.button('remove', known[0]).click();
     await until('the deletion', patience, async () => !await has(broker, known[0]));
     assert.match(admin.dialogs.pop(), /^Nothing was deleted.*this node only\?$/s);
     assert.match(admin.dialogs.pop(), /on all nodes\?/);
     assert.ok(await has(nodes[2], known[0]));
-    assert_no_complaints(admin, refused(500));
+    assert_no_complaints(admin, refused('(404|500)'));
     await other.rabbitmqctl('start_app');
 });

@@ -33,15 +33,15 @@ test('without a destination, the section says so', async () => {
 
 test('a new copy appears in the list, with its age at the top of the page', async () => {
     await broker.api('PUT', '/hot-backup/settings', {copy_to: path.join(broker.directory, '<b>copies')});
-    await admin.see('This node has made no off-site copy yet.');
+    await admin.see(/Last off-site copy\s+none\s+To /);
     await admin.see('... no copies ...');
     await admin.see('<b>copies');
 
     await broker.eval('rabbit_hot_backup_schedule:run_now().');
     copy = await until('the copy', patience, async () =>
         (await broker.api('GET', '/hot-backup/status')).last_copy?.backup);
-    await admin.see(/The newest off-site copy is .* old\./);
-    await admin.page.locator(`#main [data-copy="${copy}"] .status-green`).waitFor();
+    await admin.see(/Last off-site copy\s+\d+ \w+ ago/);
+    await admin.page.locator(`#main [data-copy="${copy}"] .hb-green`).waitFor();
     assert_no_complaints(admin);
 });
 
@@ -69,8 +69,8 @@ test('a queue is restored from its copy after the repository is lost', async () 
     fs.renameSync(broker.settings.REPOSITORY, broker.settings.REPOSITORY + '.lost');
     await broker.api('DELETE', '/queues/%2F/orders');
     await admin.openList();
-    await admin.button('refresh_copies').click();
-    await admin.button('restore_copy', copy).click();
+    await admin.button('reload').click();
+    await admin.page.click(`[data-copy="${copy}"] button`);
     await admin.see(`from the off-site copy of backup ${copy}`);
     await admin.page.locator('#main [data-choose="%2F/orders"]').check();
     await admin.button('plan').click();

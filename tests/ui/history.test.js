@@ -50,7 +50,7 @@ async function screenshot(name, selector) {
 }
 
 async function restore_now(messages) {
-    await admin.button('restore').click();
+    await admin.restoreAsPlanned();
     await admin.outcome('restore', 'done').getByText(new RegExp(` ${messages} messages delivered`)).waitFor();
 }
 
@@ -88,7 +88,7 @@ test('a refresh asks nothing and keeps the choice; a queue that is not empty get
     await admin.page.selectOption('#hb-backup', backups[2]);
     await admin.button('plan_queue').click();
     assert.equal(await admin.page.isChecked('#hb-missing'), true);
-    await screenshot('ui-queue-missing', '#hb-queue');
+    await admin.see(/^4 messages\s+into/);
     await restore_now(4);
     assert.equal(await broker.messagesIn('/', 'orders'), 24);
     assert.deepEqual(admin.dialogs, []);
@@ -119,15 +119,19 @@ test('the node keeps a history while the backups stay the same', async () => {
     assert.equal(await broker.eval(`erlang:trace_info(${run}, call_count).`), '{call_count,1}');
 });
 
-test('a deleted queue is listed and restored, and its name stays text', async () => {
+test('deleted and emptied queues are on the first screen, two clicks from their restore', async () => {
     await broker.api('DELETE', `/queues/%2F/${encodeURIComponent(odd)}`);
     await admin.openList();
     const rows = admin.page.locator('.hb-deleted tbody tr');
     await rows.getByText(odd).waitFor();
-    assert.equal(await rows.count(), 1);
+    assert.equal(await rows.count(), 2);
+    assert.match(await rows.filter({hasText: 'orders'}).innerText(), /emptied\s+~?24\s/);
     assert.equal(await admin.page.locator('#main img').count(), 0);
-    await screenshot('ui-deleted', '#main');
-    await rows.getByRole('button', {name: 'Restore...'}).click();
+    for (const part of ['.hb-verdict', '[data-last]', '#hb-create', '.hb-deleted button']) {
+        await admin.assertOnFirstScreen(part);
+    }
+    await rows.filter({hasText: odd}).getByRole('button', {name: 'Restore...'}).click();
+    await admin.assertOnFirstScreen('[data-action=restore]');
     await restore_now(3);
     assert.equal(await broker.messagesIn('/', odd), 3);
     assert.deepEqual((await broker.api('GET', '/hot-backup/deleted-queues')).items, []);
@@ -197,7 +201,7 @@ function log_test(name, body) {
 }
 
 log_test('a replay up to now creates a backup, which its dry run only announces', async () => {
-    await admin.openList();
+    await admin.openSettings();
     await admin.page.fill('[name="message_log.queues"]', '^logged');
     await admin.button('save_settings').click();
     await admin.see('Settings saved.');
@@ -220,9 +224,8 @@ log_test('a replay up to now creates a backup, which its dry run only announces'
     await admin.button('plan_replay').click();
     await admin.see(/3 messages\s+into classic queue logged in/);
     await admin.page.fill('#hb-replay-as', 'replayed');
-    await admin.button('restore').waitFor({state: 'detached'});
+    await admin.see(/3 messages\s+into classic queue replayed in/);
     await admin.page.fill('#hb-grep', 'invoice');
-    await admin.page.press('#hb-grep', 'Enter');
     await admin.see(/2 messages\s+into classic queue replayed in/);
     await admin.see('until the start of the replay (contains: invoice).');
     await admin.see('A backup will be created first');
@@ -236,6 +239,20 @@ log_test('a replay up to now creates a backup, which its dry run only announces'
     await assert.rejects(broker.api('POST', `/hot-backup/backups/${backups[0]}/restore`, {all: true, since}),
                          / 400 .*cannot be combined/);
     assert.doesNotMatch(await admin.text('#hb-queue'), /unknown finding|create a backup first/);
+});
+
+log_test('a search finds consumed messages, and restores the selected one', async () => {
+    await admin.visit('#/hot-backup/search');
+    await admin.button('search').waitFor();
+    await admin.page.fill('#hb-grep', 'invoice');
+    await admin.page.fill('#hb-search-queue', 'log*');
+    await admin.button('search').click();
+    await admin.page.locator('.hb-hits tr', {hasText: 'invoice 2'}).getByRole('checkbox').check();
+    await admin.page.fill('#hb-messages-as', 'replayed');
+    await admin.button('plan_ticked').click();
+    await admin.restoreAsPlanned();
+    await admin.outcome('restore', 'done').waitFor();
+    assert.deepEqual(await consume('replayed'), ['invoice 2']);
 });
 
 log_test('a quorum queue is restored as it was after the last backup', async () => {
@@ -299,7 +316,6 @@ log_test('a gap is shown before, in the dry run and in the result', async () => 
     await admin.button('restore').click();
     await admin.outcome('restore', 'failed').locator('.status-red:text-is("incomplete")').waitFor();
     assert.equal(await gaps.count(), 1);
-    await screenshot('ui-replay-gap', '#hb-queue');
     assert.deepEqual(await consume('logged'), ['before', 'after']);
 });
 

@@ -21,9 +21,17 @@ before(async () => {
         });
     }
     await broker.addQueue('/', 'short/line', 3);
+    for (const queue of ['north', 'south']) {
+        await broker.addQueue('/', queue);
+        for (const payload of [`🐇 ${markup} Parcel ${queue}`, 'letter', 'parcel to leave']) {
+            await broker.api('POST', '/exchanges/%2F/amq.default/publish',
+                             {properties: {delivery_mode: 2}, routing_key: queue, payload, payload_encoding: 'string'});
+        }
+    }
     await add_queue_that_needs_boot();
     backup = await broker.backUp();
     await broker.api('DELETE', '/queues/%2F/orders/contents');
+    await take('north');
     browser = await launch();
     admin = await Session.open(browser, broker, 'administrator');
 });
@@ -50,11 +58,6 @@ async function add_queue_that_needs_boot() {
                       "ra_directory:uid_of(quorum_queues, '%2F_twice'))), " +
                       'ok = file:make_dir(Own ++ "X"), ' +
                       '{ok, _} = file:copy(Own ++ "/config", Own ++ "X/config").');
-}
-
-async function screenshot(name) {
-    const directory = process.env.HOT_BACKUP_SCREENSHOTS;
-    if (directory) await admin.page.screenshot({path: `${directory}/${name}.png`});
 }
 
 function readers() {
@@ -130,7 +133,6 @@ test('messages that are ticked on several pages come back, and those that a text
 
     await admin.button('plan_ticked').click();
     await admin.see(/2 messages\s+into classic queue/);
-    await screenshot('ui-messages');
     await admin.button('restore').click();
     await admin.outcome('restore', 'done').getByText(/2 messages delivered/).waitFor();
     assert.deepEqual(await take('orders'), ['message 2', 'message 21']);
@@ -162,10 +164,8 @@ test('filter: what it finds is what is restored', async () => {
     await admin.see('base64: AP8B');
     await admin.page.fill('#hb-messages-as', 'filtered');
     await admin.button('plan_found').click();
-    await admin.see(/all matching messages\s+into quorum queue/);
-    const starting = admin.page.waitForRequest(/\/restore$/);
-    await admin.button('restore').click();
-    assert.deepEqual((await starting).postDataJSON(), {
+    await admin.see(/2 messages\s+into quorum queue/);
+    assert.deepEqual(await admin.restoreAsPlanned(), {
         queues: ['//odd'], as: 'filtered', header: ['attempt=7'], routing_key: 'ODD.#', ignore_case: true
     });
     await admin.outcome('restore', 'done').getByText(/2 messages delivered/).waitFor();
@@ -183,12 +183,33 @@ test('the plan warns of an eviction, which the user can allow', async () => {
     for (const number of [1, 2, 3]) await admin.page.check(`[data-message="${number}"]`);
     await admin.button('plan_ticked').click();
     await admin.see(/Warning: .*drop live messages/);
+    assert.ok(await admin.button('restore').isDisabled());
     await admin.page.check('#hb-evict');
-    await screenshot('ui-eviction');
-    await admin.button('restore').click();
+    await admin.restoreAsPlanned();
     await admin.outcome('restore', 'done').waitFor();
     assert.deepEqual(await take('short%2Fline'), ['message 0', 'message 1', 'message 2']);
     assert_no_complaints(admin, /500/);
+});
+
+test('a search across queues and backups highlights its matches, and restores the selected ones', async () => {
+    await take('south');
+    await admin.page.click('.hb-tabs a:text-is("Search messages")');
+    await admin.page.fill('#hb-search-queue', '*th');
+    await admin.page.check('[data-filter=ignore_case]');
+    await admin.page.fill('#hb-grep', 'parcel');
+    await admin.page.press('#hb-grep', 'Enter');
+    await admin.see('Found 4 messages.');
+    assert.deepEqual((await admin.page.locator('.hb-hits mark').allInnerTexts()).sort(), ['Parcel', 'Parcel', 'parcel', 'parcel']);
+    assert.equal(await admin.page.locator('#main img').count(), 0);
+    assert.match(await admin.text('.hb-hits .hb-time'), /\d\d:\d\d:\d\d UTC$/);
+    for (const queue of ['north', 'south']) {
+        await admin.page.locator('.hb-hits tr', {hasText: `Parcel ${queue}`}).getByRole('checkbox').check();
+    }
+    await admin.button('plan_ticked').click();
+    await admin.button('restore').click();
+    await admin.page.locator('[data-outcome=done]').nth(1).waitFor();
+    for (const queue of ['north', 'south']) assert.deepEqual(await take(queue), [`🐇 ${markup} Parcel ${queue}`]);
+    assert_no_complaints(admin);
 });
 
 test('filter: the list finds a backup by its displayed time', async () => {
@@ -235,4 +256,34 @@ test('looks into two backups take turns at the sandbox, which ends by itself', a
                       'rabbit_hot_backup_message_browser ! {timeout, Timer, idle}.');
     await until('the end of the reader', patience, () => readers().length === 0);
     assert.deepEqual(sandboxes(), []);
+});
+
+test('a search that reached its limit continues in older backups', async () => {
+    await broker.addQueue('/', 'early', 1);
+    await broker.backUp();
+    await take('early');
+    await broker.addQueue('/', 'nearly', 2);
+    await broker.backUp();
+    await admin.page.route(/hot-backup\/search$/, route =>
+        route.continue({postData: {...route.request().postDataJSON(), limit: 1}}));
+    await admin.visit('#/hot-backup/search');
+    await admin.page.fill('#hb-search-queue', '*early');
+    await admin.page.fill('#hb-grep', 'message');
+    await admin.page.press('#hb-grep', 'Enter');
+    const hit_in = queue => admin.page.locator('.hb-hits strong').getByText(queue, {exact: true}).waitFor();
+    await hit_in('nearly');
+    await admin.button('search_older').click();
+    await hit_in('early');
+    assert_no_complaints(admin);
+});
+
+test('the overview unfolds more deleted queues than fit on the first screen', async () => {
+    const queues = [...'abcdefgh'].map(letter => `gone.${letter}`);
+    for (const queue of queues) await broker.addQueue('/', queue, 1);
+    await broker.backUp();
+    for (const queue of queues) await broker.api('DELETE', `/queues/%2F/${queue}`);
+    await admin.openList();
+    await admin.button('more_deleted').click();
+    for (const queue of queues) await admin.page.locator('.hb-deleted').getByText(queue).waitFor();
+    assert_no_complaints(admin);
 });

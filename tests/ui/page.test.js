@@ -58,18 +58,20 @@ test('the page is found by its tab, and is empty at first', async () => {
     await admin.see('... no backups ...');
     await admin.button('create').waitFor();
     assert.equal(await admin.page.locator('.hb-chart').count(), 0);
+    await admin.loaded();
     const text = await admin.text();
-    assert.match(text, /There are no backups yet\. No backup is scheduled\./);
-    assert.match(text, /[\d.]+ \wiB of [\d.]+ \wiB free/);
+    assert.match(text, /Not protected/);
+    assert.match(text, /Last backup\s+none\s+Not scheduled/);
+    assert.match(text, /[\d.]+ \wB of [\d.]+ \wB free/);
     assert.equal(await admin.page.locator('[data-unseen]').count(), 0);
     assert_no_complaints(admin);
 });
 
 test('a backup shows its progress and can be cancelled', () => slowly(async () => {
-    await admin.button('create').click();
+    await admin.page.click('[data-code=no_backup] button');
     const job = admin.page.locator('.hb-job[data-running=backup]');
     await job.waitFor();
-    assert.equal(await admin.button('create').count(), 0);
+    assert.ok(await admin.button('create').isDisabled());
     // Phase, bytes, speed, remaining time.
     await job.getByText(/\w+, [\d.]+ \w*B of [\d.]+ \w*B, [\d.]+ \w*B\/s, .* left/).waitFor();
     const progress = job.locator('progress');
@@ -98,13 +100,15 @@ test('Back up now makes one, and says what pause it cost', async () => {
     const [backup] = await broker.backups();
     const row = admin.page.locator(`tr[data-backup="${backup.backup}"]`);
     const cells = (await row.locator('td').allInnerTexts()).map(text => text.trim());
-    assert.match(cells[0], /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC\s+\S+Z\s/);
+    assert.match(cells[0], /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC\s+\S+Z, /);
     assert.match(cells[1], /^\d+ (s|min)$/);
-    assert.match(cells[3], /iB\n.* new$/);
+    assert.match(cells[3], / [kM]B\n.* new$/);
     assert.equal(cells[4], `${(backup.cut.pause_us / 1000).toFixed(1)} ms`);
     assert.equal(cells[5].replaceAll(',', ''), String(backup.counts.queues));
     assert.ok(cells[0].includes(broker.settings.NODE));
-    await admin.see(/^The newest backup is \d+ (s|min) old\. .* free, enough for .* more backups?\./);
+    assert.deepEqual(await row.locator('button').allInnerTexts(), ['Restore...']);
+    await admin.page.locator('[data-last=backup]').getByText(/\d+ (s|min) ago/).waitFor();
+    await admin.see(/ free, enough for .* more backups?\./);
     assert_no_complaints(admin);
 });
 
@@ -125,21 +129,24 @@ test('a second backup at the same time is refused', () => slowly(async () => {
 }));
 
 test('Verify and Restore drill say what they found', async () => {
-    await admin.openList();
     const [{backup}] = await broker.backups();
-    const row = admin.page.locator(`tr[data-backup="${backup}"]`);
+    await admin.openBackup(backup);
     await admin.button('verify', backup).click();
     await admin.outcome('verify', 'done').getByText(/no corruption found/).waitFor();
-    await row.locator('.status-green', {hasText: /checksums\s+\d+ s ago/}).waitFor();
-    await admin.button('drill', backup).click();
+    await admin.openList();
+    const row = admin.page.locator(`tr[data-backup="${backup}"]`);
+    await row.locator('.hb-green', {hasText: 'checksums'}).waitFor();
+    await admin.page.click('[data-code=no_drill] button');
     await admin.page.locator('.hb-job[data-running=drill]').waitFor();
     await admin.outcome('drill', 'done').getByText(/Booted RabbitMQ .*: 0 differences/).waitFor();
-    await row.locator('.status-green', {hasText: /booted\s+\d+ s ago/}).waitFor();
+    await row.locator('.hb-green', {hasText: 'booted'}).waitFor();
+    await admin.page.locator('[data-last=drill]').getByText('passed').waitFor();
     assert_no_complaints(admin);
 });
 
 test('a cancelled restore drill is not shown as an error', async () => {
     const [{backup}] = await broker.backups();
+    await admin.openBackup(backup);
     await admin.button('drill', backup).click();
     // Booting a broker takes seconds.
     await admin.page.locator('.hb-job[data-running=drill] button').click();
@@ -159,10 +166,12 @@ test('a protected backup cannot be deleted', async () => {
     const reason = 'before the <b>upgrade</b> & "audit"';
     admin.answer = reason;
     await admin.button('protect', backup).click();
-    await admin.page.locator(`tr[data-backup="${backup}"] abbr:text-is("protected")`).waitFor();
+    await admin.button('unprotect', backup).waitFor();
+    await admin.openList();
     assert.equal((await broker.backups())[0].protection.reason, reason);
     assert.equal(await admin.page.locator(`tr[data-backup="${backup}"] abbr:text-is("protected")`)
                  .getAttribute('title'), reason);
+    await admin.openBackup(backup);
     assert.ok(await admin.button('remove', backup).isDisabled());
     admin.answer = '';
     await admin.button('unprotect', backup).click();
@@ -184,8 +193,11 @@ test('Download gives the whole archive', async () => {
 
 test('the page of a backup shows what is in it', async () => {
     const [{backup}] = await broker.backups();
+    await admin.openList();
     await admin.page.click(`tr[data-backup="${backup}"] td a`);
     await admin.page.waitForSelector(`h1:has-text("${backup}")`);
+    await admin.page.waitForSelector('.hb-log');
+    await admin.loaded();
     const text = await admin.text();
     assert.match(text, /Pause\s+\d+\.\d ms \(/);
     assert.match(text, /Checksum verification\s+intact/);
@@ -284,12 +296,8 @@ test('names are shown as they are and never become markup', async () => {
         const row = admin.page.locator('.hb-queues tbody tr')
             .nth(shown.indexOf(name));
         await row.locator('a:text-is("Restore...")').click();
-        await admin.page.waitForSelector('#hb-restore-form');
-        const chosen = admin.page.locator('.hb-only-chosen b bdi');
-        assert.deepEqual(await chosen.evaluateAll(names => names.map(each => each.textContent)),
-                         [name]);
-        await admin.button('plan').click();
-        await admin.see(/(?<!about )\b2 messages\s+into/);
+        assert.equal(await admin.page.textContent('h1:has-text("Restore queue") bdi'), name);
+        await admin.see(/^2 messages are already in the queue/);
         await admin.page.goBack();
         await names.first().waitFor();
     }
@@ -301,32 +309,22 @@ test('a restore of one queue leads through a dry run', async () => {
     await admin.openBackup(backup);
     const link = '.hb-queues tr:has(bdi:text-is("orders")) a:text-is("Restore...")';
     await admin.page.click(link);
-    assert.equal(await admin.button('restore').count(), 0);
+    // The queue lacks nothing.
+    await admin.see(/^0 messages\s+into/);
+    await admin.page.uncheck('#hb-missing');
+    await admin.see(/^12 messages\s+into/);
     await admin.page.fill('#hb-as', 'orders.rescue');
     await admin.page.fill('#hb-rate', 'much');
-    await admin.button('plan').click();
-    await admin.page.locator('.form-popup-warn').getByText(/much/).waitFor();
+    await admin.page.locator('.hb-plan .hb-error').getByText(/much/).waitFor();
+    assert.equal(await admin.button('restore').count(), 0);
     assert_no_complaints(admin, refused(400));
     await admin.page.fill('#hb-rate', '50');
-    const [planning] = await Promise.all([admin.page.waitForRequest(/\/restore\/plan$/),
-                                          admin.button('plan').click()]);
-    assert.equal(planning.postDataJSON().rate_limit, '50MiB');
-    await admin.button('restore').waitFor();
-    await admin.page.fill('#hb-rate', '50MB');
-    await admin.button('restore').waitFor({state: 'detached'});
-    await admin.button('plan').click();
     await admin.see(/(?<!about )\b12 messages\s+into/);
     await admin.see(/queue orders\.rescue in virtual host \//);
     const queues = async () => (await broker.api('GET', '/queues/%2F')).map(queue => queue.name);
     assert.ok(!(await queues()).includes('orders.rescue'));
 
-    // A plan for something else does not stay.
-    await admin.page.fill('#hb-as', 'orders.other');
-    await admin.button('restore').waitFor({state: 'detached'});
-    await admin.page.fill('#hb-as', 'orders.rescue');
-    await admin.button('plan').click();
-    await admin.button('restore').click();
-    await admin.page.locator('.hb-job[data-running=restore]').waitFor();
+    assert.deepEqual(await admin.restoreAsPlanned(), {queues: ['//orders'], as: 'orders.rescue', rate_limit: '50MiB'});
     await admin.outcome('restore', 'done').getByText(/12 messages delivered/).waitFor();
     assert.equal(await broker.messagesIn('/', 'orders.rescue'), 12);
     assert.equal(await broker.messagesIn('/', 'orders'), 12);
@@ -346,7 +344,7 @@ function planned() {
 test('several queues are restored from beside their backup', async () => {
     const [{backup}] = await broker.backups();
     await admin.openList();
-    await admin.button('open_restore', backup).click();
+    await admin.page.click(`tr[data-backup="${backup}"] button`);
     await admin.button('plan').click();
     await admin.page.locator('.form-popup-warn').getByText(/No queues selected\./).waitFor();
     await close_popup();
@@ -362,6 +360,8 @@ test('several queues are restored from beside their backup', async () => {
     await admin.page.check('[data-choose="%2F/orders.quorum"]');
     await admin.see(/2 queues selected/);
     await admin.button('plan').click();
+    await admin.page.waitForSelector('.hb-plan');
+    await admin.page.uncheck('#hb-missing');
     await admin.page.waitForSelector('.hb-plan');
     const lines = await planned();
     assert.equal(lines.length, 2);
@@ -383,27 +383,28 @@ test('a whole virtual host is restored, into another one', async () => {
     await admin.page.waitForSelector('.hb-plan');
     assert.equal((await planned()).length, hostile_queues.length);
     await admin.page.fill('#hb-pattern', '*bold*');
-    await admin.button('restore').waitFor({state: 'detached'});
-    await admin.button('plan').click();
     await admin.page.waitForSelector('.hb-plan');
     assert.equal((await planned()).length, 1);
     await admin.page.fill('#hb-pattern', '');
-    await admin.button('plan').click();
     await until('the plan', patience, async () => (await planned()).length > 1);
     await admin.button('restore').click();
     await admin.outcome('restore', 'done').getByText(/16 messages delivered/).waitFor();
-    await broker.allow('guest', 'rescued');
+    await admin.outcome('restore', 'done').getByText(/Warning: .*no user has permissions/).waitFor();
+    await admin.button('plan').click();
+    await admin.page.waitForSelector('.hb-plan');
+    await admin.page.check('#hb-permissions');
+    await admin.restoreAsPlanned();
+    await admin.outcome('restore', 'done').waitFor();
     assert.equal(await broker.messagesIn('rescued', hostile_queues[1]), 2);
     assert.equal(await admin.page.evaluate(() => window.hacked), undefined);
     await admin.openList();
     assert_no_complaints(admin);
 });
 
-test('the list is sorted and paged, and its chart shows each backup', async () => {
+test('the list is sorted and paged', async () => {
     while ((await broker.backups()).length < 4) await broker.backUp();
     await admin.openList();
-    await admin.page.locator('.hb-chart .hb-bar').nth(3).waitFor({state: 'attached'});
-    assert.equal(await admin.page.locator('.hb-chart .hb-point').count(), 4);
+    await admin.page.locator('.hb-backups tbody tr').nth(3).waitFor();
     const ids = async () => admin.page.locator('.hb-backups tbody tr')
         .evaluateAll(rows => rows.map(row => row.dataset.backup));
     const newest_first = (await broker.backups()).map(backup => backup.backup);
@@ -421,20 +422,18 @@ test('the list is sorted and paged, and its chart shows each backup', async () =
     assert_no_complaints(admin);
 });
 
-test('Delete asks first, and a page that is empty then is left', async () => {
-    const [{backup}] = await broker.backups();
-    admin.answer = null;
-    await admin.button('remove', backup).click();
-    assert.match(admin.dialogs.pop(), new RegExp(`^Delete backup ${backup}\\?`));
-    assert.equal((await broker.backups()).length, 4);
-    admin.answer = '';
-    await admin.button('remove', backup).click();
-    await admin.page.locator(`tr[data-backup="${backup}"]`).waitFor({state: 'detached'});
-    assert.equal((await broker.backups()).length, 3);
+test('a page of the list that becomes empty is left; Delete is red, and asks first', async () => {
+    const [{backup}, {backup: next}] = await broker.backups();
+    await broker.api('DELETE', `/hot-backup/backups/${backup}`);
     await admin.page.locator('.hb-backups tbody tr').nth(2).waitFor();
-    // From its own page there is nothing to stay for.
-    const [{backup: next}] = await broker.backups();
     await admin.openBackup(next);
+    assert.equal(await admin.page.evaluate(() => getComputedStyle(
+        document.querySelector('[data-action=remove]')).backgroundColor), 'rgb(198, 40, 40)');
+    admin.answer = null;
+    await admin.button('remove', next).click();
+    assert.match(admin.dialogs.pop(), new RegExp(`^Delete backup ${next}\\?`));
+    assert.equal((await broker.backups()).length, 3);
+    admin.answer = '';
     await admin.button('remove', next).click();
     await admin.page.waitForSelector('h1:text-is("Backups")');
     assert.equal((await broker.backups()).length, 2);
@@ -444,12 +443,11 @@ test('Delete asks first, and a page that is empty then is left', async () => {
 
 test('Prune says what would go, and asks before it does', async () => {
     await broker.backUp();
-    await admin.page.reload();
-    await admin.openList();
+    await admin.openSettings();
     await admin.section('Prune').click();
     await admin.button('plan_prune').waitFor();
     // Nothing is cut off, neither here nor on a phone.
-    for (const width of [400, 1280]) {
+    for (const width of [400, 1366]) {
         await admin.page.setViewportSize({width, height: 800});
         assert.deepEqual(await admin.page.locator('.section, .section-hidden').evaluateAll(
             sections => sections.filter(each => each.scrollWidth > each.clientWidth)
@@ -489,6 +487,7 @@ test('Prune says what would go, and asks before it does', async () => {
 });
 
 test('a manual backup takes tags, which the list and its page show', async () => {
+    await admin.openList();
     await admin.page.fill('#hb-tags', ' pre-upgrade, release-4.2 ,');
     // The field survives a refresh while it does not have the focus.
     await admin.page.locator('#hb-tags').blur();
@@ -500,6 +499,8 @@ test('a manual backup takes tags, which the list and its page show', async () =>
     assert.deepEqual((await broker.backups())[0].tags, ['pre-upgrade', 'release-4.2']);
     assert.equal(await admin.page.inputValue('#hb-tags'), '');
     await admin.see(/The repository is not encrypted\./);
+    await admin.page.fill('#hb-tag', 'pre-upgrade');
+    await until('the filter', patience, async () => await admin.page.locator('tr[data-backup]').count() === 1);
     await admin.openBackup(await row.getAttribute('data-backup'));
     assert.match(await admin.text(), /Tags\s+pre-upgrade, release-4\.2/);
     assert.match(await admin.text(), /Encrypted\s+no/);
@@ -513,9 +514,6 @@ test('on a narrow dark screen the cells of a backup have no background of their 
     await phone.openList();
     await until('plain cells', patience, () => phone.page.locator('tr[data-backup] > td').evaluateAll(
         cells => cells.length > 0 && cells.every(cell => getComputedStyle(cell).backgroundImage === 'none')));
-    if (process.env.HOT_BACKUP_SCREENSHOTS) {
-        await phone.page.screenshot({path: `${process.env.HOT_BACKUP_SCREENSHOTS}/ui-phone.png`, fullPage: true});
-    }
     await phone.close();
 });
 

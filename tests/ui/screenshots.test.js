@@ -71,26 +71,28 @@ test('a list of backups', async () => {
                              {reason: 'before the upgrade'});
         }
     }
+    await broker.api('PUT', '/hot-backup/settings', {copy_to: path.join(broker.directory, 'copies')});
+    await broker.eval('rabbit_hot_backup_schedule:run_now().');
+    await until('the copy', 120_000, async () => (await broker.api('GET', '/hot-backup/status')).last_copy);
+    await broker.api('DELETE', '/queues/shop/invoices');
+    await broker.api('DELETE', '/queues/shop/orders/contents');
     await admin.openList();
-    assert.equal(await admin.page.locator('.hb-backups tbody tr').count(), 6);
-    const [{backup}] = await broker.backups();
-    await admin.button('drill', backup).click();
+    assert.equal(await admin.page.locator('.hb-backups tbody tr').count(), 7);
+    await admin.page.click('[data-code=no_drill] button');
     await admin.outcome('drill', 'done').waitFor();
-    await admin.page.setViewportSize({width: 1320, height: 1150});
+    await admin.page.waitForSelector('[data-protection=protected]');
+    await admin.page.setViewportSize({width: 1366, height: 1040});
     await screenshot('ui-backups');
 });
 
 test('what is configured', async () => {
+    await admin.openSettings();
     const value = name => admin.page.inputValue(`#hb-settings [name="${name}"]`);
     assert.equal(await value('schedule'), '30 2 * * *');
     assert.equal(await value('retention.keep_daily'), '30');
     await admin.page.locator('#hb-settings [name=schedule]').fill('30 2,14 * * *');
     await admin.page.locator('[data-next=schedule]').getByText(/14:30/).waitFor();
-    await admin.section('Settings').evaluate(title => title.scrollIntoView());
-    await admin.page.screenshot({
-        path: path.join(directory, 'ui-settings.png'), animations: 'disabled',
-        clip: await admin.page.locator('.section', {has: admin.section('Settings')}).boundingBox()
-    });
+    await screenshot('ui-settings');
 });
 
 test('one backup', async () => {
@@ -101,12 +103,25 @@ test('one backup', async () => {
 });
 
 test('a restore', async () => {
-    await admin.page.setViewportSize({width: 1320, height: 1000});
+    await admin.page.setViewportSize({width: 1366, height: 560});
     await admin.page.click(
         '.hb-queues tr:has(bdi:text-is("orders")) a:text-is("Restore...")');
-    await admin.page.fill('#hb-as', 'orders.rescue');
-    await admin.button('plan').click();
     await admin.button('restore').waitFor();
     await screenshot('ui-restore');
+});
+
+test('messages of a queue, and a search', async () => {
+    await admin.page.setViewportSize({width: 1366, height: 700});
+    await admin.page.getByText('Browse its messages').click();
+    await admin.page.fill('#hb-grep', 'message 4');
+    await admin.page.click('#hb-look');
+    await admin.page.check('[data-message="5"]');
+    await screenshot('ui-messages');
+    await admin.visit('#/hot-backup/search');
+    await admin.button('search').waitFor();
+    await admin.page.fill('#hb-grep', 'message 19');
+    await admin.button('search').click();
+    await admin.page.locator('.hb-hits tr', {hasText: 'invoices'}).getByRole('checkbox').check();
+    await screenshot('ui-search');
     assert_no_complaints(admin);
 });

@@ -3,6 +3,7 @@
 
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
+const http = require('node:http');
 const {after, before, test} = require('node:test');
 const {Broker} = require('./broker.js');
 const {assert_no_complaints, launch, patience, refused, Session} = require('./browser.js');
@@ -11,15 +12,17 @@ const {until} = require('./until.js');
 let broker, browser, admin;
 
 before(async () => {
+    const webhook = http.createServer((request, response) => response.end()).unref();
+    await new Promise(resolve => webhook.listen(0, '127.0.0.1', resolve));
     broker = await Broker.start({configuration: [
         'hot_backup.schedule = 30 2 * * *', 'hot_backup.retention.keep_last = 7',
-        'hot_backup.time_zone = utc'
+        'hot_backup.time_zone = utc', `hot_backup.notify.url = http://127.0.0.1:${webhook.address().port}/secret-token`
     ]});
     fs.mkdirSync(broker.settings.REPOSITORY, {recursive: true});
     browser = await launch();
     admin = await Session.open(browser, broker, 'administrator');
     await admin.page.waitForSelector('#tabs');
-    await admin.openList();
+    await admin.openSettings();
 });
 
 after(async () => {
@@ -43,6 +46,8 @@ test('the form has what is configured', async () => {
     assert.equal(await field('time_zone').inputValue(), 'utc');
     assert.equal(await field('repository').inputValue(), broker.settings.REPOSITORY);
     await admin.page.locator('[data-next=schedule]').getByText(/02:30/).waitFor();
+    assert.match(await admin.text('[data-secret]'), /^Set, and hidden/);
+    assert.doesNotMatch(await admin.page.content(), /secret-token/);
     assert_no_complaints(admin);
 });
 
@@ -64,13 +69,26 @@ test('what makes no sense is said beside its field, and is not taken', async () 
     await admin.page.locator('[data-problem=schedule]').getByText(/^Invalid cron expression .* invalid minute "61"/)
         .waitFor();
     await admin.button('save_settings').click();
-    await admin.page.locator('.form-popup-warn').getByText(/schedule/).waitFor();
-    await admin.page.locator('.form-popup-warn span').click();
+    await admin.see('Nothing was saved.');
     assert.equal((await setting('schedule')).value, '30 2 * * *');
     assert.equal((await setting('drill.schedule')).value, null);
     await field('schedule').fill('15 5 * * *');
     await admin.page.locator('[data-problem=schedule]').waitFor({state: 'detached'});
-    assert_no_complaints(admin, refused(400));
+    assert_no_complaints(admin);
+});
+
+test('storage is tested before it is saved', async () => {
+    await field('copy_to').fill(broker.settings.REPOSITORY);
+    await admin.page.waitForSelector('[data-problem=copy_to]');
+    await field('copy_to').fill('');
+    fs.writeFileSync(`${broker.directory}/file`, '');
+    await field('repository').fill(`${broker.directory}/file/backups`);
+    await admin.button('save_settings').click();
+    await admin.page.waitForSelector('[data-problem=repository]');
+    await admin.see('Nothing was saved.');
+    assert.equal((await setting('repository')).value, broker.settings.REPOSITORY);
+    await field('repository').fill(broker.settings.REPOSITORY);
+    assert_no_complaints(admin);
 });
 
 test('Save sets what was changed, and no more', async () => {
@@ -78,7 +96,7 @@ test('Save sets what was changed, and no more', async () => {
     await field('retention.keep_last').fill('');
     await field('verify_after_backup').selectOption('false');
     await field('rate_limit').fill('50MB');
-    await field('copy_to').fill('/mnt/copies');
+    await field('copy_to').fill(`${broker.directory}/copies`);
     await field('copy_to.retention.keep_daily').fill('30');
     await admin.button('save_settings').click();
     await until('the schedule', patience, async () =>
@@ -86,7 +104,7 @@ test('Save sets what was changed, and no more', async () => {
     assert.equal((await setting('drill.schedule')).value, '0 4 * * sun');
     assert.equal((await setting('verify_after_backup')).value, false);
     assert.equal((await setting('rate_limit')).value, '50MB');
-    assert.equal((await setting('copy_to')).value, '/mnt/copies');
+    assert.equal((await setting('copy_to')).value, `${broker.directory}/copies`);
     assert.equal((await setting('copy_to.retention.keep_daily')).value, 30);
     assert.equal((await setting('max_pause')).value, '300ms');
     assert.ok(!((await setting('retention.keep_last')).value > 0));
@@ -122,7 +140,9 @@ test('no empty field shows a placeholder that looks like a value', async () => {
     assert.equal(await admin.page.locator('#main [placeholder]').count(), 0);
 });
 
-test('durations and sizes are sent as they are typed', async () => {
+test('durations and sizes are spelled out, and sent as they are typed', async () => {
+    await field('retention.keep_within').fill('6m');
+    await admin.see('Keeps all backups from the last 6 minutes.');
     await field('retention.keep_within').fill('7 days');
     await field('min_free_space').fill('20Gi');
     const [saving] = await Promise.all([admin.page.waitForRequest(request => request.method() === 'PUT'),
@@ -145,6 +165,7 @@ test('next runs are in the zone of the schedule, other times in that of the brow
     const local = new Date(new Date((await broker.backups())[0].instant) - 10 * 3600_000);
     assert.equal(await away.text(`tr[data-backup="${backup}"] a`),
                  `${local.toISOString().slice(0, 19).replace('T', ' ')} UTC-10:00`);
+    await away.openSettings();
     const runs = away.page.locator('[data-next=schedule]');
     await runs.getByText(/^Next runs: \w+ \S+ 02:30 UTC,/).waitFor();
 
@@ -154,7 +175,9 @@ test('next runs are in the zone of the schedule, other times in that of the brow
     await zone.fill('Asia/Kolkata');
     await runs.getByText(/^Next runs: \w+ \S+ 02:30 UTC\+05:30,/).waitFor();
     await away.button('save_settings').click();
-    await away.see(/The next backup is scheduled for \w+ \S+ 02:30 UTC\+05:30\./);
+    await away.see('Settings saved.');
+    await away.openList();
+    await away.see(/Next: \w+ \S+ 02:30 UTC\+05:30/);
     assert.equal((await setting('time_zone')).value, 'Asia/Kolkata');
     await broker.api('PUT', '/hot-backup/settings', {time_zone: null});
     assert_no_complaints(away);
@@ -162,6 +185,7 @@ test('next runs are in the zone of the schedule, other times in that of the brow
 });
 
 test('a failure stays until somebody has seen it, also after a success', async () => {
+    await admin.openList();
     await broker.setting('repository', '"/proc/no-backups-here"');
     await admin.button('create').click();
     const unseen = admin.page.locator('[data-unseen]');
@@ -190,7 +214,7 @@ test('omitted transient messages are reported with the setting that includes the
     await admin.openBackup(id);
     await notice.getByText('set "Transient messages" to "include" under Settings').waitFor();
 
-    await admin.openList();
+    await admin.openSettings();
     await field('transient_messages').selectOption('true');
     await admin.button('save_settings').click();
     await until('the setting', patience, async () => (await setting('transient_messages')).value || undefined);

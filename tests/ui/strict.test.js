@@ -50,15 +50,14 @@ test('a backup is made, verified, looked at and protected', async () => {
     await admin.button('create').click();
     await admin.outcome('backup', 'done').waitFor();
     const [{backup}] = await broker.backups();
+    await admin.section('Job history').click();
+    await admin.see('Verification');
+    await admin.page.click(`tr[data-backup="${backup}"] td a`);
     await admin.button('verify', backup).click();
     await admin.outcome('verify', 'done').waitFor();
     admin.answer = 'kept';
     await admin.button('protect', backup).click();
     await admin.button('unprotect', backup).waitFor();
-    await admin.section('Job history').click();
-    await admin.see('Verification');
-    await admin.page.click(`tr[data-backup="${backup}"] td a`);
-    await admin.page.waitForSelector(`h1:has-text("${backup}")`);
     assert.deepEqual(admin.complaints, []);
 });
 
@@ -94,7 +93,6 @@ test('thousands of queues are paged, sorted and filtered', async () => {
 
 test('a restore is planned', async () => {
     await admin.page.locator('.hb-queues tbody a').first().click();
-    await admin.button('plan').click();
     await admin.page.waitForSelector('.hb-plan');
     assert.deepEqual(admin.complaints, []);
 });

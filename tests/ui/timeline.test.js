@@ -40,7 +40,7 @@ test('a queue as it was before it was purged is two clicks from its moment', asy
     await admin.page.locator('.form-popup-warn').getByText(/No point in time given/).waitFor();
     await admin.page.fill('#hb-moment', '2020-01-01T00:00');
     await admin.button('find_moment').click();
-    await admin.page.locator('.form-popup-warn').getByText(/No backup was taken at or before 2020-01-01 00:00:00 UTC/).waitFor();
+    await admin.see('No backup was taken at or before 2020-01-01 00:00:00 UTC');
     await admin.page.fill('#hb-moment', in_field(purged));
     await admin.button('find_moment').click();
     await admin.see(/was taken at .* UTC, .* before the requested time/);
@@ -56,6 +56,31 @@ test('a queue as it was before it was purged is two clicks from its moment', asy
     assert_no_complaints(admin);
 });
 
+test('the timeline selects a backup by mouse and by keyboard', async () => {
+    const [newer, older] = (await broker.backups()).map(each => each.backup);
+    const selected = id => admin.page.locator('.hb-moment').getByText(id).waitFor();
+    await admin.openList();
+    await admin.page.locator('#hb-chart g').first().click();
+    await selected(older);
+    await admin.page.keyboard.press('ArrowRight');
+    await selected(newer);
+    await admin.page.keyboard.press('Home');
+    await selected(older);
+    assert_no_complaints(admin);
+});
+
+test('a request that gets no answer delays no other part of the page', async () => {
+    const session = await Session.open(browser, broker, 'administrator', page =>
+        page.route(/hot-backup\/(deleted-queues|timeline|jobs)/, () => {}));
+    await session.visit('#/hot-backup');
+    await session.page.waitForSelector('[data-code=no_schedule]');
+    await session.page.waitForSelector('tr[data-backup]');
+    await session.page.click('[data-code=no_schedule] a');
+    await session.page.waitForSelector('[name=schedule]:focus');
+    assert_no_complaints(session);
+    await session.close();
+});
+
 // What the broker knows of the repository, as if there had been a backup each minute.
 async function pretend(count) {
     await broker.backups();
@@ -69,53 +94,34 @@ async function pretend(count) {
                     Newest#{<<"backup">> := <<Id/binary, ".000Z">>, <<"instant">> := list_to_binary(Text)}
                 end || Age <- lists:seq(${count}, 1, -1)],
         setelement(6, setelement(3, State, {Made, Error}), undefined)
-    end), ok.`);
+    end, infinity), ok.`);
 }
 
-test('ten thousand backups are days, hours and minutes, of which few are drawn', async () => {
+test('ten thousand backups make a short page, with labelled axes and a filter by date', async () => {
     await pretend(10_000);
     await admin.page.goto('about:blank');
-    const begin = Date.now();
     await admin.openList();
-    await admin.page.locator('.hb-day').first().waitFor();
-    console.log(`the first view of 10,000 backups took ${Date.now() - begin} ms`);
-    const rows = admin.page.locator('.hb-backups tr[data-backup]');
-    const days = await admin.page.locator('.hb-day').count();
-    assert.ok(days === 7 || days === 8, String(days));
-    assert.ok(await rows.count() <= 60);
-    await admin.see(/10,000 backups|1,440 backups/);
+    await admin.see(/Displaying 20 items of 10,000/);
+    const count = selector => admin.page.locator(selector).count();
+    assert.ok(await count('#main button') < 40);
+    assert.ok(await count('.hb-bar') <= 120);
+    assert.ok(await count('.hb-tick') >= 4);
+    const {scrollHeight, scrollWidth} = await admin.page.evaluate(() => (
+        {scrollHeight: document.documentElement.scrollHeight, scrollWidth: document.documentElement.scrollWidth}));
+    assert.ok(scrollHeight < 2000 && scrollWidth <= 1366, `${scrollWidth} x ${scrollHeight}`);
 
-    // Another day and an hour of it are opened, and closed again.
-    const day = admin.page.locator('.hb-day').nth(2);
-    const hours = admin.page.locator('.hb-hour');
-    const before = await hours.count();
-    await day.locator('a').click();
-    await until('the hours of the day', patience, async () => await hours.count() === before + 24);
-    assert.equal(await day.locator('a').getAttribute('aria-expanded'), 'true');
-    const few = await rows.count();
-    await hours.nth(before + 3).locator('a').click();
-    await until('the minutes of the hour', patience, async () => await rows.count() === few + 60);
-    await day.locator('a').click();
-    await until('the day to be closed', patience, async () => await hours.count() === before);
+    const {items: [{instant}]} = await broker.api('GET', '/hot-backup/backups?page=100&page_size=1');
+    await admin.page.fill('#hb-since', in_field(new Date(instant) - 6 * 60_000));
+    await admin.page.fill('#hb-until', in_field(instant));
+    await until('seven minutes', patience, async () => await count('tr[data-backup]') === 7 && await count('.hb-bar') === 7);
+    await admin.page.getByRole('button', {name: 'All', exact: true}).click();
+    await admin.see(/Displaying 20 items of 10,000/);
 
-    // Sorted otherwise they are pages of one list.
-    await admin.page.click('.hb-backups a[data-sort=bytes]');
-    await admin.page.locator('[data-control=page_size]').waitFor();
-    const when = admin.page.locator('.hb-backups a[data-sort=instant]');
-    await when.click();
-    await when.getByText('\u25B3').waitFor();  // the oldest first
-    await when.click();
-    await admin.page.locator('.hb-day').first().waitFor();
-
-    // The chart has a bar for each span of time, of whatever range.
-    assert.ok(await admin.page.locator('.hb-chart .hb-bar').count() <= 120);
-    await admin.page.click('[data-range="2 hours"]');
-    await admin.page.locator('[data-range="2 hours"][aria-pressed=true]').waitFor();
-    assert.ok(await admin.page.evaluate(
-        () => document.documentElement.scrollWidth <= window.innerWidth));
-    if (process.env.HOT_BACKUP_SCREENSHOTS) {
-        await admin.page.screenshot({path: `${process.env.HOT_BACKUP_SCREENSHOTS}/ui-timeline.png`,
-                                     fullPage: true});
-    }
-    assert_no_complaints(admin, refused(400));
+    await until('the whole timeline', patience, async () => await count('.hb-bar') > 7);
+    await admin.page.fill('#hb-moment', in_field(new Date(instant) - 5000 * 60_000));
+    await admin.button('find_moment').click();
+    await admin.page.getByRole('button', {name: 'Zoom in'}).click();
+    await admin.see(/Displaying 20 items of (999|1,00\d)\b/);
+    // The invented backup has no queues to load.
+    assert_no_complaints(admin, refused(404));
 });

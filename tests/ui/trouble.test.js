@@ -13,6 +13,7 @@ let broker, browser, admin;
 
 before(async () => {
     broker = await Broker.start();
+    await broker.addQueue('/', 'followed');
     await broker.backUp();
     browser = await launch();
     admin = await Session.open(browser, broker, 'administrator');
@@ -71,11 +72,20 @@ test('a standby shows its lag, and why it has stopped, and is resumed and promot
     assert.match(text, /standby of rabbit@primary\. Its lag is 2 h \d+ min, with a configured delay of 1 h 0 min/);
     assert.match(text, /The standby has stopped: <b>in use\./);
     assert.match(text, /Queue orders is behind\./);
-    await admin.see(/The schedule is suspended until the standby is promoted/);
+    await admin.see(/Suspended until the standby is promoted/);
+    await admin.visit('#/queues/%2F/followed');
+    await admin.see(/It has stopped: <b>in use\. Resume or promote it/);
+    await admin.page.click('.hb-standby a');
 
     await broker.eval(`{ok, State} = file:read_file("${require.resolve('../standby/state_of_1.0.json')}"), ` +
                       'rabbit_hot_backup_standby_state:write(State).');
     await admin.button('resume_standby').click();
+    await admin.page.waitForSelector('[data-standby="following"]');
+    await admin.visit('#/queues/%2F/followed');
+    await admin.assertOnFirstScreen('.hb-standby[data-standby="following"]');
+    await admin.page.click('#main h2:text-is("Get messages")');
+    await admin.page.waitForSelector('.hb-standby + form[action="#/queues/get"]');
+    await admin.openList();
     await admin.page.locator('[data-standby="following"] [data-as-is]').click();
     await admin.page.locator('[data-promotion="rehearsed"]').waitFor();
     await admin.see(/No backup was applied/);
@@ -104,9 +114,9 @@ test('damage is told with what is damaged', async () => {
     await admin.outcome('verify', 'failed').waitFor();
     await admin.see(/1 of 1 backup corrupt/);
     await admin.see(/Create a new backup now/);
-    assert.ok(await admin.page.locator('.hb-findings li').count() > 0);
+    await admin.page.waitForSelector('.hb-findings li');
     await admin.openList();
-    await admin.page.locator(`tr[data-backup="${backup}"] .status-red`).getByText(/corrupt/)
+    await admin.page.locator(`tr[data-backup="${backup}"] .hb-red`).getByText(/corrupt/)
         .waitFor();
     await admin.page.locator('[data-unseen]').getByText(/corrupt/).waitFor();
     assert_no_complaints(admin);
@@ -131,7 +141,7 @@ test('a repository that does not exist is an error', async () => {
     await admin.openList();
     await admin.page.locator('.hb-error', {hasText: `${path} does not exist.`})
         .getByText(/Check that its disk is mounted/).waitFor();
-    assert.doesNotMatch(await admin.text(), /no backups/);
+    assert.doesNotMatch(await admin.text(), /\.\.\. no backups/);
     // It has been made for backups, and has none.
     fs.mkdirSync(path);
     await admin.see('... no backups ...');
@@ -153,7 +163,7 @@ function program_of(option) {
 
 test('a program that the system has killed is no matter of signals', async () => {
     const backup = await broker.backUp();
-    await admin.openList();
+    await admin.openBackup(backup);
     await admin.button('drill', backup).click();
     const pid = await until('the drill', patience, () => program_of('--boot'));
     process.kill(Number(pid), 'SIGKILL');
@@ -191,8 +201,18 @@ test('a broker that is gone is reported, and the page goes on when it is back', 
     await admin.see(/The broker cannot be reached/);
     await admin.page.locator('#status').getByText(/could not connect/).waitFor();
     await admin.page.unroute('**/api/hot-backup/**');
-    await admin.button('create').waitFor();
+    await admin.page.waitForSelector('tr[data-backup]');
     assert_no_complaints(admin, /Failed to load resource: net::ERR_FAILED/);
+});
+
+test("the page opens while the UI's first request is still pending", async () => {
+    let held;
+    const session = await Session.open(browser, broker, 'administrator', page =>
+        page.route(/api\/overview\?/, route => { held = route; }));
+    await until('the request of the overview', patience, () => held);
+    await session.openList();
+    assert_no_complaints(session);
+    await session.close();
 });
 
 for (const user of ['monitoring', 'management']) {
@@ -201,7 +221,7 @@ for (const user of ['monitoring', 'management']) {
         await session.page.click('#tabs a:text-is("Admin")');
         await session.page.waitForSelector('#rhs a');
         assert.equal(await session.page.locator('a:text-is("Backups")').count(), 0);
-        for (const address of ['#/hot-backup', '#/hot-backup/backups/x',
+        for (const address of ['#/hot-backup', '#/hot-backup/backups/x', '#/hot-backup/search', '#/hot-backup/settings',
                                '#/hot-backup/backups/x/restore/%2F/orders']) {
             await session.visit(address);
             await session.see(/Only administrators/);

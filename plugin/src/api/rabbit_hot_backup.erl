@@ -11,7 +11,7 @@
 -export([start_backup/1, start_cluster_backup/1, start_verification/2, start_drill/2, start_restore/3]).
 -export([start_cluster_verification/2, delete_on_all_nodes/2]).
 -export([cancel/0, cancel/1, cancel/2]).
--export([protect/3, unprotect/2, delete/2, prune/3, download/2, messages/3]).
+-export([protect/3, unprotect/2, delete/2, prune/3, download/2, messages/3, search/2]).
 
 -export([change_settings/2]).
 
@@ -303,6 +303,20 @@ messages(Backup, #{queue := Queue} = Question, Actor) ->
         later -> later;
         _ -> rabbit_hot_backup_audit:record(read, Actor, #{backup => Backup, queue => Queue}, Answer)
     end.
+
+-spec search(rabbit_hot_backup_search:question(), rabbit_hot_backup_jobs:actor()) ->
+          {ok, rabbit_hot_backup_program:object()} | {error, error()}.
+%% The audit log names the queues whose messages the user gets to see.
+search(Question, Actor) ->
+    Answer = case rabbit_hot_backup_restore_options:check_filter(Question) of
+                 ok -> rabbit_hot_backup_search:run(Question);
+                 {error, Error} -> {error, Error}
+             end,
+    Queues = lists:usort([[VHost, "/", Name] || {ok, #{<<"hits">> := Hits}} <- [Answer],
+                                                #{<<"vhost">> := VHost, <<"queue">> := Name} <- Hits]),
+    Subject = [{options, rabbit_hot_backup_restore_options:describe(Question)}
+               | [{queue, iolist_to_binary(lists:join(" ", Queues))} || Queues =/= []]],
+    rabbit_hot_backup_audit:record(search, Actor, maps:from_list(Subject), Answer).
 
 -spec change_settings(rabbit_hot_backup_parameter:changes(), rabbit_hot_backup_jobs:actor()) ->
           {ok, Settings :: #{atom() => term()}} | {error, error()}.

@@ -15,7 +15,7 @@
 -define(LONGEST, 2000).
 
 -type action() :: back_up | verify | drill | restore | cancel | protect | unprotect | delete | prune
-                | download | read | configure | see | acknowledge | confirm_succession
+                | download | read | search | configure | see | acknowledge | confirm_succession
                 | import | read_configuration | read_definitions | promote | resume.
 
 -type subject() :: #{backup => binary(), repository => binary(), job => pos_integer(),
@@ -106,6 +106,7 @@ event(delete) -> hot_backup_deleted;
 event(prune) -> hot_backup_pruned;
 event(download) -> hot_backup_downloaded;
 event(read) -> hot_backup_messages_read;
+event(search) -> hot_backup_messages_searched;
 event(read_configuration) -> hot_backup_configuration_read;
 event(read_definitions) -> hot_backup_definitions_read;
 event(import) -> hot_backup_import_started;

@@ -2,7 +2,7 @@
 %% are those of the HTTP API: docs/openapi.json.
 -module(rabbit_hot_backup_configuration).
 
--export([look/0, sources/0, problems/0, check/1, change/2]).
+-export([look/0, sources/0, problems/0, check/2, change/2]).
 
 -type json() :: #{atom() => term()}.
 
@@ -77,9 +77,9 @@ problems() ->
 sentences(Problems) ->
     [#{name => Name, reason => <<Reason/binary, ".">>} || {Name, Reason} <- Problems].
 
--spec check(rabbit_hot_backup_parameter:changes()) -> json().
+-spec check(rabbit_hot_backup_parameter:changes(), TestsStorage :: boolean()) -> json().
 %% What would come of changes. A schedule that makes no sense has no runs.
-check(Changes) ->
+check(Changes, TestsStorage) ->
     {Changed, Problems} = rabbit_hot_backup_parameter:changed(
                             Changes, rabbit_hot_backup_parameter:read()),
     Refused = [Name || {Name, _} <- Problems],
@@ -89,8 +89,16 @@ check(Changes) ->
                                 false -> Times
                             end
                     end, next_runs(Changed)),
+    Values = [{Setting, Value} || {#{name := Name} = Setting, _, Value, _} <- rabbit_hot_backup_settings:all(Changed),
+                                  not lists:member(Name, Refused)],
+    {Tested, Unusable} = rabbit_hot_backup_storage_test:check(
+                           [rabbit_hot_backup_parameter:setting_name(Name) || Name <- maps:keys(Changes)],
+                           Values, TestsStorage),
     #{next_runs => times(Runs, utc), next_runs_local => times(Runs, time_zone(Changed)),
-      problems => sentences(Problems)}.
+      periods => maps:from_list([{Name, rabbit_hot_backup_quantity:spell_out(Value)}
+                                 || {#{name := Name, type := Type}, Value} <- Values,
+                                    lists:member(Type, [age, pause, hook_timeout]), is_integer(Value), Value > 0]),
+      tested => Tested, problems => sentences(Problems ++ Unusable)}.
 
 -spec change(rabbit_hot_backup_parameter:changes(), User :: binary()) ->
           {ok, json()} | {error, rabbit_hot_backup_protocol:error()}.

@@ -8,7 +8,7 @@
 -export([boot/0, cleanup/0, start_link/0, refresh/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
--type problem() :: binary() | none.
+-type problem() :: binary() | {exception, Reason :: term()} | none.
 
 %% In milliseconds.
 -define(INTERVAL, 1000).
@@ -68,7 +68,10 @@ handle_info(_, Logged) ->
 -spec check(Logged :: problem()) -> problem().
 check(Logged) ->
     Before = taps(),
-    Failure = guarded(fun() -> rabbit_hot_backup_message_log:configure(settings(rabbit_hot_backup_parameter:read())) end),
+    Failure = guarded(fun() ->
+                              [rabbit_hot_backup_message_log:configure(Settings)
+                               || Settings <- [settings(rabbit_hot_backup_parameter:read())], Settings =/= invalid]
+                      end),
     %% A declaration that was in progress has missed both the decorator and the list of queues.
     _ = taps() =:= Before orelse erlang:send_after(?INTERVAL, self(), check_taps),
     Problem = case {Failure, rabbit_hot_backup_message_log:status()} of
@@ -85,7 +88,7 @@ check(Logged) ->
 taps() ->
     [{Pattern, whereis(rabbit_hot_backup_tap_writer)} || #{pattern := Pattern} <- [rabbit_hot_backup_message_log:status()]].
 
--spec settings(rabbit_hot_backup_parameter:parameter()) -> rabbit_hot_backup_settings:message_log().
+-spec settings(rabbit_hot_backup_parameter:parameter()) -> rabbit_hot_backup_settings:message_log() | invalid.
 %% A promoted standby appears to be `waiting` while its state cannot be read, as during a boot.
 settings(Parameter) ->
     Settings = rabbit_hot_backup_settings:message_log(Parameter),
@@ -105,9 +108,12 @@ guarded(Fun) ->
     try Fun() of
         _ -> none
     catch
-        _:Reason -> rabbit_hot_backup_reason:describe(Reason)
+        _:Reason -> {exception, Reason}
     end.
 
 -spec log(problem(), Logged :: problem()) -> ok.
 log(Problem, Logged) when Problem =:= none; Problem =:= Logged -> ok;
+%% Reasons contain pids, so one persistent failure has many.
+log({exception, _}, {exception, _}) -> ok;
+log({exception, Reason}, _) -> log(rabbit_hot_backup_reason:describe(Reason), none);
 log(Problem, _) -> rabbit_hot_backup_compat:log(error, "messages are not being logged: ~ts", [Problem]).

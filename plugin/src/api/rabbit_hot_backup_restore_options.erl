@@ -46,6 +46,7 @@ scope() ->
      {queues, texts, "--queue"},
      {exclude_vhosts, texts, "--exclude-vhost"},
      {exclude_queues, texts, "--exclude-queue"},
+     {only_digests, texts, "--only-digest"},
      {messages, text, "--message"}].
 
 -spec filter() -> [row()].
@@ -84,6 +85,8 @@ has_period(Selection) ->
 check_filter(#{only_ids := []}) ->
     {error, rabbit_hot_backup_protocol:error(usage, "\"only_ids\" is empty", [],
                                              "List at least one ID, or omit the field.")};
+check_filter(#{only_digests := []}) ->
+    {error, rabbit_hot_backup_protocol:error(usage, "\"only_digests\" is empty")};
 check_filter(Selection) ->
     Filter = maps:with(maps:keys(filter_types()), Selection),
     case map_size(Filter) > 0 andalso iolist_size(rabbit_hot_backup_compat:encode_json(Filter)) of

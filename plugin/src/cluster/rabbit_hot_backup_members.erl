@@ -57,14 +57,14 @@ is_allowed(Node, Allowed) -> lists:member(atom_to_binary(Node), Allowed).
 -spec problem(node(), Running :: [node()], [rabbit_hot_backup_part:about()]) -> [problem()].
 %% Why a node cannot take part; none if it can.
 problem(Node, Running, About) ->
-    Ours = rabbit_hot_backup_compat:plugin_version(),
+    Ours = rabbit_hot_backup_part:protocol_version(),
     case [Each || #{node := Known} = Each <- About, Known =:= Node] of
         [#{version := Ours}] ->
             [];
         [#{version := Theirs}] ->
             [{Node, rabbit_hot_backup_protocol:error(
-                      mismatch, "~ts runs version ~ts of the plugin rabbitmq_hot_backup, ~ts runs "
-                      "~ts", [Node, Theirs, node(), Ours],
+                      mismatch, "the plugin rabbitmq_hot_backup on ~ts uses cluster protocol ~ts, "
+                      "but that on ~ts uses ~ts", [Node, Theirs, node(), Ours],
                       "Install the same version on all nodes of the cluster.")}];
         [] ->
             case lists:member(Node, Running) andalso lists:member(Node, [node() | nodes()]) of

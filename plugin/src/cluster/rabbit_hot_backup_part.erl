@@ -14,7 +14,7 @@
 -behaviour(gen_server).
 
 %% For the conductor.
--export([start_link/0, about/1, tell/3]).
+-export([start_link/0, about/1, protocol_version/0, tell/3]).
 
 %% For the session.
 -export([of_job/1, at/2, progressed/2]).
@@ -126,6 +126,12 @@ about(Nodes) ->
     {Answers, _} = gen_server:multi_call(Nodes, ?MODULE, about, 10000),
     [About || {_, About} <- Answers].
 
+-spec protocol_version() -> binary().
+%% The release that last changed orders and news incompatibly. A conductor accepts only nodes with
+%% its own, so a change interrupts the backups of a rolling upgrade: add a key to about() instead.
+protocol_version() ->
+    <<"1.0.0">>.
+
 -spec tell(node(), id(), order()) -> ok.
 %% An order of the conductor's. It is lost when the node is not there; the conductor watches it.
 tell(Node, Id, Order) ->
@@ -218,7 +224,7 @@ handle_info(_, State) ->
 -spec about() -> about().
 about() ->
     #{node => node(),
-      version => rabbit_hot_backup_compat:plugin_version(),
+      version => protocol_version(),
       members => rabbit_hot_backup_compat:members(),
       sees => [node() | nodes()],
       is_disc => rabbit_hot_backup_compat:is_disc_node(),

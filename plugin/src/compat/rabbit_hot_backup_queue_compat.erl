@@ -187,8 +187,9 @@ occupancy(<<"stream">>, Queue, Timeout) ->
     [{consumers, Consumers}] = erpc:call(Leader, rabbit_amqqueue, info, [Queue, [consumers]], Timeout),
     %% The counters of a writer that has stopped or is still starting are wrong.
     _ = sys:statistics(amqqueue:get_pid(Queue), get, Timeout),
-    %% Retention runs in a process of its own, which answers after the work that it has queued.
-    _ = erpc:call(Leader, sys, statistics, [osiris_retention, get, Timeout], Timeout),
+    %% Retention runs in a process of its own. In 4.3 it works in batches, and may answer a call before
+    %% the rest of its batch, so only a second answer proves that the queued work is done.
+    _ = [gen_server:call({osiris_retention, Leader}, barrier, Timeout) || _ <- [first, second]],
     #{first_offset := First, offset := Last} =
         maps:get({osiris_writer, amqqueue:get_name(Queue)},
                  erpc:call(Leader, osiris_counters, overview, [], Timeout)),
@@ -323,12 +324,13 @@ quorum(Queue, Timeout) ->
 -spec settled_quorum(term(), timeout()) -> numbers().
 %% Right after a boot Ra answers a consistent query before a new leader has applied its log: what it
 %% applies again on its way up already lets it answer. A command of this term is behind all of the
-%% log. This one only has garbage collected; a release that lacks it is asked at once.
+%% log. Neither of these changes the queue; RabbitMQ 3.8.9 has only the second.
 settled_quorum(Queue, Timeout) ->
-    case rabbit_hot_backup_compat:has(rabbit_fifo, make_garbage_collection, 0)
-        andalso ra:process_command(amqqueue:get_pid(Queue), rabbit_fifo:make_garbage_collection(),
-                                   Timeout) of
-        false -> quorum(Queue, Timeout);
+    Barrier = case rabbit_hot_backup_compat:has(rabbit_fifo, make_garbage_collection, 0) of
+                  true -> rabbit_fifo:make_garbage_collection();
+                  false -> {nodedown, nonode@nohost}
+              end,
+    case ra:process_command(amqqueue:get_pid(Queue), Barrier, Timeout) of
         {ok, _, _} -> maps:merge(dead_letters(Queue, Timeout), quorum(Queue, Timeout));
         {timeout, _} -> #{state => <<"no_leader">>};
         {error, _} -> #{state => <<"down">>}

@@ -5,7 +5,7 @@
 %% collect them (the management agent does). Nothing is asked of a queue.
 -module(rabbit_hot_backup_statistics).
 
--export([run/1, at_hibernation/1]).
+-export([run/1, at_hibernation/1, depths/2]).
 
 %% How many rows are read at a time.
 -define(ROWS, 500).
@@ -32,6 +32,13 @@ at_hibernation({VHost, Name}) ->
         _ ->
             unknown
     end.
+
+-spec depths([node()], timeout()) -> #{rabbit_hot_backup_compat:queue() => Messages :: integer()}.
+%% Of those nodes that answer in time.
+depths(Nodes, Timeout) ->
+    Row = {{{resource, '$1', queue, '$2'}, '_', '_', '$3', '_'}, [], [{{{{'$1', '$2'}}, '$3'}}]},
+    {Answers, _} = rpc:multicall(Nodes, ets, select, [queue_coarse_metrics, [Row]], Timeout),
+    maps:from_list(lists:append([Rows || Rows <- Answers, is_list(Rows)])).
 
 -spec finish([map()], rabbit_hot_backup_metadata:sink()) -> ok | {error, term()}.
 finish(Items, Sink) ->

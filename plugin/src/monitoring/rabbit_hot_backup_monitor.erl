@@ -65,6 +65,7 @@
                      copy_check => {Time :: float(), IsGood :: boolean()},
                      logged_period => rabbit_hot_backup_program:object() | null,
                      last_copy => rabbit_hot_backup_last_copy:state(),
+                     last_drill => #{backup := binary(), time := integer(), state := done | failed},
                      repository => repository()}.
 %% `unresolved`: the last failures of jobs that nothing of their sort has followed that went well.
 %% `readable`: whether the repository could be looked at; if not, `repository` is as it was last.
@@ -200,7 +201,7 @@ handle_info({job_ended, Job}, Metrics) ->
                 #{started := _} -> with_running(Job, -1, Metrics);
                 #{} -> Metrics
             end,
-    Counted = with_outcome(Job, Known),
+    Counted = with_drill(Job, with_outcome(Job, Known)),
     %% A frequent schedule says by round_ended/0 when a look is affordable.
     case maps:get(actor, Job, none) =:= rabbit_hot_backup_jobs:scheduler()
         andalso lists:member(map_get(kind, Job), [backup, verify])
@@ -244,6 +245,14 @@ with_outcome(#{kind := Kind, state := State} = Job, Metrics) ->
         true -> Metrics;
         false -> with_ended(Kind, State, Job, Metrics)
     end.
+
+-spec with_drill(rabbit_hot_backup_jobs:job(), metrics()) -> metrics().
+%% Retention may soon delete the backup, and with it the record of its drill.
+with_drill(#{kind := drill, result := #{<<"backup">> := Backup}, finished := Time, state := State}, Metrics)
+  when State =:= done; State =:= failed ->
+    Metrics#{last_drill => #{backup => Backup, time => Time, state => State}};
+with_drill(_, Metrics) ->
+    Metrics.
 
 -spec is_told_by_run(rabbit_hot_backup_jobs:job()) -> boolean().
 %% What becomes of the schedule's jobs is told by the run, on the node that it is on.

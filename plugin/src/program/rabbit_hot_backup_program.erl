@@ -5,9 +5,10 @@
 %% nothing that it does makes the broker's memory grow without an end.
 -module(rabbit_hot_backup_program).
 
--export([check_id/1]).
+-export([check_id/1, of_type/2]).
 -export([run/2, run_to_summary/2, run_all/3, print/2]).
 -export([start/1, tell/2, received/2, error_of/1, exited/1, interrupt/1, leave/2, kill/1]).
+-export([request/4]).
 -export([start_for_bytes/1, ask/1, receive_bytes/2]).
 
 -export_type([result/0, program/0, object/0]).
@@ -48,6 +49,11 @@ check_id(Backup) ->
                              "List the backups to see the available IDs.")}
     end.
 
+-spec of_type(Type :: binary(), [object()]) -> [object()].
+%% Those with this `message_type`, without it.
+of_type(Type, Objects) ->
+    [maps:remove(<<"message_type">>, Object) || #{<<"message_type">> := Its} = Object <- Objects, Its =:= Type].
+
 -spec run([iodata()], Milliseconds :: pos_integer()) ->
           {ok, [object()]} | {error, rabbit_hot_backup_protocol:error()}.
 %% Runs it to its end and returns what it printed, but for its progress.
@@ -84,6 +90,24 @@ run_all(Arguments, FirstLine, Milliseconds) ->
             collect(Program, [], Now + FirstLine, Now + Milliseconds);
         {error, Error} ->
             {error, Error, []}
+    end.
+
+-spec request(Command :: string(), map(), CopyVariables :: [{string(), string()}], Milliseconds :: pos_integer()) ->
+          {ok, Summary :: object()} | {error, rabbit_hot_backup_protocol:error()} | timeout.
+%% Runs a command of sidecar/cli/plugin_requests.hpp.
+request(Command, Request, CopyVariables, Milliseconds) ->
+    case open([Command, "--json"], lines, CopyVariables) of
+        {ok, Program} ->
+            ok = tell(Program, Request),
+            Deadline = erlang:monotonic_time(millisecond) + Milliseconds,
+            case collect(Program, [], Deadline, Deadline) of
+                {ok, [Summary]} -> {ok, maps:remove(<<"message_type">>, Summary)};
+                {ok, _} -> {error, not_understood()};
+                {error, Error, _} -> {error, Error};
+                {late, _} -> timeout
+            end;
+        {error, Error} ->
+            {error, Error}
     end.
 
 -spec collect(program(), [object()], Deadline :: integer(), Last :: integer()) -> result().
@@ -172,6 +196,11 @@ start_for_bytes(Arguments) ->
 -spec open([iodata()], lines | bytes) ->
           {ok, program()} | {error, rabbit_hot_backup_protocol:error()}.
 open(Arguments, How) ->
+    open(Arguments, How, rabbit_hot_backup_store:copy_variables()).
+
+-spec open([iodata()], lines | bytes, CopyVariables :: [{string(), string()}]) ->
+          {ok, program()} | {error, rabbit_hot_backup_protocol:error()}.
+open(Arguments, How, CopyVariables) ->
     Executable = rabbit_hot_backup_settings:executable(),
     Settings = [{args, [unicode:characters_to_binary(Argument) || Argument <- Arguments]},
                 use_stdio, hide, {cd, "/"},
@@ -179,7 +208,7 @@ open(Arguments, How) ->
                        {"HOT_BACKUP_PORT_NODE", atom_to_list(node())}
                        | rabbit_hot_backup_settings:environment()
                        ++ rabbit_hot_backup_store:variables()
-                       ++ rabbit_hot_backup_store:copy_variables()
+                       ++ CopyVariables
                        ++ rabbit_hot_backup_compat:variables()]}],
     case rabbit_hot_backup_shared_port:open(Executable, Settings, How) of
         {ok, Relay, Port, Process} -> watched(Relay, Port, Process);

@@ -13,7 +13,7 @@
 -behaviour(gen_server).
 
 -export([start_link/0, start_link/1]).
--export([list/0, view/1, view/2, timeline/1, space/0, is_encrypted/0, assessment/0, assess/2]).
+-export([list/0, view/1, view/2, index/1, fetch/2, space/0, is_encrypted/0, assessment/0, assess/2]).
 -export([show/1, show/2, part/3, part/4, definitions/1]).
 -export([protect/2, unprotect/1, note/3, delete/1, delete/2, prune/2, plan_prune/3, own_backups/0]).
 -export([changed/0, changed_on_all/0, expire/1]).
@@ -38,7 +38,7 @@
 %% How long another writer of the repository is waited for, in milliseconds.
 
 -type question() :: list | space | encrypted | assessment
-                  | {view, place(), fun((listing()) -> term())} | {timeline, binary()}.
+                  | {view, place(), fun((listing()) -> term())} | {index, place()}.
 
 %% How long the program may take to say whether the list has changed, to read manifests, and to
 %% remove packs, in milliseconds.
@@ -55,13 +55,16 @@
 -define(NO_STAMP, <<"none">>).
 %% How often a listing is repeated because the node's state changed meanwhile.
 -define(RELISTS, 2).
+%% How many backups one call copies, so that other callers get their turn.
+-define(FETCH, 500).
 -define(COPIES, rabbit_hot_backup_copy_catalogue).
 
 -record(state, {stamp = ?NO_STAMP :: binary(),  % of the list: docs/json.md, "list --unless"
                 listing = {[], undefined} :: listing(),
                 space = unknown :: {ok, space()} | unknown,
                 encrypted = unknown :: boolean() | unknown,
-                timeline :: binary() | undefined,  % once it was asked for
+                index :: binary() | undefined,  % once it was asked for
+                looked :: integer() | undefined,  % the tick at which the last look began
                 assessment = #{} :: rabbit_hot_backup_assessment:assessment(),
                 basis :: term(),  % of the assessment
                 read :: integer() | undefined,  % when, in seconds of the monotonic clock
@@ -91,7 +94,8 @@ view(Function) ->
 
 -spec view(place(), fun((listing()) -> Result)) -> Result.
 %% What the function makes of the list, where the list is: ten thousand backups are not copied for
-%% each question. The function must not ask this process anything.
+%% each question. The function must not ask this process anything. The schedule waits for it, so its
+%% cost must not depend on a request: use index/1 for that.
 view(Place, Function) ->
     case ask({view, Place, Function}, stalled) of
         {viewed, Result} -> Result;
@@ -99,12 +103,24 @@ view(Place, Function) ->
         stalled -> Function({[], stalled(location(Place))})
     end.
 
--spec timeline(Known :: binary()) ->
-          unchanged | {Stamp :: binary(), Json :: binary()}.
-%% What there is to be seen of all backups at once, as rabbit_hot_backup_listing has it; unless it is as it was when it
-%% had this stamp.
-timeline(Known) ->
-    ask({timeline, Known}, {?NO_STAMP, <<"[]">>}).
+-spec index(place()) -> {Stamp :: binary() | none, listing()}.
+%% The list with only an index entry for each backup. It is handed over as one shared binary, so a
+%% caller costs this process nothing, whatever it does with it.
+index(Place) ->
+    case ask({index, Place}, stalled) of
+        {?NO_STAMP, Packed} -> {none, binary_to_term(Packed)};
+        {Stamp, Packed} -> {Stamp, binary_to_term(Packed)};
+        stalled -> {none, {[], stalled(location(Place))}}
+    end.
+
+-spec fetch(place(), Ids :: [binary()]) -> [rabbit_hot_backup_program:object()].
+%% Those that the last listing has, in the same order.
+fetch(_, []) ->
+    [];
+fetch(Place, Ids) ->
+    {Now, Later} = lists:split(min(?FETCH, length(Ids)), Ids),
+    Found = gen_server:call(server(Place), {fetch, maps:from_list([{Id, true} || Id <- Now])}, infinity),
+    [Backup || Id <- Now, #{Id := Backup} <- [Found]] ++ fetch(Place, Later).
 
 -spec space() -> {ok, space()} | unknown.
 %% Of a disk, half a minute old at most. Of a repository that is not there yet it is that of where it will be.
@@ -152,14 +168,23 @@ expire(Seconds) ->
 -spec ask(question(), Otherwise :: term()) -> term().
 ask(What, Otherwise) ->
     Server = case What of
-                 {view, {copies, _}, _} -> ?COPIES;
+                 {view, Place, _} -> server(Place);
+                 {index, Place} -> server(Place);
                  _ -> ?MODULE
              end,
     try
-        gen_server:call(Server, What, ?LOOK + 2 * ?GLANCE)
+        gen_server:call(Server, {What, tick()}, ?LOOK + 2 * ?GLANCE)
     catch
         exit:{timeout, _} -> Otherwise
     end.
+
+-spec server(place()) -> ?MODULE | ?COPIES.
+server(repository) -> ?MODULE;
+server({copies, _}) -> ?COPIES.
+
+-spec tick() -> integer().
+tick() ->
+    erlang:unique_integer([monotonic]).
 
 -spec location(place()) -> binary().
 location(repository) -> rabbit_hot_backup_settings:repository();
@@ -324,39 +349,32 @@ done({error, Error}) -> {error, Error}.
 init([]) ->
     {ok, #state{}}.
 
--spec handle_call(question(), gen_server:from(), #state{}) -> {reply, term(), #state{}}.
-handle_call(list, _, State) ->
-    Looked = current(State),
+-spec handle_call({question(), Asked :: integer()} | {fetch, #{Id :: binary() => true}}, gen_server:from(), #state{}) ->
+          {reply, term(), #state{}}.
+handle_call({fetch, Ids}, _, #state{listing = {Backups, _}} = State) ->
+    {reply, maps:from_list([{Id, Backup} || #{<<"backup">> := Id} = Backup <- Backups, is_map_key(Id, Ids)]), State};
+handle_call({list, Asked}, _, State) ->
+    Looked = as_of(Asked, repository, State),
     {reply, Looked#state.listing, Looked};
-handle_call({view, Place, Function}, _, State) ->
-    Looked = case Place of
-                 repository -> current(State);
-                 {copies, Destination} -> look(Destination, State)
-             end,
+handle_call({{view, Place, Function}, Asked}, _, State) ->
+    Looked = as_of(Asked, Place, State),
     Answer = try
                  {viewed, Function(Looked#state.listing)}
              catch
                  Class:Reason -> {raised, Class, Reason}
              end,
     {reply, Answer, Looked};
-handle_call({timeline, Known}, _, State) ->
-    case current(State) of
-        #state{stamp = Known} = Looked when Known =/= ?NO_STAMP ->
-            {reply, unchanged, Looked};
-        #state{stamp = Stamp, timeline = undefined, listing = {Backups, _}} = Looked ->
-            Timeline = rabbit_hot_backup_listing:timeline(Backups),
-            {reply, {Stamp, Timeline}, Looked#state{timeline = Timeline}};
-        #state{stamp = Stamp, timeline = Timeline} = Looked ->
-            {reply, {Stamp, Timeline}, Looked}
-    end;
-handle_call(assessment, _, State) ->
+handle_call({{index, Place}, Asked}, _, State) ->
+    Indexed = with_index(as_of(Asked, Place, State)),
+    {reply, {Indexed#state.stamp, Indexed#state.index}, Indexed};
+handle_call({assessment, _}, _, State) ->
     {reply, State#state.assessment, State};
-handle_call(encrypted, _, State) ->
+handle_call({encrypted, _}, _, State) ->
     {reply, State#state.encrypted, State};
-handle_call(space, _, State) ->
+handle_call({space, Asked}, _, State) ->
     Looked = case age(State) =< ?AGE of
                  true -> State;
-                 false -> current(State)
+                 false -> as_of(Asked, repository, State)
              end,
     {reply, Looked#state.space, Looked}.
 
@@ -371,13 +389,30 @@ handle_cast({expire, Seconds}, State) ->
 handle_cast(_, State) ->
     {noreply, State}.
 
+-spec with_index(#state{}) -> #state{}.
+with_index(#state{index = undefined, listing = {Backups, Error}} = State) ->
+    State#state{index = term_to_binary({lists:map(fun rabbit_hot_backup_listing:index_entry/1, Backups), Error})};
+with_index(State) ->
+    State.
+
+-spec as_of(Asked :: integer(), place(), #state{}) -> #state{}.
+%% One look serves all who asked before it began. So nobody waits for more than two, however many
+%% requests are ahead.
+as_of(_, {copies, Destination}, State) ->
+    look(Destination, State);
+as_of(Asked, repository, #state{looked = Looked} = State) when is_integer(Looked), Asked < Looked ->
+    State;
+as_of(_, repository, State) ->
+    current(State).
+
 -spec current(#state{}) -> #state{}.
 current(#state{believed = Believed} = State) ->
+    Began = tick(),
     case {rabbit_hot_backup_settings:repository(), has_current_basis(State)} of
         {Believed, true} ->
             State;
         {Repository, _} ->
-            Looked = look(Repository, State#state{believed = undefined}),
+            Looked = (look(Repository, State#state{believed = undefined}))#state{looked = Began},
             case filename:pathtype(Repository) =/= absolute andalso has_answered(Looked#state.listing) of
                 true -> Looked#state{believed = Repository};
                 false -> Looked

@@ -79,9 +79,7 @@ verdict_of(Name, Backup) ->
 -spec verdict(Backup :: binary()) -> intact | damaged | later.
 %% What the last verification in this node's repository has found.
 verdict(Backup) ->
-    {Backups, _} = rabbit_hot_backup_catalogue:list(),
-    case [Outcome || #{<<"backup">> := Id, <<"verified">> := #{<<"outcome">> := Outcome}} <- Backups,
-                     Id =:= Backup] of
+    case [Outcome || #{<<"verified">> := #{<<"outcome">> := Outcome}} <- listed(Backup)] of
         [<<"intact">>] -> intact;
         [_] -> damaged;
         [] -> later
@@ -137,7 +135,15 @@ is_wanted(whole, _) -> false;
 is_wanted({files, Name}, #{<<"node">> := Node}) -> Name =:= Node.
 
 -spec parts(Backup :: binary()) -> [object()].
-%% None when it is of one node.
+%% None when it is of one node, which needs no new listing.
 parts(Backup) ->
-    {Backups, _} = rabbit_hot_backup_catalogue:list(),
-    lists:append([Parts || #{<<"backup">> := Id, <<"parts">> := Parts} <- Backups, Id =:= Backup]).
+    case rabbit_hot_backup_catalogue:fetch(repository, [Backup]) of
+        [#{<<"instant">> := _} = Readable] when not is_map_key(<<"parts">>, Readable) -> [];
+        _ -> lists:append([Parts || #{<<"parts">> := Parts} <- listed(Backup)])
+    end.
+
+-spec listed(Backup :: binary()) -> [object()].
+%% One, or none.
+listed(Backup) ->
+    rabbit_hot_backup_catalogue:view(
+      fun({Backups, _}) -> [Object || #{<<"backup">> := Id} = Object <- Backups, Id =:= Backup] end).

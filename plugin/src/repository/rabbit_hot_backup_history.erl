@@ -6,7 +6,7 @@
 
 -behaviour(gen_server).
 
--export([start_link/0, of_queue/2, all_queues/0]).
+-export([start_link/0, of_queue/3, all_queues/0, queues_and_backlogs/0]).
 -export([init/1, handle_call/3, handle_cast/2]).
 
 -type answer() :: {ok, [rabbit_hot_backup_program:object()]}
@@ -23,15 +23,20 @@
 start_link() ->
     gen_server:start_link({local, ?MODULE}, ?MODULE, [], [{hibernate_after, 1000}]).
 
--spec of_queue(VHost :: binary(), Name :: binary()) -> answer().
+-spec of_queue(VHost :: binary(), Name :: binary(), Samples :: pos_integer() | all) -> answer().
 %% There is no `depth` if no backup has the queue.
-of_queue(VHost, Name) ->
-    ask([["--vhost=", VHost], ["--queue=", Name]]).
+of_queue(VHost, Name, Samples) ->
+    ask([["--vhost=", VHost], ["--queue=", Name] | [["--samples=", integer_to_list(Samples)] || Samples =/= all]]).
 
 -spec all_queues() -> answer().
 %% Each queue that any backup has, with the last one that does.
 all_queues() ->
     ask(["--deleted", "--all"]).
+
+-spec queues_and_backlogs() -> answer().
+%% The same from a sample of the backups, with the backlogs that queues may have lost.
+queues_and_backlogs() ->
+    ask(["--deleted", "--all", "--backlogs", "--samples=200"]).
 
 -spec ask(Options :: [iodata()]) -> answer().
 ask(Options) ->

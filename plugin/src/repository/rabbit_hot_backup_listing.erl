@@ -3,10 +3,13 @@
 -module(rabbit_hot_backup_listing).
 
 -export([of_node/1, managed/1, newest/1, newest_verified/1, to_drill/1]).
--export([instant/1, time/2, pause_us/1]).
--export([timeline/1]).
+-export([instant/1, time/2, milliseconds/1, pause_us/1]).
+-export([index_entry/1]).
 
 -type backup() :: rabbit_hot_backup_program:object().
+
+%% In Gregorian seconds.
+-define(UNIX_EPOCH, 62167219200).
 
 -spec of_node([backup()]) -> [backup()].
 %% Those that protect this node's present data.
@@ -51,41 +54,40 @@ instant(Backup) ->
 
 -spec time(Key :: binary(), #{binary() => term()}) -> float().
 time(Key, Object) ->
-    Text = binary_to_list(maps:get(Key, Object)),
-    calendar:rfc3339_to_system_time(Text, [{unit, millisecond}]) / 1000.
+    milliseconds(maps:get(Key, Object)) / 1000.
+
+-spec milliseconds(Rfc3339 :: binary()) -> UnixMilliseconds :: integer().
+%% Truncates, as a browser does. The first clause is a faster way for the program's own format.
+milliseconds(<<Y:4/binary, "-", Mo:2/binary, "-", D:2/binary, "T", H:2/binary, ":", Mi:2/binary, ":", S:2/binary,
+               ".", Fraction:6/binary, "Z">>) ->
+    [Year, Month, Day, Hour, Minute, Second, Micro] = [binary_to_integer(N) || N <- [Y, Mo, D, H, Mi, S, Fraction]],
+    Seconds = calendar:datetime_to_gregorian_seconds({{Year, Month, Day}, {Hour, Minute, Second}}),
+    (Seconds - ?UNIX_EPOCH) * 1000 + Micro div 1000;
+milliseconds(Text) ->
+    calendar:rfc3339_to_system_time(binary_to_list(Text), [{unit, microsecond}]) div 1000.
 
 -spec pause_us(backup()) -> {ok, non_neg_integer()} | none.
 pause_us(#{<<"cut">> := #{<<"pause_us">> := Pause}}) -> {ok, Pause};
 pause_us(#{<<"stop">> := #{<<"pause_us">> := Pause}}) -> {ok, Pause};
 pause_us(_) -> none.
 
--spec timeline([backup()]) -> Json :: binary().
-%% Of those that can be read, the newest first, as an array of objects. There may be ten thousand: they
-%% are written down once, and by hand. The program's own times, IDs and words have nothing to escape.
-timeline(Backups) ->
-    Points = lists:foldl(fun point/2, [], Backups),
-    iolist_to_binary([$[, lists:join($,, Points), $]]).
-
--spec point(backup(), [iodata()]) -> [iodata()].
-point(#{<<"backup">> := Id, <<"instant">> := Instant, <<"bytes">> := Bytes} = Backup, Points) ->
-    Pause = case pause_us(Backup) of
-                {ok, Microseconds} -> integer_to_binary(Microseconds);
-                none -> <<"null">>
-            end,
-    Verified = case Backup of
-                   #{<<"verified">> := #{<<"outcome">> := Outcome}} -> [$", Outcome, $"];
-                   _ -> <<"null">>
-               end,
-    Foreign = case map_get(<<"relation">>, Backup) of
-                  Own when Own =:= <<"own">>; Own =:= <<"inherited">> -> <<>>;
-                  <<"other_identity">> -> <<",\"foreign\":\"identity\"">>;
-                  <<"other_timeline">> -> <<",\"foreign\":\"timeline\"">>;
-                  <<"concurrent_timeline">> -> <<",\"foreign\":\"concurrent_timeline\"">>;
-                  _ -> <<",\"foreign\":\"node\"">>
-              end,
-    [[<<"{\"backup\":\"">>, Id, <<"\",\"instant\":\"">>, Instant, <<"\",\"bytes\":">>,
-      integer_to_binary(Bytes), <<",\"pause_us\":">>, Pause, <<",\"verified\":">>, Verified,
-      Foreign, $}]
-     | Points];
-point(_, Points) ->
-    Points.
+-spec index_entry(backup()) -> rabbit_hot_backup_program:object().
+%% The fields that requests filter by or chart, with one value for each nested object.
+index_entry(#{<<"backup">> := Id, <<"instant">> := Instant, <<"bytes">> := Bytes, <<"tags">> := Tags,
+              <<"relation">> := Relation} = Backup) ->
+    #{<<"backup">> => Id, <<"instant">> => Instant, <<"bytes">> => Bytes, <<"tags">> => Tags,
+      <<"relation">> => Relation,
+      <<"pause_us">> => case pause_us(Backup) of
+                            {ok, Microseconds} -> Microseconds;
+                            none -> null
+                        end,
+      <<"verified">> => case Backup of
+                            #{<<"verified">> := #{<<"outcome">> := Outcome}} -> Outcome;
+                            _ -> null
+                        end,
+      <<"messages">> => case Backup of
+                            #{<<"messages">> := #{<<"ready">> := Ready, <<"unacknowledged">> := Held}} -> Ready + Held;
+                            _ -> null
+                        end};
+index_entry(Unreadable) ->
+    maps:with([<<"backup">>, <<"tags">>, <<"unreadable">>], Unreadable).

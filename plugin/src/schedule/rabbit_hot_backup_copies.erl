@@ -117,6 +117,7 @@ run(Directory, Backup, Stuck) ->
 
 -spec failed(rabbit_hot_backup_protocol:error(), rabbit_hot_backup_jobs:id() | none) -> ok.
 failed(Error, Job) ->
+    ok = rabbit_hot_backup_notifier:ended(copy, none, [Error]),
     rabbit_hot_backup_monitor:failed(copy, Error, Job).
 
 -spec glance(Directory :: binary(), stuck()) -> stuck().

@@ -10,7 +10,7 @@
 %% verification is enabled. When the disk is full, the newest verified backup takes its place.
 -module(rabbit_hot_backup_round).
 
--export([new/2, next/3]).
+-export([new/2, next/3, subject/1]).
 
 -export_type([round/0, order/0, memory/0, context/0, step/0, summary/0, failure/0, note/0]).
 
@@ -93,6 +93,11 @@ new(Order, Memory) ->
            unverified = maps:get(backlog, Memory, []),
            sharing = maps:get(sharing, Memory, unknown),
            is_upkeep_due = maps:get(upkeep, Memory, true)}.
+
+-spec subject(round()) -> {backup | drill | part | make_room, Backup :: binary() | none}.
+subject(#round{order = Order}) when Order =:= drill; Order =:= make_room -> {Order, none};
+subject(#round{order = {part, Backup, _}}) -> {part, Backup};
+subject(#round{backup = Backup}) -> {backup, Backup}.
 
 -spec next(Result :: term(), context(), round()) -> next().
 %% `Result` is that of the previous step, or `ok` for a new round.

@@ -53,8 +53,14 @@ run(Result, Round, Schedule) ->
                 verify => rabbit_hot_backup_settings:verify_after_backup(),
                 retention => rabbit_hot_backup_settings:retention_options(Retention)},
     case rabbit_hot_backup_round:next(Result, Context, Round) of
-        {stop, Summary} -> Summary;
-        {Step, Next} -> run(perform(Step, Schedule), Next, Schedule)
+        {stop, nothing} ->
+            nothing;
+        {stop, {Failures, _} = Summary} ->
+            {Kind, Backup} = rabbit_hot_backup_round:subject(Round),
+            ok = rabbit_hot_backup_notifier:ended(Kind, Backup, [Error || {failed, _, Error, _} <- Failures]),
+            Summary;
+        {Step, Next} ->
+            run(perform(Step, Schedule), Next, Schedule)
     end.
 
 -spec report(rabbit_hot_backup_round:summary()) -> done | failed | nothing.

@@ -306,6 +306,7 @@ ended(Kind, Reason, #state{runs = Runs, last = Last} = State) ->
             Error = rabbit_hot_backup_protocol:error(
                       failed, "the scheduled run failed: ~ts", [rabbit_hot_backup_reason:describe(Reason)]),
             ok = rabbit_hot_backup_monitor:failed(step(Kind), Error),
+            ok = rabbit_hot_backup_notifier:ended(Kind, none, [Error]),
             Left#state{last = Last#{Kind => #{finished => now_s(), outcome => failed}}}
     end.
 

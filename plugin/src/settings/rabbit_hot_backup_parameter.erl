@@ -168,7 +168,7 @@ difference(Old, New) ->
 describe(Changes) ->
     Parts = [case Written of
                  null -> [Name, " cleared"];
-                 _ when is_binary(Written) -> [Name, " = ", Written];
+                 _ when is_binary(Written) -> [Name, " = ", rabbit_hot_backup_setting:shown(Name, Written)];
                  _ when is_integer(Written) -> [Name, " = ", integer_to_list(Written)];
                  _ when is_boolean(Written) -> [Name, " = ", atom_to_list(Written)];
                  _ -> [Name, " = (invalid value)"]

@@ -6,7 +6,7 @@
 
 -export([find/1]).
 -export([read/2, from_configuration/2, write/2, must/1]).
--export([is_text/1, has_unknown_scheme/1, without_query/2]).
+-export([is_text/1, has_unknown_scheme/1, without_query/2, shown/2]).
 
 -export_type([setting/0, key/0, type/0]).
 
@@ -19,7 +19,7 @@
 %% `settable`: by the runtime parameter, that is, by every administrator.
 
 -type type() :: place | optional_place | hook | pause | hook_timeout | age | bytes | space | schedule
-              | zone | count | tags | vhosts | period | delay | pattern | capacity
+              | zone | count | tags | vhosts | period | delay | pattern | capacity | secret_url
               | {one_of, [atom()]} | {storage, storage_type()}.
 
 -type storage_type() :: path | address | region | days | word | sse | storage_class.
@@ -27,6 +27,8 @@
 
 %% A path has no more characters, and nothing else nearly as many.
 -define(LONGEST, 4096).
+
+-define(HIDDEN, <<"(hidden)">>).
 
 -define(MINUTE, 60000).
 -define(DAY, 86400000).
@@ -117,7 +119,7 @@ value(Type, Text) ->
     case {Type, string:lowercase(Text)} of
         {{storage, _}, "none"} -> {ok, "none"};
         {_, "none"} when Type =:= optional_place; Type =:= hook; Type =:= schedule; Type =:= period;
-                         Type =:= tags; Type =:= vhosts; Type =:= pattern ->
+                         Type =:= tags; Type =:= vhosts; Type =:= pattern; Type =:= secret_url ->
             {ok, none};
         {_, "none"} when Type =:= age; Type =:= count; Type =:= delay -> parse(Type, "0");
         _ -> parse(Type, Text)
@@ -132,6 +134,8 @@ parse(Type, Text) when Type =:= place; Type =:= optional_place ->
     end;
 parse(hook, Text) ->
     fitting(filename:pathtype(Text) =:= absolute, Text);
+parse(secret_url, Text) ->
+    fitting(re:run(Text, "^(/|https?://(?!/)[!-~]+$)", [unicode, {capture, none}]) =:= match, Text);
 parse(pause, Text) ->
     %% As an integer, it may have a sign.
     duration(re:replace(Text, "^[+](?=[0-9]+$)", "", [unicode, {return, list}]), 1, 1, 10000);
@@ -239,6 +243,14 @@ without_query(#{type := Type}, Value) ->
         false -> Value
     end.
 
+-spec shown(Name :: binary(), Written :: binary()) -> binary().
+%% What may be repeated of a value that a user has typed, even under a misspelled name.
+shown(Name, Written) ->
+    case binary:match(Name, <<"notify">>) of
+        nomatch -> Written;
+        _ -> ?HIDDEN
+    end.
+
 -spec fitting(boolean(), Value) -> {ok, Value} | error.
 fitting(true, Value) -> {ok, Value};
 fitting(false, _) -> error.
@@ -254,6 +266,7 @@ must(#{type := {storage, days}}) -> "a whole number of days from 1d to 9999d, su
 must(#{type := {storage, word}}) -> "a name without spaces, or none";
 must(#{type := {storage, sse}}) -> "AES256, aws:kms, aws:kms:dsse or none";
 must(#{type := {storage, storage_class}}) -> "a storage class with instant retrieval, such as STANDARD_IA, or none";
+must(#{type := secret_url}) -> "an https:// or http:// URL, the absolute path of a file with one, or none";
 must(#{type := period}) -> "a duration from 1min to 9999d, such as 30d, or none";
 must(#{type := delay}) -> "a duration from 0 to 30d, such as 30s, 90min or 1h";
 must(#{type := pause}) -> "from 1ms to 10s";
@@ -278,6 +291,7 @@ must(#{type := {one_of, Values}}) -> lists:join(" or ", [atom_to_list(Value) || 
 write(#{type := {one_of, _}}, Value) when is_boolean(Value) -> Value;
 write(#{type := {one_of, _}}, Value) -> atom_to_binary(Value);
 write(_, none) -> null;
+write(#{type := secret_url}, _) -> ?HIDDEN;
 write(#{type := zone}, Zone) when is_atom(Zone) -> atom_to_binary(Zone);
 write(#{type := count}, Count) -> Count;
 write(#{type := space}, {percent, Percent}) -> iolist_to_binary([integer_to_list(Percent), "%"]);
@@ -298,7 +312,7 @@ is_verbatim(Type, Place) when Type =:= place; Type =:= optional_place ->
                 andalso is_place(unicode:characters_to_list(Place)));
 is_verbatim({storage, _}, Term) -> Term =:= none;
 is_verbatim(Type, none) when is_atom(Type) ->
-    lists:member(Type, [hook, schedule, period, age, count, tags, vhosts, pattern]);
+    lists:member(Type, [hook, schedule, period, age, count, tags, vhosts, pattern, secret_url]);
 is_verbatim(capacity, Bytes) -> is_integer(Bytes) andalso Bytes >= 1;
 is_verbatim(Type, Milliseconds) when Type =:= pause; Type =:= hook_timeout ->
     is_integer(Milliseconds) andalso Milliseconds >= 1;

@@ -94,7 +94,12 @@ rows() ->
      {hooks,
       [{"hook.before", hook, none, file, "Absolute path of a program to run before a scheduled backup"},
        {"hook.after", hook, none, file, "Absolute path of a program to run after a scheduled backup"},
-       {"hook.timeout", hook_timeout, 60000, file, "Time limit of each hook, from `1s` to `1d`"}]}].
+       {"hook.timeout", hook_timeout, 60000, file, "Time limit of each hook, from `1s` to `1d`"}]},
+     {notify,
+      [{"notify.url", secret_url, none, file,
+        "URL to call after each scheduled backup, or the absolute path of a file that contains it"},
+       {"notify.on", {one_of, [always, success, failure]}, always, file,
+        "Outcomes to report: `always`, `success` or `failure`"}]}].
 
 -spec retention() -> [row()].
 retention() ->

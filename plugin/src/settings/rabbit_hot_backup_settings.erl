@@ -20,7 +20,7 @@
 -export([schedule/1, schedule_scope/0, schedules_cluster/0, schedule_allow_missing/0, time_zone/0]).
 -export([is_frequent/0, pacing/0, is_drilled_together/0]).
 -export([verify_after_backup/0, verify_new_options/1, min_free_space/0, min_free_bytes/1]).
--export([hook/1, hook_timeout/0]).
+-export([hook/1, hook_timeout/0, notify_url/1]).
 
 %% What stays.
 -export([kept_tags/1, retention/0, written_retention/0, retention_options/1]).
@@ -326,6 +326,16 @@ hook(When) ->
 hook_timeout() ->
     holds(hook_timeout).
 
+-spec notify_url(done | failed) -> binary() | none.
+%% Where this outcome is reported. It is a secret.
+notify_url(Outcome) ->
+    case {holds(notify_url, #{}), holds(notify_on, #{}), Outcome} of
+        {none, _, _} -> none;
+        {_, success, failed} -> none;
+        {_, failure, done} -> none;
+        {Url, _, _} -> rabbit_hot_backup_compat:path(Url)
+    end.
+
 %% ------------------------------------------------------------------
 
 -spec retention() -> retention().
@@ -407,11 +417,17 @@ copy_to() ->
 copy_retention() ->
     retention(copy_retention).
 
--spec message_log(rabbit_hot_backup_parameter:parameter()) -> message_log().
+-spec message_log(rabbit_hot_backup_parameter:parameter()) -> message_log() | invalid.
+%% `off` deletes the spool, so it does not replace an invalid pattern.
 message_log(Parameter) ->
     case holds(message_log_queues, Parameter) of
         none ->
-            off;
+            {ok, Setting} = rabbit_hot_backup_setting:find(<<"message_log.queues">>),
+            case {rabbit_hot_backup_parameter:value(Setting, Parameter),
+                  rabbit_hot_backup_setting:from_configuration(Setting, term(message_log_queues))} of
+                {none, {error, _}} -> invalid;
+                _ -> off
+            end;
         Pattern ->
             #{pattern => Pattern, max_spool => holds(message_log_max_spool, Parameter),
               keep => case holds(message_log_keep, Parameter) of

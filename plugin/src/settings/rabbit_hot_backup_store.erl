@@ -6,7 +6,7 @@
 %% credentials file of RabbitMQ's user.
 -module(rabbit_hot_backup_store).
 
--export([variables/0, copy_variables/0, told/0]).
+-export([variables/0, copy_variables/0, copy_variables/2, told/0]).
 
 -type variable() :: {Name :: string(), Value :: string()}.
 
@@ -20,19 +20,22 @@ variables() ->
 -spec copy_variables() -> [variable()].
 %% The same of the copy destination, with its location. None unless it has settings of its own.
 copy_variables() ->
+    copy_variables(rabbit_hot_backup_settings:repository(), rabbit_hot_backup_settings:copy_to()).
+
+-spec copy_variables(Repository :: binary(), Destination :: binary() | none) -> [variable()].
+copy_variables(Repository, Destination) ->
     Set = configured(copy),
     case Set =/= [] orelse lists:any(fun(Entry) -> lists:prefix(?COPY_PREFIX, Entry) end, os:getenv()) of
-        true -> with_destination(rabbit_hot_backup_settings:copy_to(), Set);
+        true -> with_destination(Repository, Destination, Set);
         false -> []
     end.
 
--spec with_destination(binary() | none, [variable()]) -> [variable()].
+-spec with_destination(binary(), binary() | none, [variable()]) -> [variable()].
 %% The program tells the two stores apart by their locations. If these are equal, backups must still
 %% go to the repository's store.
-with_destination(none, _) ->
+with_destination(_, none, _) ->
     [];
-with_destination(Destination, Set) ->
-    Repository = rabbit_hot_backup_settings:repository(),
+with_destination(Repository, Destination, Set) ->
     case string:equal(string:trim(Destination, trailing, "/"), string:trim(Repository, trailing, "/")) of
         true -> [];
         false -> [{?COPY_PREFIX "TO", unicode:characters_to_list(Destination)} | Set]

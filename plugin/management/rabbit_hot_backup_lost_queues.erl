@@ -1,0 +1,44 @@
+%% Lost queues: compares what `history` found in the backups with the live queues.
+-module(rabbit_hot_backup_lost_queues).
+
+-export([find/1]).
+
+-type object() :: rabbit_hot_backup_program:object().
+
+%% Asking a queue wakes it from hibernation. Beyond this number, the statistics select those to ask.
+-define(MOST_ASKED, 100).
+%% How long queues and nodes may take to answer, in milliseconds.
+-define(TIMEOUT, 2000).
+
+-spec find([object()]) -> [object()].
+%% Each with its `kind`. Without backlogs among the objects, the program's order is kept.
+find(Objects) ->
+    Deleted = [Queue#{<<"kind">> => <<"deleted">>}
+               || Queue <- rabbit_hot_backup_program:of_type(<<"queue">>, Objects),
+                  not rabbit_hot_backup_queue_compat:exists(name(Queue))],
+    Emptied = emptied(rabbit_hot_backup_program:of_type(<<"backlog">>, Objects)),
+    IsNewer = fun(#{<<"instant">> := One}, #{<<"instant">> := Other}) -> One >= Other end,
+    lists:merge(IsNewer, Deleted, lists:sort(IsNewer, Emptied)).
+
+-spec emptied(Backlogs :: [object()]) -> [object()].
+%% The first lost backlog of each queue. Consumers explain the loss of one that was not standing.
+emptied(Backlogs) ->
+    Names = lists:usort([name(Backlog) || Backlog <- suspects(Backlogs)]),
+    Live = maps:from_list(
+             rabbit_hot_backup_inventory:ask_all(fun rabbit_hot_backup_queue_compat:occupancy/2, Names, ?TIMEOUT)),
+    Lost = [{name(Backlog), Backlog#{<<"kind">> => <<"emptied">>, <<"present_messages">> => Messages}}
+            || #{<<"lost_below">> := Limit, <<"standing">> := IsStanding} = Backlog <- Backlogs,
+               #{messages := Messages, consumers := Consumers} <- [maps:get(name(Backlog), Live, unknown)],
+               Messages < Limit, IsStanding orelse Consumers =:= 0],
+    [maps:without([<<"lost_below">>, <<"standing">>], Backlog) || {_, Backlog} <- lists:ukeysort(1, Lost)].
+
+-spec suspects(Backlogs :: [object()]) -> [object()].
+suspects(Backlogs) when length(Backlogs) =< ?MOST_ASKED ->
+    Backlogs;
+suspects(Backlogs) ->
+    Depths = rabbit_hot_backup_statistics:depths([node() | nodes()], ?TIMEOUT),
+    [Backlog || #{<<"lost_below">> := Limit} = Backlog <- Backlogs, maps:get(name(Backlog), Depths, 0) < Limit].
+
+-spec name(object()) -> rabbit_hot_backup_compat:queue().
+name(#{<<"vhost">> := VHost, <<"name">> := Name}) ->
+    {VHost, Name}.

@@ -1,0 +1,57 @@
+%% Whether the node's data is protected. The rules are those of `check`, in the program
+%% (sidecar/diagnostics/protection_rules.hpp); this module gives it what the plugin has cached.
+-module(rabbit_hot_backup_protection).
+
+-export([report/0]).
+
+%% Called by the program.
+-export([due_after/1]).
+
+%% In milliseconds: for the program, and for the node that makes the copies.
+-define(TIMEOUT, 20000).
+-define(PEER_TIMEOUT, 500).
+
+-spec report() -> map().
+%% Runs in the caller's process.
+report() ->
+    Error = rabbit_hot_backup_catalogue:view(fun({_, Problem}) -> Problem end),
+    Space = case rabbit_hot_backup_catalogue:space() of
+                {ok, Known} -> Known;
+                unknown -> #{}
+            end,
+    Cache = maps:merge(Space#{node => node(), repository => rabbit_hot_backup_settings:repository(),
+                              error => Error, copy => copy(rabbit_hot_backup_last_copy:read())},
+                       maps:with([<<"facts">>], rabbit_hot_backup_catalogue:assessment())),
+    case rabbit_hot_backup_program:request("protection", Cache, [], ?TIMEOUT) of
+        {ok, Report} -> Report;
+        {error, #{message := Message, hint := Hint}} -> without_program(Message, Hint);
+        timeout -> without_program(<<"the check timed out">>, <<"Run `rabbitmq-hot-backup check`.">>)
+    end.
+
+-spec due_after(rabbit_hot_backup_cron:seconds()) -> rabbit_hot_backup_cron:seconds() | none.
+due_after(Time) ->
+    case rabbit_hot_backup_settings:schedule(backup) of
+        {ok, _, Schedule} ->
+            Offset = rabbit_hot_backup_cron:offset(rabbit_hot_backup_settings:time_zone()),
+            rabbit_hot_backup_cron:next(Schedule, Time, Offset);
+        none ->
+            none
+    end.
+
+-spec copy(rabbit_hot_backup_last_copy:state()) -> map() | none | unknown.
+copy({copied, Backup, Time}) ->
+    #{id => Backup, time => Time};
+copy({left_to, Node}) ->
+    case rpc:call(Node, rabbit_hot_backup_last_copy, read, [], ?PEER_TIMEOUT) of
+        {copied, _, _} = Copied -> copy(Copied);
+        none -> none;
+        _ -> unknown
+    end;
+copy(_) ->
+    none.
+
+-spec without_program(Message :: binary(), Hint :: binary()) -> map().
+without_program(Message, Hint) ->
+    #{verdict => unprotected, standby => rabbit_hot_backup_standby_state:is_standby(),
+      problems => [#{code => plugin_problem, severity => failed, message => Message, hint => Hint}],
+      last_backup => null, last_drill => null, last_copy => null}.

@@ -1,0 +1,35 @@
+%% Tells `prune --configured` how the schedule would run `prune` now.
+-module(rabbit_hot_backup_prune_options).
+
+%% Called by the command line.
+-export([configured/0]).
+
+-spec configured() -> #{options := [binary()], tz => binary()} | #{obstacle := binary()}.
+configured() ->
+    Rules = rabbit_hot_backup_settings:retention_options(rabbit_hot_backup_settings:retention()),
+    case {Rules, unverified_part(), rabbit_hot_backup_identity:current()} of
+        {[], _, _} ->
+            #{obstacle => <<"hot_backup.retention has no rule, or depends on an invalid setting">>};
+        {_, {Node, _}, _} ->
+            #{obstacle => <<Node/binary, " has not verified its part of the last backup as intact">>};
+        {_, none, none} ->
+            #{obstacle => <<"the identity of its data is not known yet">>};
+        {_, none, Identity} ->
+            Options = ["--repository", rabbit_hot_backup_settings:repository(),
+                       rabbit_hot_backup_assessment:option(Identity) | Rules],
+            maps:from_list([{options, [iolist_to_binary(Option) || Option <- Options]}
+                            | [{tz, unicode:characters_to_binary(Zone)}
+                               || Zone <- [os:getenv("TZ")], Zone =/= false]])
+    end.
+
+-spec unverified_part() -> none | {Node :: binary(), later | damaged}.
+%% Retention relies on the newest verified backup, whose other parts only their nodes can verify.
+unverified_part() ->
+    ok = rabbit_hot_backup_catalogue:changed(),
+    Newest = fun({Backups, _}) ->
+                     rabbit_hot_backup_listing:newest_verified(rabbit_hot_backup_listing:of_node(Backups))
+             end,
+    case rabbit_hot_backup_settings:verify_after_backup() andalso rabbit_hot_backup_catalogue:view(Newest) of
+        {ok, #{<<"backup">> := Backup}} -> rabbit_hot_backup_contents:unverified(Backup);
+        _ -> none
+    end.

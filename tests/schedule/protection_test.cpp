@@ -1,0 +1,206 @@
+// The verdict of `check` and of the page, the storage test, and notifications, on one broker.
+#include "sidecar/base/timestamp.hpp"
+#include "tests/harness/cli.hpp"
+#include "tests/harness/paths.hpp"
+#include "tests/harness/plugin_settings.hpp"
+#include "tests/harness/temp_dir.hpp"
+#include "tests/schedule/runs.hpp"
+#include "tests/schedule/webhook.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <set>
+
+namespace protection_cases {
+
+using namespace harness;
+using namespace schedule_tests;
+using namespace std::chrono_literals;
+using Catch::Contains;
+using Catch::StartsWith;
+using Codes = std::set<std::string>;
+using nlohmann::json;
+
+struct WatchedNode {
+    TempDir files;
+    Webhook webhook;
+    Broker broker{{.configuration = "hot_backup.min_free_space = 0\nhot_backup.notify.url = " +
+                                    webhook.origin() + "/s3cret/{exit_status}?is={status}\n"}};
+    std::string shown = {};  // everything that a user has seen
+
+    json ask(const std::string& call) {
+        const auto text =
+            broker.eval("iolist_to_binary(rabbit_hot_backup_compat:encode_json(" + call + ")).");
+        shown += text.as<erlang::Binary>()->bytes;
+        return json::parse(text.as<erlang::Binary>()->bytes);
+    }
+
+    json page() { return ask("rabbit_hot_backup_protection:report()"); }
+
+    void await_page(const Codes& expected) {
+        wait_for("the problems " + json(expected).dump(), 120s, [&] {
+            const auto problems = page()["problems"];
+            UNSCOPED_INFO(problems);
+            Codes codes;
+            for (const auto& problem : problems) {
+                codes.insert(problem["code"].get<std::string>());
+            }
+            return codes == expected;
+        });
+    }
+
+    // Of both the page and `check`, which passes.
+    void expect(const std::string& verdict, const Codes& expected) {
+        await_page(expected);
+        CHECK(page()["verdict"] == verdict);
+        const auto checked =
+            run_cli({"check", "--json", "-n", broker.node(), "--rabbitmq-home", rabbitmq_home()},
+                    broker.client_options());
+        INFO(checked.output);
+        shown += checked.output;
+        Codes codes;
+        for (const auto& line : checked.lines) {
+            codes.merge(line.value("codes", Codes()));
+        }
+        CHECK(codes == expected);
+        CHECK(checked.line("summary")["verdict"] == verdict);
+        CHECK(checked.exit_code == 0);
+    }
+
+    std::string try_copy_to(const std::string& location) {
+        return ask("rabbit_hot_backup_configuration:check(#{<<\"copy_to\">> => <<\"" + location +
+                   "\">>}, true)")["problems"]
+            .dump();
+    }
+
+    void test_storage() {
+        CHECK(try_copy_to(files.path()) == "[]");
+        CHECK(try_copy_to(files / "new") == "[]");
+        CHECK(std::filesystem::is_empty(files.path()));
+        CHECK_THAT(try_copy_to(files / "a/b"), Contains("parent directory"));
+        CHECK_THAT(try_copy_to(broker.directory()), Contains("is not a repository"));
+        CHECK_THAT(try_copy_to(broker.repository() / ""), Contains("the repository itself"));
+    }
+
+    void become_protected() {
+        expect("unprotected", {"no_backup", "no_schedule", "no_copy"});
+        REQUIRE(run_cli({"create", "-n", broker.node()}, broker.client_options()).exit_code == 0);
+        const auto file = broker.directory() / "rabbitmq.conf";
+        write_file(file, read_file(file) + "\nhot_backup.schedule = 0 0 29 2 *\n");
+        expect("warning",
+               {"no_schedule", "settings_unapplied", "no_copy", "not_verified", "no_drill"});
+        set_hot_backup(broker, "schedule", "1 0 29 2 *");
+        set_hot_backup(broker, "drill.schedule", "0 0 29 2 *");
+        set_hot_backup(broker, "copy_to", files / "copies");
+        expect("warning", {"settings_overridden", "no_retention", "never_copied", "not_verified"});
+        set_hot_backup(broker, "schedule", "0 0 29 2 *");
+        set_hot_backup(broker, "retention.keep_last", "5");
+        REQUIRE(run_now(broker) == "done");
+        expect("protected", {});
+        const auto request = webhook.next();
+        CHECK(request.target == "/s3cret/0?is=up");
+        CHECK(json::parse(request.body)["backup"] == backups(broker.repository()).back()["backup"]);
+    }
+
+    void fail_once() {
+        set(broker, "hook_before", "\"/bin/false\"");
+        REQUIRE(run_now(broker) == "failed");
+        set(broker, "hook_before", "none");
+    }
+
+    void report_failures() {
+        webhook.answer_with(404);
+        for (int run = 0; run < 2; ++run) {
+            fail_once();
+            const auto request = webhook.next();
+            CHECK(request.target == "/s3cret/1?is=down");
+            CHECK_THAT(json::parse(request.body)["text"].dump(), Contains("failed: the hook"));
+        }
+        expect("warning", {"backup_failing", "notify_failing"});
+    }
+
+    // The first, the failure and the newest of the outcomes are delivered.
+    void outlast_a_hanging_server() {
+        const auto end_run = [&](const std::string& id, const std::string& errors) {
+            broker.eval("rabbit_hot_backup_notifier:ended(backup, <<\"" + id + "\">>, [" + errors +
+                        "]).");
+        };
+        webhook.answer_with(Webhook::hang);
+        REQUIRE(run_now(broker) == "done");
+        const auto first = webhook.next().body;
+        end_run("a", "");
+        end_run("b", "rabbit_hot_backup_protocol:error(failed, \"x\")");
+        end_run("c", "");
+        end_run("d", "");
+        webhook.answer_with(200);
+        auto body = webhook.next().body;
+        while (body == first) {
+            body = webhook.next().body;
+        }
+        CHECK(json::parse(body)["backup"] == "b");
+        CHECK(json::parse(webhook.next().body)["backup"] == "d");
+        await_page({});
+    }
+
+    // The newest copy is five hours old, and a run was due about three hours ago.
+    void miss_a_copy() {
+        const auto now = hot_backup::now();
+        auto id = hot_backup::to_text(now - 5h).substr(0, 23) + 'Z';
+        std::erase_if(id, [](char letter) { return letter == '-' || letter == ':'; });
+        set_hot_backup(broker, "time_zone", "utc");
+        set_hot_backup(broker, "schedule",
+                       "0 " + hot_backup::to_text(now - 3h).substr(11, 2) + " * * *");
+        wait_for("an overdue copy", 60s, [&] {
+            broker.eval(
+                "rabbit_hot_backup_last_copy:copied(rabbit_hot_backup_settings:copy_to(), <<\"" +
+                id + "\">>).");
+            return page().dump().find("copy_overdue") != std::string::npos;
+        });
+    }
+
+    void report_a_failed_copy() {
+        write_file(files / "url", webhook.origin() + "/s3cret?status={status}");
+        set(broker, "notify_on", "failure");
+        set_hot_backup(broker, "copy_to", files / "unmounted/copies");
+        REQUIRE(run_now(broker) == "done");
+        const auto request = webhook.next();
+        CHECK_THAT(request.target, Contains("status=down"));
+        CHECK(json::parse(request.body)["kind"] == "copy");
+    }
+
+    void adapt_heartbeat_urls() {
+        set(broker, "notify_url", '"' + (files / "url").string() + '"');
+        for (const auto& [path, line] :
+             {std::pair{"/ping/s3cret?a=1", "POST /ping/s3cret/fail?a=1"},
+              {"/api/push/s3cret?status=up&msg=OK", "GET /api/push/s3cret?status=down&"}}) {
+            write_file(files / "url", webhook.origin() + path + '\n');
+            fail_once();
+            const auto request = webhook.next();
+            CHECK_THAT(request.method + ' ' + request.target, StartsWith(line));
+        }
+    }
+};
+
+TEST_CASE_METHOD(WatchedNode, "a node becomes protected, and reports its runs to a secret URL") {
+    test_storage();
+    become_protected();
+    CHECK_THROWS(set_hot_backup(broker, "notify.url", webhook.origin() + "/s3cret"));
+    report_failures();
+    outlast_a_hanging_server();
+    ask("rabbit_hot_backup_configuration:look()");
+    ask("rabbit_hot_backup_overview:status()");
+    const auto stored =
+        run_cli({"show", "-r", broker.repository(), "--list", "configuration"}).output;
+    CHECK_THAT(stored, Contains("notify.url = (hidden)"));
+    adapt_heartbeat_urls();
+    miss_a_copy();
+    report_a_failed_copy();
+
+    const std::string warning = "a notification failed";
+    wait_for("the log", 60s, [&] { return broker.log().find(warning) != std::string::npos; });
+    const auto log = broker.log();
+    CHECK(log.find(warning) == log.rfind(warning));
+    CHECK_THAT(shown + stored + log, !Contains("s3cret"));
+}
+
+}  // namespace protection_cases

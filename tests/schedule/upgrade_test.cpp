@@ -1,0 +1,240 @@
+// The upgrade of a running cluster from version 1.0.0, node by node, with its schedule on.
+// tests/matrix/upgrade.sh runs it, and names the two installations.
+#include "tests/harness/amqp_client.hpp"
+#include "tests/harness/cli.hpp"
+#include "tests/harness/cluster.hpp"
+#include "tests/harness/plugin_settings.hpp"
+#include "tests/harness/wait.hpp"
+#include "tests/schedule/runs.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <cstdlib>
+#include <deque>
+
+namespace upgrade_cases {
+
+using namespace harness;
+using namespace std::chrono_literals;
+namespace fs = std::filesystem;
+
+namespace {
+
+constexpr std::size_t node_count = 3;
+constexpr std::size_t kept_backups = 4;
+
+fs::path installation(const char* variable) {
+    const char* path = std::getenv(variable);
+    INFO(variable);
+    REQUIRE(path != nullptr);
+    return path;
+}
+
+// Three nodes, each with its own installation and one queue. The first runs the schedule.
+class Site {
+public:
+    explicit Site(bool shares_repository) {
+        write_file(files_ / "key", run_cli({"key", "generate"}).output);
+        fs::permissions(files_ / "key", fs::perms::owner_read);
+        const auto epmd = std::make_shared<const Epmd>();
+        for (std::size_t number = 0; number < node_count; ++number) {
+            install(number, "HOT_BACKUP_TEST_FROM");
+            nodes_.emplace_back(BrokerOptions{
+                .engine = programs(number) / "rabbitmq-hot-backup",
+                .configuration = "hot_backup.encryption.key_file = " + (files_ / "key").string() +
+                                 "\nhot_backup.copy_to = " + copies().string() + "\n",
+                .environment = {{"RABBITMQ_PLUGINS_DIR",
+                                 plugins(number).string() + ":" +
+                                     (rabbitmq_home() / "plugins").string()}},
+                .node = "upgrade" + std::to_string(number) + "@localhost",
+                .epmd = epmd,
+                .cookie = "UPGRADE",
+                .repository = shares_repository ? files_ / "shared" : fs::path()});
+            if (number > 0) {
+                join(node(number), node(0).node());
+            }
+        }
+        for (std::size_t number = 0; number < node_count; ++number) {
+            const auto type = queue_types().at(number);
+            AmqpClient(node(number).amqp_port())
+                .declare_queue(type, {.arguments = {{"x-queue-type", {type}}}});
+        }
+        set_hot_backup(node(0), "retention.keep_last", std::to_string(kept_backups));
+        set_hot_backup(node(0), "schedule.allow_missing", "true");
+        set_hot_backup(node(0), "schedule", "@every 10s");
+    }
+
+    Broker& node(std::size_t number) { return nodes_.at(number); }
+    fs::path copies() const { return files_ / "copies"; }
+
+    // As an unpacked archive does, this leaves the directory of the old plugin.
+    void install(std::size_t number, const char* variable) {
+        fs::remove_all(programs(number));
+        fs::copy(installation(variable) / "lib", files_ / std::to_string(number),
+                 fs::copy_options::recursive | fs::copy_options::skip_symlinks);
+    }
+
+    void remove_old_plugin(std::size_t number) {
+        REQUIRE(fs::remove_all(plugins(number) / "rabbitmq_hot_backup-1.0.0") > 0);
+    }
+
+    // As in docs/install.md.
+    void restart_plugin(std::size_t number) {
+        node(number).rabbitmq_plugins({"disable", "rabbitmq_hot_backup"});
+        // As another node's call does. It fails if the old directory is gone.
+        node(number).eval("code:ensure_loaded(rabbit_hot_backup_identity).");
+        node(number).rabbitmq_plugins({"enable", "rabbitmq_hot_backup"});
+        CHECK(erlang::to_string(
+                  node(number).eval("[M || {M, File} <- code:all_loaded(), is_list(File), "
+                                    "string:find(File, \"hot_backup-1.0.0\") =/= nomatch, "
+                                    "code:module_status(M) =/= loaded].")) == "[]");
+    }
+
+    CliResult run(std::vector<std::string> arguments, const fs::path& repository) {
+        arguments.insert(arguments.end(), {"-r", repository, "--key-file", files_ / "key"});
+        return run_cli(arguments, node(0).client_options(), 10min);
+    }
+
+    // Oldest first.
+    std::vector<nlohmann::json> backups(const fs::path& repository) {
+        auto lines = run({"list", "--json"}, repository).lines;
+        std::erase_if(lines, [](const auto& line) { return line["message_type"] != "summary"; });
+        return lines;
+    }
+
+    // Publishes more messages, and waits for a scheduled backup of all nodes that has exactly the
+    // messages published so far. The backup is then protected. Returns its ID.
+    std::string expect_backup(const std::string& stage) {
+        INFO(stage);
+        AmqpClient client(node(0).amqp_port());
+        for (int number = 0; number < 20; ++number) {
+            ledger_.push_back(stage + " " + std::to_string(number));
+            for (const auto& queue : queue_types()) {
+                client.publish("", queue, ledger_.back());
+            }
+        }
+        auto id = await_backup();
+        for (const auto& member : nodes_) {
+            wait_for("the protection of " + id, 2min, [&] {
+                return run({"protect", id, "--this-node"}, member.repository()).exit_code == 0;
+            });
+        }
+        for (const auto& queue : queue_types()) {
+            const auto printed = read({"messages", id, "--queue", queue, "--json"});
+            std::vector<std::string> bodies;
+            for (const auto& line : printed.lines) {
+                if (line.contains("body")) {
+                    bodies.push_back(line["body"]);
+                }
+            }
+            CHECK(bodies == ledger_);
+        }
+        return id;
+    }
+
+    // Runs a command on the parts of all nodes.
+    CliResult read(std::vector<std::string> arguments) {
+        arguments.insert(arguments.end(),
+                         {"--with", node(1).repository(), "--with", node(2).repository()});
+        auto result = run(arguments, node(0).repository());
+        INFO(result.output << result.error_output);
+        CHECK(result.exit_code == 0);
+        return result;
+    }
+
+    std::string logs() const {
+        std::string all;
+        for (const auto& member : nodes_) {
+            all += member.log();
+        }
+        return all;
+    }
+
+private:
+    fs::path programs(std::size_t number) const {
+        return files_ / std::to_string(number) / "rabbitmq-hot-backup";
+    }
+    fs::path plugins(std::size_t number) const {
+        return files_ / std::to_string(number) / "rabbitmq/plugins";
+    }
+
+    // The first run to end may have begun earlier, so this waits for the second.
+    std::string await_backup() {
+        const auto last_run = [&] {
+            return erlang::to_string(node(0).eval(
+                "#{backup := #{last := Last}} = rabbit_hot_backup_schedule:status(), Last."));
+        };
+        for (int runs = 0; runs < 2; ++runs) {
+            const auto before = last_run();
+            wait_for("a scheduled run", 5min, [&] { return last_run() != before; });
+        }
+        INFO(schedule_tests::last_failure(node(0)) << logs());
+        REQUIRE_THAT(last_run(), Catch::Contains("done"));
+        const auto listed = backups(node(0).repository());
+        REQUIRE_FALSE(listed.empty());
+        REQUIRE(listed.back()["parts"].size() == node_count);
+        return listed.back()["backup"];
+    }
+
+    TempDir files_;
+    std::deque<Broker> nodes_;
+    std::vector<std::string> ledger_;
+};
+
+}  // namespace
+
+TEST_CASE("a cluster is backed up throughout its upgrade from version 1.0.0") {
+    const bool shares_repository = GENERATE(false, true);
+    CAPTURE(shares_repository);
+    Site site(shares_repository);
+    std::vector<std::string> stages{site.expect_backup("all nodes run 1.0.0")};
+
+    site.install(1, "HOT_BACKUP_TEST_INTO");
+    site.restart_plugin(1);
+    site.remove_old_plugin(1);
+    stages.push_back(site.expect_backup("an old node conducts a new one"));
+
+    // A package replaces the files while the old plugin runs.
+    site.install(0, "HOT_BACKUP_TEST_INTO");
+    site.remove_old_plugin(0);
+    stages.push_back(site.expect_backup("an old plugin runs the new program"));
+    site.restart_plugin(0);
+    stages.push_back(site.expect_backup("a new node conducts an old one"));
+
+    // A container is restarted.
+    site.node(2).stop();
+    site.install(2, "HOT_BACKUP_TEST_INTO");
+    site.remove_old_plugin(2);
+    site.node(2).start();
+    stages.push_back(site.expect_backup("all nodes are upgraded"));
+    CHECK(site.run({"show", stages.back(), "--json"}, site.node(0).repository())
+              .line("summary")["coverage"]
+              .is_object());
+
+    // The upgrade starts no timeline, so retention still deletes the earlier backups. Those that
+    // lack a node are retained separately.
+    for (std::size_t number = 0; number < node_count; ++number) {
+        std::vector<std::string> earlier;
+        const auto is_pruned = [&] {
+            earlier.clear();
+            for (const auto& backup : site.backups(site.node(number).repository())) {
+                if (backup["backup"] <= stages.back() && backup["parts"].size() == node_count) {
+                    earlier.push_back(backup["backup"]);
+                }
+            }
+            return earlier.size() <= stages.size();
+        };
+        CHECK_NOTHROW(wait_for("retention", 4min, is_pruned));
+        CHECK(earlier == stages);
+    }
+    const auto checked = site.node(0).shell("rabbitmq-hot-backup check", 2min);
+    INFO(checked.output << checked.error_output);
+    CHECK(checked.exit_code == 0);
+
+    set_hot_backup(site.node(0), "schedule", "none");
+    CHECK(site.run({"verify", stages.back()}, site.copies()).exit_code == 0);
+    site.read({"verify", stages.at(shares_repository ? 1 : 3), "--boot"});
+    CHECK_THAT(site.logs(), !Catch::Contains("crasher:"));
+}
+
+}  // namespace upgrade_cases
