@@ -112,11 +112,11 @@ case ${1:-} in
         [ "$only_print" = yes ] || install_azurite
         exit
         ;;
-    quickstart) packages="$packages rabbitmq-server curl" ;;
+    quickstart) packages="$packages rabbitmq-server amqp-tools curl" ;;
     *)
         packages="$packages rabbitmq-server erlang-eunit erlang-tools erlang-dialyzer
             clang-19 libclang-rt-19-dev ccache lld catch2 xxhash openssl chromium-headless-shell curl iproute2 jq yq zsh fish
-            python3-celery python3-paho-mqtt python3-qpid-proton python3-stomp
+            amqp-tools python3-celery python3-paho-mqtt python3-qpid-proton python3-stomp
             clang-format clang-tidy-19 cppcheck shellcheck lintian git skopeo tzdata umoci $for_release $*"
         # For the tests of the management page. Node.js often comes from elsewhere, with npm in it, and the two packages would conflict.
         command -v npm > /dev/null || packages="$packages nodejs npm"

@@ -75,12 +75,12 @@ PATH=$PWD/build/release/sidecar:$PATH
 api PUT queues/%2F/order '{"durable": true}'
 # Nobody wants parcels back: they are in no backup. From RabbitMQ 4.3 on all queues are durable.
 api PUT queues/%2F/parcel '{"durable": false}' 2> /dev/null || api PUT queues/%2F/parcel '{"durable": true}'
-publish order 1 $orders > "$work/orders"
-expect_confirmed "$work/orders"
+seq -f 'order %.0f' 1 $orders > "$work/expected"
+typed amqp-publish --server 127.0.0.1 --port "$amqp_port" --routing-key order --persistent --line-buffered < "$work/expected"
 open_shop
 # The drill compares with what the broker has counted, which it does every five seconds.
 until api GET queues/%2F/order '' | grep -q "\"messages\":$orders,"; do sleep 0.1; done
-echo "The queue order holds $orders messages. Clients keep publishing to and consuming from the queue parcel."
+echo "The queue order holds $orders messages, published without confirms. Other clients keep using the queue parcel."
 typed rabbitmqctl --quiet list_queues name messages
 
 say "Back up the running broker"
@@ -93,7 +93,6 @@ typed rabbitmqctl --quiet list_queues name messages
 say "Restore the queue into the running broker"
 typed rabbitmq-hot-backup restore latest --queue order
 messages order > "$work/found"
-seq -f 'order %.0f' 1 $orders > "$work/expected"
 if ! cmp "$work/expected" "$work/found"; then
     echo "The restored messages differ from the original ones."
     exit 1

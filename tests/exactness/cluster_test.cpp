@@ -25,8 +25,6 @@ namespace fs = std::filesystem;
 
 namespace {
 
-const int cuts = std::getenv("HOT_BACKUP_SOAK") != nullptr ? 50 : 5;
-
 // Confirms between two cuts, and after a cut so that there is a future.
 constexpr std::uint64_t confirms_before = 2000;
 constexpr std::uint64_t confirms_after = 300;
@@ -129,7 +127,7 @@ void wait_until_member_is_empty(const harness::Broker& node, const QueueName& qu
 TEST_CASE("backups of a cluster under load hold what the queues of all nodes held") {
     const Cluster cluster(3, small_files());
     Load load(nodes_of(cluster), {.bytes_per_second = 5e5, .steady_traffic = true});
-    for (int cut = 1; cut <= cuts; ++cut) {
+    for (int cut = 1; cut <= cut_count(); ++cut) {
         const auto moved = load.moved_leaders();
         const auto& coordinator = cluster.at(static_cast<std::size_t>(cut) % cluster.size());
         load.resume();

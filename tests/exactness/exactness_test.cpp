@@ -25,8 +25,6 @@ namespace fs = std::filesystem;
 
 namespace {
 
-const int cuts = std::getenv("HOT_BACKUP_SOAK") != nullptr ? 50 : 5;
-
 // Confirms between two cuts, and after a cut so that there is a future.
 constexpr std::uint64_t confirms_before = 5000;
 constexpr std::uint64_t confirms_after = 500;
@@ -120,7 +118,7 @@ TEST_CASE("backups under load hold what the queues held, and nothing else") {
     const TempDir files;
     const fs::path directory = files / "repository";
     std::string before_that;  // the backup that the next one is built upon
-    for (int cut = 1; cut <= cuts; ++cut) {
+    for (int cut = 1; cut <= cut_count(); ++cut) {
         load.resume();
         load.run_for(confirms_before);
         const Time before = now();

@@ -7,6 +7,7 @@
 #include "tests/integration/support.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 #include <iterator>
 #include <set>
 
@@ -80,6 +81,13 @@ void add(tools::StreamReport& sum, tools::StreamReport report) {
 }
 
 }  // namespace
+
+int cut_count() {
+    if (const char* count = std::getenv("HOT_BACKUP_TEST_CUTS")) {
+        return std::stoi(count);
+    }
+    return std::getenv("HOT_BACKUP_SOAK") != nullptr ? 50 : 5;
+}
 
 bool expects_clean_start() {
     const std::set<hot_backup::RabbitmqVersion> releases{{4, 1, 3}, {4, 2, 5}};

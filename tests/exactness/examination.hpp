@@ -39,6 +39,9 @@ struct Examination {
 
 // Whether a restore has to prepare a clean start for the release under test.
 bool expects_clean_start();
+
+// How many backups a case examines: HOT_BACKUP_TEST_CUTS, or else 5, and 50 in a soak test.
+int cut_count();
 // The vhosts whose shutdown files the broker accepted, sorted.
 std::vector<std::string> cleanly_started_vhosts(const harness::Broker& broker);
 

@@ -35,7 +35,7 @@ std::vector<QueueName> established_queues(const Ledger& ledger, const Standstill
     return queues;
 }
 
-MessageIds listed_ids(const StoredBackup& backup, const QueueName& queue) {
+MessageIds listed_ids(const StoredBackup& backup, const QueueName& queue, bool boots = false) {
     const harness::TempDir scratch;
     const std::filesystem::path bodies = scratch / "bodies";
     std::vector<std::string> arguments{
@@ -45,7 +45,8 @@ MessageIds listed_ids(const StoredBackup& backup, const QueueName& queue) {
         arguments.push_back(repository);
     }
     const harness::CliResult listed = harness::run_cli(arguments);
-    if (listed.exit_code != 0 || listed.error_output.find("booted broker") != std::string::npos) {
+    if (listed.exit_code != 0 ||
+        boots != (listed.error_output.find("booted broker") != std::string::npos)) {
         throw hot_backup::Error(hot_backup::ErrorCode::failed,
                                 to_string(queue) + ": " + listed.error_output);
     }
@@ -209,6 +210,12 @@ Listing examine_listing(const StoredBackup& backup, const Examination& boot, con
         std::chrono::ceil<std::chrono::milliseconds>(standstill.begin - standstill.backup_began);
     Messages messages;
     for (const QueueName& queue : established_queues(load.ledger(), standstill)) {
+        // Before 3.10, each read of a quorum queue boots a sandbox, so only one is read.
+        if (!harness::has_quorum_reader() && type_of(queue, boot.definitions) == "quorum") {
+            messages[queue] = queue == load.pipelines().front().to ? listed_ids(backup, queue, true)
+                                                                   : boot.served.at(queue);
+            continue;
+        }
         messages[queue] = listed_ids(backup, queue);
         if (!changes_at_boot(queue, load.pipelines())) {
             compare_with_boot(backup, queue, messages[queue], boot, listing);

@@ -89,7 +89,7 @@ harness::BrokerOptions small_files() {
 Load::Load(const harness::Broker& broker, const LoadOptions& options)
     : Load(std::vector{&broker}, options) {}
 
-Load::Load(std::vector<const harness::Broker*> nodes, const LoadOptions& options)
+Load::Load(std::vector<const harness::Broker*> nodes, LoadOptions options)
     : pipelines_{{{vhost, "1 classic"}, {vhost, "1 quorum"}},
                  {{vhost, "2 quorum"}, {vhost, "2 classic v2"}},
                  {{vhost, "3 classic"}, kept_queue()}},
@@ -99,6 +99,11 @@ Load::Load(std::vector<const harness::Broker*> nodes, const LoadOptions& options
         harness::set_policy(*surroundings_.brokers.front(), {.name = "mirrored",
                                                              .pattern = "^" + slow_queue.name + "$",
                                                              .definition = R"({"ha-mode":"all"})"});
+    }
+    // Erlang 23 has no JIT compiler. At the full rate, a flush takes up to ten seconds on two
+    // cores.
+    if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 9, 0}) {
+        options.bytes_per_second /= 4;
     }
     declare_queues(surroundings_);
     start_pipelines(options);

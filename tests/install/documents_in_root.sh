@@ -17,7 +17,6 @@ why_not() {
     case $1 in
         "the tar,"* | "an empty frame"* | "then extents"* | "role ::="* | "engine "*) echo "no command" ;;
         "sh tests/"*) echo "it builds, and runs this test" ;;
-        *"DELETE "*"/jobs/1 "*) echo "that job is over by then, and 409 the answer: management.api" ;;
         "sh plugin/release.sh"* | "sh plugin/archive.sh"*) echo "it ran before, for this Erlang; for all releases: install.release" ;;
         *" dnf "*) echo "wants an RPM system: install.release" ;;
         "docker "* | "kubectl "* | "skopeo "*) echo "wants an engine: install.container" ;;
@@ -94,6 +93,10 @@ curl -u admin:admin http://localhost:15672/api/exchanges/%2f/amq.default/publish
     "payload_encoding": "string", "properties": {"delivery_mode": 2}}' > /dev/null
 
 run_commands README.md
+is_scheduled() { curl -u admin:admin http://localhost:15672/api/hot-backup/status | jq -e .schedule.next_backup; }
+await "the README's schedule is not in effect" is_scheduled
+# A scheduled backup would hold the lock that the next commands need.
+rabbitmqctl clear_hot_backup schedule > /dev/null
 
 # The settings that the documents show; the places that they name.
 grep -h '^hot_backup[.].* = ' docs/*.md | grep -v 's3[:.]' >> /etc/rabbitmq/conf.d/hot-backup.conf

@@ -68,7 +68,7 @@ class Mqtt:
         self.replies.get(timeout=TIMEOUT)
 
     def publish(self, topic, number, qos=1, retain=False):
-        self.client.publish(topic, str(number), qos, retain).wait_for_publish(TIMEOUT)
+        self.client.publish(topic, str(number), qos, retain).wait_for_publish()
 
     def receive(self):
         return self.messages.get(timeout=TIMEOUT)

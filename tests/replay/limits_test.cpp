@@ -95,6 +95,24 @@ TEST_CASE("--as-of fails if no backup has the log up to that time") {
     CHECK_THAT(replay.report, Catch::Contains("no backup has its complete log"));
 }
 
+TEST_CASE("messages that entered in a gap and were waiting at --since are reported") {
+    LoggedQueue queue("quorum");
+    site().back_up();
+    queue.publish(3);
+    const auto lost = site().back_up();
+    queue.publish(3);
+    const auto time = moment();
+    queue.publish(3);
+    queue.remove();
+    site().roll_over();
+    site().back_up();
+    queue.check(queue.printed({"--since", time}));
+    site().run({"delete", lost, "--force", "--retry-lock", "3min"});
+    const auto replay = queue.printed({"--since", time});
+    CHECK(replay.exit_code == 1);
+    CHECK_THAT(replay.report, Catch::Contains("its contents at --since are unknown"));
+}
+
 TEST_CASE("a corrupt slice is reported with status 3, and the others are replayed") {
     auto queues = both_types();
     traffic(queues);

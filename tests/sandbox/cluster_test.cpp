@@ -99,7 +99,7 @@ void check_whole(const CliResult& result) {
     CHECK(counts.at("streams") == streams);
     CHECK(counts.at("queues_without_count") == 0);
     CHECK(counts.at("queues_out_of_reach") == 0);
-    if (tested_version() >= hot_backup::RabbitmqVersion{3, 10, 0}) {
+    if (has_quorum_reader()) {
         CHECK(counts.at("queues_compared") == 2 * nodes + streams);
     }
     CHECK(summary.at("missing").empty());

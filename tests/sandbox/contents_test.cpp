@@ -1,6 +1,7 @@
 // The drill's comparison of what a booted broker serves with the files of the backup.
-#include "tests/harness/skip.hpp"
 #include "tests/sandbox/support.hpp"
+
+#include "tests/harness/skip.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -61,9 +62,7 @@ struct BusyBackup {
 };
 
 const BusyBackup& busy_backup() {
-    if (tested_version() < hot_backup::RabbitmqVersion{3, 10, 0}) {
-        skip("quorum queues are read from their files from RabbitMQ 3.10 on");
-    }
+    skip_without_quorum_reader();
     static const BusyBackup backup;
     return backup;
 }

@@ -81,7 +81,7 @@ TEST_CASE("a backup of every kind of queue boots and differs in nothing, while i
         messages += count;
     }
     CHECK(counts.at("messages") == messages);
-    if (tested_version() >= hot_backup::RabbitmqVersion{3, 10, 0}) {
+    if (has_quorum_reader()) {
         CHECK(counts.at("queues_compared") == 11 + streams);
         CHECK(counts.at("messages_compared") == messages + node.load.stream_records);
     }

@@ -69,7 +69,7 @@ publish() {
 # Prints what is in a queue, in its order, and leaves it there.
 messages() {
     api POST "queues/%2F/$1/get" '{"count": 100000, "ackmode": "ack_requeue_true", "encoding": "auto"}' |
-        grep -o '"payload":"[^"]*"' | cut -d '"' -f 4
+        grep -o '"payload":"[^"]*"' | cut -d '"' -f 4 | sed 's/\\n$//'
 }
 
 # Has clients at work: parcels are sent, and delivered, until close_shop. What the broker answers is in $work/parcels.

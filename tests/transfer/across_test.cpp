@@ -294,7 +294,19 @@ TEST_CASE("queues come into a later RabbitMQ with all that they held") {
     for (const auto& type : scene().types) {
         CAPTURE(type);
         const auto seen = mirrors ? as_seen_from_4_0(type) : scene().seen[type];
-        check_same(seen, consume_all(scene().target, "/", "orders." + type,
+        auto queue = "orders." + type;
+        if (mirrors && type == "stream") {
+            CHECK_THAT(restored.output,
+                       Catch::Contains("the type and app_id of 1 of its messages"));
+            CHECK_THAT(consume_all(scene().target, "/", queue, seen.size()).at(1).properties,
+                       Catch::Contains("x-basic-type") && Catch::Contains("x-basic-app-id"));
+            // As the warning recommends.
+            REQUIRE(scene()
+                        .restore({"--queue", "//" + queue, "--as", "republished", "--boot"})
+                        .exit_code == 0);
+            queue = "republished";
+        }
+        check_same(seen, consume_all(scene().target, "/", queue,
                                      type == "stream" ? std::optional(seen.size()) : std::nullopt));
     }
     for (const auto& queue : other_queues) {
@@ -323,7 +335,8 @@ TEST_CASE("what cannot come into a later RabbitMQ is named") {
 
 TEST_CASE("a later RabbitMQ boots a backup of an earlier one where it upgrades from that") {
     const auto booted = scene().restore(
-        {"--queue", "//orders.classic", "--as", "upgraded", "--any-version"}, into_launcher);
+        {"--queue", "//orders.classic", "--as", "upgraded", "--boot", "--any-version"},
+        into_launcher);
     INFO(booted.output << booted.error_output);
     if (!scene().loses_mirrors()) {
         REQUIRE(booted.exit_code == 0);
@@ -333,10 +346,10 @@ TEST_CASE("a later RabbitMQ boots a backup of an earlier one where it upgrades f
     CHECK(booted.exit_code == 1);
     const auto error = booted.line("error");
     CHECK_THAT(std::string(error["message"]),
-               Catch::StartsWith(scene().rabbitmq() + " does not boot a backup of RabbitMQ 3."));
+               Catch::StartsWith(scene().rabbitmq() + " cannot boot a backup of RabbitMQ 3."));
     CHECK_THAT(std::string(error["hint"]),
-               Catch::Contains("a restore --into reaches its node over the network. The log of the "
-                               "sandbox broker is kept in"));
+               Catch::Contains("Run this where RabbitMQ 3.") &&
+                   Catch::Contains("The log of the sandbox broker is kept in"));
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 // `restore --into amqp[s]://` and `import` with a broker that does not have the plugin.
 #include "sidecar/rabbitmq/message/basic_properties.hpp"
 #include "tests/harness/cli.hpp"
+#include "tests/harness/rabbitmq.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/transfer/two_brokers.hpp"
@@ -61,7 +62,9 @@ public:
         target_->eval(
             "V = <<\"" + name +
             "\">>, A = <<\".*\">>,"
-            "ok = rabbit_vhost:add(V, #{default_queue_type => <<\"quorum\">>}, <<>>),"
+            "ok = case erlang:function_exported(rabbit_vhost, add, 3) of"
+            " true -> rabbit_vhost:add(V, #{default_queue_type => <<\"quorum\">>}, <<>>);"
+            " false -> rabbit_vhost:add(V, <<>>) end,"
             "[ok = rabbit_auth_backend_internal:set_permissions(U, V, C, A, A, <<>>) || {U, C} <-"
             " [{<<\"guest\">>, A}, {<<\"app\">>, A}, {<<\"writer\">>, <<\"^$\">>}]].");
     }
@@ -105,7 +108,7 @@ private:
         auto& source = source_broker();
         fill(source, "/", "backlog", "classic", backlog);
         fill(source, "/", "shop.quorum", "quorum", 300);
-        fill(source, "/", "shop.stream", "stream", 300);
+        fill(source, "/", "shop.stream", harness::has_streams() ? "stream" : "classic", 300);
         AmqpClient client(source.amqp_port());
         client.declare_exchange("dead", "fanout");
         client.declare_exchange("shop", "topic");
@@ -129,30 +132,23 @@ private:
 
     // Each has a CA of its own.
     void make_certificate(const std::string& name, const std::string& alternative) const {
-        const auto make = [&](const std::string& of, const Words& more) {
-            Words words{"req",
-                        "-x509",
-                        "-newkey",
-                        "ec",
-                        "-pkeyopt",
-                        "ec_paramgen_curve:P-256",
-                        "-nodes",
-                        "-days",
-                        "2",
-                        "-subj",
-                        "/CN=" + of,
-                        "-keyout",
-                        file(of + ".key"),
-                        "-out",
-                        file(of + ".pem")};
-            words.insert(words.end(), more.begin(), more.end());
+        const auto openssl = [](const Words& words) {
             const auto made = harness::run("openssl", words);
             INFO(made.error_output);
             REQUIRE(made.exit_code == 0);
         };
-        make(name + "-ca", {});
-        make(name, {"-CA", file(name + "-ca.pem"), "-CAkey", file(name + "-ca.key"), "-addext",
-                    "basicConstraints=CA:FALSE", "-addext", "subjectAltName=" + alternative});
+        const auto request = [&](const std::string& of, const char* kind, const char* extension) {
+            openssl({"req", kind, "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                     "-subj", "/CN=" + of, "-keyout", file(of + ".key"), "-out",
+                     file(of + extension)});
+        };
+        request(name + "-ca", "-x509", ".pem");
+        request(name, "-new", ".csr");
+        harness::write_file(file(name + ".ext"),
+                            "basicConstraints=CA:FALSE\nsubjectAltName=" + alternative + "\n");
+        openssl({"x509", "-req", "-in", file(name + ".csr"), "-CA", file(name + "-ca.pem"),
+                 "-CAkey", file(name + "-ca.key"), "-CAcreateserial", "-extfile",
+                 file(name + ".ext"), "-out", file(name + ".pem")});
     }
 
     harness::TempDir directory_;
@@ -207,9 +203,10 @@ TEST_CASE("queues of every type come back over AMQP, and the plan says what does
     AmqpClient client(scene.target().amqp_port(), "all");
     client.declare_queue("bystander", of_type("classic"));
     const auto planned = scene.restore(scene.url("all"), {"--queue", "shop.*", "--dry-run"});
-    CHECK(values_of(planned, "not_kept", "topic") ==
-          std::set<std::string>{"exchange_state", "policies", "properties", "protocol_fields",
-                                "routing", "streams", "times"});
+    auto topics = values_of(planned, "not_kept", "topic");
+    CHECK((topics.erase("streams") == 1) == harness::has_streams());
+    CHECK(topics == std::set<std::string>{"exchange_state", "policies", "properties",
+                                          "protocol_fields", "routing", "times"});
     CHECK(finding_of(planned, "cap")["state"] == "withheld");
 
     const auto restored = scene.restore(scene.url("all"), {"--queue", "shop.*"});

@@ -30,4 +30,4 @@ def send():
 if mode == "send":
     send()
 else:
-    app.worker_main(["worker", "--concurrency=2"])
+    app.Worker(concurrency=2).start()

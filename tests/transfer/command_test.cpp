@@ -147,6 +147,7 @@ TEST_CASE("lost queues come back from a backup, and a killed restore goes on") {
     }
 
     AmqpClient(scene.broker.amqp_port()).delete_queue("shop.quorum");
+    const bool reads_files = harness::has_quorum_reader();
     {
         harness::Process slow(
             harness::cli_path(),
@@ -156,14 +157,16 @@ TEST_CASE("lost queues come back from a backup, and a killed restore goes on") {
                           [&] { return slow.output().find("deliver to") != std::string::npos; });
         harness::wait_for("some messages", 1min,
                           [&] { return count(scene.broker, "/", "shop.quorum") > many / 10; });
-        CHECK(harness::descendants(slow.pid()).empty());
+        CHECK(harness::descendants(slow.pid()).empty() == reads_files);
         slow.signal(SIGKILL);
         slow.wait(10s);
     }
     const auto repository = hot_backup::open_repository(scene.repository);
     CHECK(hot_backup::live_pins(repository, hot_backup::now() + 24h).size() == 1);
-    // A booted broker may give another order.
-    CHECK(scene.run({"--queue", "//shop.quorum", "--boot"}).exit_code == 2);
+    if (reads_files) {
+        // A booted broker may give another order.
+        CHECK(scene.run({"--queue", "//shop.quorum", "--boot"}).exit_code == 2);
+    }
     // As a killed restore with --boot leaves it.
     std::filesystem::create_directories(scene.directory / "rabbitmq-hot-backup-boot-dead00/log");
     const auto resumed = scene.run({"--queue", "//shop.quorum"});
@@ -179,9 +182,7 @@ TEST_CASE("lost queues come back from a backup, and a killed restore goes on") {
 }
 
 TEST_CASE("a queue that the reader declines is read from a booted broker, and no other") {
-    if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 10, 0}) {
-        harness::skip("quorum queues are read from their files from RabbitMQ 3.10 on");
-    }
+    harness::skip_without_quorum_reader();
     const harness::TempDir directory;
     const auto repository = directory.path() / "repository";
     const auto& broker = source_broker();

@@ -83,9 +83,7 @@ struct Shop {
 }  // namespace
 
 TEST_CASE("every confirmed message is replayed once and in order, or is in a named gap") {
-    if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 10, 0}) {
-        harness::skip("quorum queues are read from their files from RabbitMQ 3.10 on");
-    }
+    harness::skip_without_quorum_reader();
     Shop shop;
     const auto& ledger = shop.ledger;
     const auto start = moment();

@@ -234,9 +234,7 @@ void check_login_on_lagging_node(const Cluster& cluster) {
 }
 
 void skip_before_3_10() {
-    if (tested_version() < hot_backup::RabbitmqVersion{3, 10, 0}) {
-        skip("quorum queues are read from their files from RabbitMQ 3.10 on");
-    }
+    skip_without_quorum_reader();
 }
 
 }  // namespace

@@ -30,9 +30,7 @@ struct Scene {
     std::string into = broker.node();
 
     Scene() {
-        if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 10, 0}) {
-            harness::skip("quorum queues are read from their files from RabbitMQ 3.10 on");
-        }
+        harness::skip_without_quorum_reader();
         harness::add_vhost(broker, vhost);
     }
     ~Scene() { CHECK_NOTHROW(broker.eval(R"(rabbit_vhost:delete(<<"harm">>, <<"test">>).)")); }

@@ -10,6 +10,7 @@
 
 #include <catch2/catch.hpp>
 
+#include <sys/wait.h>
 #include <algorithm>
 #include <csignal>
 #include <fstream>
@@ -177,6 +178,9 @@ TEST_CASE("a source that is too busy to take a connection is tried again") {
     const auto vm = source_broker().pid();
     const std::shared_ptr<void> resume(nullptr, [vm](void*) { ::kill(vm, SIGCONT); });
     REQUIRE(::kill(vm, SIGSTOP) == 0);
+    // The VM's other threads keep serving until one of them has handled the signal.
+    siginfo_t stopped{};
+    REQUIRE(::waitid(P_PID, static_cast<id_t>(vm), &stopped, WSTOPPED | WEXITED | WNOWAIT) == 0);
     // A login does not call back, so the first call follows an attempt that has timed out.
     const auto start = std::chrono::steady_clock::now();
     std::vector<std::chrono::nanoseconds> waits;

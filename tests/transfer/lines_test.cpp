@@ -6,6 +6,8 @@
 #include "sidecar/repository/open.hpp"
 #include "sidecar/transfer/messages/message_json.hpp"
 #include "tests/harness/cli.hpp"
+#include "tests/harness/rabbitmq.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/transfer/messages.hpp"
@@ -350,6 +352,7 @@ TEST_CASE("import delivers stored forms, and counts those that were edited or re
 }
 
 TEST_CASE("show and diff have exact counts of a fresh backup") {
+    harness::skip_without_quorum_reader();
     const Scene scene;
     const auto run = [&](std::vector<std::string> arguments) {
         arguments.insert(arguments.end(), {"--repository", scene.repository});

@@ -45,9 +45,7 @@ int threads_of_export(const harness::Broker& broker, const std::string& port_nod
 }  // namespace
 
 TEST_CASE("the files that many queues share are read a few times, not once for each queue") {
-    if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 10, 0}) {
-        harness::skip("quorum queues are read from their files from RabbitMQ 3.10 on");
-    }
+    harness::skip_without_quorum_reader();
     const harness::Broker broker;
     const auto run = [&](Words words) {
         words.insert(words.end(), {"--repository", broker.repository(), "--json"});

@@ -23,9 +23,7 @@ using harness::AmqpClient;
 using Words = std::vector<std::string>;
 
 void require_readers() {
-    if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 10, 0}) {
-        harness::skip("quorum queues are read from their files from RabbitMQ 3.10 on");
-    }
+    harness::skip_without_quorum_reader();
 }
 
 bool records_arrival() {

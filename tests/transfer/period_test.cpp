@@ -1,6 +1,7 @@
 // `search` and `restore --since` on a broker with many backups, and a faulty consumer between them.
 #include "sidecar/base/timestamp.hpp"
 #include "tests/harness/cli.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/transfer/two_brokers.hpp"
@@ -57,6 +58,7 @@ struct Scene {
     Texts backups = {};
 
     void declare(const harness::AmqpTable& of_stream = {}) const {
+        harness::skip_without_quorum_reader();
         AmqpClient client(broker.amqp_port());
         for (const auto& type : harness::queue_types()) {
             auto queue = of_type(type);

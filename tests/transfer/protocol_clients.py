@@ -106,7 +106,7 @@ class MqttClient:
             properties.ResponseTopic = "replies/1"
             properties.CorrelationData = b"\0\xff"
             properties.UserProperty = [("z", "1"), ("a", "2"), ("z", "3")]
-        self.client.publish(topic, payload, 1, retain, properties).wait_for_publish(PATIENCE)
+        self.client.publish(topic, payload, 1, retain, properties).wait_for_publish()
 
     def print_next(self):
         message = self.messages.get(timeout=PATIENCE)

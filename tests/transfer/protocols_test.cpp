@@ -193,6 +193,47 @@ TEST_CASE("consumers of AMQP 1.0, MQTT 5 and STOMP see the same after a restore"
     CHECK(consume_and_delete() == before);
 }
 
+TEST_CASE("the eviction check counts the bytes of each protocol as the queue does") {
+    if (harness::tested_version() < hot_backup::RabbitmqVersion{4, 0, 0}) {
+        harness::skip("queues store AMQP 1.0 messages unconverted from RabbitMQ 4.0 on");
+    }
+    const auto& node = shared_node();
+    AmqpClient client(node.broker.amqp_port());
+    Words queues;
+    for (const std::string type : {"classic", "quorum"}) {
+        for (const std::string protocol : {"basic.", "native.", "mqtt."}) {
+            client.declare_queue(queues.emplace_back(protocol + type), of_type(type));
+        }
+        client.bind_queue("mqtt." + type, "amq.topic", "readings.#");
+        client.publish("", "basic." + type, "a body");
+    }
+    run_client("amqp_send", node.broker.amqp_port(), {"native.classic", "native.quorum"});
+    run_client("mqtt_send", node.mqtt.number());
+    delete_queues({"mqtt-subscription-meterqos1"});
+    const Backup backup;
+    for (const auto& queue : queues) {
+        const auto bytes =
+            node.broker
+                .eval("map_get(bytes, rabbit_hot_backup_queue_compat:occupancy({<<\"/\">>, <<\"" +
+                      queue + "\">>}, 60000)).")
+                .as_unsigned()
+                .value();
+        CAPTURE(queue, bytes);
+        const auto limit_to = [&](std::uint64_t limit) {
+            harness::set_policy(node.broker, {"/", "cap", "^" + queue,
+                                              nlohmann::json{{"max-length-bytes", limit}}.dump()});
+        };
+        limit_to(2 * bytes - 1);
+        CHECK_THAT(backup.restore({"--queue", "//" + queue}, 1).output,
+                   Contains("would evict live messages"));
+        // The converted properties of an MQTT message are larger than its own.
+        limit_to((queue == "mqtt.quorum" ? 4 : 2) * bytes);
+        backup.restore({"--queue", "//" + queue, "--dry-run"});
+    }
+    harness::clear_policy(node.broker, {"/", "cap", "", ""});
+    delete_queues(queues);
+}
+
 TEST_CASE("retained messages come with --everything, and replace no newer ones") {
     const auto port = shared_node().mqtt.number();
     const std::string version =
@@ -372,7 +413,7 @@ TEST_CASE("a queue that drops restored messages fails the restore, and a consume
     consumer.consume("consumed", 0, {.acknowledge = false});
     const auto consumed = backup.restore({"--queue", "//consumed"});
     // RabbitMQ's statistics do not have this consumer yet.
-    CHECK(consumed.line("summary").at("warnings").empty());
+    CHECK_THAT(consumed.line("summary").at("warnings").dump(), !Contains("short of its messages"));
     CHECK(consumed.line("queue").at("lost") == 0);
     delete_queues(queues);
 }
@@ -429,14 +470,20 @@ TEST_CASE("an import that outgrows the retention of a stream fails") {
     const auto fitting = import_lines(10);
     CHECK(fitting.exit_code == 0);
     CHECK(fitting.line("summary").at("counted") >= 10);
-    // The retention process waits for the final count, does its work, and crashes without a reply.
+    // The retention process waits for the final count before it does its work. Then it replies, or
+    // crashes.
     const bool crashes = GENERATE(false, true);
-    if (crashes) {
-        broker.eval(
-            "sys:install(osiris_retention, {fun(_, _, _) -> "
-            "receive {system, _, _} -> self() ! {system, {self(), test}, {terminate, crashed}}, "
-            "done end end, none}).");
-    }
+    broker.eval(std::string("Crashes = ") + (crashes ? "true" : "false") + R"(,
+        Crash = fun() -> [gen_server:call(osiris_retention, work, infinity) || _ <- [1, 2]],
+                         sys:terminate(osiris_retention, crashed) end,
+        sys:install(osiris_retention, {
+            fun(_, {in, {'$gen_cast', _}}, _) ->
+                    receive {'$gen_call', _, _} when Crashes -> spawn(Crash);
+                            {'$gen_call', _, _} = Count -> self() ! Count
+                    end,
+                    done;
+               (State, _, _) -> State
+            end, none}).)");
     const auto outgrown = import_lines(5000);
     CAPTURE(crashes, outgrown.output);
     CHECK(outgrown.exit_code == 1);

@@ -65,7 +65,8 @@ publish(Exchange, Delivery) when element(1, Delivery) =:= delivery ->
                end || Header <- element(4, Properties)],
     Published = setelement(4, setelement(3, Content, setelement(4, Properties, Headers)), none),
     Due = setelement(5, Delivery, setelement(4, Message, Published)),
-    rabbit_amqqueue:deliver(rabbit_amqqueue:lookup(rabbit_exchange:route(Exchange, Due)), Due);
+    rabbit_amqqueue:deliver([Queue || Name <- rabbit_exchange:route(Exchange, Due),
+                                      {ok, Queue} <- [rabbit_amqqueue:lookup(Name)]], Due);
 publish(Exchange, Message) ->
     Due = mc:set_annotation(<<"x-delay">>, -delay(Message), Message),
     Names = rabbit_exchange:route(Exchange, Due),

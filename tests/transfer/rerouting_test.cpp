@@ -152,7 +152,7 @@ TEST_CASE("--to-origin returns each dead letter to its queue, and to no other") 
 
     CHECK_THAT(scene.restore(1, "origin.dead", {"--to-origin"}).output,
                Catch::Contains("message 3: it has no x-death header"));
-    if (harness::tested_version() >= hot_backup::RabbitmqVersion{3, 10, 0}) {
+    if (harness::has_quorum_reader()) {
         scene.restore(0, "origin.dead", {"--to-origin", "--missing", "--message", "1-2"});
     }
     for (const auto& type : types) {

@@ -113,8 +113,12 @@ private:
         };
         if (const auto kind = below(4); kind < 2) {
             queue.capacity = messages + below(20);
+            // From 4.3 a quorum queue also counts the properties.
+            const auto size =
+                model_body_size +
+                (quorum && harness::tested_version() >= RabbitmqVersion{4, 3, 0} ? 4 : 0);
             set(kind == 0 ? "x-max-length" : "x-max-length-bytes",
-                queue.capacity * (kind == 0 ? 1 : model_body_size));
+                queue.capacity * (kind == 0 ? 1 : size));
         } else if (kind == 2) {
             set(quorum ? "x-delivery-limit" : "x-max-priority", 5);
         } else {
@@ -200,6 +204,7 @@ private:
         REQUIRE(total_length() == before);
         const auto interrupt_at = below(5) == 0 ? 0 : below(2500);
         const auto real = run(false, may_interrupt ? std::optional(interrupt_at) : std::nullopt);
+        CAPTURE(before, real.messages, real.hint);
         REQUIRE((dry.end == Attempt::End::refused) == (real.end == Attempt::End::refused));
         if (real.end == Attempt::End::refused) {
             REQUIRE_THAT(real.hint, Catch::Contains("--allow-eviction"));
@@ -297,9 +302,7 @@ private:
 };
 
 TEST_CASE("the restore model: live messages survive, and each selected one arrives once") {
-    if (harness::tested_version() < RabbitmqVersion{3, 10, 0}) {
-        harness::skip("quorum queues are read from their files from RabbitMQ 3.10 on");
-    }
+    harness::skip_without_quorum_reader();
     const char* only = std::getenv("HOT_BACKUP_SEED");
     const unsigned first = only != nullptr ? static_cast<unsigned>(std::stoul(only)) : 0;
     const unsigned seeds = only != nullptr ? 1 : std::getenv("HOT_BACKUP_SOAK") != nullptr ? 60 : 8;

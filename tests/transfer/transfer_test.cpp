@@ -38,14 +38,15 @@ TEST_CASE("messages arrive as a consumer of the source would have seen them") {
         const auto stream = type == "stream" ? std::optional(sent) : std::nullopt;
         auto before = consume_all(source_broker(), "/", queue + ".copy", stream);
         REQUIRE(before.size() == sent);
-        if (boot && type == "classic") {
+        const bool has_transient =
+            !boot && harness::tested_version() >= hot_backup::RabbitmqVersion{3, 13, 0};
+        if (!has_transient && type == "classic") {
             std::erase_if(before,
                           [](const auto& one) { return one.routing_key == "orders.transient"; });
         }
 
         const auto done = transfer({"//" + queue}, {.boot = boot});
-        const bool needs_boot =
-            type == "quorum" && harness::tested_version() < hot_backup::RabbitmqVersion{3, 10, 0};
+        const bool needs_boot = type == "quorum" && !harness::has_quorum_reader();
         CHECK(done.booted == (boot || needs_boot));
         REQUIRE(done.outcomes.size() == 1);
         CHECK(done.outcomes[0].messages == before.size());
