@@ -76,7 +76,7 @@ backups(Objects) ->
 -spec aged(Now :: integer(), json()) -> json().
 %% The program said how old it was when the list was made, which may be a while ago.
 aged(Now, #{<<"instant">> := Instant} = Backup) ->
-    Made = calendar:rfc3339_to_system_time(binary_to_list(Instant), [{unit, second}]),
+    Made = rabbit_hot_backup_time:milliseconds(Instant) div 1000,
     Backup#{<<"age_seconds">> => max(0, Now - Made)};
 aged(_, Unreadable) ->
     Unreadable.

@@ -233,7 +233,7 @@ newest(Listing) ->
 newest(Listing, Moment) ->
     case rabbit_hot_backup_mgmt_list:listed(Listing) of
         {ok, Objects} ->
-            Dated = [{rabbit_hot_backup_listing:milliseconds(Text), Id}
+            Dated = [{rabbit_hot_backup_time:milliseconds(Text), Id}
                      || #{<<"backup">> := Id, <<"instant">> := Text} <- Objects],
             case [Before || {Instant, _} = Before <- Dated, Instant =< Moment] of
                 [] -> {error, no_backup("at or before that time")};

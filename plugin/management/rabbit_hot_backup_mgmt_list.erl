@@ -62,8 +62,8 @@ matches(Filter, Backup) ->
 meets(from, From, #{<<"backup">> := Id}) -> Id >= From;
 meets(to, To, #{<<"backup">> := Id}) -> Id =< To;
 meets(tag, Tag, #{<<"tags">> := Tags}) -> lists:member(Tag, Tags);
-meets(since, Time, #{<<"instant">> := Instant}) -> rabbit_hot_backup_listing:milliseconds(Instant) >= Time;
-meets(until, Time, #{<<"instant">> := Instant}) -> rabbit_hot_backup_listing:milliseconds(Instant) =< Time;
+meets(since, Time, #{<<"instant">> := Instant}) -> rabbit_hot_backup_time:milliseconds(Instant) >= Time;
+meets(until, Time, #{<<"instant">> := Instant}) -> rabbit_hot_backup_time:milliseconds(Instant) =< Time;
 meets(_, _, _) -> false.
 
 -spec utc_offsets(query()) -> {ok, [Minutes :: integer()]} | error().

@@ -67,12 +67,11 @@ fail_over(Action, Types, #{body := Body, actor := Actor}) ->
 
 -spec seen(#{'when' => binary()}, rabbit_hot_backup_jobs:actor()) -> reply().
 seen(#{'when' := Text}, Actor) ->
-    try calendar:rfc3339_to_system_time(binary_to_list(Text), [{unit, millisecond}]) of
-        Time -> seen_until(Time, Actor)
-    catch
-        error:_ -> {error, rabbit_hot_backup_protocol:error(
-                             usage, "invalid time \"~ts\" in the field \"when\"", [Text],
-                             "Pass the value of unseen_failure.when unchanged, or omit the field.")}
+    case rabbit_hot_backup_time:parse(Text) of
+        {ok, Time} -> seen_until(Time, Actor);
+        error -> {error, rabbit_hot_backup_protocol:error(
+                           usage, "invalid time \"~ts\" in the field \"when\"", [Text],
+                           "Pass the value of unseen_failure.when unchanged, or omit the field.")}
     end;
 seen(#{}, Actor) ->
     seen_until(infinity, Actor).

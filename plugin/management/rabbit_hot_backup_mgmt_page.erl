@@ -99,15 +99,12 @@ count(Key, Query, Most) ->
 %% A `+` that was not escaped has become a blank.
 time(Key, Query) ->
     Text = text(Key, Query, <<>>),
-    try
-        case re:replace(Text, " ([0-9:]+)$", "+\\1", [{return, binary}]) of
-            <<>> -> none;
-            Zoned -> {ok, rabbit_hot_backup_listing:milliseconds(Zoned)}
-        end
-    catch
-        error:_ -> {error, rabbit_hot_backup_protocol:error(
-                             usage, "invalid time \"~ts\" in the parameter \"~ts\"", [Text, Key],
-                             "Use RFC 3339, such as 2026-12-18T14:05:00Z or 2026-12-18T14:05:00+01:00.")}
+    case Text =/= <<>> andalso rabbit_hot_backup_time:parse(re:replace(Text, " ([0-9:]+)$", "+\\1", [{return, binary}])) of
+        false -> none;
+        {ok, Time} -> {ok, Time};
+        error -> {error, rabbit_hot_backup_protocol:error(
+                           usage, "invalid time \"~ts\" in the parameter \"~ts\"", [Text, Key],
+                           "Use RFC 3339, such as 2026-12-18T14:05:00Z or 2026-12-18T14:05:00+01:00.")}
     end.
 
 -spec text(Key :: binary(), [{binary(), binary() | true}], Default :: binary()) -> binary().

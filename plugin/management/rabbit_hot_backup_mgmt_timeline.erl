@@ -46,7 +46,7 @@ foreign(_) -> [node].
 summary([], _, _) ->
     #{since => null, until => null, first => null, last => null, total_count => 0, tags => [], buckets => []};
 summary(Entries, Count, Filter) ->
-    Dated = lists:keysort(1, [{rabbit_hot_backup_listing:milliseconds(Instant), Entry}
+    Dated = lists:keysort(1, [{rabbit_hot_backup_time:milliseconds(Instant), Entry}
                               || #{<<"instant">> := Instant} = Entry <- Entries]),
     {{First, _}, {Last, _}} = {hd(Dated), lists:last(Dated)},
     {Since, Until} = {maps:get(since, Filter, First), maps:get(until, Filter, Last)},

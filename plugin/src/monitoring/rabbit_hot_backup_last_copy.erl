@@ -48,11 +48,9 @@ take_over(Destination) ->
 state({copied, <<Year:4/binary, Month:2/binary, Day:2/binary, "T", Hour:2/binary, Minute:2/binary,
                  Seconds/binary>> = Backup}) ->
     Time = [Year, "-", Month, "-", Day, "T", Hour, ":", Minute, ":", Seconds],
-    try calendar:rfc3339_to_system_time(binary_to_list(iolist_to_binary(Time)),
-                                        [{unit, millisecond}]) of
-        Milliseconds -> {copied, Backup, Milliseconds}
-    catch
-        error:_ -> none
+    case rabbit_hot_backup_time:parse(iolist_to_binary(Time)) of
+        {ok, Milliseconds} -> {copied, Backup, Milliseconds};
+        error -> none
     end;
 state({left_to, Node}) when is_atom(Node) ->
     {left_to, Node};

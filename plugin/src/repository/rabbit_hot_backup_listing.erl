@@ -3,13 +3,10 @@
 -module(rabbit_hot_backup_listing).
 
 -export([of_node/1, managed/1, newest/1, newest_verified/1, to_drill/1]).
--export([instant/1, time/2, milliseconds/1, pause_us/1]).
+-export([instant/1, time/2, pause_us/1]).
 -export([index_entry/1]).
 
 -type backup() :: rabbit_hot_backup_program:object().
-
-%% In Gregorian seconds.
--define(UNIX_EPOCH, 62167219200).
 
 -spec of_node([backup()]) -> [backup()].
 %% Those that protect this node's present data.
@@ -54,17 +51,7 @@ instant(Backup) ->
 
 -spec time(Key :: binary(), #{binary() => term()}) -> float().
 time(Key, Object) ->
-    milliseconds(maps:get(Key, Object)) / 1000.
-
--spec milliseconds(Rfc3339 :: binary()) -> UnixMilliseconds :: integer().
-%% Truncates, as a browser does. The first clause is a faster way for the program's own format.
-milliseconds(<<Y:4/binary, "-", Mo:2/binary, "-", D:2/binary, "T", H:2/binary, ":", Mi:2/binary, ":", S:2/binary,
-               ".", Fraction:6/binary, "Z">>) ->
-    [Year, Month, Day, Hour, Minute, Second, Micro] = [binary_to_integer(N) || N <- [Y, Mo, D, H, Mi, S, Fraction]],
-    Seconds = calendar:datetime_to_gregorian_seconds({{Year, Month, Day}, {Hour, Minute, Second}}),
-    (Seconds - ?UNIX_EPOCH) * 1000 + Micro div 1000;
-milliseconds(Text) ->
-    calendar:rfc3339_to_system_time(binary_to_list(Text), [{unit, microsecond}]) div 1000.
+    rabbit_hot_backup_time:milliseconds(maps:get(Key, Object)) / 1000.
 
 -spec pause_us(backup()) -> {ok, non_neg_integer()} | none.
 pause_us(#{<<"cut">> := #{<<"pause_us">> := Pause}}) -> {ok, Pause};

@@ -1,0 +1,35 @@
+%% Parses RFC 3339 times, with the same result on every Erlang release.
+-module(rabbit_hot_backup_time).
+
+-export([parse/1, milliseconds/1]).
+
+%% In Gregorian seconds.
+-define(UNIX_EPOCH, 62167219200).
+
+-spec parse(binary()) -> {ok, UnixMilliseconds :: integer()} | error.
+%% For a text that may be invalid. `calendar` accepts 25:61, and from Erlang 29 also February 30.
+parse(Text) ->
+    try
+        <<Date:10/binary, _, Clock:8/binary, _/binary>> = Text,
+        [Year, Month, Day] = numbers(Date, <<"-">>),
+        [Hour, Minute, Second] = numbers(Clock, <<":">>),
+        true = calendar:valid_date(Year, Month, Day),
+        true = {Hour, Minute, Second} =< {24, 0, 0} andalso Minute < 60 andalso Second =< 60,
+        {ok, milliseconds(Text)}
+    catch
+        error:_ -> error
+    end.
+
+-spec milliseconds(Rfc3339 :: binary()) -> UnixMilliseconds :: integer().
+%% For a valid time. Truncates, as a browser does. The first clause is faster for the program's own format.
+milliseconds(<<Y:4/binary, "-", Mo:2/binary, "-", D:2/binary, "T", H:2/binary, ":", Mi:2/binary, ":", S:2/binary,
+               ".", Fraction:6/binary, "Z">>) ->
+    [Year, Month, Day, Hour, Minute, Second, Micro] = [binary_to_integer(N) || N <- [Y, Mo, D, H, Mi, S, Fraction]],
+    Seconds = calendar:datetime_to_gregorian_seconds({{Year, Month, Day}, {Hour, Minute, Second}}),
+    (Seconds - ?UNIX_EPOCH) * 1000 + Micro div 1000;
+milliseconds(Text) ->
+    calendar:rfc3339_to_system_time(binary_to_list(Text), [{unit, microsecond}]) div 1000.
+
+-spec numbers(binary(), Separator :: binary()) -> [integer()].
+numbers(Text, Separator) ->
+    [binary_to_integer(Number) || Number <- binary:split(Text, Separator, [global])].
