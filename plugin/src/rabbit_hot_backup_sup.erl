@@ -37,6 +37,8 @@ init([]) ->
                 (worker(rabbit_hot_backup_catalogue, [rabbit_hot_backup_copy_catalogue]))#{
                   id := rabbit_hot_backup_copy_catalogue},
                 worker(rabbit_hot_backup_read_limiter),
+                (worker(rabbit_hot_backup_read_limiter, [rabbit_hot_backup_plan_limiter]))#{
+                  id := rabbit_hot_backup_plan_limiter},
                 worker(rabbit_hot_backup_history),
                 worker(rabbit_hot_backup_tickets),
                 worker(rabbit_hot_backup_message_browser),

@@ -66,6 +66,7 @@ task_test_() ->
       in_plugin(fun a_task_that_finds_damage_has_failed/1),
       in_plugin(fun findings_are_bounded/1),
       in_plugin(fun a_second_check_is_refused/1),
+      in_plugin(fun dry_runs_queue_and_delay_no_other_read/1),
       in_plugin(fun a_cancelled_program_may_clean_up/1),
       in_plugin(fun a_program_that_is_killed_has_failed/1),
       in_plugin(fun tasks_end_with_the_plugin/1)]}.
@@ -378,6 +379,19 @@ a_second_check_is_refused(Directory) ->
     ended(Job),
     ended(Restore),
     ?assertMatch({ok, #{state := cancelled}}, rabbit_hot_backup_jobs:find(Restore)).
+
+dry_runs_queue_and_delay_no_other_read(Directory) ->
+    use(Directory, "echo '{\"message_type\":\"summary\"}'"),
+    Plan = fun() -> exit(rabbit_hot_backup:plan_restore(<<"latest">>, #{all => true})) end,
+    Waiting = rabbit_hot_backup_read_limiter:pass_plan(
+                fun() ->
+                        Plans = [spawn_monitor(Plan) || _ <- [1, 2]],
+                        Limiter = whereis(rabbit_hot_backup_plan_limiter),
+                        eventually(fun() -> process_info(Limiter, message_queue_len) =:= {message_queue_len, 2} end),
+                        ?assertMatch({ok, _}, rabbit_hot_backup_catalogue:show(<<"latest">>)),
+                        Plans
+                end),
+    [?assertMatch({ok, [_]}, receive {'DOWN', Monitor, _, _, Result} -> Result end) || {_, Monitor} <- Waiting].
 
 a_cancelled_program_may_clean_up(Directory) ->
     use(Directory, ["trap 'sleep 0.2; touch ", Directory, "/cleaned; exit 130' TERM; touch ",

@@ -182,10 +182,13 @@ start_restore(Backup, Selection, Actor) ->
 %% plan, which lists them.
 plan_restore(Backup, Selection) ->
     Arguments = restore_arguments(Backup, Selection) ++ ["--repository", repository(Selection), "--dry-run"],
-    case {check_request(Backup, Selection), rabbit_hot_backup_restore_options:has_period(Selection)} of
-        {ok, true} -> rabbit_hot_backup_program:run_to_summary(Arguments, ?PLAN);
-        {ok, false} -> rabbit_hot_backup_program:run(Arguments, ?PLAN);
-        {{error, Error}, _} -> {error, Error}
+    Run = case rabbit_hot_backup_restore_options:has_period(Selection) of
+              true -> fun rabbit_hot_backup_program:run_to_summary/2;
+              false -> fun rabbit_hot_backup_program:run/2
+          end,
+    case check_request(Backup, Selection) of
+        ok -> rabbit_hot_backup_read_limiter:pass_plan(fun() -> Run(Arguments, ?PLAN) end);
+        {error, Error} -> {error, Error}
     end.
 
 -spec start_task(verify | drill | restore, selection(), Backup :: binary(),

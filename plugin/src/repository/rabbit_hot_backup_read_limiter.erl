@@ -1,21 +1,28 @@
 %% Read limiter: lets one process at a time read backups. A read costs a core and some memory for a
 %% second: ten open browser pages must not trigger ten reads at once.
 %%
+%% Dry runs of restores can take a minute, so they queue at a second server and delay no page.
+%%
 %% The server only waits for the current reader, so its mailbox is the queue.
 -module(rabbit_hot_backup_read_limiter).
 
 -behaviour(gen_server).
 
--export([start_link/0, pass/1]).
+-export([start_link/0, start_link/1, pass/1, pass_plan/1]).
 -export([init/1, handle_call/3, handle_cast/2]).
 
 %% How long somebody waits, in milliseconds. An answer that was sent by then may come a little later.
 -define(PATIENCE, 30000).
 -define(DELAY, 5000).
+-define(PLANS, rabbit_hot_backup_plan_limiter).
 
 -spec start_link() -> {ok, pid()} | {error, term()}.
 start_link() ->
-    case gen_server:start_link({local, ?MODULE}, ?MODULE, [], []) of
+    start_link(?MODULE).
+
+-spec start_link(?MODULE | ?PLANS) -> {ok, pid()} | {error, term()}.
+start_link(Name) ->
+    case gen_server:start_link({local, Name}, ?MODULE, [], []) of
         ignore -> {error, ignore};
         Started -> Started
     end.
@@ -23,14 +30,23 @@ start_link() ->
 -spec pass(fun(() -> Result)) -> Result | {error, rabbit_hot_backup_protocol:error()}.
 %% Has the caller do it when its turn comes. Error stalled: that would take too long.
 pass(Look) ->
-    Until = erlang:monotonic_time(millisecond) + ?PATIENCE,
-    try gen_server:call(?MODULE, {enter, Until}, ?PATIENCE + ?DELAY) of
+    pass(?MODULE, erlang:monotonic_time(millisecond) + ?PATIENCE, ?PATIENCE + ?DELAY, Look).
+
+-spec pass_plan(fun(() -> Result)) -> Result | {error, rabbit_hot_backup_protocol:error()}.
+%% Waits without a deadline, so that a script which sends many at once gets all its answers.
+pass_plan(Plan) ->
+    pass(?PLANS, infinity, infinity, Plan).
+
+-spec pass(?MODULE | ?PLANS, Until :: integer() | infinity, timeout(), fun(() -> Result)) ->
+          Result | {error, rabbit_hot_backup_protocol:error()}.
+pass(Server, Until, Timeout, Look) ->
+    try gen_server:call(Server, {enter, Until}, Timeout) of
         {Turnstile, Watch} ->
             try Look()
             after Turnstile ! {leave, Watch}
             end
     catch
-        exit:{_, {gen_server, call, [?MODULE | _]}} ->
+        exit:{_, {gen_server, call, [Server | _]}} ->
             {error, rabbit_hot_backup_protocol:error(
                       stalled, "too many concurrent requests are reading backups", [],
                       "Try again in a moment.")}
@@ -42,7 +58,7 @@ pass(Look) ->
 init([]) ->
     {ok, []}.
 
--spec handle_call({enter, Until :: integer()}, gen_server:from(), []) -> {noreply, []}.
+-spec handle_call({enter, Until :: integer() | infinity}, gen_server:from(), []) -> {noreply, []}.
 handle_call({enter, Until}, {Pid, _} = From, []) ->
     _ = [let_in(Pid, From) || erlang:monotonic_time(millisecond) < Until],
     {noreply, []}.
