@@ -18,6 +18,7 @@ dispatcher() ->
      resource("/hot-backup/identity/acknowledge", node, acknowledge),
      resource("/hot-backup/succession/review", node, review),
      resource("/hot-backup/succession/confirm", node, confirm),
+     resource("/hot-backup/standby", node, standby),
      resource("/hot-backup/standby/promote", node, promote),
      resource("/hot-backup/standby/resume", node, resume),
      resource("/hot-backup/settings", settings, settings),

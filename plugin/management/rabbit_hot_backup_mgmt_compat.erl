@@ -3,7 +3,7 @@
 -module(rabbit_hot_backup_mgmt_compat).
 
 -export([context/1, resource/1, actor/2]).
--export([with_common_headers/2, is_authorized_admin/2, is_authorized_monitor/2, api_path/1]).
+-export([with_common_headers/2, is_authorized_admin/2, is_authorized_monitor/2, is_authorized_user/2, api_path/1]).
 -export([allow_silence/1, send_part/2]).
 
 -export_type([context/0]).
@@ -48,6 +48,12 @@ is_authorized_admin(Request, Context) ->
 %% Likewise, for the tags `monitoring` and `administrator`.
 is_authorized_monitor(Request, Context) ->
     rabbit_mgmt_util:is_authorized_monitor(Request, Context).
+
+-spec is_authorized_user(request(), context()) ->
+          {true | {false, iodata()} | stop, request(), context()}.
+%% Likewise, for every tag that gives access to the management UI.
+is_authorized_user(Request, Context) ->
+    rabbit_mgmt_util:is_authorized(Request, Context).
 
 -spec api_path(iodata()) -> binary().
 %% The whole path of one below /api.

@@ -4,19 +4,27 @@
 
 -export([methods/1, answer/3]).
 
--type name() :: status | protection | seen | acknowledge | review | confirm | promote | resume | prune | last_verified.
+-type name() :: status | protection | standby | seen | acknowledge | review | confirm | promote | resume | prune
+              | last_verified.
 
 -type reply() :: rabbit_hot_backup_mgmt_reply:answer().
 
 -spec methods(name()) -> [binary()].
-methods(Name) when Name =:= status; Name =:= protection; Name =:= last_verified -> [<<"HEAD">>, <<"GET">>];
-methods(_) -> [<<"POST">>].
+methods(Name) when Name =:= status; Name =:= protection; Name =:= standby; Name =:= last_verified ->
+    [<<"HEAD">>, <<"GET">>];
+methods(_) ->
+    [<<"POST">>].
 
 -spec answer(get | post, name(), rabbit_hot_backup_mgmt_resource:request()) -> reply().
 answer(get, status, _) ->
     {ok, rabbit_hot_backup_overview:status()};
 answer(get, protection, _) ->
     {ok, rabbit_hot_backup_protection:report()};
+answer(get, standby, _) ->
+    {ok, #{standby => case rabbit_hot_backup_standby_state:summary() of
+                          #{state := State} -> #{state => State};
+                          none -> null
+                      end}};
 answer(post, seen, #{body := Body, actor := Actor}) ->
     case rabbit_hot_backup_mgmt_body:fields(Body, #{'when' => text}) of
         {ok, Fields} -> seen(Fields, Actor);

@@ -4,7 +4,8 @@
 %%   methods(Name): the methods that the resource has, as `<<"GET">>`, ...;
 %%   answer(Method, Name, Request): what it has to say, a rabbit_hot_backup_mgmt_reply:answer().
 %% Whoever gets as far as answer/3 is an administrator: a backup has all vhosts and password hashes.
-%% The only exception is the health check, which the tag `monitoring` may call.
+%% The exceptions: the tag `monitoring` may call the health check, and every user of the management UI
+%% may ask whether the broker is a standby, because any of them can stop it with "Get messages".
 -module(rabbit_hot_backup_mgmt_resource).
 
 -export([init/2, known_methods/2, allowed_methods/2, is_authorized/2, content_types_provided/2,
@@ -50,6 +51,8 @@ is_authorized(Req, Context) ->
     case rabbit_hot_backup_mgmt_compat:resource(Context) of
         {rabbit_hot_backup_mgmt_node, last_verified} ->
             rabbit_hot_backup_mgmt_compat:is_authorized_monitor(Req, Context);
+        {rabbit_hot_backup_mgmt_node, standby} ->
+            rabbit_hot_backup_mgmt_compat:is_authorized_user(Req, Context);
         _ ->
             rabbit_hot_backup_mgmt_compat:is_authorized_admin(Req, Context)
     end.

@@ -1,4 +1,5 @@
-// The section Backups on RabbitMQ's own page of a queue, and the notice of a standby there.
+// The section Backups on RabbitMQ's own page of a queue, and the notice of a standby there. Only
+// the notice is for all users.
 //
 // The section is a page as those of pages.js, but it lives inside one of the management UI, whose
 // refresh replaces only what is marked `updatable`. It asks for the queue's history when it is
@@ -11,14 +12,18 @@ function is_queue_section(some_page) {
 // After the management UI has drawn a whole page.
 function add_queue_section() {
     var names = /^#\/queues\/([^/]+)\/([^/]+)$/.exec(location.hash);
-    if (!names || current_template !== 'queue' || !user_administrator ||
-        document.getElementById('hb-queue')) return;
+    if (!names || current_template !== 'queue' || document.getElementById('hb-queue')) return;
     if (!is_queue_section(page) || !is_shown(page)) {
         leave_page();
         page = make_page('queue_section', {vhost: decodeURIComponent(names[1]), queue: decodeURIComponent(names[2]),
                                            draw: redraw_queue_section, history: pending, changes: 0},
                          load_queue_section);
     }
+    if (user_administrator) insert_queue_section();
+    update_page(page);
+}
+
+function insert_queue_section() {
     var section = $(templates.queue_section(page).trim());
     section.find('.hb-part').each(function() { this.hb_markup = this.innerHTML; });
     var last = $('#main input[name=mode]').filter('[value=delete], [value=purge]').last()
@@ -30,7 +35,6 @@ function add_queue_section() {
     }
     setup_visibility();
     section.children('h2').each(function() { track_section(this); });
-    update_page(page);
 }
 
 // `changes` counts the user's actions that may have changed the queue.
@@ -38,14 +42,14 @@ function load_queue_section(section) {
     // The management UI reloads the whole page after 200 refreshes without interaction.
     if (section.choice || section.edited || section.restore) update_counter = 0;
     if (section.status && standby_of(section.status)) section.is_standby = true;
-    need(section, 'status', '/status', section.is_standby && section.round);
+    need(section, 'status', user_administrator ? '/status' : '/standby', section.is_standby && section.round);
     if (!section.opened.history) return;
     need(section, 'history', '/history?' + query_of({vhost: section.vhost, queue: section.queue, points: 200}),
          section.changes);
 }
 
 function redraw_queue_section(section) {
-    redraw_regions(section, '.hb-part');
+    if (user_administrator) redraw_regions(section, '.hb-part');
     var standby = standby_of(section.status);
     var notice = standby ? templates.standby_queue(standby) : '';
     var title = document.querySelector('#main h1');

@@ -198,8 +198,11 @@ TEST_CASE("only administrators get in") {
             CHECK(response.status == 401);
         }
     }
-    // The one exception: the first of them, with the tag monitoring, may call the health check.
+    // The exceptions: the first of them, with the tag monitoring, may call the health check, and
+    // those with a tag may ask whether the broker is a standby.
     for (const auto& stranger : strangers) {
+        CHECK(stranger.request("GET", api + "/standby").status ==
+              (&stranger < &strangers.at(3) ? 200 : 401));
         CHECK(
             stranger.request("GET", api + "/health/checks/last-verified/within/5/minutes").status ==
             (&stranger == &strangers.front() ? 200 : 401));

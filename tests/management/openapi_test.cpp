@@ -223,6 +223,7 @@ TEST_CASE("every operation answers as the document says") {
         {"POST", "/identity/acknowledge", 204},
         {"POST", "/standby/promote", 400, "", {{"dry_run", true}}},
         {"POST", "/standby/resume", 400},
+        {"GET", "/standby", 200},
         {"POST", "/failure/seen", 204},
         {"POST", "/failure/seen", 400, "", {{"when", 7}}},
         {"GET", "/settings", 200},
@@ -321,6 +322,8 @@ TEST_CASE("every operation answers as the document says") {
             <<"{\"state\": \"following\", \"instant_ms\": 1000, \"problems\": [\"one\"]}">>).)");
     CHECK(call(client, "GET", "/status", 200)["standby"]["state"] == "following");
     api.check({"GET", "/status", 200});
+    CHECK(call(client, "GET", "/standby", 200) == Json{{"standby", {{"state", "following"}}}});
+    api.check({"GET", "/standby", 200});
     broker.eval("{ok, State} = file:read_file(\"" +
                 harness::source_path("tests/standby/state_of_1.0.json") +
                 "\"), ok = rabbit_hot_backup_standby_state:write(State).");

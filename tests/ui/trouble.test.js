@@ -74,7 +74,7 @@ test('a standby shows its lag, and why it has stopped, and is resumed and promot
     assert.match(text, /Queue orders is behind\./);
     await admin.see(/Suspended until the standby is promoted/);
     await admin.visit('#/queues/%2F/followed');
-    await admin.see(/It has stopped: <b>in use\. Resume or promote it/);
+    await admin.see(/It has stopped: <b>in use\.\s+Resume or promote it/);
     await admin.page.click('.hb-standby a');
 
     await broker.eval(`{ok, State} = file:read_file("${require.resolve('../standby/state_of_1.0.json')}"), ` +
@@ -85,6 +85,15 @@ test('a standby shows its lag, and why it has stopped, and is resumed and promot
     await admin.assertOnFirstScreen('.hb-standby[data-standby="following"]');
     await admin.page.click('#main h2:text-is("Get messages")');
     await admin.page.waitForSelector('.hb-standby + form[action="#/queues/get"]');
+    const developer = await Session.open(browser, broker, 'management');
+    await developer.page.waitForSelector('#main h1');
+    await developer.visit('#/queues/%2F/followed');
+    await developer.assertOnFirstScreen('.hb-standby[data-standby="following"]');
+    await developer.page.click('#main h2:text-is("Get messages")');
+    await developer.page.waitForSelector('.hb-standby + form[action="#/queues/get"]');
+    assert.equal(await developer.page.locator('#hb-queue, .hb-standby a').count(), 0);
+    assert_no_complaints(developer);
+    await developer.close();
     await admin.openList();
     await admin.page.locator('[data-standby="following"] [data-as-is]').click();
     await admin.page.locator('[data-promotion="rehearsed"]').waitFor();
