@@ -1,8 +1,38 @@
 // The page Admin > Backups, for administrators: a backup holds everything that the node has.
-//
-// One dispatcher_add to a script: the management UI before 4.3 starts when it has counted one for
-// each extension.
 
+NAVIGATION['Admin'][0]['Backups'] = ['#/hot-backup', 'administrator'];
+
+// The UI since 4.3.4 takes templates from COMPILED_TEMPLATES. Before, it compiles them in the
+// browser, unless it finds them compiled in its cache.
+function offer_template(name) {
+    var full_name = 'hot-backup-' + name;
+    function draw() {
+        return templates[name](page);
+    }
+    window.COMPILED_TEMPLATES = window.COMPILED_TEMPLATES || {};
+    window.COMPILED_TEMPLATES[full_name] = draw;
+    if (typeof ejs_cached !== 'undefined') {
+        ejs_cached[full_name] = true;
+        EJS.update('js/tmpl/' + full_name + '.ejs', {render: draw});
+    }
+}
+
+function load_stylesheet() {
+    var link = document.createElement('link');
+    link.rel = 'stylesheet';
+    link.href = 'css/hot-backup.css';
+    document.head.appendChild(link);
+}
+
+['list', 'backup', 'restore', 'messages', 'search', 'settings', 'forbidden'].forEach(offer_template);
+// The UI throws if it reports a failed or aborted request before any has succeeded. This script's did.
+last_successful_connect = last_successful_connect || new Date();
+load_stylesheet();
+listen();
+setInterval(tick, tick_interval);
+
+// Once, and last: older management UIs count one call for each extension, and open the current
+// address within the call that completes the count.
 dispatcher_add(function(sammy) {
     sammy.get('#/hot-backup', function() {
         open_list();
@@ -35,34 +65,3 @@ dispatcher_add(function(sammy) {
         open_messages(this.params.id, this.params.vhost, this.params.queue);
     });
 });
-
-NAVIGATION['Admin'][0]['Backups'] = ['#/hot-backup', 'administrator'];
-
-// The UI since 4.3.4 takes templates from COMPILED_TEMPLATES. Before, it compiles them in the
-// browser, unless it finds them compiled in its cache.
-function offer_template(name) {
-    var full_name = 'hot-backup-' + name;
-    function draw() {
-        return templates[name](page);
-    }
-    window.COMPILED_TEMPLATES = window.COMPILED_TEMPLATES || {};
-    window.COMPILED_TEMPLATES[full_name] = draw;
-    if (typeof ejs_cached !== 'undefined') {
-        ejs_cached[full_name] = true;
-        EJS.update('js/tmpl/' + full_name + '.ejs', {render: draw});
-    }
-}
-
-function load_stylesheet() {
-    var link = document.createElement('link');
-    link.rel = 'stylesheet';
-    link.href = 'css/hot-backup.css';
-    document.head.appendChild(link);
-}
-
-['list', 'backup', 'restore', 'messages', 'search', 'settings', 'forbidden'].forEach(offer_template);
-// The UI throws if it reports a failed or aborted request before any has succeeded. This script's did.
-last_successful_connect = last_successful_connect || new Date();
-load_stylesheet();
-listen();
-setInterval(tick, tick_interval);

@@ -59,6 +59,11 @@ class Broker {
         return text === '' ? undefined : JSON.parse(text);
     }
 
+    async isBefore(release) {
+        const {rabbitmq_version: version} = await this.api('GET', '/overview');
+        return version.localeCompare(release, 'en', {numeric: true}) < 0;
+    }
+
     async addUsers() {
         for (const [name, tags] of Object.entries(users)) {
             await this.api('PUT', `/users/${name}`, {password: name, tags});

@@ -193,8 +193,7 @@ async function backup_count() {
 
 function log_test(name, body) {
     test(name, async context => {
-        const {rabbitmq_version: version} = await broker.api('GET', '/overview');
-        if (/^3\.(\d|1[0-2])\./.test(version)) return context.skip('the message log needs RabbitMQ 3.13');
+        if (await broker.isBefore('3.13')) return context.skip('the message log needs RabbitMQ 3.13');
         await body();
         assert_no_complaints(admin);
     });

@@ -365,7 +365,9 @@ test('several queues are restored from beside their backup', async () => {
     await admin.page.waitForSelector('.hb-plan');
     const lines = await planned();
     assert.equal(lines.length, 2);
-    assert.ok(lines.some(line => /(?<!about )\b7 messages\s+into quorum queue orders\.quorum/.test(line)));
+    const quorum = lines.find(line => /into quorum queue orders\.quorum/.test(line));
+    // Older quorum queues cannot be counted without booting the backup.
+    assert.match(quorum, await broker.isBefore('3.10') ? /^(?!\d)/ : /(?<!about )\b7 messages\s+into/);
     // What was planned does not stand beside another choice.
     await admin.button('choose_none').click();
     await admin.button('restore').waitFor({state: 'detached'});
@@ -515,6 +517,19 @@ test('on a narrow dark screen the cells of a backup have no background of their 
     await until('plain cells', patience, () => phone.page.locator('tr[data-backup] > td').evaluateAll(
         cells => cells.length > 0 && cells.every(cell => getComputedStyle(cell).backgroundImage === 'none')));
     await phone.close();
+});
+
+test('a bookmark opens the page when its script is the last to arrive', async () => {
+    const returning = await Session.open(browser, broker, 'administrator');
+    await returning.page.waitForSelector('#main h1');
+    await returning.page.route('**/js/hot-backup.js', async route => {
+        await returning.page.waitForFunction(() => window.dispatcher_modules?.length > 0);
+        await route.continue();
+    });
+    await returning.page.goto('about:blank');
+    await returning.openList();
+    assert_no_complaints(returning);
+    await returning.close();
 });
 
 test('a collapsed section is reached and opened by keyboard', async () => {
