@@ -360,6 +360,8 @@ TEST_CASE("every action is logged and emitted with who did it") {
     events.declare_queue("audit", {.exclusive = true});
     events.bind_queue("audit", "amq.rabbitmq.event", "hot.backup.#");
     events.consume("audit", 100);
+    // On RabbitMQ 3.8, this report removes the bridge from logger to the broker's log.
+    broker.eval("logger:warning(#{label => unknown}).");
 
     const auto id = make_backup(client);
     const auto path = "/backups/" + id;
@@ -407,6 +409,8 @@ TEST_CASE("every action is logged and emitted with who did it") {
     CHECK(log.find(who + "protect backup " + id + ", reason one line") != std::string::npos);
     CHECK(log.find(who + "delete backup " + id + ": refused: ") != std::string::npos);
     CHECK(log.find(who + "download backup " + id) != std::string::npos);
+    // The binding made the event exchange send a message to all event handlers.
+    CHECK(log.find("Undefined handle_info") == std::string::npos);
 }
 
 }  // namespace

@@ -95,7 +95,7 @@ std::string make_backup(const harness::HttpClient& client, const Json& body) {
 std::string settled_log(const harness::Broker& broker) {
     static int number = 0;
     const auto mark = "the log is settled, " + std::to_string(++number) + ";";
-    broker.eval("logger:info(\"" + mark + "\").");
+    broker.eval("rabbit_hot_backup_compat:log(info, \"" + mark + "\", []).");
     return harness::wait_for("the log to be written", 30s,
                              [&]() -> std::optional<std::string> {
                                  auto log = broker.log();

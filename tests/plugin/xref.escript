@@ -43,7 +43,7 @@ is_rabbitmq(Module) ->
                           rabbit_framing_amqp_0_9_1, prometheus_model_helpers,
                           rabbit_db_ch_exchange, rabbit_policy, rabbit_global_counters, rabbit_db_vhost_defaults,
                           rabbit_variable_queue, rabbit_vhost_sup_sup, lqueue,
-                          rabbit_mgmt_util, rabbit_mgmt_headers]).
+                          rabbit_log, rabbit_mgmt_util, rabbit_mgmt_headers]).
 
 is_handler(Module) ->
     lists:prefix("rabbit_hot_backup_mgmt", atom_to_list(Module)).

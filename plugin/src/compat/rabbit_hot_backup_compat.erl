@@ -37,10 +37,14 @@
 -type queue() :: {VHost :: binary(), Name :: binary()}.
 
 -spec log(logger:level(), io:format(), [term()]) -> ok.
-%% Into the broker's own log. rabbit_log changed over the releases; the domain makes `logger` do
-%% the same on all.
+%% Into the broker's own log. 3.8 logs with lager. Its bridge from `logger` crashes on a report of an
+%% unknown form, from any process, and is then removed for good.
 log(Level, Format, Arguments) ->
-    ?LOG(Level, "Hot backup: " ++ Format, Arguments, #{domain => [rabbitmq, hot_backup]}).
+    Prefixed = "Hot backup: " ++ Format,
+    case whereis(rabbit_log_lager_event) of
+        undefined -> ?LOG(Level, Prefixed, Arguments, #{domain => [rabbitmq, hot_backup]});
+        _ -> _ = rabbit_log:log(default, Level, Prefixed, Arguments), ok
+    end.
 
 -spec backup_level() -> logger:level().
 %% Of what is said while a backup is made and goes as it should: `debug` while it is one of those that

@@ -7,7 +7,7 @@
 
 -export([has_events/0, subscribe/1, unsubscribe/0, flush/0]).
 -export([is_administrator/1, imported_at_boot/1]).
--export([init/1, handle_event/2, handle_call/2]).
+-export([init/1, handle_event/2, handle_call/2, handle_info/2]).
 
 %% Those of rabbit.hrl.
 -record(event, {type, props, reference, timestamp}).
@@ -60,6 +60,11 @@ handle_event(_, State) ->
 -spec handle_call(flush, state()) -> {ok, ok, state()}.
 handle_call(flush, State) ->
     {ok, ok, State}.
+
+-spec handle_info(term(), state()) -> {ok, state()}.
+%% Every handler receives the messages that are meant for another, such as the event exchange.
+handle_info(_, State) ->
+    {ok, State}.
 
 -spec name_of(User :: term()) -> binary().
 %% As valid UTF-8. Code that runs in the node may pass any term.
