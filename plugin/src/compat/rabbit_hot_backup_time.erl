@@ -7,15 +7,18 @@
 -define(UNIX_EPOCH, 62167219200).
 
 -spec parse(binary()) -> {ok, UnixMilliseconds :: integer()} | error.
-%% For a text that may be invalid. `calendar` accepts 25:61, and from Erlang 29 also February 30.
+%% For a text that may be invalid. Before Erlang 29, `calendar` accepts 25:61. From 29, it accepts
+%% February 30 and rejects 24:00.
 parse(Text) ->
     try
-        <<Date:10/binary, _, Clock:8/binary, _/binary>> = Text,
+        <<Date:10/binary, Separator, Clock:8/binary, Rest/binary>> = Text,
         [Year, Month, Day] = numbers(Date, <<"-">>),
         [Hour, Minute, Second] = numbers(Clock, <<":">>),
         true = calendar:valid_date(Year, Month, Day),
         true = {Hour, Minute, Second} =< {24, 0, 0} andalso Minute < 60 andalso Second =< 60,
-        {ok, milliseconds(Text)}
+        true = lists:min([Hour, Minute, Second]) >= 0,
+        Midnight = milliseconds(<<Date/binary, Separator, "00:00:00", Rest/binary>>),
+        {ok, Midnight + timer:hms(Hour, Minute, Second)}
     catch
         error:_ -> error
     end.
