@@ -20,7 +20,7 @@ add_hot_backup_test(exactness.controls
     LABEL integration
     TIMEOUT 1200
     SOURCES controls_test.cpp
-    LIBRARIES exactness_support)
+    LIBRARIES exactness_support hot_backup_backup)
 # HOT_BACKUP_SOAK=1: fifty cuts in the place of five, which takes half an hour.
 add_hot_backup_test(exactness.cuts
     LABEL integration

@@ -1,4 +1,5 @@
 // The oracle on trial: an image that is exact for sure passes, one that is not is found out.
+#include "sidecar/restore/stream_repair.hpp"
 #include "tests/exactness/examination.hpp"
 #include "tests/harness/wait.hpp"
 
@@ -34,6 +35,16 @@ bool stands_still(pid_t process) {
         }
     }
     return true;
+}
+
+// RabbitMQ does not recover a stream that crashed while it began a segment. A restore repairs that.
+void repair_streams(const tools::Image& image) {
+    const auto streams = image.data_directory() / "stream";
+    if (std::filesystem::exists(streams)) {
+        for (const auto& stream : std::filesystem::directory_iterator(streams)) {
+            hot_backup::repair_stream(stream.path());
+        }
+    }
 }
 
 // How many problems the Raft logs have with these bytes in the place of the file's own.
@@ -107,6 +118,7 @@ TEST_CASE("the image of a broker that is stopped as a whole has only what it had
     load.run_for(500);
     load.pause();
 
+    repair_streams(image);
     const Examination examination = examine(image, broker, load, {begin, end});
     std::cout << "stopped: " << examination.summary() << std::endl;
     INFO(examination.problems());
