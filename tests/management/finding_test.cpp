@@ -165,7 +165,10 @@ TEST_CASE("expensive and oversized requests are refused, and no filter runs in t
         Tracer = spawn(timer, sleep, [infinity]), register(filter_tracer, Tracer),
         {module, Page} = code:ensure_loaded(rabbit_hot_backup_mgmt_page),
         erlang:trace_pattern({Page, '_', '_'}, true, [local]),
-        erlang:trace(whereis(rabbit_hot_backup_catalogue), true, [call, {tracer, Tracer}]).)");
+        Catalogue = whereis(rabbit_hot_backup_catalogue),
+        % RabbitMQ 3.8 leaves a tracer on its processes.
+        erlang:trace(Catalogue, false, [all]),
+        erlang:trace(Catalogue, true, [call, {tracer, Tracer}]).)");
     call(client, "GET", "/backups?name=Z&sort=bytes", 200);
     call(client, "GET", "/backups?use_regex=true&name=(.*)*%5Cd$", 400);
     CHECK_NOTHROW(broker.eval(R"(

@@ -181,6 +181,19 @@ private:
     std::vector<std::string> ledger_;
 };
 
+// Omits stream replicas that failed to start, as they do on RabbitMQ 3.10 when a node is stopped.
+std::string crash_reports(const std::string& log) {
+    std::string reports;
+    for (auto at = log.find("crasher:"); at != std::string::npos;
+         at = log.find("crasher:", at + 1)) {
+        const auto report = log.substr(at, 2000);
+        if (report.find("initial call: osiris_replica:init/1") != report.find("initial call:")) {
+            reports += report + "\n";
+        }
+    }
+    return reports;
+}
+
 }  // namespace
 
 TEST_CASE("a cluster is backed up throughout its upgrade from version 1.0.0") {
@@ -234,7 +247,9 @@ TEST_CASE("a cluster is backed up throughout its upgrade from version 1.0.0") {
     set_hot_backup(site.node(0), "schedule", "none");
     CHECK(site.run({"verify", stages.back()}, site.copies()).exit_code == 0);
     site.read({"verify", stages.at(shares_repository ? 1 : 3), "--boot"});
-    CHECK_THAT(site.logs(), !Catch::Contains("crasher:"));
+    const auto crashes = crash_reports(site.logs());
+    INFO(crashes);
+    CHECK(crashes.empty());
 }
 
 }  // namespace upgrade_cases
