@@ -187,6 +187,9 @@ TEST_CASE("backups of the nodes at different times are found out") {
         wait_until_member_is_empty(*node, pipeline.from);
         images.push_back(image_of(*node, scratch.path()));
     }
+    // The queues are read on the first node, whose own member delivers the messages. It must not be
+    // the one that has lost log entries: up to RabbitMQ 3.12, that sometimes delivers nothing.
+    std::ranges::reverse(images);
 
     const Examination examination = examine(images, ledger, {pipeline}, {begin, now()});
     INFO(examination.problems());
