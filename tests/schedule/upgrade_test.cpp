@@ -186,8 +186,9 @@ std::string crash_reports(const std::string& log) {
     std::string reports;
     for (auto at = log.find("crasher:"); at != std::string::npos;
          at = log.find("crasher:", at + 1)) {
-        const auto report = log.substr(at, 2000);
-        if (report.find("initial call: osiris_replica:init/1") != report.find("initial call:")) {
+        const auto report = log.substr(at, log.find("ancestors:", at) - at);
+        if (report.find("initial call: osiris_replica:init/1") == std::string::npos ||
+            report.find("gen_server:init_it") == std::string::npos) {
             reports += report + "\n";
         }
     }
