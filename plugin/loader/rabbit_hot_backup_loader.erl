@@ -113,6 +113,7 @@ start({error, _}, _, _) -> idle().
 
 -spec started({ok, pid()} | {error, term()}) -> {ok, pid()} | {ok, pid(), idle} | {error, term()}.
 started({error, {modules_not_loaded, _}}) -> idle();
+started({error, logged}) -> idle(ok);
 started(Started) -> Started.
 
 -spec idle() -> {ok, pid(), idle}.

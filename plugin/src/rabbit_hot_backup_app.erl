@@ -10,36 +10,42 @@
 %% The directory of a disabled version stays in the code path, so a call from another node loads its
 %% module again. This runs once the directory of this version is in front of it.
 unload_other_version() ->
-    _ = [code:soft_purge(Module) andalso code:delete(Module)
-         || {Module, _} <- code:all_loaded(), lists:prefix("rabbit_hot_backup", atom_to_list(Module)),
-            lists:member(code:module_status(Module), [modified, removed])],
-    ok.
+    try
+        _ = [code:soft_purge(Module) andalso code:delete(Module)
+             || {Module, _} <- code:all_loaded(), lists:prefix("rabbit_hot_backup", atom_to_list(Module)),
+                lists:member(code:module_status(Module), [modified, removed])],
+        ok
+    catch
+        _:_ -> ok
+    end.
 
--spec start(application:start_type(), term()) -> {ok, pid()} | {error, term()}.
+-spec start(application:start_type(), term()) -> {ok, pid()} | {error, {modules_not_loaded, term()} | logged}.
 %% Loads all modules at once: an operation is known by its name only if the atom exists, and the
-%% atoms of a module exist when it is loaded.
+%% atoms of a module exist when it is loaded. After an error, the loader keeps the boot going.
 start(_Type, _Arguments) ->
-    {ok, Modules} = application:get_key(rabbitmq_hot_backup, modules),
-    case code:ensure_modules_loaded(Modules) of
-        ok ->
-            ok = rabbit_hot_backup_settings:take_back(),
-            ok = rabbit_hot_backup_approval:start(),
-            ok = rabbit_hot_backup_identity:start(),
-            ok = load_nap(),
-            start();
-        {error, Reasons} -> {error, {modules_not_loaded, Reasons}}
+    try
+        {ok, Modules} = application:get_key(rabbitmq_hot_backup, modules),
+        case code:ensure_modules_loaded(Modules) of
+            ok -> start();
+            {error, Reasons} -> {error, {modules_not_loaded, Reasons}}
+        end
+    catch
+        _:Reason:Stack ->
+            logger:error("Backups are disabled: rabbitmq_hot_backup failed to start: ~0tP. Remove the cause, "
+                         "then disable and enable the plugin.", [{Reason, Stack}, 30]),
+            {error, logged}
     end.
 
--spec start() -> {ok, pid()} | {error, term()}.
+-spec start() -> {ok, pid()}.
 start() ->
-    case rabbit_hot_backup_root_sup:start_link() of
-        {ok, Root} ->
-            ok = rabbit_hot_backup_keeper:tried(),
-            ok = rabbit_hot_backup_settings:warn(),
-            {ok, Root};
-        {error, Reason} ->
-            {error, Reason}
-    end.
+    ok = rabbit_hot_backup_settings:take_back(),
+    ok = rabbit_hot_backup_approval:start(),
+    ok = rabbit_hot_backup_identity:start(),
+    ok = load_nap(),
+    {ok, Root} = rabbit_hot_backup_root_sup:start_link(),
+    _ = [rabbit_hot_backup_guard:protect(Step, ok) || Step <- [fun rabbit_hot_backup_keeper:tried/0,
+                                                               fun rabbit_hot_backup_settings:warn/0]],
+    {ok, Root}.
 
 -spec load_nap() -> ok.
 %% It lies beside the program.

@@ -36,6 +36,8 @@ leave() ->
 init([]) ->
     ok = rabbit_hot_backup_uptime:new(),
     ok = rabbit_hot_backup_unseen:new(),
+    ok = rabbit_hot_backup_activity:new(),
+    ok = rabbit_hot_backup_dead_letters:new(),
     {ok, {#{strategy => one_for_one, intensity => 10, period => 10},
           [#{id => rabbit_hot_backup_keeper,
              start => {rabbit_hot_backup_keeper, start_link, []}}]}}.

@@ -65,14 +65,16 @@ wishes(Id, Part) ->
         _ -> rabbit_hot_backup_jobs:wishes(Part)
     end.
 
--spec with_pacing(rabbit_hot_backup_jobs:id(), Settings) -> Settings
+-spec with_schedule(rabbit_hot_backup_jobs:id(), Settings) -> Settings
               when Settings :: rabbit_hot_backup_protocol:details().
 %% Only scheduled backups are paced, and only if no rate limit sets their speed.
-with_pacing(Id, Settings) ->
+with_schedule(Id, Settings) ->
     Scheduler = rabbit_hot_backup_jobs:scheduler(),
     case {rabbit_hot_backup_jobs:find(Id), Settings} of
         {{ok, #{actor := Scheduler}}, #{rate_limit := 0}} ->
-            Settings#{pacing => rabbit_hot_backup_settings:pacing()};
+            Settings#{scheduled => true, pacing => rabbit_hot_backup_settings:pacing()};
+        {{ok, #{actor := Scheduler}}, _} ->
+            Settings#{scheduled => true};
         _ ->
             Settings
     end.
@@ -92,7 +94,7 @@ plan(job_begin, #{kind := backup, repository := Repository} = Arguments, #{sessi
                          secrets => rabbit_hot_backup_settings:secrets(),
                          transient => rabbit_hot_backup_settings:transient_messages(),
                          published => rabbit_hot_backup_jobs:published()},
-            {now, {ok, with_pacing(Id, maps:merge(Settings#{job => Id, census => true},
+            {now, {ok, with_schedule(Id, maps:merge(Settings#{job => Id, census => true},
                                                   maps:merge(Log, wishes(Id, Part)))),
                    #{job => Id, part => maps:get(cluster_backup, Part, undefined)}}};
         {error, Error} -> {now, {error, Error}}
@@ -140,13 +142,13 @@ plan(checkpoint_begin, _, _) ->
                     "End it before starting another.")}};
 plan(stop, _, #{checkpoint := undefined}) ->
     failed("cannot pause without a checkpoint");
-plan(stop, #{max_pause := MaxPause}, #{checkpoint := Checkpoint} = Context)
+plan(stop, #{max_pause := MaxPause} = Arguments, #{checkpoint := Checkpoint} = Context)
   when is_integer(MaxPause), MaxPause > 0 ->
     Longest = min(MaxPause, ?LONGEST_PAUSE),
-    {later, fun() ->
-                    holding(rabbit_hot_backup_instant:stop(Longest, Checkpoint, at(Context),
-                                                           Context))
-            end};
+    At = rabbit_hot_backup_instant:validating(at(Context), maps:get(dead_letters, Arguments, none)),
+    {later, fun() -> holding(rabbit_hot_backup_instant:stop(Longest, Checkpoint, At, Context)) end};
+plan(log_warning, #{message := <<Message/binary>>}, _) ->
+    {later, fun() -> delivered(rabbit_hot_backup_compat:log(warning, "~ts", [Message])) end};
 plan(checkpoint_stream, _, #{checkpoint := undefined}) ->
     failed("there is no checkpoint to stream");
 plan(checkpoint_stream, #{stream := Stream}, #{checkpoint := Checkpoint})

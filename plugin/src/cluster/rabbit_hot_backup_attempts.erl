@@ -10,13 +10,14 @@
 
 -export_type([attempts/0, armed/0, stop/0, miss/0]).
 
--type miss() :: committed | late | refused | apart | silent | leaderless.
+-type miss() :: committed | late | refused | apart | silent | leaderless | unsettled.
 %% Why an attempt was of no use: metadata was changed around it; a node came too late or was not
 %% done in time; an engine did not take its files; the nodes did not stand still together; a node
-%% did not answer while it was prepared; none of them leads the metadata store.
+%% did not answer while it was prepared; none of them leads the metadata store; a dead letter was
+%% in transit.
 
 -type armed() :: #{node() => #{holder := pid(), max_pause := pos_integer(), members => [node()],
-                               bounds := rabbit_hot_backup_ping:bounds()}}.
+                               bounds := rabbit_hot_backup_ping:bounds(), dead_letters => term()}}.
 
 -type reports() :: #{node() => {rabbit_hot_backup_holder:held(), rabbit_hot_backup_ping:bounds()}}.
 
@@ -29,6 +30,8 @@
 -record(attempts, {number = 0 :: non_neg_integer(),
                    window :: pos_integer(),
                    lead :: pos_integer(),
+                   %% Milliseconds that a message needs to leave before a pause.
+                   send_time = 0 :: non_neg_integer(),
                    misses = #{} :: #{miss() => pos_integer()},
                    waited = 0 :: non_neg_integer()}).
 
@@ -50,7 +53,7 @@
 
 -spec new(plain | tls) -> attempts().
 new(plain) -> #attempts{window = ?WINDOW, lead = ?LEAD};
-new(tls) -> #attempts{window = ?TLS_WINDOW, lead = ?LEAD}.
+new(tls) -> #attempts{window = ?TLS_WINDOW, lead = ?LEAD, send_time = 1}.
 
 -spec next(attempts()) -> attempts().
 next(#attempts{number = Number} = Attempts) ->
@@ -66,7 +69,7 @@ is_polite(#attempts{misses = Misses}) ->
 
 -spec verdict(miss()) -> rabbit_hot_backup_instant:verdict().
 %% What the engines hear of it.
-verdict(Miss) when Miss =:= committed; Miss =:= late -> Miss;
+verdict(Miss) when Miss =:= committed; Miss =:= late; Miss =:= unsettled -> Miss;
 verdict(_) -> apart.
 
 %% ------------------------------------------------------------------
@@ -91,9 +94,11 @@ appoint(Id, Here, Armed, #attempts{number = Number, lead = Lead} = Attempts) ->
             Ahead = max(Lead, 3 * round_trip(Armed)),
             At = rabbit_hot_backup_overlap:now_us() + Ahead,
             Window = window(Armed, Attempts),
+            Validation = rabbit_hot_backup_dead_letters:agree(maps:values(Armed)),
             Of = fun(Node, #{max_pause := MaxPause, holder := Holder}) ->
-                         #{at => there(At, Node, Here, Bounds), window => Window,
-                           max_pause => MaxPause, attempt => {Id, Number},
+                         Validation#{
+                           at => there(At, Node, Here, Bounds), window => Window,
+                           max_pause => MaxPause, attempt => {Id, Number}, send_time => Attempts#attempts.send_time,
                            peers => [Peer || #{holder := Peer} <- maps:values(Armed),
                                              Peer =/= Holder]}
                  end,
@@ -129,7 +134,7 @@ round_trip(Armed) ->
 -spec judge(Here :: node(), armed(), reports(), attempts()) -> {held, stop()} | {miss, miss()}.
 judge(Here, Armed, Reports, Attempts) ->
     Outcomes = [Outcome || {#{outcome := Outcome}, _} <- maps:values(Reports)],
-    case [Outcome || Outcome <- [committed, late, refused], lists:member(Outcome, Outcomes)] of
+    case [Outcome || Outcome <- [committed, late, refused, unsettled], lists:member(Outcome, Outcomes)] of
         [Miss | _] ->
             {miss, Miss};
         [] ->
@@ -202,9 +207,12 @@ most(late) -> 6;
 most(refused) -> 20;
 most(apart) -> 10;
 most(silent) -> 5;
-most(leaderless) -> 20.
+most(leaderless) -> 20;
+%% The programs stop insisting long before.
+most(unsettled) -> 10000.
 
 -spec pause(miss(), pos_integer()) -> pos_integer().
+pause(unsettled, _) -> 1;
 pause(committed, Count) -> 1 + 2 * Count;
 pause(_, Count) -> 50 bsl min(Count, 5).
 

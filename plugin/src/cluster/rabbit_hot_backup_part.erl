@@ -69,7 +69,7 @@
               | {based | committed, attempt()}
               | {activated, attempt(), [node()]}
               | {armed, attempt(), #{holder := pid(), max_pause := pos_integer(),
-                                     members => [node()],
+                                     members => [node()], dead_letters => term(),
                                      bounds := rabbit_hot_backup_ping:bounds()}}
               | {locked, attempt(), rabbit_hot_backup_khepri:position()}
               | {held, attempt(), {rabbit_hot_backup_holder:held(),

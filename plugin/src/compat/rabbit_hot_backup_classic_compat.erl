@@ -1,12 +1,8 @@
 %% Classic queue compatibility layer: counts, flushes and reads the process of a classic queue. The
 %% rules stated in rabbit_hot_backup_compat apply here too.
-%%
-%% Our code runs in a queue only through gen_server2's with_state call. That call cannot change the
-%% state, and catches every exception, even if the plugin was unloaded while the call waited. It has
-%% the lowest priority, so the queue first handles everything that was sent before.
 -module(rabbit_hot_backup_classic_compat).
 
--export([is_hibernating/1, count/2, sync/2, sync_stores/2, dead_lettered/0]).
+-export([is_hibernating/1, count/2, sync/2, sync_stores/2]).
 -export([can_read_memory/0, list_memory/2, read_memory/4, encode/1]).
 
 -export_type([count/0, lane/0]).
@@ -22,6 +18,7 @@
 
 %% The depth of wrappers around a backing queue: priorities, mirroring, plugins.
 -define(WRAPPERS, 4).
+-define(PAGE_BYTES, (4 bsl 20)).
 
 -spec is_hibernating(pid()) -> boolean().
 %% Hibernation discards the stack. Asking for the current function would schedule each process.
@@ -31,9 +28,10 @@ is_hibernating(Queue) ->
         _ -> false
     end.
 
--spec count(pid(), timeout()) -> count().
+-spec count(pid(), timeout()) -> {count(), Reductions :: non_neg_integer()}.
+%% With the queue's reductions at that moment.
 count(Queue, Timeout) ->
-    with_lanes(Queue, fun count/1, Timeout).
+    with_lanes(Queue, fun(Lanes) -> Count = count(Lanes), {Count, element(2, process_info(self(), reductions))} end, Timeout).
 
 -spec count([tuple()]) -> count().
 count(Lanes) ->
@@ -51,35 +49,16 @@ next_sequence(Lane) ->
 -spec sync(pid(), timeout()) -> ok.
 %% Makes the queue write its index and its own store.
 sync(Queue, Timeout) ->
-    fire_timer(Queue, sync_timeout, Timeout).
+    rabbit_hot_backup_guard:fire_timer(Queue, sync_timeout, Timeout).
 
 -spec sync_stores(VHost :: binary(), timeout()) -> ok.
 %% Makes the shared stores write what the queues have sent them. A store may hibernate without.
 sync_stores(VHost, Timeout) ->
     {ok, Supervisor} = rabbit_vhost_sup_sup:get_vhost_sup(VHost),
-    _ = [ok = fire_timer(Store, sync, Timeout)
+    _ = [ok = rabbit_hot_backup_guard:fire_timer(Store, sync, Timeout)
          || {Name, Store, _, _} <- gen_server:call(Supervisor, which_children, Timeout),
             Name =:= msg_store_persistent orelse Name =:= msg_store_transient],
     ok.
-
--spec fire_timer(pid(), atom(), timeout()) -> ok.
-%% Sends the message of the server's own sync timer, which would overtake earlier messages.
-fire_timer(Server, Message, Timeout) ->
-    true = with_state(Server, fun erlang:is_tuple/1, Timeout),
-    Server ! Message,
-    true = with_state(Server, fun erlang:is_tuple/1, Timeout),
-    ok.
-
--spec dead_lettered() -> non_neg_integer().
-%% How many messages the node's queues have dead-lettered at most once. Counted from 3.10.
-dead_lettered() ->
-    IsAtMostOnce = fun(#{} = Labels) -> lists:member(at_most_once, maps:values(Labels));
-                      (Labels) -> is_list(Labels) andalso lists:keymember(at_most_once, 2, Labels)
-                   end,
-    lists:sum([lists:sum(maps:values(ByReason))
-               || rabbit_hot_backup_compat:has(rabbit_global_counters, overview, 0),
-                  {Labels, ByReason} <- maps:to_list(rabbit_global_counters:overview()),
-                  IsAtMostOnce(Labels)]).
 
 %% ------------------------------------------------------------------
 %% Transient messages that are only in memory
@@ -109,21 +88,26 @@ list_lane(Lane) ->
 
 -spec read_memory(pid(), Lane :: pos_integer(), Ascending :: [sequence(), ...], timeout()) ->
           [{sequence(), Message :: term()}].
-%% Omits messages that were removed or written meanwhile. Bodies are shared, not copied.
+%% The first few megabytes, without messages that were removed or written meanwhile. Bodies are shared.
 read_memory(Queue, Lane, [First | _] = Sequences, Timeout) ->
     Last = lists:last(Sequences),
     Read = fun(Lanes) ->
                    {Ready, Unacknowledged, _} = fields(lists:nth(Lane, Lanes)),
-                   [Message || Status <- maps:values(maps:with(Sequences, Unacknowledged)) ++ Ready,
-                               {Sequence, _} = Message <- only_in_memory(Status),
-                               First =< Sequence, Sequence =< Last]
+                   Found = [Message || Status <- maps:values(maps:with(Sequences, Unacknowledged)) ++ Ready,
+                                       {Sequence, _} = Message <- only_in_memory(Status),
+                                       First =< Sequence, Sequence =< Last],
+                   take_bytes(lists:keysort(1, Found), ?PAGE_BYTES)
            end,
-    lists:keysort(1, with_lanes(Queue, Read, Timeout)).
+    with_lanes(Queue, Read, Timeout).
 
--spec encode(Message :: term()) -> binary().
-%% As the queue would store it.
+-spec take_bytes([Term], Bytes :: integer()) -> [Term].
+take_bytes([Term | Terms], Bytes) when Bytes > 0 -> [Term | take_bytes(Terms, Bytes - erlang:external_size(Term))];
+take_bytes(_, _) -> [].
+
+-spec encode(Message :: term()) -> [binary()].
+%% As the queue would store it. A large body is not copied.
 encode(Message) ->
-    term_to_binary(mc:prepare(store, Message)).
+    erlang:term_to_iovec(mc:prepare(store, Message)).
 
 -spec fields(tuple()) -> {Ready :: [tuple()], Unacknowledged :: map(), Threshold :: sequence()}.
 %% The state has no accessors for these. The guards check the field `durable`: 3.13 to 4.2, then 4.3.
@@ -140,17 +124,8 @@ only_in_memory({msg_status, Sequence, _, Message, IsPersistent, _, Location, IsI
 %% ------------------------------------------------------------------
 
 -spec with_lanes(pid(), fun(([tuple(), ...]) -> Result), timeout()) -> Result.
-%% The exception is dropped inside the queue: its stack trace could contain the whole state.
 with_lanes(Queue, Fun, Timeout) ->
-    Guarded = fun(State) ->
-                      try {ok, Fun([_ | _] = lanes(State, ?WRAPPERS))}
-                      catch _:_ -> unknown_state
-                      end
-              end,
-    case with_state(Queue, Guarded, Timeout) of
-        {ok, Result} -> Result;
-        _ -> error(unknown_state)
-    end.
+    rabbit_hot_backup_guard:with_state(Queue, fun(State) -> Fun([_ | _] = lanes(State, ?WRAPPERS)) end, Timeout).
 
 -spec lanes(term(), Depth :: non_neg_integer()) -> [tuple()].
 %% The states of rabbit_variable_queue: one, or one for each priority.
@@ -162,9 +137,3 @@ lanes(Record, Depth) when is_atom(element(1, Record)), Depth > 0 ->
     [Lane || Field <- tuple_to_list(Record), Lane <- lanes(Field, Depth - 1)];
 lanes(_, _) ->
     [].
-
--spec with_state(pid(), fun((term()) -> term()), timeout()) -> term().
-%% gen_server2:with_state/2 has no timeout.
-with_state(Server, Fun, Timeout) ->
-    {ok, Result} = gen:call(Server, '$with_state', Fun, Timeout),
-    Result.

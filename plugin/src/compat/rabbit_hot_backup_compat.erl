@@ -5,7 +5,8 @@
 %% rabbit_hot_backup_consumer_compat (consumes from the queues of a standby),
 %% rabbit_hot_backup_parameter_compat (finds out who wrote a parameter),
 %% rabbit_hot_backup_classic_compat (flushes and reads classic queues),
-%% rabbit_hot_backup_log_compat (serves the message log),
+%% rabbit_hot_backup_log_compat (serves the message log), rabbit_hot_backup_guard (reaches its processes),
+%% rabbit_hot_backup_dead_letter_compat (follows dead letters),
 %% rabbit_hot_backup_queue_compat (queries queue contents), rabbit_hot_backup_khepri (the newer
 %% metadata store) and rabbit_hot_backup_sandbox (boots another broker). The functions called here
 %% exist from 3.8 to 4.3 unless a comment says otherwise.
@@ -18,7 +19,7 @@
 -export([log/3, notify/2, has/3, backup_level/0, set_backup_level/1]).
 -export([rabbitmq_version/0, cluster_name/0, data_dir/0, data_dir_inode/0, plugins/0, plugin_version/0]).
 -export([variables/0]).
--export([is_booted/0, disk_free_limit/0, limits/0]).
+-export([is_booted/0, disk_free_limit/0, limits/0, memory_headroom/0, write_ahead_logs/0]).
 -export([metadata_store/0, store_fingerprint/0, is_first_boot/0, boot_count/0, imports_definitions_at_boot/0]).
 -export([members/0, running/0, is_disc_node/0]).
 -export([configuration_files/0, directories/0, node_files/0, path/1]).
@@ -116,13 +117,24 @@ disk_free_limit() ->
     end.
 
 -spec limits() -> binary().
-%% What a sandbox on this machine has to leave to the node, a line each: `disk_free_limit`, the bytes
-%% that it may still allocate below its memory high watermark, and its directories. The command line
-%% calls this, too.
+%% What the program has to leave to the node, a line each: `disk_free_limit`, the bytes that it may
+%% still allocate below its memory high watermark, its directories, and its write-ahead logs.
 limits() ->
     Lines = [integer_to_binary(disk_free_limit()), integer_to_binary(memory_headroom()), data_dir()
             | [Path || #{path := Path} <- directories()]],
-    iolist_to_binary(lists:join("\n", Lines)).
+    Logs = [["wal ", integer_to_list(Size), " ", Directory] || {Size, Directory} <- write_ahead_logs()],
+    iolist_to_binary(lists:join("\n", Lines ++ Logs)).
+
+-spec write_ahead_logs() -> [{RolloverSize :: pos_integer(), Directory :: binary()}].
+%% The log of the quorum queues, if this node has a member of one. Before 3.9 there are no Ra systems.
+write_ahead_logs() ->
+    System = case erlang:function_exported(ra_system, fetch, 1) of
+                 true -> ra_system:fetch(quorum_queues);
+                 false -> maps:from_list([{names, #{directory => ra_directory}} | application:get_all_env(ra)])
+             end,
+    [{maps:get(wal_max_size_bytes, System, 512 bsl 20), path(filename:absname(maps:get(wal_data_dir, System, Data)))}
+     || #{data_dir := Data, names := #{directory := Members}} <- [System],
+        not lists:member(ets:info(Members, size), [0, undefined])].
 
 -spec memory_headroom() -> non_neg_integer().
 memory_headroom() ->

@@ -16,7 +16,7 @@
 unsupported() ->
     Version = rabbit_hot_backup_compat:rabbitmq_version(),
     case Version =:= <<"unknown">> orelse rabbit_hot_backup_compat:has(mc, prepare, 2) of
-        true -> none;
+        true -> try rabbit_hot_backup_features:require(message_log, node()), none catch error:{turned_off, Why} -> Why end;
         false -> <<"the message log requires RabbitMQ 3.13 or later, but this node runs ", Version/binary>>
     end.
 
@@ -78,11 +78,10 @@ describe(Queue) ->
 
 -spec inspect(State :: term()) -> {IsEmpty :: boolean(), RejectsPublishes :: boolean()} | unknown.
 %% Reads the state of a classic queue's process. `unknown`: a mirror, or not initialized yet.
-inspect(State) when element(1, State) =:= q, element(6, State) =/= undefined ->
+inspect(State) when element(1, State) =:= q, tuple_size(State) >= 22, element(6, State) =/= undefined ->
     BackingQueue = element(5, State),
-    Overflow = element(22, State),
-    {BackingQueue:depth(element(6, State)) =:= 0,
-     Overflow =:= 'reject-publish' orelse Overflow =:= 'reject-publish-dlx'};
+    %% If the field has moved, rejections are assumed, which a replay reports.
+    {BackingQueue:depth(element(6, State)) =:= 0, element(22, State) =/= 'drop-head'};
 inspect(_) ->
     unknown.
 

@@ -3,8 +3,9 @@
 -module(rabbit_hot_backup_queue_compat).
 
 -export([durable/0, exists/1, name/1, type/1, nodes/1, numbers/2, occupancy/2, keep/2, flush/2,
-         member_uid/3, depth/2, local/0, server/1, leader_count/2, capacity/1, has_local_classic/0]).
-%% Called by Ra in a queue's own process.
+         member_uid/3, depth/2, stored/0, local/0, is_local/1, server/1, leader_count/2, capacity/1,
+         has_local_classic/0]).
+%% Plugins up to 1.1.0 on other nodes have this node's quorum queues call it.
 -export([count/1]).
 
 -export_type([numbers/0, occupancy/0, files/0, local/0]).
@@ -28,7 +29,8 @@
 %% What the queue readers need to find a queue's files.
 
 -type local() :: #{name := rabbit_hot_backup_compat:queue(), server := pid() | {atom(), node()},
-                   dead_letters := boolean()}.
+                   dead_letters := {Exchange :: binary(), RoutingKey :: binary() | any} | none}.
+%% `dead_letters`: where it sends them at most once.
 
 -spec durable() -> [term()].
 %% The queues that outlive the node, as their records, whether they serve or not. list_durable/0 is
@@ -45,30 +47,32 @@ durable() ->
 -spec local() -> [local()].
 %% The classic and quorum queues that this node leads, and that survive a restart.
 local() ->
-    [#{name => name(Queue), server => Server, dead_letters => has_dead_letter_exchange(Queue)}
-     || Queue <- all(), is_stored(Queue), Server <- [amqqueue:get_pid(Queue)],
-        case type(Queue) of
-            <<"classic">> when node(Server) =:= node() -> true;
-            <<"quorum">> when element(2, Server) =:= node() -> true;
-            _ -> false
-        end].
+    [#{name => name(Queue), server => Server, dead_letters => dead_letter_route(Queue)}
+     || Queue <- stored(), Server <- [amqqueue:get_pid(Queue)], is_local(Server),
+        lists:member(type(Queue), [<<"classic">>, <<"quorum">>])].
 
--spec all() -> [term()].
+-spec is_local(Leader :: term()) -> boolean().
+is_local({_, Node}) -> Node =:= node();
+is_local(Pid) -> is_pid(Pid) andalso node(Pid) =:= node().
+
+-spec stored() -> [term()].
 %% rabbit_amqqueue:list/0 would wait for the other nodes. Before 3.12 the metadata is in Mnesia.
-all() ->
-    case rabbit_hot_backup_compat:has(rabbit_db_queue, get_all, 0) of
-        true -> rabbit_db_queue:get_all();
-        false -> ets:tab2list(rabbit_queue)
-    end.
+stored() ->
+    lists:filter(fun is_stored/1, case erlang:function_exported(rabbit_db_queue, get_all, 0) of
+                                      true -> rabbit_db_queue:get_all();
+                                      false -> ets:tab2list(rabbit_queue)
+                                  end).
 
 -spec is_stored(term()) -> boolean().
 is_stored(Queue) ->
     amqqueue:is_durable(Queue) andalso amqqueue:get_exclusive_owner(Queue) =:= none.
 
--spec has_dead_letter_exchange(term()) -> boolean().
-has_dead_letter_exchange(Queue) ->
-    lists:keymember(<<"x-dead-letter-exchange">>, 1, amqqueue:get_arguments(Queue))
-        orelse rabbit_policy:get(<<"dead-letter-exchange">>, Queue) =/= undefined.
+-spec dead_letter_route(term()) -> {binary(), binary() | any} | none.
+dead_letter_route(Queue) ->
+    Strategy = fun() -> {type(Queue), lists:usort(settings(<<"dead-letter-strategy">>, Queue) ++ settings(<<"overflow">>, Queue))} end,
+    hd([{Exchange, hd(settings(<<"dead-letter-routing-key">>, Queue) ++ [any])}
+        || Exchange <- settings(<<"dead-letter-exchange">>, Queue),
+           Strategy() =/= {<<"quorum">>, [<<"at-least-once">>, <<"reject-publish">>]}] ++ [none]).
 
 -spec server(rabbit_hot_backup_compat:queue()) -> pid().
 %% The process of a classic queue. Exits if there is no such queue.
@@ -91,10 +95,10 @@ leader_count({Name, _} = Server, WholeLog) ->
 
 -spec count_at({atom(), node()}, non_neg_integer()) -> {non_neg_integer(), non_neg_integer()}.
 count_at(Server, Least) ->
-    case ra:local_query(Server, {?MODULE, count, []}, infinity) of
-        {ok, {{Index, _}, {Ready, Unacknowledged}}, _} when Index >= Least ->
+    case rabbit_hot_backup_guard:quorum_overview(Server, infinity) of
+        {Index, #{num_ready_messages := Ready, num_checked_out := Unacknowledged}, Server} when Index >= Least ->
             {Index, Ready + Unacknowledged};
-        {ok, {{_, _}, {_, _}}, _} ->
+        {Index, _, Server} when Index < Least ->
             receive after 5 -> count_at(Server, Least) end
     end.
 
@@ -139,7 +143,7 @@ numbers(Durable, Timeout) ->
     case rabbit_amqqueue:lookup(amqqueue:get_name(Durable)) of
         {ok, Queue} ->
             case {amqqueue:get_state(Queue), type(Queue)} of
-                {live, <<"quorum">>} -> settled_quorum(Queue, Timeout);
+                {live, <<"quorum">>} -> quorum(Queue, logged, Timeout);
                 {live, <<"stream">>} -> stream(Queue, Timeout);
                 {live, _} -> classic(Queue);
                 {State, _} -> #{state => atom_to_binary(State)}
@@ -174,22 +178,16 @@ segment_bytes(Stream, Timeout) ->
 -spec occupancy(Type :: binary(), term(), timeout()) -> map().
 occupancy(<<"quorum">>, Queue, Timeout) ->
     %% The leader confirms a message only after it has applied it.
-    Ask = fun(Query) ->
-                  {ok, {_, Answer}, _} =
-                      ra:leader_query(amqqueue:get_pid(Queue), {rabbit_fifo, Query, []}, Timeout),
-                  Answer
-          end,
-    #{num_ready_messages := Ready, num_checked_out := Unacknowledged,
-      enqueue_message_bytes := Bytes} = Ask(overview),
-    #{messages => Ready + Unacknowledged, consumers => Ask(query_consumer_count), bytes => Bytes};
+    {_, #{num_ready_messages := Ready, num_checked_out := Unacknowledged, enqueue_message_bytes := Bytes,
+          num_consumers := Consumers} = Overview, _} =
+        rabbit_hot_backup_guard:quorum_overview(amqqueue:get_pid(Queue), Timeout),
+    #{messages => Ready + Unacknowledged, consumers => maps:get(num_active_consumers, Overview, Consumers), bytes => Bytes};
 occupancy(<<"stream">>, Queue, Timeout) ->
     Leader = node(amqqueue:get_pid(Queue)),
     [{consumers, Consumers}] = erpc:call(Leader, rabbit_amqqueue, info, [Queue, [consumers]], Timeout),
     %% The counters of a writer that has stopped or is still starting are wrong.
-    _ = sys:statistics(amqqueue:get_pid(Queue), get, Timeout),
-    %% Retention runs in a process of its own. In 4.3 it works in batches, and may answer a call before
-    %% the rest of its batch, so only a second answer proves that the queued work is done.
-    _ = [gen_server:call({osiris_retention, Leader}, barrier, Timeout) || _ <- [first, second]],
+    ok = rabbit_hot_backup_guard:ping(amqqueue:get_pid(Queue), Timeout),
+    ok = rabbit_hot_backup_guard:await_retention(Leader, Timeout),
     #{first_offset := First, offset := Last} =
         maps:get({osiris_writer, amqqueue:get_name(Queue)},
                  erpc:call(Leader, osiris_counters, overview, [], Timeout)),
@@ -207,7 +205,7 @@ depth({VHost, Name}, Timeout) ->
     #{ready := Ready, unacknowledged := Unacknowledged} =
         case type(Queue) of
             <<"classic">> -> classic(Queue);
-            <<"quorum">> -> quorum(Queue, Timeout);
+            <<"quorum">> -> quorum(Queue, committed, Timeout);
             Type -> #{ready => map_get(messages, occupancy(Type, Queue, Timeout)), unacknowledged => 0}
         end,
     true = is_integer(Ready),
@@ -278,16 +276,16 @@ flush(<<"classic">>, Queue, Pid, Timeout) ->
         {#{ready := Ready}, false} when is_integer(Ready) -> {node(Pid), #{}};
         {#{ready := Ready}, {_, _, Max}} when is_integer(Ready) -> {node(Pid), #{max_priority => Max}}
     end;
-flush(<<"quorum">>, Queue, Server, Timeout) ->
-    #{state := <<"running">>} = settled_quorum(Queue, Timeout),
-    case ra:leader_query(Server, {rabbit_fifo, query_messages_total, []}, Timeout) of
-        {ok, {_, 0}, _} ->
+flush(<<"quorum">>, _, Server, Timeout) ->
+    {ok, _, Leader} = rabbit_hot_backup_guard:quorum_barrier(Server, logged, Timeout),
+    case rabbit_hot_backup_guard:quorum_overview(Leader, Timeout) of
+        {_, #{num_messages := 0}, _} ->
             empty;
-        {ok, {{Index, _}, _}, {Member, Node}} ->
+        {Index, _, {Member, Node}} ->
             {Node, #{directory => member_uid(Member, Node, Timeout), applied_index => Index}}
     end;
 flush(<<"stream">>, Queue, Writer, Timeout) ->
-    {ok, _} = sys:statistics(Writer, get, Timeout),
+    ok = rabbit_hot_backup_guard:ping(Writer, Timeout),
     #{name := Name} = amqqueue:get_type_state(Queue),
     {node(Writer), #{directory => unicode:characters_to_binary(Name)}}.
 
@@ -307,48 +305,26 @@ classic(Queue) ->
         rabbit_amqqueue:info(Queue, [messages_ready, messages_unacknowledged]),
     #{state => <<"running">>, ready => Ready, unacknowledged => Unacknowledged}.
 
--spec quorum(term(), timeout()) -> numbers().
-%% A consistent query is answered when all that was committed is applied: after a boot a Raft server
-%% elects a leader first. What rabbit_quorum_queue:info/2 says is as old as its last tick.
-quorum(Queue, Timeout) ->
-    %% Ra 3 (RabbitMQ 4.3) takes no fun.
-    case ra:consistent_query(amqqueue:get_pid(Queue), {?MODULE, count, []}, Timeout) of
-        {ok, {Ready, Unacknowledged}, _} ->
-            #{state => <<"running">>, ready => Ready, unacknowledged => Unacknowledged};
+-spec quorum(term(), committed | logged, timeout()) -> numbers().
+%% What rabbit_quorum_queue:info/2 says is as old as its last tick. Right after a boot, only `logged`
+%% waits until the new leader has applied its log. At-least-once dead lettering exists from 3.10.
+quorum(Queue, Barrier, Timeout) ->
+    case rabbit_hot_backup_guard:quorum_barrier(amqqueue:get_pid(Queue), Barrier, Timeout) of
+        {ok, _, Leader} ->
+            {_, #{num_ready_messages := Ready, num_checked_out := Unacknowledged} = Overview, _} =
+                rabbit_hot_backup_guard:quorum_overview(Leader, Timeout),
+            #{state => <<"running">>, ready => Ready, unacknowledged => Unacknowledged,
+              dead_letters => maps:get(num_discarded, Overview, 0) + maps:get(num_discard_checked_out, Overview, 0)};
         {timeout, _} ->
             #{state => <<"no_leader">>};
         {error, _} ->
             #{state => <<"down">>}
     end.
 
--spec settled_quorum(term(), timeout()) -> numbers().
-%% Right after a boot Ra answers a consistent query before a new leader has applied its log: what it
-%% applies again on its way up already lets it answer. A command of this term is behind all of the
-%% log. Neither of these changes the queue; RabbitMQ 3.8.9 has only the second.
-settled_quorum(Queue, Timeout) ->
-    Barrier = case rabbit_hot_backup_compat:has(rabbit_fifo, make_garbage_collection, 0) of
-                  true -> rabbit_fifo:make_garbage_collection();
-                  false -> {nodedown, nonode@nohost}
-              end,
-    case ra:process_command(amqqueue:get_pid(Queue), Barrier, Timeout) of
-        {ok, _, _} -> maps:merge(dead_letters(Queue, Timeout), quorum(Queue, Timeout));
-        {timeout, _} -> #{state => <<"no_leader">>};
-        {error, _} -> #{state => <<"down">>}
-    end.
-
--spec dead_letters(term(), timeout()) -> #{dead_letters => non_neg_integer()}.
-%% At-least-once dead lettering exists from 3.10.
-dead_letters(Queue, Timeout) ->
-    case rabbit_hot_backup_compat:has(rabbit_fifo, query_stat_dlx, 1)
-        andalso ra:consistent_query(amqqueue:get_pid(Queue), {rabbit_fifo, query_stat_dlx, []},
-                                    Timeout) of
-        {ok, {Messages, _}, _} -> #{dead_letters => Messages};
-        _ -> #{}
-    end.
-
--spec count(term()) -> {Ready :: non_neg_integer(), Unacknowledged :: non_neg_integer()}.
+-spec count(term()) -> {Ready :: non_neg_integer(), Unacknowledged :: non_neg_integer()} | unknown.
 count(Machine) ->
-    {rabbit_fifo:query_messages_ready(Machine), rabbit_fifo:query_messages_checked_out(Machine)}.
+    Count = fun() -> {rabbit_fifo:query_messages_ready(Machine), rabbit_fifo:query_messages_checked_out(Machine)} end,
+    rabbit_hot_backup_guard:protect(Count, unknown).
 
 -spec stream(term(), timeout()) -> numbers().
 stream(Queue, Timeout) ->
@@ -371,5 +347,5 @@ stream(Queue, Timeout) ->
 has_read_log(Directory, Timeout) ->
     lists:any(fun({Name, Replica, _, _}) ->
                       unicode:characters_to_binary(Name) =:= Directory
-                          andalso element(1, sys:statistics(Replica, get, Timeout)) =:= ok
+                          andalso rabbit_hot_backup_guard:ping(Replica, Timeout) =:= ok
               end, supervisor:which_children(osiris_server_sup)).

@@ -401,9 +401,10 @@ delay({Exchange, RoutingKey, _, Kept}, #target{name = {resource, VHost, queue, _
         {ok, Found} ->
             {ok, Message} = routable({Published, RoutingKey, Properties, Body}, VHost,
                                      Target#target.release),
-            try gen_server:call(?DELAYING, {delay_message, Found, Message, Left}, infinity) of
+            try rabbit_hot_backup_guard:call(delayed, {?DELAYING, node()}, {delay_message, Found, Message, Left}, infinity) of
                 {ok, _} -> ok
             catch
+                error:{turned_off, Why} -> {error, Why};
                 exit:_ -> {error, <<"the plugin rabbitmq_delayed_message_exchange has stopped">>}
             end;
         {error, not_found} ->

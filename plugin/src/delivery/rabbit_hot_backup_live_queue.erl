@@ -85,6 +85,7 @@ find(#{vhost := VHost, queue := Name} = Request) ->
         {Node, Files} ->
             describe(Node, Files, Request)
     catch
+        error:{turned_off, Why} -> {error, rabbit_hot_backup_protocol:error(unsupported, "~ts", [Why], "Upgrade the plugin.")};
         _:_ -> {error, rabbit_hot_backup_protocol:error(
                          failed, "it is down, or has no leader", [],
                          "Start its nodes, and run the command again.")}

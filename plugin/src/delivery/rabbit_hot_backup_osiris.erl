@@ -48,7 +48,7 @@ info(VHost, Name, FromEnd) ->
     with_writer(VHost, Name,
                 fun(#writer{pid = Pid} = Writer) ->
                         #{next_offset := End} = Range = range(Writer),
-                        #{dir := Directory} = gen_batch_server:call(Pid, get_reader_context, ?TIMEOUT),
+                        #{dir := Directory} = rabbit_hot_backup_guard:call(streams, Pid, get_reader_context, ?TIMEOUT),
                         Range#{notes => [{note, Id, Value}
                                          || {Id, Value} <- maps:to_list(map_get(note, tracked(Writer)))],
                                offsets => erpc:call(node(Pid), rabbit_hot_backup_stream_index,
@@ -106,6 +106,8 @@ with_writer(VHost, Name, Fun) ->
         {ok, Queue} = rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)),
         {ok, Fun(writer(Queue))}
     catch
+        error:{turned_off, Why} ->
+            {error, rabbit_hot_backup_protocol:error(unsupported, "~ts", [Why], "Upgrade the plugin.")};
         _:Reason ->
             {error, rabbit_hot_backup_protocol:error(
                       failed, "stream ~ts in vhost ~ts was deleted or has no leader: ~ts",
@@ -185,13 +187,13 @@ write_marked(Commands, Records, Marks, Writer) ->
 
 -spec write_chunk([tuple()], writer()) -> integer().
 write_chunk(Commands, #writer{pid = Pid} = Writer) ->
-    ok = gen_batch_server:cast_batch(Pid, Commands),
+    ok = rabbit_hot_backup_guard:cast(streams, Pid, Commands),
     last_chunk(Writer).
 
 -spec last_chunk(writer()) -> integer().
 %% -1 in an empty stream. It may not include the commands that were sent just before.
 last_chunk(#writer{pid = Pid}) ->
-    {Id, _} = map_get(node(Pid), gen_batch_server:call(Pid, query_replication_state, ?TIMEOUT)),
+    {Id, _} = map_get(node(Pid), rabbit_hot_backup_guard:call(streams, Pid, query_replication_state, ?TIMEOUT)),
     Id.
 
 -spec next_offset(writer()) -> non_neg_integer().

@@ -58,7 +58,7 @@ offer({Topic, _, _, _} = Message, Retainers) ->
         true ->
             present;
         false ->
-            _ = [gen_server:cast(Pid, {retain, Topic, record(Message, Release)})
+            _ = [rabbit_hot_backup_guard:cast(retained, Pid, {retain, Topic, record(Message, Release)})
                  || {Pid, Release} <- Retainers],
             %% A retainer may be configured to store nothing.
             case lists:all(fun(Retainer) -> has_topic(Retainer, Topic) end, Retainers) of
@@ -69,7 +69,7 @@ offer({Topic, _, _, _} = Message, Retainers) ->
 
 -spec has_topic(retainer(), Topic :: binary()) -> boolean().
 has_topic({Pid, _}, Topic) ->
-    is_tuple(gen_server:call(Pid, {fetch, Topic}, ?PATIENCE)).
+    is_tuple(rabbit_hot_backup_guard:call(retained, Pid, {fetch, Topic}, ?PATIENCE)).
 
 -spec record(message(), Release :: [non_neg_integer()]) -> tuple().
 %% #mqtt_msg{}. MQTT 5 and its properties came with RabbitMQ 3.13.

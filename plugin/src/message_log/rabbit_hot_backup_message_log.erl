@@ -84,8 +84,12 @@ stop_writer() ->
 -spec check_taps() -> [{{pid(), rabbit_hot_backup_compat:queue()}, map()}].
 %% Afterwards exactly the selected classic queues are tapped.
 check_taps() ->
+    check_taps(fun rabbit_hot_backup_tap:check/2).
+
+-spec check_taps(Check :: function()) -> [{{pid(), rabbit_hot_backup_compat:queue()}, map()}].
+check_taps(Check) ->
     ok = ?WRITER:retain(fun is_selected/1),
-    rabbit_hot_backup_inventory:ask_all(fun rabbit_hot_backup_tap:check/2, selected(classic), ?TIMEOUT).
+    rabbit_hot_backup_inventory:ask_all(Check, selected(classic), ?TIMEOUT).
 
 -spec selected(classic | quorum) -> [{Server :: term(), rabbit_hot_backup_compat:queue()}].
 selected(Type) ->
@@ -170,7 +174,8 @@ seal_taps() ->
                     (_, Answer) -> is_map_key(asleep, Answer)
                  end,
     try
-        ?WRITER:seal([Queue || {{Queue, _}, Answer} <- check_taps(), IsUnmarked(Queue, Answer)], ?TIMEOUT)
+        ?WRITER:seal([Queue || {{Queue, _}, Answer} <- check_taps(fun rabbit_hot_backup_tap:recheck/2),
+                               IsUnmarked(Queue, Answer)], ?TIMEOUT)
     catch
         _:_ -> ok
     end.

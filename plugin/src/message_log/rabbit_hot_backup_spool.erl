@@ -27,8 +27,9 @@
 %% In polls: how often it measures the spool, and lists the members.
 -define(SCAN, 10).
 -define(MEMBERS, 100).
-%% The spool stops growing this far above disk_free_limit, and is emptied at half of it.
--define(RESERVE, (1 bsl 30)).
+%% The spool stops growing this far above disk_free_limit, or two WALs if that is more, and is emptied
+%% at half of it.
+-define(RESERVE, (256 bsl 20)).
 %% Marks are written to a full spool too. This far above the limit, it loses files.
 -define(EXCESS, (256 bsl 20)).
 
@@ -176,14 +177,15 @@ limit(#state{limit = Limit, kept = Kept} = State) ->
     Taps = [Path || {_, Path} <- rabbit_hot_backup_spool_files:taps()],
     Wals = rabbit_hot_backup_spool_files:retained_wals(),
     Total = bytes(Taps ++ Wals),
+    Reserve = lists:max([?RESERVE | [2 * Size || {Size, _} <- rabbit_hot_backup_compat:write_ahead_logs()]]),
     Spare = case rabbit_hot_backup_log_compat:disk_headroom() of
                 unknown -> Limit;
-                Headroom -> Headroom - ?RESERVE
+                Headroom -> Headroom - Reserve
             end,
     New = lists:reverse(Wals -- Kept),
     All = lists:reverse(closed(Taps) ++ Wals),
     IsWalDiskLow = Wals =/= [] andalso rabbit_hot_backup_spool_files:is_wal_disk_low(),
-    Rules = [{All, 0} || Spare < -?RESERVE div 2] ++ [{New, 0} || Spare < 0]
+    Rules = [{All, 0} || Spare < -Reserve div 2] ++ [{New, 0} || Spare < 0]
         ++ [{[lists:last(Wals)], 0} || IsWalDiskLow] ++ [{New, Limit}, {All, Limit + ?EXCESS}],
     Left = lists:foldl(fun drop/2, Total, Rules),
     Room = min(Limit - Left, Spare),

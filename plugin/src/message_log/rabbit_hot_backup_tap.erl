@@ -4,7 +4,7 @@
 %% The tap never waits. When the writer is behind, it drops the message but still counts it.
 -module(rabbit_hot_backup_tap).
 
--export([new_sink/0, written/1, is_dropping/0, counters/1, install/3, stop/1, check/2, is_held/1, remove/2]).
+-export([new_sink/0, written/1, is_dropping/0, counters/1, install/3, stop/1, check/2, recheck/2, is_held/1, remove/2]).
 %% Called in the queue's process.
 -export([event/3]).
 
@@ -67,7 +67,7 @@ install(Queue, Name, IsFresh) ->
 -spec install(pid(), rabbit_hot_backup_compat:queue(), integer() | false, ReplyTo :: pid()) -> ok.
 install(Queue, Name, FreshSince, ReplyTo) ->
     Tap = {?MODULE, fun ?MODULE:event/3, {new, sink(), Name, FreshSince}},
-    Queue ! {system, {ReplyTo, none}, {debug, {install, Tap}}},
+    ok = rabbit_hot_backup_guard:install_tap(Queue, Tap, ReplyTo),
     request(Queue, mark, ReplyTo).
 
 -spec stop(pid()) -> ok.
@@ -76,13 +76,9 @@ stop(Queue) ->
     request(Queue, stop, nobody()).
 
 -spec request(pid(), mark | stop, ReplyTo :: pid()) -> ok.
-%% The tap sees only ordinary messages, so a request is the tag of a call that asks for nothing. That
-%% call would crash a mirror, so the queue sends it to itself after checking its state.
 request(Queue, Request, ReplyTo) ->
-    Call = {'$gen_call', {ReplyTo, {?MODULE, Request}}, {info, []}},
-    Send = fun(State) -> rabbit_hot_backup_log_compat:inspect(State) =/= unknown andalso (self() ! Call) end,
-    Queue ! {'$with_state', {ReplyTo, none}, Send},
-    ok.
+    IsLeader = fun(State) -> rabbit_hot_backup_log_compat:inspect(State) =/= unknown end,
+    rabbit_hot_backup_guard:call_tap(Queue, {?MODULE, Request}, IsLeader, ReplyTo).
 
 -spec nobody() -> pid().
 nobody() ->
@@ -104,6 +100,15 @@ check({Queue, Name}, _) ->
             end
     end.
 
+-spec recheck({pid(), rabbit_hot_backup_compat:queue()}, timeout()) -> #{asleep => true}.
+%% As check/2, but a queue without new messages is left to hibernate.
+recheck({Queue, _} = Tapped, Timeout) ->
+    case not rabbit_hot_backup_classic_compat:is_hibernating(Queue)
+        andalso rabbit_hot_backup_activity:once(tap, Queue, fun() -> check(Tapped, Timeout) end) of
+        {true, _} -> #{};
+        _ -> case is_held(Queue) of true -> #{asleep => true}; false -> check(Tapped, Timeout) end
+    end.
+
 -spec is_held(pid()) -> boolean().
 %% Whether the process refers to the token.
 is_held(Queue) ->
@@ -114,7 +119,7 @@ is_held(Queue) ->
 
 -spec remove({pid(), rabbit_hot_backup_compat:queue()}, timeout()) -> #{}.
 remove({Queue, _}, Timeout) ->
-    ok = sys:remove(Queue, ?MODULE, Timeout),
+    ok = rabbit_hot_backup_guard:remove_tap(Queue, ?MODULE, Timeout),
     #{}.
 
 %% ------------------------------------------------------------------

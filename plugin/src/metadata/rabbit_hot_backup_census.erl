@@ -11,13 +11,16 @@
 -spec run(Flush :: boolean(), Timeout :: pos_integer(), rabbit_hot_backup_stream:hand_over()) ->
           ok | {error, term()}.
 run(Flush, Timeout, HandOver) ->
-    DeadLettered = #{dead_lettered => rabbit_hot_backup_classic_compat:dead_lettered()},
+    ok = rabbit_hot_backup_activity:forget_dead(),
+    Counters = rabbit_hot_backup_dead_letter_compat:counters(),
+    DeadLettered = #{dead_lettered => lists:sum([Classic + Quorum || {Classic, Quorum} <- [Counters]])},
     Queues = rabbit_hot_backup_queue_compat:local(),
-    %% Sources first, so that this flush cannot remove a dead letter from the files of its source
-    %% before its target has written it. Quorum queues too, so that they do not delay the pause.
-    IsEarly = fun(#{dead_letters := IsSource, server := Server}) -> IsSource orelse is_tuple(Server) end,
-    {Early, Late} = lists:partition(IsEarly, Queues),
-    Items = [Item || Group <- [Early, Late], Item <- survey(Group, Flush, Timeout)],
+    Targets = rabbit_hot_backup_dead_letter_compat:targets([Queue || Flush, Counters =/= {0, 0}, Queue <- Queues]),
+    Answers = [Answer || Group <- in_order(Queues, Targets), Answer <- survey(Group, Flush, Timeout)],
+    Applied = [{Server, maps:get(arrivals, Known, -1)} || {#{server := {_, _} = Server, dead_letters := {_, _}}, Known} <- Answers],
+    _ = Flush andalso rabbit_hot_backup_dead_letters:remember(Applied, Targets),
+    Items = [Known#{vhost => VHost, name => Name, classic => is_pid(Server), dead_letters => Route =/= none}
+             || {#{name := {VHost, Name}, server := Server, dead_letters := Route}, Known} <- Answers],
     VHosts = lists:usort([VHost || Flush, #{name := {VHost, _}, server := Server} <- Queues,
                                    is_pid(Server)]),
     Stores = [#{unflushed_store => VHost}
@@ -26,13 +29,24 @@ run(Flush, Timeout, HandOver) ->
     rabbit_hot_backup_metadata:write_all([DeadLettered | Stores ++ Items],
                                          rabbit_hot_backup_metadata:sink(HandOver)).
 
--spec survey([queue()], boolean(), pos_integer()) -> [map()].
+-spec in_order([queue()], [rabbit_hot_backup_dead_letter_compat:target()]) -> [[queue()]].
+%% Quorum queues come first, so that they do not delay the pause. The sources of dead letters and then
+%% their targets come last, which leaves the fewest at risk where they cannot be validated.
+in_order(Queues, Targets) ->
+    IsTarget = maps:from_list([{Server, true} || {_, _, Server} <- Targets]),
+    Turn = fun(#{server := {_, _}}) -> quorum;
+              (#{server := Server}) when is_map_key(Server, IsTarget) -> target;
+              (#{dead_letters := none}) -> other;
+              (_) -> source
+           end,
+    [[Queue || Queue <- Queues, Turn(Queue) =:= Each] || Each <- [quorum, other, source, target]].
+
+-spec survey([queue()], boolean(), pos_integer()) -> [{queue(), map()}].
 survey(Queues, Flush, Timeout) ->
     States = [{Queue, peek(Queue)} || Queue <- Queues],
     Asked = rabbit_hot_backup_inventory:ask_all(fun(Queue, _) -> ask(Queue, Flush) end,
                                                 [Queue || {Queue, awake} <- States], Timeout),
-    [Known#{vhost => VHost, name => Name, classic => is_pid(Server)}
-     || {#{name := {VHost, Name}, server := Server}, #{} = Known} <- Asked ++ States].
+    [Answer || {_, #{}} = Answer <- Asked ++ States].
 
 -spec peek(queue()) -> map() | awake | empty.
 peek(#{name := Name, server := Server}) ->
@@ -54,13 +68,11 @@ peek(#{name := Name, server := Server}) ->
 
 -spec ask(queue(), Flush :: boolean()) -> map().
 ask(#{server := Queue}, Flush) when is_pid(Queue) ->
-    try rabbit_hot_backup_classic_compat:count(Queue, infinity) of
-        Count ->
-            _ = [ok = rabbit_hot_backup_classic_compat:sync(Queue, infinity) || Flush],
-            Count
+    try
+        if Flush -> rabbit_hot_backup_activity:flush(Queue); true -> rabbit_hot_backup_activity:count(Queue) end
     catch
-        %% A queue of an unknown kind might exit on the flush message.
-        error:unknown_state -> #{state => <<"no_answer">>}
+        %% A queue of an unknown kind or release is not flushed: it might exit on the message.
+        error:_ -> #{state => <<"no_answer">>}
     end;
 ask(#{server := Server}, Flush) ->
     %% After the pause, the count must not be older than any entry that the backup has.

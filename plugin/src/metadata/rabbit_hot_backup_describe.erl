@@ -46,10 +46,11 @@ describe() ->
       data_dir_inode => rabbit_hot_backup_compat:data_dir_inode(),
       boot_id => boot_id(),
       disk_free_limit => rabbit_hot_backup_compat:disk_free_limit(),
+      limits => rabbit_hot_backup_compat:limits(),
       directories => rabbit_hot_backup_compat:directories(),
       node_files => rabbit_hot_backup_compat:node_files(),
       flag_files => flag_files(),
-      warnings => rabbit_hot_backup_late_writes:warnings(),
+      warnings => rabbit_hot_backup_late_writes:warnings() ++ rabbit_hot_backup_features:warnings(),
       configuration => [file(Role, Path)
                         || {Role, Path} <- rabbit_hot_backup_compat:configuration_files()]}.
 

@@ -16,7 +16,7 @@
 
 -export([start/3, stop/4, read/2, has_metadata/1, release/1]).
 
--export([alone/1]).
+-export([alone/1, validating/2]).
 
 -export_type([checkpoint/0, at/0, step/0, order/0, attempt/0, verdict/0]).
 
@@ -24,8 +24,9 @@
 
 -type step() :: based
               | {activated, [Member :: node()]}
-              | {armed, #{holder := pid(), max_pause := pos_integer(), members => [node()]}}
-              | {locked, #{position := rabbit_hot_backup_khepri:position(), max_pause := pos_integer()}}
+              | {armed, #{holder := pid(), max_pause := pos_integer(), members => [node()],
+                          dead_letters => rabbit_hot_backup_dead_letters:offer() | none}}
+              | {locked, #{position := rabbit_hot_backup_khepri:position(), max_pause := pos_integer(), _ => _}}
               | committed
               | {held, rabbit_hot_backup_holder:held()}.
 %% Where the node has got to. `based`: the commits are counted. `armed`: the node can be stopped;
@@ -43,7 +44,7 @@
 
 -type attempt() :: non_neg_integer().
 
--type verdict() :: held | committed | late | refused | apart.
+-type verdict() :: held | committed | late | refused | apart | unsettled.
 
 -record(checkpoint, {%% Where the metadata of all nodes is streamed from.
                      name = none :: rabbit_hot_backup_checkpoints:name() | none,
@@ -73,10 +74,19 @@ alone(based) ->
     end;
 alone({activated, _}) -> {flush, 0, node()};
 alone({armed, #{members := _}}) -> {lock, 0, [node()], 1};
-alone({Step, #{max_pause := MaxPause}}) when Step =:= armed; Step =:= locked ->
-    {hold, 0, #{max_pause => MaxPause}, none};
+alone({Step, #{max_pause := MaxPause} = Armed}) when Step =:= armed; Step =:= locked ->
+    {hold, 0, (rabbit_hot_backup_dead_letters:agree([Armed]))#{max_pause => MaxPause}, none};
 alone(committed) -> {verdict, 0, committed};
 alone({held, #{outcome := Outcome}}) -> {verdict, 0, Outcome}.
+
+-spec validating(at(), Mode :: term()) -> at().
+%% Offers to validate dead letters, if the program asks for that.
+validating(At, Mode) ->
+    fun({Step, Armed}) when Step =:= armed orelse Step =:= locked, Mode =:= insist orelse Mode =:= report ->
+            At({Step, Armed#{dead_letters => rabbit_hot_backup_dead_letters:offer(Mode =:= insist)}});
+       (Step) ->
+            At(Step)
+    end.
 
 %% ------------------------------------------------------------------
 %% The checkpoint
@@ -267,7 +277,7 @@ stop(MaxPause, #checkpoint{baseline = Baseline} = Checkpoint, At, #{holder := Ho
            rabbit_hot_backup_baseline:baseline(), rabbit_hot_backup_holder:unchanged()) ->
           {ok, rabbit_hot_backup_holder:held()} | {error, rabbit_hot_backup_protocol:error()}.
 hold(Appointment, At, Holder, Baseline, Unchanged) ->
-    case rabbit_hot_backup_holder:hold(Holder, Appointment, Unchanged) of
+    case rabbit_hot_backup_dead_letters:hold(Holder, Appointment, Unchanged) of
         {ok, Held} ->
             Confirmed = rabbit_hot_backup_baseline:confirm(Held, Baseline),
             ok = rabbit_hot_backup_holder:log(Confirmed),

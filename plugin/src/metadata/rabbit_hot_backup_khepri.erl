@@ -40,10 +40,8 @@ server() ->
 %% Runs a function inside the store's local server, where every change of metadata waits for it. The
 %% index is that of the last change which its argument has.
 query(Function, Timeout) ->
-    try ra:local_query(server(), Function, Timeout) of
-        {ok, {{Index, _}, Answer}, _} -> {ok, Index, Answer};
-        {error, Reason} -> {error, Reason};
-        {timeout, _} -> {error, timeout}
+    try rabbit_hot_backup_guard:local_query(server(), Function, Timeout) of
+        {Index, Answer} -> {ok, Index, Answer}
     catch
         exit:Reason -> {error, Reason}
     end.

@@ -69,13 +69,7 @@ hold(Tables, Owner, Caller) ->
 keep_waiting(Writer) ->
     Lock = self(),
     Heard = make_ref(),
-    _ = spawn(fun() ->
-                      sys:replace_state(Writer, fun(State) ->
-                                                        Lock ! Heard,
-                                                        ok = wait_for_end(Lock),
-                                                        State
-                                                end, infinity)
-              end),
+    _ = spawn(fun() -> rabbit_hot_backup_guard:run_in(Writer, fun() -> Lock ! Heard, wait_for_end(Lock) end) end),
     receive Heard -> ok after ?HEARING -> ok end.
 
 -spec wait_for_end(pid()) -> ok.

@@ -1,13 +1,15 @@
 %% Exports what the files of a classic queue lack of its transient messages:
 %% docs/internals/format.md, "transient/". The queue must be flushed afterwards.
 %%
-%% Memory: the sequence numbers, references to one page of messages, and one encoded message.
+%% Memory: the sequence numbers, references to one page of messages, and a few megabytes of copies.
 -module(rabbit_hot_backup_transient).
 
 -export([run/2, export/3]).
 
 -define(PAGE, 1024).
 -define(PIECE_BYTES, 256 * 1024).
+%% An upper bound of those copies.
+-define(BUFFER_BYTES, (16 bsl 20)).
 %% For each call to the queue, in milliseconds.
 -define(TIMEOUT, 10000).
 
@@ -41,22 +43,36 @@ add(Item, Sink) ->
 
 -spec export(rabbit_hot_backup_compat:queue(), write(Sink), Sink) ->
           {ok, rabbit_hot_backup_classic_compat:count(), Sink}
-        | {error, old_release | unknown_state | no_answer | down}.
+        | {error, old_release | unknown_state | low_memory | no_answer | down}.
 %% Writes nothing for a queue without transient messages.
 export(Name, Write, Sink) ->
     try
         rabbit_hot_backup_classic_compat:can_read_memory() orelse error(old_release),
         Queue = rabbit_hot_backup_queue_compat:server(Name),
+        true = rabbit_hot_backup_features:require(transient, node()),
+        could_raise_alarm(Queue) andalso error(low_memory),
         case rabbit_hot_backup_classic_compat:list_memory(Queue, ?TIMEOUT) of
             {Count, []} -> {ok, Count, Sink};
             {Count, Lanes} -> {ok, Count, lanes(Queue, 1, Lanes, Write, Sink)}
         end
     catch
-        error:old_release -> {error, old_release};
+        error:Why when Why =:= old_release; Why =:= low_memory -> {error, Why};
         error:_ -> {error, unknown_state};
         exit:timeout -> {error, no_answer};
         exit:_ -> {error, down}
     end.
+
+-spec could_raise_alarm(pid()) -> boolean().
+%% A call can make the queue collect garbage, which copies its heap. Without headroom the alarm is
+%% already set, as when an operator has blocked the publishers for a final backup.
+could_raise_alarm(Queue) ->
+    {memory, Heap} = process_info(Queue, memory),
+    Headroom = rabbit_hot_backup_compat:memory_headroom(),
+    0 < Headroom andalso Headroom < Heap + ?BUFFER_BYTES andalso
+        begin
+            {#{messages := All, persistent := Persistent}, _} = rabbit_hot_backup_classic_compat:count(Queue, ?TIMEOUT),
+            All > Persistent
+        end.
 
 -spec lanes(pid(), pos_integer(), [rabbit_hot_backup_classic_compat:lane()], write(Sink), Sink) -> Sink.
 lanes(_, _, [], Write, Sink) ->
@@ -69,13 +85,19 @@ lanes(Queue, Number, [{First, Sequences} | Lanes], Write, Sink) ->
 pages(_, _, [], _, Sink) ->
     Sink;
 pages(Queue, Lane, Sequences, Write, Sink) ->
+    %% The VM would let the copies of earlier pages pile up.
+    true = erlang:garbage_collect(self(), [{type, minor}]),
     Page = lists:sublist(Sequences, ?PAGE),
-    Add = fun({Sequence, Message}, Before) ->
+    Add = fun({Sequence, Message}, {_, Before}) ->
                   Term = rabbit_hot_backup_classic_compat:encode(Message),
-                  pieces(Term, Write, Write(<<?MESSAGE, Sequence:64, (byte_size(Term)):64>>, Before))
+                  Size = iolist_size(Term),
+                  Parts = [<<?MESSAGE, Sequence:64, Size:64>> | Term],
+                  {Sequence, lists:foldl(fun(Part, Written) -> pieces(Part, Write, Written) end, Before,
+                                         if Size > ?PIECE_BYTES -> Parts; true -> [iolist_to_binary(Parts)] end)}
           end,
     Messages = rabbit_hot_backup_classic_compat:read_memory(Queue, Lane, Page, ?TIMEOUT),
-    pages(Queue, Lane, lists:nthtail(length(Page), Sequences), Write, lists:foldl(Add, Sink, Messages)).
+    {Last, Next} = lists:foldl(Add, {lists:last(Page), Sink}, Messages),
+    pages(Queue, Lane, lists:dropwhile(fun(Sequence) -> Sequence =< Last end, Sequences), Write, Next).
 
 -spec pieces(binary(), write(Sink), Sink) -> Sink.
 pieces(<<Piece:(?PIECE_BYTES)/binary, Rest/binary>>, Write, Sink) ->

@@ -47,10 +47,9 @@ deregister_cleanup(_) ->
 
 -spec collect_mf(term(), fun((term()) -> term())) -> ok.
 collect_mf(_Registry, Callback) ->
-    Metrics = case rabbit_hot_backup_monitor:metrics() of
-                  {ok, Known} -> families(Known);
-                  none -> []
-              end,
+    %% An exception would fail the whole scrape.
+    Read = fun() -> [Family || {ok, Known} <- [rabbit_hot_backup_monitor:metrics()], Family <- families(Known)] end,
+    Metrics = rabbit_hot_backup_guard:protect(Read, []),
     lists:foreach(
       fun({Name, Type, Help, Samples}) ->
               Callback(prometheus_model_helpers:create_mf(

@@ -57,8 +57,8 @@ wait(#hook{path = Path, port = Port, output = Output} = Hook, Deadline, Millisec
 
 -spec ended(Status :: non_neg_integer(), #hook{}) ->
           ok | {error, rabbit_hot_backup_protocol:error()}.
-ended(0, Hook) ->
-    report(info, "has exited", Hook),
+ended(0, #hook{output = Output} = Hook) ->
+    report(case Output of <<>> -> debug; _ -> info end, "has exited", Hook),
     ok;
 ended(Status, #hook{path = Path} = Hook) ->
     How = case Status of
@@ -74,7 +74,7 @@ failed(Path, Format, Arguments) ->
       failed, "the hook ~ts ~ts", [Path, io_lib:format(Format, Arguments)],
       "Its output is in the broker's log. Run it manually as the user that RabbitMQ runs as.").
 
--spec report(info | warning, iodata(), #hook{}) -> ok.
+-spec report(debug | info | warning, iodata(), #hook{}) -> ok.
 report(Level, What, #hook{path = Path, output = Output}) ->
     Printed = [["\n    ", printable(Line)]
                || Line <- binary:split(Output, <<"\n">>, [global, trim_all])],

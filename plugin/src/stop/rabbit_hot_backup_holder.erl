@@ -28,15 +28,17 @@
                          at => rabbit_hot_backup_overlap:moment(),
                          window => non_neg_integer(),
                          peers => [pid()],
-                         attempt => attempt()}.
+                         attempt => attempt(),
+                         send_time => non_neg_integer(), validation => [map()]}.
 %% `max_pause`: for how many microseconds the VM may be held at the most. All others are there or
 %% none: `at` is when to begin; until `window` microseconds later the `peers`, the holders of other
-%% nodes, are waited for. Without them this node stops alone, and now.
+%% nodes, are waited for. Without them this node stops alone, and now. The last two are for the caller.
 
 -type attempt() :: {ClusterBackup :: binary(), pos_integer()}.
 %% What is said of another attempt means nothing.
 
--type held() :: #{outcome := held | committed | late | refused | apart,
+-type held() :: #{outcome := held | committed | late | refused | apart | unsettled,
+                  dead_letters_at_risk => integer(),
                   instant := integer(),
                   acquisition_us := non_neg_integer(),
                   hold_us := non_neg_integer(),
@@ -120,7 +122,7 @@ hold(Holder, Appointment, Unchanged) ->
                       [rabbit_hot_backup_reason:describe(Reason)])}
     end.
 
--spec not_held(committed | late | refused | apart) -> held().
+-spec not_held(committed | late | refused | apart | unsettled) -> held().
 %% The result of a stop that was over before it began.
 not_held(Outcome) ->
     #{outcome => Outcome, instant => os:system_time(microsecond), acquisition_us => 0,
@@ -136,7 +138,7 @@ log(#{outcome := Outcome, pause_us := Pause, acquisition_us := Acquisition,
                 _ -> ""
             end,
     Level = case Outcome of
-                held -> rabbit_hot_backup_compat:backup_level();
+                _ when Outcome =:= held; Outcome =:= unsettled -> rabbit_hot_backup_compat:backup_level();
                 _ -> info
             end,
     rabbit_hot_backup_compat:log(
@@ -153,7 +155,7 @@ init(Session, Target) ->
     case rabbit_hot_backup_carrier:open(Target) of
         {ok, Carrier} ->
             proc_lib:init_ack({ok, self(), Carrier}),
-            loop(#{session => Session, carrier => Carrier, stops => 0});
+            loop(#{session => Session, carrier => Carrier, stops => 0, early => #{}});
         {error, Error} ->
             proc_lib:init_ack({error, Error}),
             exit(normal)
@@ -161,7 +163,8 @@ init(Session, Target) ->
 
 -type state() :: #{session := pid(),
                    carrier := rabbit_hot_backup_carrier:carrier(),
-                   stops := non_neg_integer()}.
+                   stops := non_neg_integer(),
+                   early := #{node() => attempt()}}.
 
 -spec loop(state()) -> no_return().
 loop(State) ->
@@ -172,16 +175,17 @@ loop(State) ->
 -spec handle(term(), state()) -> state().
 handle({hold, Caller, Reference, Appointment, Unchanged}, State) ->
     case await(Appointment, Caller, State) of
-        {true, #{carrier := Carrier, stops := Stops} = Next} ->
+        {true, #{carrier := Carrier, stops := Stops, early := Early} = Next} ->
+            _ = [self() ! {stopped, Attempt, Node} || {Node, Attempt} <- maps:to_list(Early)],
             {Held, Arrived} = hold_still(Stops + 1, Appointment, Unchanged, Carrier),
             Caller ! {held, Reference, Held},
-            lists:foldl(fun handle/2, Next#{stops := Stops + 1}, Arrived);
+            lists:foldl(fun handle/2, Next#{stops := Stops + 1, early := #{}}, Arrived);
         {false, Next} ->
             Next
     end;
-handle({stopped, _, _}, State) ->
-    %% Of a hold that is over, or that is not for this node.
-    State;
+handle({stopped, Attempt, Node}, #{early := Early} = State) ->
+    %% Of a hold that is over, or that this node is about to begin.
+    State#{early := Early#{Node => Attempt}};
 handle({'EXIT', Pid, Reason}, _) when is_pid(Pid) ->
     exit(Reason);
 handle(Message, #{session := Session} = State) ->

@@ -1,0 +1,135 @@
+%% The guard: the only module that runs code in RabbitMQ's processes or sends them their internal
+%% messages. docs/internals/architecture.md lists each use, and the test plugin.guarded enforces it.
+%%
+%% - Our code runs only on this node, where its exceptions are caught. Other nodes run their own.
+%% - An internal message needs its feature (rabbit_hot_backup_features) on the receiver's node.
+%% - A failure raises an exception in the caller.
+-module(rabbit_hot_backup_guard).
+
+-export([protect/2, ping/2, run_in/2, call/4, cast/3]).
+-export([with_state/3, drain/2, fire_timer/3, install_tap/3, call_tap/4, remove_tap/3]).
+-export([local_query/3, quorum_overview/2, quorum_barrier/3, await_retention/2]).
+
+-type ra_server() :: {atom(), node()}.
+
+-spec protect(fun(() -> Result), Default) -> Result | Default.
+%% For code that RabbitMQ calls. The exception is dropped: it could contain the process's whole state.
+protect(Fun, Default) ->
+    try Fun() catch _:_ -> Default end.
+
+-spec ping(pid() | {atom(), node()}, timeout()) -> ok.
+%% A system message, which every OTP process accepts.
+ping(Server, Timeout) ->
+    {ok, _} = sys:statistics(Server, get, Timeout),
+    ok.
+
+-spec run_in(pid(), fun(() -> term())) -> term().
+%% The state stays as it is. OTP catches exceptions.
+run_in(Server, Fun) when node(Server) =:= node() ->
+    sys:replace_state(Server, fun(State) -> _ = Fun(), State end, infinity).
+
+-spec call(streams | retained | delayed, pid() | {atom(), node()}, Request :: term(), timeout()) -> term().
+call(Feature, Server, Request, Timeout) ->
+    gen_server:call(checked(Feature, Server), Request, Timeout).
+
+-spec cast(streams | retained, pid(), Request :: term()) -> ok.
+cast(streams, Writer, Commands) -> gen_batch_server:cast_batch(checked(streams, Writer), Commands);
+cast(retained, Retainer, Request) -> gen_server:cast(checked(retained, Retainer), Request).
+
+-spec checked(rabbit_hot_backup_features:feature(), Server) -> Server when Server :: pid() | ra_server().
+%% The caller remembers the last remote process, whose release cannot change.
+checked(Feature, {_, Node} = Server) ->
+    true = rabbit_hot_backup_features:require(Feature, Node),
+    Server;
+checked(Feature, Pid) ->
+    true = get(?MODULE) =:= {Feature, Pid} orelse rabbit_hot_backup_features:require(Feature, node(Pid)),
+    _ = node(Pid) =:= node() orelse put(?MODULE, {Feature, Pid}),
+    Pid.
+
+%% ------------------------------------------------------------------
+%% Classic queues and their stores. gen_server2's with_state cannot change the state, and catches
+%% every exception, even if the plugin was unloaded while the call waited.
+
+-spec with_state(pid(), fun((State :: term()) -> Result), timeout()) -> Result.
+with_state(Server, Fun, Timeout) when node(Server) =:= node() ->
+    Protected = fun(State) -> protect(fun() -> {ok, Fun(State)} end, failed) end,
+    case gen:call(checked(flush, Server), '$with_state', Protected, Timeout) of
+        {ok, {ok, Result}} -> Result;
+        _ -> error(unknown_state)
+    end.
+
+-spec drain(pid(), timeout()) -> ok.
+%% Returns when the server has handled all earlier messages, because the call has the lowest priority.
+drain(Server, Timeout) ->
+    {ok, true} = gen:call(checked(flush, Server), '$with_state', fun erlang:is_tuple/1, Timeout),
+    ok.
+
+-spec fire_timer(pid(), sync_timeout | sync, timeout()) -> ok.
+%% Sends the message of the server's own sync timer, which would overtake earlier messages.
+fire_timer(Server, Message, Timeout) ->
+    ok = drain(Server, Timeout),
+    Server ! Message,
+    drain(Server, Timeout).
+
+-spec install_tap(pid(), {Id :: atom(), function(), State :: term()}, ReplyTo :: pid()) -> ok.
+%% sys:install/2 without waiting. OTP removes a debug function that raises an exception.
+install_tap(Queue, Tap, ReplyTo) when node(Queue) =:= node() ->
+    checked(message_log, Queue) ! {system, {ReplyTo, none}, {debug, {install, Tap}}},
+    ok.
+
+-spec call_tap(pid(), Tag :: term(), IsLeader :: fun((State :: term()) -> boolean()), ReplyTo :: pid()) -> ok.
+%% A tap sees only ordinary messages, so its request is the tag of a call that asks for nothing. That
+%% call would crash a mirror, so the queue sends it to itself after checking its state.
+call_tap(Queue, Tag, IsLeader, ReplyTo) when node(Queue) =:= node() ->
+    Send = fun(State) -> IsLeader(State) andalso (self() ! {'$gen_call', {ReplyTo, Tag}, {info, []}}) end,
+    checked(message_log, Queue) ! {'$with_state', {ReplyTo, none}, Send},
+    ok.
+
+-spec remove_tap(pid(), Id :: atom(), timeout()) -> ok.
+remove_tap(Queue, Id, Timeout) ->
+    sys:remove(Queue, Id, Timeout).
+
+%% ------------------------------------------------------------------
+%% Ra and Osiris. Ra catches the exceptions of local and leader queries, but not of consistent ones.
+
+-spec local_query(ra_server(), fun((State :: term()) -> Result), timeout()) -> {Applied :: non_neg_integer(), Result}.
+local_query({_, Node} = Server, Fun, Timeout) when Node =:= node() ->
+    case ra:local_query(Server, fun(State) -> protect(fun() -> {ok, Fun(State)} end, failed) end, Timeout) of
+        {ok, {{Index, _}, {ok, Result}}, _} -> {Index, Result};
+        {ok, _, _} -> exit(unknown_state);
+        {error, Reason} -> exit(Reason);
+        {timeout, _} -> exit(timeout)
+    end.
+
+-spec quorum_overview(ra_server(), timeout()) -> {Applied :: non_neg_integer(), map(), Leader :: ra_server()}.
+%% During a rolling upgrade, the state belongs to an older module than rabbit_fifo. Ra reports which
+%% from RabbitMQ 3.13.
+quorum_overview({_, Node} = Server, Timeout) ->
+    Find = fun() ->
+                   #{effective_machine_version := Version} =
+                       erpc:call(Node, ra_counters, counters, [Server, [effective_machine_version]], Timeout),
+                   erpc:call(Node, rabbit_fifo, which_module, [Version], Timeout)
+           end,
+    Query = fun(Module) -> ra:leader_query(checked(quorum_queries, Server), {Module, overview, []}, Timeout) end,
+    {ok, {{Index, _}, Overview}, Leader} = case Query(protect(Find, rabbit_fifo)) of
+                                               {error, _} -> Query(rabbit_fifo);
+                                               Answer -> Answer
+                                           end,
+    {Index, Overview, Leader}.
+
+-spec quorum_barrier(ra_server(), committed | logged, timeout()) -> {ok, term(), Leader :: ra_server()} | {error | timeout, term()}.
+%% Returns when the leader has applied all entries of that kind. `logged` appends a command that does
+%% not change the queue; RabbitMQ 3.8.9 has only the second one.
+quorum_barrier(Server, committed, Timeout) ->
+    ra:consistent_query(Server, {erlang, is_tuple, []}, Timeout);
+quorum_barrier(Server, logged, Timeout) ->
+    Command = protect(fun rabbit_fifo:make_garbage_collection/0, {nodedown, nonode@nohost}),
+    ra:process_command(checked(quorum_queries, Server), Command, Timeout).
+
+-spec await_retention(node(), timeout()) -> ok.
+%% In 4.3 stream retention works in batches, and may answer a call before the rest of its batch, so
+%% only a second answer proves that the queued work is done.
+await_retention(Node, Timeout) ->
+    _ = [gen_server:call({osiris_retention, Node}, barrier, Timeout)
+         || rabbit_hot_backup_features:is_supported_release(Node), _ <- [first, second]],
+    ping({osiris_retention, Node}, Timeout).
