@@ -27,6 +27,7 @@
 #include "sidecar/repository/ring_rollback.hpp"
 #include "sidecar/repository/tags.hpp"
 #include "sidecar/repository/write/backup_writer.hpp"
+#include "sidecar/storage/disk_guard.hpp"
 #include "sidecar/storage/object/cache_control.hpp"
 
 #include <chrono>
@@ -77,6 +78,7 @@ struct Plan {
     NamedFiles named_files = NamedFiles::definitions;
     bool has_census = false;
     bool transient = false;
+    PauseBudget* pause_budget = nullptr;
     BackupStamp stamp;
 };
 
@@ -88,6 +90,7 @@ Plan make_plan(Broker& broker, const BackupRequest& request, const Job& job) {
     plan.max_pause = request.max_pause.value_or(job.max_pause);
     plan.busy_patience = request.busy_patience;
     plan.rate_limit = request.rate_limit.value_or(job.rate_limit);
+    plan.pause_budget = job.is_scheduled ? request.pause_budget : nullptr;
     plan.pacing = job.pacing;
     plan.compression = request.compression.value_or(job.compression);
     plan.has_census = job.has_census;
@@ -99,6 +102,8 @@ Plan make_plan(Broker& broker, const BackupRequest& request, const Job& job) {
         // What they name is on the machine that the node ran on.
         plan.node.configuration = request.original->configuration;
         plan.named_files = NamedFiles::none;
+    } else {
+        disk_guard().protect(plan.node.limits);
     }
     return plan;
 }
@@ -156,7 +161,6 @@ struct Work {
     const Plan& plan;
     BackupWriter& writer;
     const CompatibilityCheck& compatibility_check;
-    const SpaceGuard& space;
     ProgressMeter& progress;
     std::vector<std::string>& warnings;
     CreationLog& log;
@@ -244,7 +248,6 @@ void write_slice(const Work& work, const std::vector<FileEntry>& image, Summary&
     std::uint64_t done = 0;
     work.slice->write(work.writer, image, summary, [&](std::uint64_t bytes) {
         work.progress("message log", done += bytes);
-        work.space.check();
         while (bytes > 0) {
             bytes -= limiter.take(bytes);
             work.broker.poll();
@@ -257,14 +260,17 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
     auto& broker = work.broker;
     const auto started = Clock::now();
     const auto all = copy.remainder();
-    work.space.check(all.memory_bytes + all.tail_bytes - all.known_bytes);
+    disk_guard().require(
+        work.repository.file_system(), work.repository.directory(),
+        all.memory_bytes + all.tail_bytes - all.known_bytes,
+        "for the backup in " + work.repository.directory().string(),
+        "Delete backups that you no longer need, or choose a repository on another disk.");
     // Before the instant: what a queue counts that was not used for a while is then exact, whatever
     // begins right after it.
     QueueStatisticsFile counted;
     ImageCalls calls;
     calls.listener = [&](const std::string& phase, std::uint64_t done, std::uint64_t total) {
         work.progress(phase, done, total);
-        work.space.check();
     };
     calls.before_stop = [&] {
         counted = {};
@@ -279,13 +285,15 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
         calls.flush = [&] { queues.flush(); };
         calls.after_stop = [&] { queues.count_after_pause(); };
     }
-    const auto image = take_image(broker, copy, pacer, work.plan.max_pause, work.plan.busy_patience,
-                                  calls, work.log);
+    const auto image =
+        take_image(broker, copy, pacer, {work.plan.max_pause, work.plan.pause_budget},
+                   work.plan.busy_patience, calls, work.log);
     auto entries = std::async([&copy] {
         auto files = copy.take_entries();
         auto warning = unknown_files_warning(files);
         return std::pair(std::move(files), std::move(warning));
     });
+    work.warnings.insert(work.warnings.end(), image.warnings.begin(), image.warnings.end());
     summary.instant = image.instant;
     summary.cut = image.cut;
     if (summary.part) {
@@ -296,7 +304,7 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
     }
     broker.end_checkpoint();
     if (work.plan.has_census) {
-        summary.coverage = queues.conclude(counted, work.warnings);
+        summary.coverage = queues.conclude(image.dead_letters_at_risk, counted, work.warnings);
     } else {
         work.warnings.emplace_back(
             "the node runs an older plugin, which cannot flush classic queues: the backup has no "
@@ -448,8 +456,6 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
             plan = make_plan(broker, request, job);
         }
         throw_if_ring_is_outdated(repository);
-        const SpaceGuard space(file_system, repository.directory(), plan.roots,
-                               plan.node.disk_free_limit);
         BackupWriter::Options options;
         options.compression = plan.compression;
         if (request.part) {
@@ -467,10 +473,10 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         result.id = writer.id();
         result.warnings = request.original ? request.original->warnings : plan.node.warnings;
         LogSlice slice(broker, result.warnings);
-        result.summary = write_and_publish({broker, plan, writer, compatibility_check, space,
-                                            progress, result.warnings, log, parent_backup,
-                                            job.known, part ? &*part : nullptr, request.original,
-                                            repository, job.has_message_log ? &slice : nullptr});
+        result.summary = write_and_publish({broker, plan, writer, compatibility_check, progress,
+                                            result.warnings, log, parent_backup, job.known,
+                                            part ? &*part : nullptr, request.original, repository,
+                                            job.has_message_log ? &slice : nullptr});
         listing.reset();
         if (const auto warning = writer.cleanup_warning()) {
             result.warnings.push_back(*warning);

@@ -4,6 +4,7 @@
 // the plugin is notified. The plugin releases the checkpoint even if it can no longer be notified.
 #pragma once
 
+#include "sidecar/backup/pause_budget.hpp"
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/repository/format/manifest.hpp"
 #include "sidecar/repository/repository.hpp"
@@ -47,6 +48,7 @@ struct BackupRequest {
     // How long a node is waited for that is too busy for a pause.
     std::chrono::milliseconds busy_patience = std::chrono::minutes(2);
     bool transient = false;  // back up transient messages, regardless of the node's setting
+    PauseBudget* pause_budget = nullptr;  // applies if the job is scheduled
 };
 
 // Hears how far a backup is, for every message that was written. `total` is 0 when unknown.

@@ -27,6 +27,7 @@ struct Census {
         bool classic = false;
         bool responded = true;  // and so did its shared stores
         std::optional<OwnCount> count = {};
+        bool dead_letters = true;  // it may send them, at most once
     };
     std::map<QueueName, Queue> queues;  // without those that are down, or hibernating and empty
     std::uint64_t dead_lettered = 0;    // since the node started

@@ -46,10 +46,10 @@ constexpr std::chrono::milliseconds slow_retry = 5s;
 
 // Why a stop was of no use. A stop that we give up ourselves costs the node a millisecond, so it is
 // repeated until the backup's patience is over, and at least `quick` times. One that is late costs
-// the node `max_pause`, so that count is all it gets.
+// the node `max_pause`, so that count is all it gets. PausePolicy ends the `unsettled` ones.
 struct Miss {
-    enum Kind : std::size_t { committed, combining, moved_on, late, apart, kinds };
-    static constexpr std::array<std::uint64_t, kinds> quick{20, 1, 10, 6, 20};
+    enum Kind : std::size_t { committed, combining, moved_on, late, apart, unsettled, kinds };
+    static constexpr std::array<std::uint64_t, kinds> quick{20, 1, 10, 6, 20, 3};
 };
 
 std::chrono::microseconds time_in_stop(const Remainder& left) {
@@ -86,12 +86,12 @@ bool has_changed(const MetadataLog& log) {
 // One backup's way to its image.
 class Taker {
 public:
-    Taker(Broker& broker, LiveCopy& copy, Pacer& pacer, std::chrono::milliseconds max_pause,
+    Taker(Broker& broker, LiveCopy& copy, Pacer& pacer, const PausePolicy& policy,
           std::chrono::milliseconds patience, const ImageCalls& calls, CreationLog& log)
         : broker_(broker),
           copy_(copy),
           pacer_(pacer),
-          max_pause_(max_pause),
+          policy_(policy),
           patience_(patience),
           calls_(calls),
           log_(log) {
@@ -102,6 +102,7 @@ public:
         copy_paced();
         converge();
         for (;;) {
+            back_off();
             wait_for_store(LiveCopy::Clock::time_point::max());
             prepare_stop();
             const bool lock = flush_and_wait();
@@ -121,6 +122,24 @@ public:
     }
 
 private:
+    // Waits for the pause budget, while nothing in the broker is held.
+    void back_off() {
+        const auto time = policy_.backoff(LiveCopy::Clock::now());
+        if (time == 0ms) {
+            return;
+        }
+        const auto warning =
+            "scheduled backups have used their pause budget (2 % of a minute), which delays this "
+            "one by " +
+            std::to_string(std::chrono::ceil<std::chrono::seconds>(time).count()) +
+            " s. Check the node's disk and load, or back up less often";
+        broker_.log_warning(warning);
+        image_.warnings.push_back(warning);
+        report("waiting for the pause budget", {});
+        broker_.wait(time);
+        converge();
+    }
+
     // What may take a while: it must not come between the checkpoint and the stop.
     void prepare_stop() {
         if (prepared_ && LiveCopy::Clock::now() - *prepared_ < prepared_for) {
@@ -258,6 +277,7 @@ private:
             const auto stop = stop_once();
             if (stop.outcome == Stop::Outcome::held) {
                 image_.instant = stop.instant;
+                image_.dead_letters_at_risk = stop.dead_letters_at_risk;
                 image_.checkpoint.activation_us =
                     stop.store_us.value_or(image_.checkpoint.activation_us);
                 image_.cut.acquisition_us = stop.acquisition_us;
@@ -275,7 +295,8 @@ private:
             }
             const auto miss = miss_of(stop);
             count(miss, stop);
-            if (miss != Miss::combining || calls_.ready || LiveCopy::Clock::now() >= deadline) {
+            if (miss != Miss::combining || calls_.ready || LiveCopy::Clock::now() >= deadline ||
+                policy_.backoff(LiveCopy::Clock::now()) > 0ms) {
                 return miss;
             }
             wait_for_combine();
@@ -312,17 +333,33 @@ private:
         cut_.outcome = Cut::Outcome::late;
         committed_ = false;
         const PromptWakeup prompt;
-        return broker_.stop(max_pause_, [this] {
-            cut_ = copy_.cut(LiveCopy::Clock::now() + max_pause_);
+        const auto begin = LiveCopy::Clock::now();
+        const auto limit = policy_.limit(begin);
+        const auto capture = [&] {
+            cut_ = copy_.cut(LiveCopy::Clock::now() + limit);
             committed_ = has_changed(image_.checkpoint.log);
             return cut_.outcome == Cut::Outcome::captured && !committed_;
-        });
+        };
+        Stop stop;
+        try {
+            stop = broker_.stop(limit, capture, policy_.dead_letter_mode(begin));
+        } catch (const std::exception&) {
+            // The node may have been paused all the time.
+            stop.pause_us = static_cast<std::uint64_t>(
+                std::min<LiveCopy::Clock::duration>(limit, LiveCopy::Clock::now() - begin) / 1us);
+            policy_.record(stop, begin, LiveCopy::Clock::now());
+            throw;
+        }
+        policy_.record(stop, begin, LiveCopy::Clock::now());
+        return stop;
     }
 
     Miss::Kind miss_of(const Stop& stop) const {
         switch (stop.outcome) {
             case Stop::Outcome::committed:
                 return Miss::committed;
+            case Stop::Outcome::unsettled:
+                return Miss::unsettled;
             case Stop::Outcome::late:
                 return Miss::late;
             default:
@@ -348,7 +385,7 @@ private:
         if (misses <= Miss::quick.at(miss)) {
             log_.missed(reason_of(miss));
         }
-        if (misses >= Miss::quick.at(miss) &&
+        if (miss != Miss::unsettled && misses >= Miss::quick.at(miss) &&
             (miss == Miss::late || waited_.at(miss) >= patience_)) {
             give_up(miss, stop);
         }
@@ -362,6 +399,8 @@ private:
                 return "the message store is compacting its files";
             case Miss::late:
                 return "the pause exceeded max_pause";
+            case Miss::unsettled:
+                return "a dead letter was in transit";
             case Miss::apart:
                 return "the pauses of the cluster nodes did not overlap";
             default:
@@ -380,6 +419,9 @@ private:
         // load, is no reason to give up; one that never ends is.
         misses_.at(Miss::combining) = 0;
         waited_.at(Miss::combining) = {};
+        if (miss == Miss::unsettled) {
+            return;
+        }
         if (misses_.at(miss) >= Miss::quick.at(miss)) {
             wait_after(miss, std::min(slow_retry, patience_));
             converge();
@@ -428,7 +470,8 @@ private:
             case Miss::late:
                 throw Error(ErrorCode::failed,
                             tries + " attempts to pause the node exceeded max_pause, " +
-                                std::to_string(max_pause_.count()) + " ms (the last one took " +
+                                std::to_string(policy_.max_pause().count()) +
+                                " ms (the last one took " +
                                 std::to_string(stop.acquisition_us / 1000) +
                                 " ms to suspend the schedulers" +
                                 (cut_.reason.empty() ? ")" : "; " + cut_.reason + ")"),
@@ -452,7 +495,7 @@ private:
     Broker& broker_;
     LiveCopy& copy_;
     Pacer& pacer_;
-    std::chrono::milliseconds max_pause_;
+    PausePolicy policy_;
     std::chrono::milliseconds patience_;
     const ImageCalls& calls_;
     CreationLog& log_;
@@ -485,10 +528,10 @@ private:
 
 }  // namespace
 
-Image take_image(Broker& broker, LiveCopy& copy, Pacer& pacer, std::chrono::milliseconds max_pause,
+Image take_image(Broker& broker, LiveCopy& copy, Pacer& pacer, const PausePolicy& policy,
                  std::chrono::milliseconds patience, const ImageCalls& calls, CreationLog& log) {
     const WatchWhileWaiting watching(broker, copy);
-    return Taker(broker, copy, pacer, max_pause, patience, calls, log).take();
+    return Taker(broker, copy, pacer, policy, patience, calls, log).take();
 }
 
 }  // namespace hot_backup

@@ -5,6 +5,7 @@
 
 #include "sidecar/backup/creation_log.hpp"
 #include "sidecar/backup/pacer.hpp"
+#include "sidecar/backup/pause_policy.hpp"
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/capture/live_copy.hpp"
 
@@ -43,6 +44,8 @@ struct Image {
     Checkpoint checkpoint;  // still active when take_image() returns
     Timestamp instant;
     CutSummary cut;
+    std::optional<std::uint64_t> dead_letters_at_risk;  // as in Stop
+    std::vector<std::string> warnings;
 };
 
 // Copies until little is left, then stops the node and takes the rest; again, if that was not to
@@ -50,7 +53,7 @@ struct Image {
 // the message says what kept it from becoming one. `log` is told what happens.
 // `patience`: how long it waits for a node that is too busy for a stop.
 // `pacer`: the one that the copy waits for before it stores a block.
-Image take_image(Broker& broker, LiveCopy& copy, Pacer& pacer, std::chrono::milliseconds max_pause,
+Image take_image(Broker& broker, LiveCopy& copy, Pacer& pacer, const PausePolicy& policy,
                  std::chrono::milliseconds patience, const ImageCalls& calls, CreationLog& log);
 
 }  // namespace hot_backup

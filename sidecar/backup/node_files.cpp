@@ -1,20 +1,15 @@
 #include "sidecar/backup/node_files.hpp"
 
 #include "sidecar/base/process_identity.hpp"
-#include "sidecar/base/text.hpp"
 #include "sidecar/repository/format/names.hpp"
 
 #include <sys/stat.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <system_error>
 
 namespace hot_backup {
 namespace {
-
-// Beyond disk_free_limit: what the node itself may write before the guard looks again.
-constexpr std::uint64_t leeway = std::uint64_t{256} << 20;
 
 // Of a path that may not exist as a whole yet.
 std::filesystem::path resolved(const std::filesystem::path& path) {
@@ -55,11 +50,6 @@ void throw_if_within(const Path& repository, const std::vector<CaptureRoot>& roo
     }
 }
 
-bool is_on(const Path& directory, std::uint64_t device) {
-    struct stat status {};
-    return ::stat(directory.c_str(), &status) == 0 && status.st_dev == device;
-}
-
 }  // namespace
 
 std::vector<CaptureRoot> roots_of(const NodeDescription& description, const Path& repository) {
@@ -85,30 +75,6 @@ std::vector<CaptureRoot> single_files_of(const NodeDescription& description) {
         }
     }
     return files;
-}
-
-SpaceGuard::SpaceGuard(FileSystem& file_system, const Path& repository,
-                       const std::vector<CaptureRoot>& roots, std::uint64_t disk_free_limit)
-    : file_system_(file_system), repository_(repository) {
-    const auto device = file_system.space(repository).device;
-    if (std::ranges::any_of(roots, [&](const auto& root) { return is_on(root.path, device); })) {
-        reserve_ = disk_free_limit + leeway;
-    }
-}
-
-void SpaceGuard::check(std::uint64_t bytes) const {
-    const auto available = file_system_.space(repository_).available;
-    if (available >= bytes && available - bytes >= reserve_) {
-        return;
-    }
-    throw Error(ErrorCode::failed,
-                "there is not enough space for the backup in " + repository_.string() + ": " +
-                    megabytes(available) + " are free, " +
-                    (bytes > 0 ? megabytes(bytes) + " are needed" : "and more are needed") +
-                    (reserve_ > 0 ? ", and " + megabytes(reserve_) +
-                                        " must remain free for the node, which uses the same disk"
-                                  : ""),
-                "Delete backups that you no longer need, or choose a repository on another disk.");
 }
 
 }  // namespace hot_backup

@@ -32,7 +32,7 @@ FileSystem& storage_for_job(Broker& broker, const std::string& repository, std::
 }  // namespace
 
 void run_port_program(std::unique_ptr<erlang::Channel> channel) {
-    offer_to_oom_killer();
+    PauseBudget pause_budget;
     Broker broker(std::move(channel));
     std::optional<std::uint64_t> cancelled;
     broker.on_cancel([&](std::uint64_t job) { cancelled = job; });
@@ -51,6 +51,7 @@ void run_port_program(std::unique_ptr<erlang::Channel> channel) {
             }
         });
         try {
+            const OomOffer offer;
             // The plugin logs the warnings.
             back_up(broker, storage_for_job(broker, order->repository, order->job),
                     {.repository = order->repository,
@@ -61,7 +62,8 @@ void run_port_program(std::unique_ptr<erlang::Channel> channel) {
                      .new_repository = order->new_repository,
                      .full = order->full,
                      .tags = order->tags,
-                     .part = order->part},
+                     .part = order->part,
+                     .pause_budget = &pause_budget},
                     {});
         } catch (const Error& error) {
             log_line("backup failed: " + std::string(error.what()));

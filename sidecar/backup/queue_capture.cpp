@@ -26,6 +26,9 @@ std::string export_failure_text(const std::string& code) {
     if (code == "old_release") {
         return "that needs RabbitMQ 3.13 or later";
     }
+    if (code == "low_memory") {
+        return "the node is too close to its memory high watermark";
+    }
     return code == "unknown_state" ? "the plugin cannot read this kind of classic queue"
                                    : "no response in time";
 }
@@ -62,12 +65,16 @@ void QueueCapture::flush() {
 
 void QueueCapture::store_transient() {
     const auto census = take_census(broker_, CensusMode::count, first_flush_timeout);
-    dead_lettered_at_export_ = census.dead_lettered;
     for (const auto& [name, queue] : census.queues) {
         if (queue.classic && !queue.responded) {
             transient_failed_[name] = export_failure_text("no_answer");
         } else if (queue.classic && (!queue.count || queue.count->transient > 0)) {
             store_transient(name);
+            const auto stored = transient_stored_.find(name);
+            if (queue.dead_letters && stored != transient_stored_.end() &&
+                stored->second.transient > 0) {
+                dead_lettered_at_export_ = census.dead_lettered;
+            }
         }
     }
 }
@@ -107,11 +114,17 @@ OwnCount QueueCapture::held_at_pause(const QueueName& queue, const OwnCount& bef
                : OwnCount{};
 }
 
-Coverage QueueCapture::conclude(QueueStatisticsFile& statistics,
+Coverage QueueCapture::conclude(std::optional<std::uint64_t> unsettled,
+                                QueueStatisticsFile& statistics,
                                 std::vector<std::string>& warnings) const {
     Coverage coverage{.transient_requested = with_transient_};
-    const auto safe = with_transient_ ? dead_lettered_at_export_ : flushed_->dead_lettered;
-    coverage.dead_letters_at_risk = after_.dead_lettered - std::min(after_.dead_lettered, safe);
+    const auto since = [&](std::uint64_t before) {
+        return after_.dead_lettered - std::min(after_.dead_lettered, before);
+    };
+    const auto recent = since(flushed_->dead_lettered);
+    coverage.dead_letters_at_risk =
+        dead_lettered_at_export_ ? since(*dead_lettered_at_export_) : unsettled.value_or(recent);
+    coverage.dead_letters_validated = unsettled == 0U && coverage.dead_letters_at_risk == 0;
     std::vector<QueueName> unflushed;
     std::map<std::string, std::vector<QueueName>> unread;  // by reason
     for (const auto& [name, queue] : flushed_->queues) {

@@ -18,7 +18,9 @@ public:
     // The first call also stores the transient messages, if they are wanted.
     void flush();
     void count_after_pause();
-    Coverage conclude(QueueStatisticsFile& statistics, std::vector<std::string>& warnings) const;
+    // `unsettled`: the dead letters at risk, if the pause has checked them.
+    Coverage conclude(std::optional<std::uint64_t> unsettled, QueueStatisticsFile& statistics,
+                      std::vector<std::string>& warnings) const;
 
 private:
     void store_transient();
@@ -31,7 +33,8 @@ private:
     bool with_transient_;
     std::optional<Census> flushed_;
     Census after_;
-    std::uint64_t dead_lettered_at_export_ = 0;
+    // Only if a queue that dead-letters had transient messages, which no flush writes.
+    std::optional<std::uint64_t> dead_lettered_at_export_;
     std::map<QueueName, OwnCount> transient_stored_;
     std::map<QueueName, std::string> transient_failed_;  // with the reason
 };

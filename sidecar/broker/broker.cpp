@@ -85,6 +85,9 @@ Stop::Outcome stop_outcome(const MapFields& fields) {
     if (outcome == "refused") {
         return Stop::Outcome::refused;
     }
+    if (outcome == "unsettled") {
+        return Stop::Outcome::unsettled;
+    }
     if (outcome == "apart") {
         return Stop::Outcome::apart;
     }
@@ -257,6 +260,7 @@ Job Broker::begin_job(const std::string& repository, std::optional<std::uint64_t
     }
     begun.has_census = fields.find("census") != nullptr;
     begun.has_message_log = fields.find("message_log") != nullptr;
+    begun.is_scheduled = fields.find("scheduled") != nullptr;
     return begun;
 }
 
@@ -294,6 +298,10 @@ void Broker::report_progress(std::uint64_t job, std::string_view phase, std::uin
                                              {"total", erlang::integer(total)}}));
 }
 
+void Broker::log_warning(const std::string& message) {
+    connection_.call("log_warning", make_map({{"message", erlang::binary(message)}}), thorough);
+}
+
 NodeDescription Broker::describe(const std::string& repository) {
     const auto result = connection_.call(
         "describe", make_map({{"repository", erlang::binary(repository)}}), thorough);
@@ -308,12 +316,16 @@ NodeDescription Broker::describe(const std::string& repository) {
     description.data_dir = fields.text("data_dir");
     description.data_dir_inode = fields.count("data_dir_inode");
     description.boot_id = fields.text("boot_id");
-    description.disk_free_limit = fields.count("disk_free_limit");
+    description.limits = {fields.count("disk_free_limit"), 0, {description.data_dir}};
     for (const auto& plugin : fields.maps("plugins")) {
         description.plugins.push_back({plugin.text("name"), plugin.text("version")});
     }
     for (const auto& directory : fields.maps("directories")) {
         description.directories.push_back({directory.text("role"), directory.text("path")});
+        description.limits.directories.emplace_back(directory.text("path"));
+    }
+    if (fields.find("limits")) {
+        description.limits = parse_node_limits(fields.text("limits")).value_or(description.limits);
     }
     for (const auto& file : fields.maps("node_files")) {
         description.files.push_back({file.text("role"), file.text("path")});
@@ -373,7 +385,8 @@ Checkpoint Broker::begin_checkpoint(bool lock) {
     return checkpoint;
 }
 
-Stop Broker::stop(std::chrono::milliseconds max_pause, const std::function<bool()>& capture) {
+Stop Broker::stop(std::chrono::milliseconds max_pause, const std::function<bool()>& capture,
+                  DeadLetterMode dead_letters) {
     capture_ = capture;
     capture_error_ = nullptr;
     const auto microseconds = std::chrono::microseconds(max_pause).count();
@@ -381,7 +394,10 @@ Stop Broker::stop(std::chrono::milliseconds max_pause, const std::function<bool(
     try {
         result = connection_.call(
             "stop",
-            make_map({{"max_pause", erlang::integer(static_cast<std::uint64_t>(microseconds))}}),
+            make_map(
+                {{"max_pause", erlang::integer(static_cast<std::uint64_t>(microseconds))},
+                 {"dead_letters",
+                  erlang::atom(dead_letters == DeadLetterMode::insist ? "insist" : "report")}}),
             together);
     } catch (...) {
         capture_ = {};
@@ -399,6 +415,7 @@ Stop Broker::stop(std::chrono::milliseconds max_pause, const std::function<bool(
     stop.hold_us = fields.count("hold_us");
     stop.pause_us = fields.count("pause_us");
     stop.store_us = fields.optional_count("store_us");
+    stop.dead_letters_at_risk = fields.optional_count("dead_letters_at_risk");
     return stop;
 }
 

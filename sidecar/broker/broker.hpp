@@ -13,6 +13,7 @@
 #include "sidecar/repository/format/manifest.hpp"
 #include "sidecar/repository/format/node_state.hpp"
 #include "sidecar/repository/lock_holder.hpp"
+#include "sidecar/storage/node_limits.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -66,8 +67,8 @@ struct NodeDescription {
     std::string master_id;  // of that repository's newest master key; empty: none is remembered
     std::string data_dir;
     std::uint64_t data_dir_inode = 0;
-    std::string boot_id;                // of the kernel that the node runs on
-    std::uint64_t disk_free_limit = 0;  // bytes, below which RabbitMQ blocks its publishers
+    std::string boot_id;  // of the kernel that the node runs on
+    NodeLimits limits;
     std::vector<NodePath> directories;  // "quorum", "stream": in data_dir or elsewhere
     std::vector<NodePath> files;        // "feature_flags"
     std::vector<ConfigurationFile> configuration;
@@ -94,6 +95,7 @@ struct Job {
     bool transient = false;               // whether transient messages are backed up
     bool has_census = false;              // the plugin can flush and count queues
     bool has_message_log = false;         // this backup stores a slice of it
+    bool is_scheduled = false;
 };
 
 // Mnesia's log at a moment when all that was committed was in it.
@@ -117,7 +119,8 @@ struct Checkpoint {
 // How a stop of the whole VM went: docs/internals/protocol.md, "The stop".
 struct Stop {
     // `apart`: the nodes of the cluster did not all stand still at one moment.
-    enum class Outcome { held, committed, late, refused, apart };
+    // `unsettled`: a dead letter was in transit.
+    enum class Outcome { held, committed, late, refused, apart, unsettled };
     Outcome outcome = Outcome::held;
     Timestamp instant;
     std::uint64_t acquisition_us = 0;
@@ -125,7 +128,11 @@ struct Stop {
     std::uint64_t pause_us = 0;
     // How long metadata could not be changed, where that was longer: a node with Khepri.
     std::optional<std::uint64_t> store_us;
+    std::optional<std::uint64_t> dead_letters_at_risk;  // none: the node could not check
 };
+
+// What a stop does about dead letters in transit: count them, or end as `unsettled`.
+enum class DeadLetterMode { report, insist };
 
 // What a stream carried, by the plugin's and our count alike.
 struct StreamCounts {
@@ -195,6 +202,9 @@ public:
     void report_progress(std::uint64_t job, std::string_view phase, std::uint64_t done,
                          std::uint64_t total);
 
+    // Into the broker's log. Only a plugin that reports scheduled jobs has this operation.
+    void log_warning(const std::string& message);
+
     // `repository` is an absolute path.
     NodeDescription describe(const std::string& repository);
     // From now on the node has this one at this path.
@@ -219,7 +229,8 @@ public:
     // Holds the whole VM, calls `capture`, and lets go. `capture` says whether it got everything;
     // it is called at most once, and not when the VM could not be held in time. What it throws is
     // thrown once the VM runs again.
-    Stop stop(std::chrono::milliseconds max_pause, const std::function<bool()>& capture);
+    Stop stop(std::chrono::milliseconds max_pause, const std::function<bool()>& capture,
+              DeadLetterMode dead_letters = DeadLetterMode::report);
     // Streams the checkpoint's items: `consume` gets external terms, each a list of items.
     StreamCounts stream_checkpoint(const std::function<void(std::string_view payload)>& consume);
     void end_checkpoint();

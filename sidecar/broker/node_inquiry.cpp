@@ -140,11 +140,11 @@ std::vector<std::string> NodeInquiry::running_jobs() {
     return kinds;
 }
 
-std::string ask_for_node_limits(const erlang::NodeOptions& node) {
+std::optional<NodeLimits> ask_for_node_limits(const erlang::NodeOptions& node) {
     const auto answer =
         erlang::NodeConnection(node).rpc("rabbit_hot_backup_compat", "limits", {}, node.timeout);
     const auto* text = answer.as<erlang::Binary>();
-    return text != nullptr ? text->bytes : "";
+    return text != nullptr ? parse_node_limits(text->bytes) : std::nullopt;
 }
 
 }  // namespace hot_backup

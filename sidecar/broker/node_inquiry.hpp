@@ -3,7 +3,7 @@
 
 #include "erlang_port/node_connection.hpp"
 #include "sidecar/base/timestamp.hpp"
-#include "sidecar/storage/file_system.hpp"
+#include "sidecar/storage/node_limits.hpp"
 
 #include <map>
 #include <memory>
@@ -69,7 +69,7 @@ private:
     std::chrono::steady_clock::time_point used_ = std::chrono::steady_clock::now();
 };
 
-// The node's resource limits as text for parse_node_limits(); empty if it has no plugin.
-std::string ask_for_node_limits(const erlang::NodeOptions& node);
+// Nothing if the node has no plugin.
+std::optional<NodeLimits> ask_for_node_limits(const erlang::NodeOptions& node);
 
 }  // namespace hot_backup

@@ -118,8 +118,10 @@ constexpr std::tuple command_table{
             "  sudo rabbitmq-hot-backup create --repository /mnt/backups --rate-limit 50MB\n",
         .bind = bind_create,
         // It asks the node for the repository itself.
-        .traits = [](const auto&) -> CommandTraits {
-            return {.setup = RepositorySetup::configure, .cache = CacheUse::occasional};
+        .traits = [](const auto& arguments) -> CommandTraits {
+            return {.setup = RepositorySetup::configure,
+                    .cache = CacheUse::occasional,
+                    .node = arguments.node};
         },
         .run = create_command,
     },
@@ -257,6 +259,7 @@ constexpr std::tuple command_table{
         .validate = validate_import,
         .traits = [](const auto& arguments) -> CommandTraits {
             return {.setup = RepositorySetup::configure,
+                    .node = arguments.target.node(),
                     .password_in_url = arguments.target.password_in_url};
         },
         .run = import_command,
@@ -293,7 +296,8 @@ constexpr std::tuple command_table{
         // A standby remembers the repository that it follows, which is not its own.
         .traits = [](const auto& arguments) -> CommandTraits {
             return {.prints_data = arguments.action == "status" || arguments.dry_run,
-                    .setup = RepositorySetup::validate};
+                    .setup = RepositorySetup::validate,
+                    .node = arguments.node};
         },
         .run = standby_command,
     },

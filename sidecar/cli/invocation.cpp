@@ -1,13 +1,16 @@
 #include "sidecar/cli/invocation.hpp"
 
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/broker/configured_repository.hpp"
+#include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
+#include "sidecar/storage/disk_guard.hpp"
 #include "sidecar/storage/store_address.hpp"
 #include "sidecar/storage/store_settings.hpp"
 
@@ -58,10 +61,29 @@ void use_node_key_if_it_opens(const std::string& location) {
     }
 }
 
+// The node that has started this program, or else those of this machine that the command knows of.
+void guard_running_nodes(const NodeArguments& given) {
+    if (auto told = parse_node_limits(environment_value("HOT_BACKUP_NODE_LIMITS").value_or(""))) {
+        disk_guard().protect(std::move(*told));
+        return;
+    }
+    disk_guard().inquire_by([given](const std::string& node) -> std::optional<NodeLimits> {
+        try {
+            const auto access = local_node_access(given.credentials, node);
+            return access ? ask_for_node_limits(*access) : std::nullopt;
+        } catch (const Error&) {
+            return std::nullopt;  // it is down, or this user may not connect
+        }
+    });
+    disk_guard().name_node(default_node());
+    disk_guard().name_node(given.name);
+}
+
 ExitCode set_up_and_run(const Invocation& invocation, Output& output) {
     const auto& traits = invocation.traits;
     const auto& repository = *invocation.repository;
     const auto& destination = traits.copy_destination;
+    guard_running_nodes(traits.node);
     if (traits.cache != CacheUse::none) {
         enable_object_cache(traits.cache == CacheUse::routine);
     }

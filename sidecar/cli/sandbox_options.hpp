@@ -5,8 +5,6 @@
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/sandbox/sandbox.hpp"
 
-#include <set>
-#include <string>
 #include <string_view>
 
 namespace hot_backup {
@@ -16,11 +14,8 @@ Path scratch_parent(const SandboxArguments& arguments);
 
 // Error failed: there is no RabbitMQ here that can boot a backup of this version, or not all that
 // belongs to this program.
-// `nodes` will be booted; their originals may be running on this machine, as may `live_node`.
-SandboxOptions sandbox_options(const SandboxArguments& wanted, std::string_view rabbitmq_version,
-                               std::set<std::string> nodes, const NodeArguments& live_node);
-SandboxOptions sandbox_options(const SandboxArguments& wanted, const BackupSet& backup,
-                               const NodeArguments& live_node = {});
+SandboxOptions sandbox_options(const SandboxArguments& wanted, std::string_view rabbitmq_version);
+SandboxOptions sandbox_options(const SandboxArguments& wanted, const BackupSet& backup);
 
 // Shows how far the restore and the boot are; the interrupt is left to the caller. All outlive the
 // result.

@@ -96,6 +96,9 @@ endforeach()
 install(FILES ${PROJECT_SOURCE_DIR}/docs/examples/hot-backup.conf
         DESTINATION share/rabbitmq-hot-backup)
 
+install(FILES ${PROJECT_SOURCE_DIR}/docs/examples/systemd/hot-backup.conf
+        DESTINATION lib/systemd/system/rabbitmq-server.service.d)
+
 set(CPACK_PACKAGE_NAME rabbitmq-hot-backup)
 set(CPACK_PACKAGE_VENDOR "RabbitMQ Hot Backup")
 set(CPACK_PACKAGE_CONTACT "RabbitMQ Hot Backup <rabbitmq-hot-backup@example.com>")

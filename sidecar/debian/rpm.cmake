@@ -27,6 +27,6 @@ set(CPACK_RPM_PACKAGE_REQUIRES_PREUN "rabbitmq-server, findutils")
 set(CPACK_RPM_SPEC_MORE_DEFINE "%define __spec_install_post /bin/true\n%define _build_id_links none")
 # Directories that other packages own.
 set(CPACK_RPM_EXCLUDE_FROM_AUTO_FILELIST_ADDITION
-    /usr/lib/rabbitmq /usr/lib/rabbitmq/plugins /usr/share/man /usr/share/man/man1
+    /usr/lib/rabbitmq /usr/lib/rabbitmq/plugins /usr/share/man /usr/share/man/man1 /usr/lib/systemd /usr/lib/systemd/system
     /usr/share/bash-completion /usr/share/bash-completion/completions
     /usr/share/fish /usr/share/fish/vendor_completions.d /usr/share/zsh /usr/share/zsh/site-functions)

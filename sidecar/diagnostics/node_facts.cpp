@@ -3,6 +3,7 @@
 #include "erlang_port/node_channel.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/fields.hpp"
+#include "sidecar/broker/node_inquiry.hpp"
 
 namespace hot_backup {
 namespace {
@@ -46,11 +47,20 @@ NodeFacts ask_for_node_facts(const erlang::NodeOptions& node) {
     }
     facts.standby = find_active_standby(broker);
     facts.spool = ask_for_spool_status(node);
+    facts.limits = ask_for_node_limits(node);
 
     erlang::NodeConnection connection(node);
     const auto ask = [&](const std::string& module, const char* function) {
         return connection.rpc("rabbit_hot_backup_" + module, function, {}, node.timeout);
     };
+    const auto features = ask("features", "warnings");
+    if (const auto* warnings = features.as<erlang::List>()) {
+        for (const auto& warning : warnings->elements) {
+            if (const auto* text = warning.as<erlang::Binary>()) {
+                facts.features_off.push_back(text->bytes);
+            }
+        }
+    }
     const auto retention = ask("settings", "retention");
     const auto* rules = retention.as<erlang::List>();
     facts.has_retention = rules != nullptr && !rules->elements.empty();

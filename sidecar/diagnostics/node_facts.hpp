@@ -21,6 +21,8 @@ struct NodeFacts {
     std::optional<MemberSetup> member;  // none: it is not in a cluster
     std::optional<StandbyView> standby;
     std::optional<SpoolStatus> spool;
+    std::optional<NodeLimits> limits;
+    std::vector<std::string> features_off;  // each with its reason
     bool has_retention = false;
     bool verifies = true;
     // By kind of job, or "notify". No success has followed them.

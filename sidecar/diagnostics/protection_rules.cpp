@@ -6,6 +6,7 @@
 #include "sidecar/diagnostics/check_applied.hpp"
 #include "sidecar/diagnostics/check_backups.hpp"
 #include "sidecar/diagnostics/check_standby.hpp"
+#include "sidecar/diagnostics/check_storage.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 
@@ -35,6 +36,10 @@ CheckResult ProtectionRules::plugin() {
     plugin_ = ask_for_node_facts(access);
     if (const auto error = node->background_error()) {
         throw Error(*error);
+    }
+    if (!plugin_->features_off.empty()) {
+        return {CheckResult::warning, joined(plugin_->features_off, "; "),
+                "Install a version of the plugin that supports this RabbitMQ.", "feature_off"};
     }
     return {CheckResult::ok, "version " + plugin_->versions};
 }
@@ -136,7 +141,34 @@ CheckResult ProtectionRules::space(const Space& disk) {
                 "Delete old backups with `prune`, add space, or lower hot_backup.min_free_space.",
                 "space_low"};
     }
-    return {CheckResult::ok, free};
+    CheckResult result;
+    result.add({CheckResult::ok, free});
+    for (const Path& directory : {location.value_or(""), Path(settings_.value("copy_to"))}) {
+        result.add(shared_disk(directory));
+    }
+    return result;
+}
+
+CheckResult ProtectionRules::shared_disk(const Path& directory) const {
+    if (!plugin_ || !plugin_->limits || !has_own_files_ || !directory.is_absolute()) {
+        return {CheckResult::skipped, ""};
+    }
+    const auto existing = nearest_existing(directory);
+    const auto reserve = disk_reserve(*plugin_->limits, existing);
+    if (reserve.bytes == 0) {
+        return {CheckResult::skipped, ""};
+    }
+    const auto shared = directory.string() + " is on the node's disk";
+    if (reserve.is_too_small) {
+        return {CheckResult::warning, shared + ", which is too small for a full write-ahead log",
+                "Lower raft.wal_max_size_bytes, or enlarge the disk.", "space_low"};
+    }
+    const auto reserved = shared + ", where " + format_bytes(reserve.bytes) + " must remain free";
+    if (posix_file_system().space(existing).available < reserve.bytes + disk_margin) {
+        return {CheckResult::warning, reserved + ", so it has little or no room left",
+                "Delete old backups with `prune`, or move them to another disk.", "space_low"};
+    }
+    return {CheckResult::ok, reserved};
 }
 
 void ProtectionRules::report_remaining(const CheckListener& report) {

@@ -39,6 +39,7 @@ public:
     DrillFact last_drill() const;
 
 private:
+    CheckResult shared_disk(const Path& directory) const;
     CheckResult backup() const;
     CheckResult schedule();
     CheckResult verified() const;

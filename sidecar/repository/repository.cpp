@@ -7,6 +7,7 @@
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/lock_file.hpp"
+#include "sidecar/storage/disk_guard.hpp"
 #include "sidecar/storage/file_server.hpp"
 #include "sidecar/storage/object/cache_control.hpp"
 #include "sidecar/storage/store_address.hpp"
@@ -396,7 +397,10 @@ ManifestReader Repository::read_manifest(std::string_view backup_id) const {
         }
         throw no_such_backup(backup_id);
     }
-    return {*file_system_, manifest_path(backup_id), std::string(backup_id)};
+    ManifestReader manifest(*file_system_, manifest_path(backup_id), std::string(backup_id));
+    // The backup's node may be running on this machine, even if the command does not name it.
+    disk_guard().name_node(manifest.summary().node);
+    return manifest;
 }
 
 FileEntry Repository::find_file(std::string_view backup_id, std::string_view path) const {

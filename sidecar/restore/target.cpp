@@ -3,6 +3,7 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/restore/running_node.hpp"
+#include "sidecar/storage/disk_guard.hpp"
 #include "sidecar/storage/file_server.hpp"
 
 #include <fcntl.h>
@@ -203,13 +204,8 @@ void Target::throw_unless_replaceable() const {
 }
 
 void throw_unless_space(const Path& directory, std::uint64_t bytes, const Path& name) {
-    const auto available = posix_file_system().space(directory).available;
-    if (available < bytes) {
-        throw Error(ErrorCode::failed,
-                    "there is not enough space to restore to " + name.string() + ": " +
-                        megabytes(available) + " are free, " + megabytes(bytes) + " are needed",
-                    "Free space on this file system, or choose a target on another one.");
-    }
+    disk_guard().require(posix_file_system(), directory, bytes, "to restore to " + name.string(),
+                         "Free space on this file system, or choose a target on another one.");
 }
 
 Path name_aside(const Path& path, const std::string& time) {

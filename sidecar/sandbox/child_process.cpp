@@ -19,12 +19,14 @@ constexpr int io_priority_of_process = 1;
 constexpr int lowest_io_priority = 2 << 13 | 7;
 
 // Runs in the child between fork and exec: system calls only.
-bool confine_child(const ChildOptions& options, pid_t parent) {
+bool confine_child(const ChildOptions& options, pid_t parent, bool is_expendable) {
     ::setpgid(0, 0);
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     ::setpriority(PRIO_PROCESS, 0, 10);
     ::syscall(SYS_ioprio_set, io_priority_of_process, 0, lowest_io_priority);
-    offer_to_oom_killer();
+    if (is_expendable) {
+        offer_to_oom_killer();
+    }
     // Not closed yet: a failed exec is reported through a pipe.
     ::close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
     if (options.inherited >= 0) {
@@ -38,11 +40,12 @@ SubprocessOptions confined_options(const ChildOptions& options, const Descriptor
     if (!output) {
         throw std::system_error(errno, std::generic_category());
     }
-    SubprocessOptions result{
-        .command = options.arguments,
-        .output = output.number(),
-        .error_output = output.number(),
-        .prepare = [&options, parent = ::getpid()] { return confine_child(options, parent); }};
+    SubprocessOptions result{.command = options.arguments,
+                             .output = output.number(),
+                             .error_output = output.number(),
+                             .prepare = [&options, parent = ::getpid(), alone = dies_alone()] {
+                                 return confine_child(options, parent, alone);
+                             }};
     result.command.insert(result.command.begin(), options.program.string());
     for (const auto& [name, value] : options.environment) {
         result.environment.push_back(name + '=' + value);

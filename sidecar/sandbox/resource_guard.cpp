@@ -2,12 +2,12 @@
 
 #include "sidecar/base/text.hpp"
 #include "sidecar/sandbox/available_memory.hpp"
+#include "sidecar/storage/disk_guard.hpp"
 
 #include <linux/magic.h>
 #include <sys/vfs.h>
 
 #include <algorithm>
-#include <sstream>
 #include <string>
 
 namespace hot_backup {
@@ -16,7 +16,7 @@ namespace {
 constexpr std::uint64_t mebibyte = std::uint64_t{1} << 20U;
 // A broker with little data takes about 170 MB.
 constexpr std::uint64_t memory_of_a_broker = 192 * mebibyte;
-// What may be written or allocated between two checks.
+// What may be allocated between two checks.
 constexpr std::uint64_t check_margin = 64 * mebibyte;
 constexpr std::uint64_t highest_memory_floor = 256 * mebibyte;
 constexpr std::chrono::milliseconds check_interval{20};
@@ -28,27 +28,6 @@ constexpr const char* memory_hint =
     "Raise the memory limit of the container or service, or run this command on another machine "
     "that can read the repository.";
 
-// A container's overlay, a btrfs subvolume or a ZFS dataset is a device of its own, and still takes
-// from the same free space.
-bool shares_space(const Path& directory, const Space& scratch) {
-    try {
-        const auto space = posix_file_system().space(directory);
-        const auto [less, more] = std::minmax(space.available, scratch.available);
-        return space.device == scratch.device || more - less <= 4 * mebibyte;
-    } catch (const Error&) {
-        return false;  // in another container
-    }
-}
-
-std::uint64_t disk_reserve_of(const NodeLimits& node, const Space& scratch) {
-    // A limit beyond the size of the disk is how operators block publishers on purpose.
-    const bool applies = node.disk_free_limit < scratch.total &&
-                         std::ranges::any_of(node.directories, [&](const Path& directory) {
-                             return shares_space(directory, scratch);
-                         });
-    return applies ? node.disk_free_limit : 0;
-}
-
 bool is_in_memory(const Path& directory) {
     struct statfs status {};
     return ::statfs(directory.c_str(), &status) == 0 && status.f_type == TMPFS_MAGIC;
@@ -56,34 +35,11 @@ bool is_in_memory(const Path& directory) {
 
 }  // namespace
 
-std::optional<NodeLimits> parse_node_limits(std::string_view text) {
-    std::istringstream lines{std::string(text)};
-    NodeLimits limits;
-    if (!(lines >> limits.disk_free_limit >> limits.memory_headroom)) {
-        return std::nullopt;
-    }
-    for (std::string directory; std::getline(lines >> std::ws, directory);) {
-        limits.directories.emplace_back(directory);
-    }
-    return limits;
-}
-
-ResourceGuard::ResourceGuard(Path scratch, std::uint64_t bytes, std::size_t brokers,
-                             const std::vector<NodeLimits>& nodes)
+ResourceGuard::ResourceGuard(Path scratch, std::uint64_t bytes, std::size_t brokers)
     : scratch_(std::move(scratch)) {
-    const auto space = posix_file_system().space(scratch_);
     std::uint64_t headroom = 0;
-    for (const auto& node : nodes) {
-        disk_reserve_ = std::max(disk_reserve_, disk_reserve_of(node, space));
+    for (const auto& node : disk_guard().nodes()) {
         headroom += node.memory_headroom;
-    }
-    if (disk_reserve_ > 0 && space.available < bytes + disk_reserve_) {
-        throw Error(ErrorCode::failed,
-                    "there is not enough space in " + scratch_.parent_path().string() + ": " +
-                        megabytes(space.available) + " are free, " + megabytes(bytes) +
-                        " are needed, and " + megabytes(disk_reserve_) +
-                        " must remain free for the running node (disk_free_limit)",
-                    disk_hint);
     }
     // A watermark often promises more than there is: RabbitMQ derives it from the machine's memory,
     // not the container's. The nodes then keep half of what is available.
@@ -101,16 +57,11 @@ ResourceGuard::ResourceGuard(Path scratch, std::uint64_t bytes, std::size_t brok
 }
 
 std::optional<Error> ResourceGuard::find_shortage() const {
-    if (disk_reserve_ > 0) {
-        if (const auto available = posix_file_system().space(scratch_).available;
-            available < disk_reserve_ + check_margin) {
-            return Error(
-                ErrorCode::failed,
-                "the sandbox was stopped to protect the running node: " + megabytes(available) +
-                    " are free in " + scratch_.parent_path().string() +
-                    ", and its disk_free_limit is " + megabytes(disk_reserve_),
-                disk_hint);
-        }
+    if (const auto reason = disk_guard().shortage(posix_file_system(), scratch_, 0)) {
+        return Error(ErrorCode::failed,
+                     "the sandbox was stopped to protect the running node: in " +
+                         scratch_.parent_path().string() + ", " + *reason,
+                     disk_hint);
     }
     if (const auto available = available_memory(); available < memory_floor_) {
         return Error(

@@ -13,27 +13,14 @@
 #include <functional>
 #include <mutex>
 #include <optional>
-#include <string_view>
-#include <vector>
 
 namespace hot_backup {
-
-struct NodeLimits {
-    std::uint64_t disk_free_limit = 0;  // with less free space the node blocks its publishers
-    std::uint64_t memory_headroom = 0;  // what it may still allocate below its high watermark
-    std::vector<Path> directories = {};
-};
-
-// Of the text that rabbit_hot_backup_compat:limits/0 returns: one line for each number, then one
-// for each directory. Nothing for any other text.
-std::optional<NodeLimits> parse_node_limits(std::string_view text);
 
 class ResourceGuard {
 public:
     // For a sandbox of so many `brokers`, which will write `bytes` into the directory `scratch`.
-    // Error failed: it does not fit.
-    ResourceGuard(Path scratch, std::uint64_t bytes, std::size_t brokers,
-                  const std::vector<NodeLimits>& nodes);
+    // Error failed: there is not enough memory. ScratchDirectory has checked the disk.
+    ResourceGuard(Path scratch, std::uint64_t bytes, std::size_t brokers);
 
     // Error failed: disk space or memory has run short, now or earlier. Cheap enough for any loop.
     void check() const;
@@ -46,7 +33,6 @@ private:
     std::optional<Error> find_shortage() const;
 
     Path scratch_;
-    std::uint64_t disk_reserve_ = 0;
     std::uint64_t memory_floor_ = 0;
     mutable std::mutex mutex_;
     mutable std::chrono::steady_clock::time_point next_check_;

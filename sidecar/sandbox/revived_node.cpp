@@ -85,7 +85,7 @@ RevivedNode::RevivedNode(const NodeDirectory& directory, CheckedNode& checked,
                          const std::string& rabbitmq_version, bool salvage,
                          const SandboxOptions& options, const BootCallbacks& callbacks)
     : scratch_(options.scratch_parent, space_to_revive(directory)),
-      guard_(scratch_.path(), space_to_revive(directory), 1, options.running_nodes) {
+      guard_(scratch_.path(), space_to_revive(directory), 1) {
     const auto place = directory_of(scratch_, 0);
     posix_file_system().make_directory(place);
     RestoreCallbacks copying;

@@ -300,7 +300,7 @@ void keep_log_of(const std::function<void()>& use, const ScratchDirectory& scrat
 BootedBackup::BootedBackup(const BackupSet& backup, const SandboxOptions& options,
                            const BootCallbacks& callbacks)
     : scratch_(options.scratch_parent, needed_space(backup)),
-      guard_(scratch_.path(), needed_space(backup), backup.nodes.size(), options.running_nodes) {
+      guard_(scratch_.path(), needed_space(backup), backup.nodes.size()) {
     for (const auto& node : backup.nodes) {
         throw_unless_nameable(node.summary.node);
     }

@@ -35,9 +35,8 @@ struct SandboxOptions {
     Path preloaded;       // own_preloaded_library()
     Path scratch_parent;  // the scratch directory is made in it
     std::chrono::seconds boot_timeout{600};
-    std::optional<Renaming> renaming = {};       // of the one node of a BootedBackup
-    std::vector<NodeLimits> running_nodes = {};  // of this machine
-    bool crash_recovery = false;                 // as in RestoreOptions
+    std::optional<Renaming> renaming = {};  // of the one node of a BootedBackup
+    bool crash_recovery = false;            // as in RestoreOptions
 };
 
 // What decides how the restored nodes come up.

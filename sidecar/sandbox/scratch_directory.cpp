@@ -2,6 +2,7 @@
 
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/storage/disk_guard.hpp"
 #include "sidecar/storage/target_file.hpp"
 
 #include <fcntl.h>
@@ -46,16 +47,6 @@ void try_to_remove(const Path& path) noexcept {
     }
 }
 
-void throw_unless_enough(const Path& parent, std::uint64_t needed) {
-    const auto available = posix_file_system().space(parent).available;
-    if (available < needed) {
-        throw Error(ErrorCode::failed,
-                    "there is not enough space in " + parent.string() + ": " +
-                        megabytes(available) + " are free, " + megabytes(needed) + " are needed",
-                    hint);
-    }
-}
-
 }  // namespace
 
 void remove_abandoned_scratch(const Path& parent) {
@@ -94,7 +85,10 @@ ScratchDirectory::ScratchDirectory(const Path& parent, std::uint64_t needed) {
                     "cannot use the directory " + parent.string() + ": " + error.message(), hint);
     }
     remove_abandoned_scratch(directory);
-    throw_unless_enough(directory, needed);
+    if (needed > 0) {
+        disk_guard().require(posix_file_system(), directory, needed, "in " + directory.string(),
+                             hint);
+    }
     // Another process may take a new directory for a leftover before it is locked.
     for (int attempt = 0; attempt < 100 && !lock_; ++attempt) {
         std::string name = (directory / std::string(prefix)).string() + "XXXXXX";

@@ -9,6 +9,7 @@
 #include "sidecar/repository/maintenance/removal.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/sandbox/scratch_directory.hpp"
+#include "sidecar/storage/disk_guard.hpp"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -56,17 +57,6 @@ void throw_if_planted(const Path& directory) {
                         " is a link or a file, or belongs to another user",
                     "Run the command as that user, or choose another location with --local-copy.");
     }
-}
-
-// The bytes that have to stay free in this directory.
-std::uint64_t disk_reserve_of_node(Broker& standby, const Path& directory) {
-    constexpr std::uint64_t margin = std::uint64_t{64} << 20U;
-    const auto node = standby.describe("/");
-    struct stat data {};
-    struct stat copy {};
-    const bool is_shared = ::stat(node.data_dir.c_str(), &data) == 0 &&
-                           ::stat(directory.c_str(), &copy) == 0 && data.st_dev == copy.st_dev;
-    return is_shared ? node.disk_free_limit + margin : 0;
 }
 
 }  // namespace
@@ -147,23 +137,20 @@ void LocalCopy::fetch(const std::vector<Repository>& sources, const std::string&
     }
     find_backup_set(sources, backup, WantedParts::all);
     const auto& target = repositories_.at(0);
-    const auto reserve = disk_reserve_of_node(standby_, directory_);
-    const auto check_space = [&](std::uint64_t done, std::uint64_t total) {
-        const auto needed = total - std::min(done, total) + reserve;
-        if (const auto free = target.file_system().space(directory_).available; free < needed) {
-            throw Error(ErrorCode::failed,
-                        "the local copy of the backup could raise the standby's disk alarm: " +
-                            directory_.string() + " has too little free space",
-                        "Free " + format_bytes(needed - free) +
-                            ", or move the copy to another disk with "
-                            "--local-copy or hot_backup.standby.local_copy.");
-        }
-    };
-    check_space(0, 0);
+    disk_guard().protect(standby_.describe("/").limits);
     const auto held = lock();
     for (const auto& source : sources) {
         if (source.has_backup(backup) && !has_copy(source, target, backup)) {
-            BackupCopy(source, target, *held, {check_space, [&] { standby_.poll(); }}).add(backup);
+            try {
+                BackupCopy(source, target, *held, {{}, [&] { standby_.poll(); }}).add(backup);
+            } catch (const SystemError& error) {
+                if (!error.no_space()) {
+                    throw;
+                }
+                throw Error(ErrorCode::failed, error.what(),
+                            "Free space, or move the local copy to another disk with --local-copy "
+                            "or hot_backup.standby.local_copy.");
+            }
         }
     }
     if (!has(backup)) {

@@ -1,6 +1,7 @@
 // POSIX file system: the implementation of FileSystem for local disks and network shares.
 #include "sidecar/base/descriptor.hpp"
 #include "sidecar/base/parallel.hpp"
+#include "sidecar/storage/disk_guard.hpp"
 #include "sidecar/storage/file_server.hpp"
 #include "sidecar/storage/file_system.hpp"
 
@@ -106,6 +107,7 @@ public:
     void append(std::string_view bytes) override { write_at(end_, bytes); }
 
     void write_at(std::uint64_t offset, std::string_view bytes) override {
+        disk_guard().before_write(path_, bytes.size());
         while (!bytes.empty()) {
             const auto written = retry([&] {
                 return ::pwrite(number(), bytes.data(), bytes.size(), static_cast<off_t>(offset));

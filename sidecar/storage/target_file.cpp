@@ -1,4 +1,5 @@
 #include "sidecar/storage/target_file.hpp"
+#include "sidecar/storage/disk_guard.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -80,6 +81,7 @@ Descriptor open_target(const Path& path, int flags) {
 
 void write_at(const Descriptor& file, std::string_view bytes, std::uint64_t offset,
               const Path& path) {
+    disk_guard().before_write(path, bytes.size());
     while (!bytes.empty()) {
         const auto written = retry([&] {
             return ::pwrite(file.number(), bytes.data(), bytes.size(), static_cast<off_t>(offset));

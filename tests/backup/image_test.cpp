@@ -301,25 +301,6 @@ TEST_CASE("of a node with its metadata in Khepri, the store's standstill is writ
     CHECK(summary.cut->attempts == 2);
 }
 
-TEST_CASE("the disk that a node uses too is not filled up") {
-    const auto& node = sample_directory();
-    const auto device = posix_file_system().space(node).device;
-    const auto free = posix_file_system().space(node).available;
-    const std::vector<CaptureRoot> shared{{"data", node}};
-    const std::vector<CaptureRoot> elsewhere{{"data", "/proc"}};
-    REQUIRE(posix_file_system().space("/proc").device != device);
-    constexpr std::uint64_t leeway = std::uint64_t{1} << 30;
-
-    SpaceGuard(posix_file_system(), node, elsewhere, free).check();
-    SpaceGuard(posix_file_system(), node, elsewhere, 0).check(1);
-    CHECK_THROWS_WITH(SpaceGuard(posix_file_system(), node, elsewhere, 0).check(free + leeway),
-                      Catch::Contains("not enough space") && Catch::Contains("are needed"));
-    CHECK_THROWS_WITH(SpaceGuard(posix_file_system(), node, shared, free).check(),
-                      Catch::Contains("remain free for the node"));
-    CHECK_THROWS_WITH(SpaceGuard(posix_file_system(), node, shared, 0).check(free),
-                      Catch::Contains("remain free for the node"));
-}
-
 TEST_CASE("directories elsewhere have their own place in the image") {
     harness::TempDir quorum;
     std::filesystem::create_directories(quorum / "n");

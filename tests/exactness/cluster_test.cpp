@@ -63,7 +63,8 @@ Standstill standstill_of(const json& summary, Time backup_began) {
         ended = std::max(ended, part.at("ended_us").get<std::int64_t>());
     }
     return {*instant + std::chrono::microseconds(began),
-            *instant + std::chrono::microseconds(ended), backup_began};
+            *instant + std::chrono::microseconds(ended), backup_began,
+            summary.at("coverage").at("dead_letters_validated")};
 }
 
 std::vector<tools::Image> restore(const Cluster& cluster, const std::string& backup,

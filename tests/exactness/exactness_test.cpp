@@ -61,7 +61,8 @@ tools::Image restore(const fs::path& repository, const std::string& backup, cons
 Standstill standstill_of(const hot_backup::Summary& summary) {
     REQUIRE(summary.cut);
     // The instant lies within the pause.
-    return {summary.instant, summary.instant + std::chrono::microseconds(summary.cut->pause_us)};
+    return {summary.instant, summary.instant + std::chrono::microseconds(summary.cut->pause_us),
+            Time::min(), summary.coverage.value().dead_letters_validated};
 }
 
 // How many files the backup took over from the one before, without reading them.

@@ -83,7 +83,7 @@ public:
             if (has(pipeline.from, id) || has(pipeline.to, id)) {
                 continue;
             }
-            if (is_late) {
+            if (is_late && !standstill_.dead_letters_validated) {
                 ++verdict_.missed_dead_letters[pipeline.from];
             } else {
                 report(Fault::neither, pipeline.from, id);

@@ -8,7 +8,8 @@
 // - a message that is owed at the entry of a pipeline is in the first queue or in the second,
 // unless
 //   its acknowledgement was sent for the second one until `end`; or it is in *neither*. The one
-//   exception is an at-most-once dead letter that reached its target after the backup began;
+//   exception is an at-most-once dead letter that reached its target after the backup began,
+//   unless the backup claims to have validated its dead letters;
 // - a message whose publishing began after `end` is not there; it would be from the *future*;
 // - a message that was seen to be removed before the backup began is not there; it would be *back*.
 //   So would one in an unobserved queue that was acknowledged long before `begin`;
@@ -34,6 +35,7 @@ struct Standstill {
     Time begin;
     Time end;
     Time backup_began = Time::min();  // the default is for an image that nothing was flushed for
+    bool dead_letters_validated = false;
 };
 
 bool is_owed(const Record& record, const Standstill& standstill);

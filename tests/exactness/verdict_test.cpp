@@ -117,16 +117,17 @@ TEST_CASE("without confirms, what a queue had processed when the backup began co
     CHECK(judge(ledger, {}, {{first, {1, 3}}}, backup).count(Fault::back) == 1);
 }
 
-TEST_CASE("only an at-most-once dead letter during the backup may be in neither queue") {
-    const auto judge_missing = [](int moved, bool at_most_once) {
+TEST_CASE("only an at-most-once dead letter during an unvalidated backup may be in neither queue") {
+    const auto judge_missing = [](int moved, bool at_most_once, bool validated = false) {
         return judge({{first, {{1, {true, at(1), {}, at(moved), at(2), at(moved + 1)}}}},
                       {second, {{1, {true, at(moved), {}, {}, at(moved + 1)}}}}},
-                     {{first, second, at_most_once}}, {}, {at(100), at(110), at(50)});
+                     {{first, second, at_most_once}}, {}, {at(100), at(110), at(50), validated});
     };
     const Verdict during = judge_missing(60, true);
     CHECK(during.exact());
     CHECK(during.late_dead_letters == 1);
     CHECK(during.missed_dead_letters.at(first) == 1);
+    CHECK(judge_missing(60, true, true).count(Fault::neither) == 1);
     CHECK(judge_missing(60, false).count(Fault::neither) == 1);
     CHECK(judge_missing(40, true).count(Fault::neither) == 1);
     CHECK(judge_missing(120, true).count(Fault::neither) == 1);

@@ -68,6 +68,11 @@ TEST_CASE("without the flush, show, a restore and the drill report the shortfall
     CHECK(difference.at("name") == "orders");
     CHECK(difference.at("expected") == 6);
 
+    // The plugin flushes a queue again only after it has changed.
+    AmqpClient client(scene.broker.amqp_port());
+    client.disable_confirms();
+    client.send("", "orders", body_of(8));
+    await_messages(scene.broker, "orders", 7);
     scene.create();
     CHECK_FALSE(scene.shown("orders").contains("shortfall"));
 }
@@ -139,7 +144,7 @@ TEST_CASE("a quorum queue's own count is recorded") {
     CHECK(scene.recorded("quorum").expected > 0U);
 }
 
-TEST_CASE("messages that are dead-lettered between the flush and the pause are counted") {
+TEST_CASE("messages that are dead-lettered between the flush and the pause are in their target") {
     if (tested_version() < hot_backup::RabbitmqVersion{3, 10, 0}) {
         skip("RabbitMQ counts dead letters from 3.10");
     }
@@ -168,10 +173,10 @@ TEST_CASE("messages that are dead-lettered between the flush and the pause are c
     reject_one(2);
     scene.broker.eval("gate ! go.");
     const auto summary = created.get();
-    // A further attempt has flushed it.
-    CHECK(summary.at("coverage").at("dead_letters_at_risk") ==
-          (summary.at("cut").at("attempts") == 1 ? 1 : 0));
-    CHECK_FALSE(scene.backed_up("dead").empty());
+    CHECK(summary.at("coverage").at("dead_letters_at_risk") == 0);
+    CHECK(summary.at("coverage").at("dead_letters_validated") == true);
+    CHECK(scene.backed_up("dead").size() == 2);
+    CHECK(scene.backed_up("source").size() == 2);
 }
 
 }  // namespace flush_cases

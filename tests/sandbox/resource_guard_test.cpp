@@ -1,6 +1,9 @@
 #include "sidecar/sandbox/resource_guard.hpp"
 
+#include "sidecar/base/oom_score.hpp"
 #include "sidecar/sandbox/available_memory.hpp"
+#include "sidecar/sandbox/scratch_directory.hpp"
+#include "sidecar/storage/disk_guard.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <catch2/catch.hpp>
@@ -38,15 +41,31 @@ TEST_CASE("available memory is the least that the machine and each cgroup have l
 
 TEST_CASE("a sandbox that does not fit beside the running node is refused") {
     const harness::TempDir disk;
-    const auto half = posix_file_system().space(disk.path()).available / 2;
-    const auto node =
-        parse_node_limits(std::to_string(half) + "\n0\n" + disk.path().string()).value();
-    CHECK_NOTHROW(ResourceGuard(disk.path(), 1000, 1, {node}).check());
-    CHECK_THROWS_WITH(ResourceGuard(disk.path(), half + half / 2, 1, {node}),
-                      Contains("disk_free_limit"));
-    CHECK_THROWS_WITH(ResourceGuard(disk.path(), 0, 1'000'000, {}), Contains("not enough memory"));
-    // A node on another disk.
-    CHECK_NOTHROW(ResourceGuard(disk.path(), 0, 1, {{2 * half + 1000, 0, {"/proc"}}}).check());
+    disk_guard().protect({posix_file_system().space(disk.path()).total - 1, 0, {disk.path()}});
+    CHECK_THROWS_WITH(ScratchDirectory(disk.path(), 1000), Contains("disk_free_limit"));
+    CHECK_THROWS_WITH(ResourceGuard(disk.path(), 0, 1).check(), Contains("disk_free_limit"));
+    disk_guard().protect({});
+    CHECK_NOTHROW(ResourceGuard(disk.path(), 1000, 1).check());
+    CHECK_THROWS_WITH(ResourceGuard(disk.path(), 0, 1'000'000), Contains("not enough memory"));
+}
+
+TEST_CASE("a process asks to be the OOM victim only where the broker would survive that") {
+    const harness::TempDir root;
+    std::filesystem::create_directories(root / "proc/self");
+    std::filesystem::create_directories(root / "sys/fs/cgroup/pod/container");
+    const auto dies_alone_in = [&](const std::string& group) {
+        harness::write_file(root / "proc/self/cgroup", "0::" + group + '\n');
+        return dies_alone(root.path());
+    };
+    CHECK(dies_alone_in("/pod/container"));
+    CHECK_FALSE(dies_alone_in("/system.slice/rabbitmq-server.service"));
+    ::setenv("HOT_BACKUP_OOM_POLICY", "continue", 1);
+    CHECK(dies_alone_in("/system.slice/rabbitmq-server.service"));
+    ::unsetenv("HOT_BACKUP_OOM_POLICY");
+    harness::write_file(root / "sys/fs/cgroup/pod/memory.oom.group", "1\n");
+    CHECK_FALSE(dies_alone_in("/pod/container"));
+    harness::write_file(root / "sys/fs/cgroup/memory.oom.group", "1\n");
+    CHECK_FALSE(dies_alone_in("/"));
 }
 
 }  // namespace resource_guard_cases

@@ -211,8 +211,7 @@ private:
             output_.progress("boot " + printable(node_.node), 0, 0);
         };
         revived.emplace(node_, checked_, version, arguments_.salvage,
-                        sandbox_options(arguments_.sandbox, version, {node_.node}, arguments_.node),
-                        callbacks);
+                        sandbox_options(arguments_.sandbox, version), callbacks);
     }
 
     // `bootable`: a backup that was made before, which has the definitions.

@@ -67,7 +67,7 @@ Renaming proven_renaming(const Repository& repository, const std::string& id,
     const std::vector repositories{repository};
     const auto backup = find_backup_set(repositories, id);
     throw_if_hopeless(backup, repository, arguments);
-    auto options = sandbox_options(arguments.sandbox, backup, arguments.target.node());
+    auto options = sandbox_options(arguments.sandbox, backup);
     options.crash_recovery = arguments.crash_recovery;
     const auto& old_name = backup.nodes.front().summary.node;
     options.renaming = renaming(old_name, arguments.as_node, options, throw_if_interrupted);

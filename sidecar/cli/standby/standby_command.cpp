@@ -179,7 +179,7 @@ void restore_delayed_of_promotion(const PromotionSource& source, const StandbySt
         return read_origin(source.repositories.front(), source.backup);
     };
     environment.boot = [&](const BackupSet& backup, const Poll& poll) {
-        return boot_backup(backup, {}, output, poll, arguments.node);
+        return boot_backup(backup, {}, output, poll);
     };
     RestoreRequest request;
     request.scope.selection.all = true;

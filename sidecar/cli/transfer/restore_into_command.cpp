@@ -260,7 +260,7 @@ ExitCode restore_into_command(const RestoreArguments& arguments, Output& output)
         return choose_period(repository, limits, arguments.backup.source, destination, output);
     };
     environment.boot = [&](const BackupSet& backup, const Poll& poll) {
-        return boot_backup(backup, arguments.sandbox, output, poll, arguments.target.node());
+        return boot_backup(backup, arguments.sandbox, output, poll);
     };
 
     RestorePrinter printer(request, output);

@@ -30,12 +30,10 @@ std::unique_ptr<TransferTarget> connect_to_target(const TargetArguments& target)
 }
 
 std::unique_ptr<BootedBackup> boot_backup(const BackupSet& backup, const SandboxArguments& sandbox,
-                                          Output& output, const Poll& poll,
-                                          const NodeArguments& live_node) {
+                                          Output& output, const Poll& poll) {
     auto callbacks = boot_callbacks(backup, output);
     callbacks.interrupt = poll;
-    return std::make_unique<BootedBackup>(backup, sandbox_options(sandbox, backup, live_node),
-                                          callbacks);
+    return std::make_unique<BootedBackup>(backup, sandbox_options(sandbox, backup), callbacks);
 }
 
 QueueName find_queue(BackupQueues& files, const std::string& name,

@@ -16,8 +16,7 @@ std::unique_ptr<TransferTarget> connect_to_target(const TargetArguments& target)
 
 // Prints the progress. Errors as of sandbox_options() and BootedBackup.
 std::unique_ptr<BootedBackup> boot_backup(const BackupSet& backup, const SandboxArguments& sandbox,
-                                          Output& output, const Poll& poll,
-                                          const NodeArguments& live_node = {});
+                                          Output& output, const Poll& poll);
 
 // The one queue that VHOST/NAME means. Errors as of choose_queue().
 QueueName find_queue(BackupQueues& files, const std::string& name,

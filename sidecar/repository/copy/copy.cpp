@@ -10,6 +10,7 @@
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/pack_damage.hpp"
 #include "sidecar/repository/write/publication.hpp"
+#include "sidecar/storage/disk_guard.hpp"
 #include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
@@ -388,7 +389,9 @@ std::uint64_t BackupCopy::copy_packs(const std::string& manifest_id, ManifestRea
             total += piece.done ? 0 : piece.size;
         }
     }
-    require_room(total);
+    disk_guard().require(target_.file_system(), target_.directory(), total,
+                         "for the copy in " + target_.directory().string(),
+                         "Free space there, for example with `prune`.");
     std::uint64_t done = 0;
     const auto advance = [&](std::uint64_t bytes) {
         done += bytes;
@@ -465,17 +468,6 @@ bool BackupCopy::mark_what_is_there(const std::string& manifest_id, const std::s
         }
     }
     return one_history;
-}
-
-void BackupCopy::require_room(std::uint64_t bytes) const {
-    const auto space = target_.file_system().space(target_.directory());
-    if (bytes > space.available) {
-        throw Error(ErrorCode::failed,
-                    "not enough space in " + target_.directory().string() + ": the copy needs " +
-                        megabytes(bytes) + " more, but only " + megabytes(space.available) +
-                        " are free",
-                    "Free space there, for example with `prune`.");
-    }
 }
 
 std::unique_ptr<NewFile> BackupCopy::stage(const ManifestReader& manifest) const {

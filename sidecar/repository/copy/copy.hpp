@@ -82,7 +82,6 @@ private:
     void distrust_damaged(PiecesByPack& packs);
     void copy_pack(PackEditor& editor, const std::string& pack, std::vector<Piece> pieces,
                    const std::function<void(std::uint64_t)>& advance);
-    void require_room(std::uint64_t bytes) const;
     void give_up() const noexcept;
     std::unique_ptr<NewFile> stage(const ManifestReader& manifest) const;
     void copy_annotations(const std::string& backup_id) const;

@@ -32,6 +32,7 @@ void Coverage::add(const Coverage& other) {
     unflushed_queues += other.unflushed_queues;
     uncounted_queues += other.uncounted_queues;
     dead_letters_at_risk += other.dead_letters_at_risk;
+    dead_letters_validated &= other.dead_letters_validated;
 }
 
 }  // namespace hot_backup

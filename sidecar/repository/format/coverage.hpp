@@ -26,6 +26,7 @@ struct Coverage {
     std::uint64_t uncounted_queues = 0;
     // Dead-lettered at most once between the flush and the pause: each may be in neither queue.
     std::uint64_t dead_letters_at_risk = 0;
+    bool dead_letters_validated = false;  // the pause has proven that there are none
 
     void add_omitted(const TransientBacklog& queue);
     // Adds another node of the same cluster backup.

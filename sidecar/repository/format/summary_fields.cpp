@@ -54,7 +54,8 @@ OrderedJson to_json(const Coverage& coverage) {
             {"largest_omitted", largest},
             {"unflushed_queues", coverage.unflushed_queues},
             {"uncounted_queues", coverage.uncounted_queues},
-            {"dead_letters_at_risk", coverage.dead_letters_at_risk}};
+            {"dead_letters_at_risk", coverage.dead_letters_at_risk},
+            {"dead_letters_validated", coverage.dead_letters_validated}};
 }
 
 OrderedJson to_json(const LogGap& gap) {
@@ -157,6 +158,8 @@ Coverage read_coverage(const Fields& fields) {
     coverage.unflushed_queues = fields.number("unflushed_queues");
     coverage.uncounted_queues = fields.number("uncounted_queues");
     coverage.dead_letters_at_risk = fields.number("dead_letters_at_risk");
+    coverage.dead_letters_validated =
+        fields.has("dead_letters_validated") && fields.boolean("dead_letters_validated");
     return coverage;
 }
 

@@ -5,6 +5,7 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/base/random_uuid.hpp"
+#include "sidecar/storage/disk_guard.hpp"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -69,12 +70,21 @@ StoredObject value_entry(const std::string& key, std::uint64_t size) {
     return {key, size, "value", {}};
 }
 
+bool leaves_room_for_nodes(const Path& directory, std::uint64_t bytes) {
+    try {
+        return !disk_guard().shortage(posix_file_system(), directory, bytes);
+    } catch (const Error&) {
+        return false;  // the cache was deleted
+    }
+}
+
 }  // namespace
 
 ObjectCache::ObjectCache(const std::filesystem::path& directory, std::string location,
                          const ObjectCacheLimits& limits)
     : location_(std::move(location)),
       limits_(limits),
+      path_(directory),
       directory_(open_cache_directory(directory)) {}
 
 bool ObjectCache::accepts(const StoredObject& object) const {
@@ -173,7 +183,8 @@ void ObjectCache::put_value(const std::string& key, std::string_view bytes) {
 bool ObjectCache::make_room(std::uint64_t bytes) {
     struct statvfs space {};
     if (::fstatvfs(directory_.number(), &space) != 0 ||
-        std::uint64_t{space.f_bavail} * space.f_frsize < limits_.free_bytes + bytes) {
+        std::uint64_t{space.f_bavail} * space.f_frsize < limits_.free_bytes + bytes ||
+        !leaves_room_for_nodes(path_, bytes)) {
         return false;
     }
     const std::lock_guard lock(mutex_);

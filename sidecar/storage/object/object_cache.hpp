@@ -57,6 +57,7 @@ private:
 
     const std::string location_;
     const ObjectCacheLimits limits_;
+    const std::filesystem::path path_;
     const Descriptor directory_;  // not open: there is no cache
     std::mutex mutex_;
     std::uint64_t allowance_ = 0;  // bytes that may be added before the directory is measured again

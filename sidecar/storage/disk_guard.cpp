@@ -1,0 +1,88 @@
+#include "sidecar/storage/disk_guard.hpp"
+
+#include "sidecar/base/text.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+namespace hot_backup {
+
+void DiskGuard::protect(NodeLimits node) {
+    const std::lock_guard lock(mutex_);
+    inquiry_ = {};
+    nodes_ = {std::move(node)};
+}
+
+void DiskGuard::inquire_by(Inquiry inquiry) {
+    const std::lock_guard lock(mutex_);
+    inquiry_ = std::move(inquiry);
+}
+
+void DiskGuard::name_node(const std::string& node) {
+    const std::lock_guard lock(mutex_);
+    if (!node.empty() && named_.insert(node).second) {
+        unasked_.push_back(node);
+    }
+}
+
+std::vector<NodeLimits> DiskGuard::nodes() {
+    const std::lock_guard lock(mutex_);
+    for (const auto& name : std::exchange(unasked_, {})) {
+        if (auto node = inquiry_ ? inquiry_(name) : std::nullopt) {
+            nodes_.push_back(std::move(*node));
+        }
+    }
+    return nodes_;
+}
+
+std::optional<std::string> DiskGuard::shortage(FileSystem& file_system, const Path& path,
+                                               std::uint64_t bytes) {
+    const auto space = file_system.space(path);
+    const auto left = space.available - std::min(space.available, bytes);
+    std::uint64_t reserve = 0;
+    for (const auto& node : space.total > 0 ? nodes() : std::vector<NodeLimits>()) {
+        if (left < largest_disk_reserve(node)) {
+            reserve = std::max(reserve, disk_reserve(node, path).bytes);
+        }
+    }
+    if (space.available >= bytes && left >= reserve) {
+        return std::nullopt;
+    }
+    return megabytes(space.available) + " are free" +
+           (bytes > 0 ? ", " + megabytes(bytes) + " are needed" : "") +
+           (reserve > 0 ? ", and " + megabytes(reserve) +
+                              " must remain free for the running node, which uses the same disk "
+                              "(disk_free_limit and write-ahead logs)"
+                        : "");
+}
+
+void DiskGuard::require(FileSystem& file_system, const Path& path, std::uint64_t bytes,
+                        const std::string& purpose, const std::string& hint) {
+    if (const auto reason = shortage(file_system, path, bytes)) {
+        throw SystemError(ENOSPC,
+                          Error(ErrorCode::failed,
+                                "there is not enough space " + purpose + ": " + *reason, hint));
+    }
+}
+
+void DiskGuard::before_write(const Path& file, std::uint64_t bytes) {
+    constexpr std::uint64_t bytes_between_checks = std::uint64_t{4} << 20U;
+    if ((unchecked_bytes_ += bytes) < bytes_between_checks) {
+        return;
+    }
+    unchecked_bytes_ = 0;
+    // An open file may have lost its name, and its directory may have been renamed.
+    const auto directory = std::filesystem::absolute(file).parent_path();
+    if (!nodes().empty() && posix_file_system().status(directory)) {
+        require(posix_file_system(), directory, bytes, "to write " + file.string(),
+                "Free space on this disk, or choose a location on another one.");
+    }
+}
+
+DiskGuard& disk_guard() {
+    static DiskGuard guard;
+    return guard;
+}
+
+}  // namespace hot_backup
