@@ -10,6 +10,7 @@ add_executable(bench
     changes.cpp
     cluster.cpp
     copies.cpp
+    dead_letters.cpp
     encryption.cpp
     flush.cpp
     full.cpp
@@ -29,6 +30,6 @@ add_executable(bench
     transfer.cpp
     main.cpp)
 target_link_libraries(bench
-    PRIVATE bench_support backup_test_support repository_test_support transfer_support CLI11::CLI11)
+    PRIVATE bench_support backup_test_support repository_test_support retry_loop transfer_support CLI11::CLI11)
 set_target_properties(bench PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 add_dependencies(bench rabbitmq-hot-backup hot_backup_plugin)

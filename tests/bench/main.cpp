@@ -13,6 +13,7 @@ namespace changes_bench { Command command; }
 namespace cluster_bench { Command command; }
 namespace copies_bench { Command command; }
 namespace encryption_bench { Command command; }
+namespace dead_letters_bench { Command command; }
 namespace flush_bench { Command command; }
 namespace full_bench { Command command; }
 namespace increments_bench { Command command; }
@@ -32,25 +33,16 @@ namespace transfer_bench { Command command; }
 
 int main(int argc, char** argv) {
     const std::map<std::string_view, Command*> commands{
-        {"backups", backups_bench::command},
-        {"changes", changes_bench::command},
-        {"cluster", cluster_bench::command},
-        {"copies", copies_bench::command},
-        {"encryption", encryption_bench::command},
-        {"flush", flush_bench::command},
-        {"full", full_bench::command},
-        {"increments", increments_bench::command},
-        {"indexes", indexes_bench::command},
-        {"latency", latency_bench::command},
-        {"message_log", message_log_bench::command},
-        {"metadata", metadata_bench::command},
-        {"page", page_bench::command},
-        {"pause", pause_bench::command},
-        {"plan", plan_bench::command},
-        {"readers", readers_bench::command},
-        {"standby", standby_bench::command},
-        {"start", start_bench::command},
-        {"store", store_bench::command},
+        {"backups", backups_bench::command},       {"changes", changes_bench::command},
+        {"cluster", cluster_bench::command},       {"copies", copies_bench::command},
+        {"encryption", encryption_bench::command}, {"dead-letters", dead_letters_bench::command},
+        {"flush", flush_bench::command},           {"full", full_bench::command},
+        {"increments", increments_bench::command}, {"indexes", indexes_bench::command},
+        {"latency", latency_bench::command},       {"message_log", message_log_bench::command},
+        {"metadata", metadata_bench::command},     {"page", page_bench::command},
+        {"pause", pause_bench::command},           {"plan", plan_bench::command},
+        {"readers", readers_bench::command},       {"standby", standby_bench::command},
+        {"start", start_bench::command},           {"store", store_bench::command},
         {"transfer", transfer_bench::command},
     };
     const auto found = commands.find(argc > 1 ? argv[1] : "");

@@ -202,6 +202,15 @@ void Broker::start() {
     }
 }
 
+void Broker::upgrade(const std::string& release) {
+    stop();
+    const auto found = find_release(release);
+    home_ = found.home;
+    version_ = rabbitmq_version(home_);
+    options_.environment["PATH"] = found.path;
+    start();
+}
+
 void Broker::await() {
     try {
         wait_until_serving();

@@ -72,6 +72,8 @@ public:
     void power_off();
     // After stop() or kill9(): on the same data, ports and name.
     void start();
+    // Restarts a broker that has BrokerOptions::release on another one.
+    void upgrade(const std::string& release);
     // Returns once it serves. Throws Error with the end of its log when it does not.
     void await();
 

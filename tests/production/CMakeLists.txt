@@ -1,0 +1,13 @@
+# The promises of docs/production.md, on real brokers.
+add_library(retry_loop STATIC retry_loop.cpp)
+target_link_libraries(retry_loop PUBLIC test_harness)
+
+foreach(name dead_letters disk internals resources upgrade)
+    add_hot_backup_test(production.${name}
+        LABEL integration
+        TIMEOUT 1800
+        SOURCES ${name}_test.cpp
+        LIBRARIES integration_support retry_loop)
+endforeach()
+suites_need(root production.disk production.upgrade)
+suites_cover("^plugin/src/.*dead_letter" production.dead_letters)
