@@ -12,9 +12,10 @@
 -define(AHEAD, 1000000).
 
 all_meet_at_one_moment_by_their_own_clocks_test() ->
+    Before = rabbit_hot_backup_overlap:now_us(),
     {ok, #{a := A, b := B}} = appoint(?ID, a, armed(), next(new(plain))),
     ?assertEqual(?AHEAD, maps:get(at, B) - maps:get(at, A)),
-    ?assert(maps:get(at, A) > rabbit_hot_backup_overlap:now_us()),
+    ?assert(maps:get(at, A) >= Before + 10000),
     ?assertMatch(#{attempt := {?ID, 1}, max_pause := 250000, window := 25000}, A),
     %% Each waits for all others.
     [Other] = maps:get(peers, A),

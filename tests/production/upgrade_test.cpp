@@ -132,18 +132,18 @@ hot_backup.hook.after = /bin/true
         for (const auto& type : queue_types()) {
             client.declare_queue(
                 prefix + type,
-                {.arguments = {{"x-queue-type", {type}}, {"x-max-length-bytes", {1'000'000}}}});
+                {.arguments = {{"x-queue-type", {type}}, {"x-max-length-bytes", {100'000'000}}}});
         }
-        const auto publish = [&] {
+        const auto publish = [&](std::size_t size = 10'000) {
             AmqpClient unconfirmed(leader.amqp_port());
             unconfirmed.disable_confirms();
             for (const auto& type : queue_types()) {
                 unconfirmed.send("", prefix + type, "transient", {.persistent = false});
-                client.publish("", prefix + type, hot_backup::random_bytes(100'000));
+                client.publish("", prefix + type, hot_backup::random_bytes(size));
             }
         };
         publish();
-        disk_.leave_free(500 * megabyte);
+        disk_.leave_free((is_soak() ? 900 : 500) * megabyte);
         for (const auto& node : nodes_) {
             node.eval(
                 "vm_memory_monitor:set_vm_memory_high_watermark({absolute, "
@@ -159,7 +159,7 @@ hot_backup.hook.after = /bin/true
             run_read_only_commands(prefix, other);
         }
         if (with_plugin_ && &leader == &nodes_.back()) {
-            fill_disk(publish);
+            fill_disk([&] { publish(100'000); });
         }
         CHECK(processes() == before);
         loop.finish();
@@ -201,7 +201,6 @@ hot_backup.hook.after = /bin/true
                                         {"definitions", "latest"},
                                         {"verify", "latest"},
                                         {"status"},
-                                        {"search", "transient"},
                                         {"archive", "latest", "--output", "/dev/null"},
                                         {"prune", "--keep-last", "1", "--dry-run"}};
         for (const auto& type : queue_types()) {
@@ -219,6 +218,7 @@ hot_backup.hook.after = /bin/true
             CHECK(result.exit_code == 0);
         }
         // Their exit statuses depend on the backups that failed while a node was down.
+        CHECK_THAT(run({"search", "transient"}, node).output, Catch::Contains(prefix));
         CHECK_THAT(run({"check"}, node).output, Catch::Contains("is running"));
         CHECK_THAT(
             run({"messages", "--since", "10 minutes ago", "--queue", prefix + "classic"}, node)

@@ -91,10 +91,10 @@ appoint(Id, Here, Armed, #attempts{number = Number, lead = Lead} = Attempts) ->
         [Node | _] ->
             {unknown, Node};
         [] ->
+            Validation = rabbit_hot_backup_dead_letters:agree(maps:values(Armed)),
             Ahead = max(Lead, 3 * round_trip(Armed)),
             At = rabbit_hot_backup_overlap:now_us() + Ahead,
             Window = window(Armed, Attempts),
-            Validation = rabbit_hot_backup_dead_letters:agree(maps:values(Armed)),
             Of = fun(Node, #{max_pause := MaxPause, holder := Holder}) ->
                          Validation#{
                            at => there(At, Node, Here, Bounds), window => Window,

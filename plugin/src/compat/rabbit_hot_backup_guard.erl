@@ -17,7 +17,7 @@
 protect(Fun, Default) ->
     try Fun() catch _:_ -> Default end.
 
--spec ping(pid() | {atom(), node()}, timeout()) -> ok.
+-spec ping(pid(), timeout()) -> ok.
 %% A system message, which every OTP process accepts.
 ping(Server, Timeout) ->
     {ok, _} = sys:statistics(Server, get, Timeout),
@@ -128,8 +128,8 @@ quorum_barrier(Server, logged, Timeout) ->
 
 -spec await_retention(node(), timeout()) -> ok.
 %% In 4.3 stream retention works in batches, and may answer a call before the rest of its batch, so
-%% only a second answer proves that the queued work is done.
+%% only a second answer proves that the queued work is done. An unknown release might exit on the call.
 await_retention(Node, Timeout) ->
     _ = [gen_server:call({osiris_retention, Node}, barrier, Timeout)
          || rabbit_hot_backup_features:is_supported_release(Node), _ <- [first, second]],
-    ping({osiris_retention, Node}, Timeout).
+    ok.

@@ -63,16 +63,18 @@ export(Name, Write, Sink) ->
     end.
 
 -spec could_raise_alarm(pid()) -> boolean().
-%% A call can make the queue collect garbage, which copies its heap. Without headroom the alarm is
-%% already set, as when an operator has blocked the publishers for a final backup.
+%% A queue that wakes up collects garbage, which takes up to four times its heap. Without headroom the
+%% alarm is already set, as when an operator has blocked the publishers for a final backup.
 could_raise_alarm(Queue) ->
     {memory, Heap} = process_info(Queue, memory),
     Headroom = rabbit_hot_backup_compat:memory_headroom(),
-    0 < Headroom andalso Headroom < Heap + ?BUFFER_BYTES andalso
-        begin
-            {#{messages := All, persistent := Persistent}, _} = rabbit_hot_backup_classic_compat:count(Queue, ?TIMEOUT),
-            All > Persistent
-        end.
+    0 < Headroom andalso Headroom < 4 * Heap + ?BUFFER_BYTES
+        andalso (rabbit_hot_backup_classic_compat:is_hibernating(Queue) orelse has_transient(Queue)).
+
+-spec has_transient(pid()) -> boolean().
+has_transient(Queue) ->
+    {#{messages := All, persistent := Persistent}, _} = rabbit_hot_backup_classic_compat:count(Queue, ?TIMEOUT),
+    All > Persistent.
 
 -spec lanes(pid(), pos_integer(), [rabbit_hot_backup_classic_compat:lane()], write(Sink), Sink) -> Sink.
 lanes(_, _, [], Write, Sink) ->
