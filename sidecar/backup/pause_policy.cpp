@@ -12,6 +12,7 @@ constexpr std::chrono::milliseconds usual_pause_limit{250};
 constexpr std::chrono::milliseconds most_unsettled_pauses{250};
 constexpr std::chrono::seconds most_unsettled_time{4};
 constexpr std::chrono::seconds longest_validation{15};
+constexpr unsigned most_unsettled_attempts = 50;
 
 }  // namespace
 
@@ -34,7 +35,8 @@ DeadLetterMode PausePolicy::dead_letter_mode(Clock::time_point now) const {
     const bool is_affordable =
         budget_ == nullptr || (budget_->pauses.left(now) > 2 * usual_pause_limit &&
                                budget_->validation.left(now) > Clock::duration::zero());
-    const bool is_patient = unsettled_pauses_ < most_unsettled_pauses &&
+    const bool is_patient = unsettled_attempts_ < most_unsettled_attempts &&
+                            unsettled_pauses_ < most_unsettled_pauses &&
                             unsettled_time_ < most_unsettled_time &&
                             now - first_unsettled_.value_or(now) < longest_validation;
     return is_affordable && is_patient ? DeadLetterMode::insist : DeadLetterMode::report;
@@ -45,6 +47,7 @@ void PausePolicy::record(const Stop& stop, Clock::time_point begin, Clock::time_
     const bool is_unsettled = stop.outcome == Stop::Outcome::unsettled;
     was_late_ |= stop.outcome == Stop::Outcome::late && pause >= usual_pause_limit / 2;
     if (is_unsettled) {
+        ++unsettled_attempts_;
         unsettled_pauses_ += pause;
         unsettled_time_ += end - begin;
         first_unsettled_ = first_unsettled_.value_or(begin);

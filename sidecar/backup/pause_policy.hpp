@@ -30,6 +30,7 @@ private:
     PauseBudget* budget_;
     bool was_late_ = false;
     // Of the attempts that were discarded for dead letters.
+    unsigned unsettled_attempts_ = 0;
     Clock::duration unsettled_time_{};
     Clock::duration unsettled_pauses_{};
     std::optional<Clock::time_point> first_unsettled_;

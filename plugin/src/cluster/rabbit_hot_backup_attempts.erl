@@ -209,7 +209,7 @@ most(apart) -> 10;
 most(silent) -> 5;
 most(leaderless) -> 20;
 %% The programs stop insisting long before.
-most(unsettled) -> 10000.
+most(unsettled) -> 1000.
 
 -spec pause(miss(), pos_integer()) -> pos_integer().
 pause(unsettled, _) -> 1;

@@ -473,7 +473,8 @@ missed(Miss, {Node, _} = Slowest, #cluster{attempts = Attempts} = Data) ->
     ok = tell_all({verdict, Number, rabbit_hot_backup_attempts:verdict(Miss)}, Data),
     case rabbit_hot_backup_attempts:missed(Miss, Slowest, Attempts) of
         {again, Pause, Next} ->
-            rabbit_hot_backup_compat:log(info, "attempt ~b to pause the cluster failed: ~ts (~ts)",
+            rabbit_hot_backup_compat:log(case Miss of unsettled -> debug; _ -> info end,
+                                         "attempt ~b to pause the cluster failed: ~ts (~ts)",
                                          [Number, Miss, Node]),
             {next_state, copying,
              Data#cluster{attempts = Next, armed = #{},

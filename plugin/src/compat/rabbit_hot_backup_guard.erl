@@ -13,7 +13,7 @@
 -type ra_server() :: {atom(), node()}.
 
 -spec protect(fun(() -> Result), Default) -> Result | Default.
-%% For code that RabbitMQ calls. The exception is dropped: it could contain the process's whole state.
+%% For code that must not fail its caller. The exception is dropped: it could contain a whole state.
 protect(Fun, Default) ->
     try Fun() catch _:_ -> Default end.
 

@@ -12,10 +12,11 @@
           ok | {error, term()}.
 run(Flush, Timeout, HandOver) ->
     ok = rabbit_hot_backup_activity:forget_dead(),
-    Counters = rabbit_hot_backup_dead_letter_compat:counters(),
+    Counters = rabbit_hot_backup_guard:protect(fun rabbit_hot_backup_dead_letter_compat:counters/0, unknown),
     DeadLettered = #{dead_lettered => lists:sum([Classic + Quorum || {Classic, Quorum} <- [Counters]])},
     Queues = rabbit_hot_backup_queue_compat:local(),
-    Targets = rabbit_hot_backup_dead_letter_compat:targets([Queue || Flush, Counters =/= {0, 0}, Queue <- Queues]),
+    Sources = [Queue || Flush, Counters =/= {0, 0}, Queue <- Queues],
+    Targets = rabbit_hot_backup_guard:protect(fun() -> rabbit_hot_backup_dead_letter_compat:targets(Sources) end, []),
     Answers = [Answer || Group <- in_order(Queues, Targets), Answer <- survey(Group, Flush, Timeout)],
     Applied = [{Server, maps:get(arrivals, Known, -1)} || {#{server := {_, _} = Server, dead_letters := {_, _}}, Known} <- Answers],
     _ = Flush andalso rabbit_hot_backup_dead_letters:remember(Applied, Targets),

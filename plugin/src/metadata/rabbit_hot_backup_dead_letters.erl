@@ -41,7 +41,7 @@ new() ->
     ok.
 
 -spec remember(QuorumSources :: [{{atom(), node()}, Applied :: integer()}], [target()]) -> ok.
-%% From the flush. A source may be deleted before the pause, but its targets still count.
+%% From the flush; -1 if unknown. A source may be deleted before the pause, but its targets still count.
 remember(Sources, Targets) ->
     true = ets:insert(?MODULE, [{sources, Sources}, {targets, Targets}]),
     ok.
@@ -58,7 +58,9 @@ offer(Insist) ->
                     true = recall(sources) ++ [Server || {_, _, {_, _} = Server} <- recall(targets)] =:= []
                         orelse rabbit_hot_backup_compat:has(ra, key_metrics, 1),
                     {_, _} = Counters = ?COMPAT:counters(),
-                    #{worker => self(), insist => Insist, settled => Counters =:= recall(settled)}
+                    %% No further attempt helps a source without a leader.
+                    Leaderless = [Server || {Server, -1} <- recall(sources), ?COMPAT:log_position(Server) =:= unknown],
+                    #{worker => self(), insist => Insist andalso Leaderless =:= [], settled => Counters =:= recall(settled)}
             end,
     rabbit_hot_backup_guard:protect(Offer, none).
 
@@ -104,8 +106,15 @@ search(Workers, Insist) ->
                  || Theirs <- exchange(Targets, Search)],
         rounds(1, Search#search{sources = Sources, targets = Local, ends = Search#search.ends + now_ms() - Began})
     catch
-        _:_ -> _ = [Worker ! {?MODULE, self(), failed} || Worker <- Workers], busy
+        _:_ -> abandon(Search)
     end.
+
+-spec abandon(#search{}) -> busy.
+%% Ends the others' search too, and waits for them, so that the nodes can still pause together.
+abandon(#search{workers = Workers, began = Began}) ->
+    _ = [erlang:send(Worker, {Tag, self(), failed}, [noconnect]) || Worker <- Workers, Tag <- [?MODULE, abandoned]],
+    _ = [receive {abandoned, Worker, _} -> ok after time_left(Began + ?LIMIT) -> ok end || Worker <- Workers],
+    busy.
 
 -spec involved() -> {Sources :: [pid() | {atom(), node()}], [target()]}.
 involved() ->
