@@ -56,10 +56,6 @@ bool is_local_address(const std::string& address) {
     return AddressedSocket(address, 0, SOCK_DGRAM).apply(::bind) == 0;
 }
 
-bool has_route_to(const std::string& address) {
-    return AddressedSocket(address, 1, SOCK_DGRAM).apply(::connect) == 0;
-}
-
 int TcpSocket::connect(const Endpoint& endpoint, const Patience& patience) {
     std::optional<int> first_error;
     auto remaining = std::ssize(endpoint.addresses);

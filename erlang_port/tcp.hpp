@@ -42,7 +42,4 @@ private:
 // Whether the address belongs to this machine.
 bool is_local_address(const std::string& address);
 
-// Whether this machine has a route to the address. Sends nothing.
-bool has_route_to(const std::string& address);
-
 }  // namespace erlang

@@ -33,6 +33,7 @@ struct RestoreArguments {
     bool crash_recovery = false;
     bool beside_cluster = false;
     std::vector<std::string> assumed_down = {};
+    bool require_down = false;
 };
 ExitCode restore_command(const RestoreArguments& arguments, Output& output);
 ExitCode restore_into_command(const RestoreArguments& arguments, Output& output);

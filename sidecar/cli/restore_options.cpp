@@ -115,7 +115,8 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
         "node.");
     into->type_name("NODE|URL")->excludes("--target-dir")->excludes("--force");
     into->excludes("--salvage")->excludes("--owner")->excludes("--part");
-    into->excludes("--beside-cluster", "--assume-down", "--single-directory", "--crash-recovery");
+    into->excludes("--beside-cluster", "--assume-down", "--require-down", "--single-directory",
+                   "--crash-recovery");
     const auto with_into = [&](CLI::Option* option) { option->needs(into); };
     // The parser calls this before it checks which options need others.
     const auto select = [&arguments, &restore, into](std::vector<std::string>& selected) {
@@ -280,6 +281,11 @@ void bind_restore(CLI::App& command, RestoreArguments& arguments) {
     command.add_flag("--beside-cluster", arguments.beside_cluster,
                      "Restore even if other nodes of the cluster are running. A restored node "
                      "that joins them brings back old messages and loses new ones.");
+    command
+        .add_flag("--require-down", arguments.require_down,
+                  "Fail instead of warning if another node of the cluster is unreachable, and so "
+                  "may be running.")
+        ->excludes("--beside-cluster");
     auto* as_node = command.add_option("--as-node", arguments.as_node,
                                        "Rename a single-node broker, such as to rabbit@NEW. Runs "
                                        "a test restore under that name first.");

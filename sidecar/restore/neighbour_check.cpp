@@ -116,34 +116,26 @@ Names other_nodes(const Repository& repository, const std::string& cluster_backu
     return names;
 }
 
-std::string log_text(const std::string& node) {
-    return node + " to ";
-}
+constexpr std::string_view after_restored_node = " to ";
 
-std::optional<Timestamp> last_restore(const Repository& repository,
-                                      const std::string& cluster_backup,
-                                      const std::vector<NodeToRestore>& nodes) {
-    std::optional<Timestamp> last;
-    if (cluster_backup.empty()) {
-        return last;
-    }
-    for (const auto& event : read_later_log(repository, cluster_backup)) {
-        const auto is_of = [&](const NodeToRestore& node) {
-            return event.event == restored_event && event.text.starts_with(log_text(node.node));
-        };
-        if (std::ranges::any_of(nodes, is_of)) {
-            last = event.when;
+void add_logged_restores(NeighbourQuestion& question, const Repository& repository) {
+    for (const auto& event : read_later_log(repository, question.cluster_backup)) {
+        if (event.event != restored_event) {
+            continue;
+        }
+        const auto node = event.text.substr(0, event.text.find(after_restored_node));
+        question.logged_restores[node] = event.when;
+        if (std::ranges::count(question.restored, node) > 0) {
+            question.restored_before = event.when;
         }
     }
-    return last;
 }
 
 }  // namespace
 
 NeighbourCheck check_neighbours(const Repository& repository, const std::string& cluster_backup,
                                 const std::vector<NodeToRestore>& nodes,
-                                const NodeCredentials& credentials, bool beside_cluster,
-                                const std::vector<std::string>& assumed_down) {
+                                const NodeCredentials& credentials, const NeighbourRules& rules) {
     const auto others = other_nodes(repository, cluster_backup, nodes);
     if (others.empty()) {
         return {};
@@ -153,7 +145,9 @@ NeighbourCheck check_neighbours(const Repository& repository, const std::string&
         question.restored.push_back(node.node);
     }
     question.cluster_backup = cluster_backup;
-    question.restored_before = last_restore(repository, cluster_backup, nodes);
+    if (!cluster_backup.empty()) {
+        add_logged_restores(question, repository);
+    }
     question.lookup = host_lookup();
     question.interrupt = throw_if_interrupted;
     try {
@@ -166,13 +160,12 @@ NeighbourCheck check_neighbours(const Repository& repository, const std::string&
         question.no_cookie = error.what();
     }
     auto neighbours = ask_neighbours({others.begin(), others.end()}, question);
-    auto blocking =
-        beside_cluster ? std::vector<Neighbour>() : blocking_neighbours(neighbours, assumed_down);
+    auto blocking = blocking_neighbours(neighbours, rules);
     return {std::move(neighbours), std::move(blocking)};
 }
 
 LogEvent restore_event(const std::string& node, const std::string& target) {
-    return {now(), std::string(restored_event), log_text(node) + target};
+    return {now(), std::string(restored_event), node + std::string(after_restored_node) + target};
 }
 
 }  // namespace hot_backup

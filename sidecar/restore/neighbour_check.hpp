@@ -28,8 +28,7 @@ struct NeighbourCheck {
 // which they are parts; else empty.
 NeighbourCheck check_neighbours(const Repository& repository, const std::string& cluster_backup,
                                 const std::vector<NodeToRestore>& nodes,
-                                const NodeCredentials& credentials, bool beside_cluster,
-                                const std::vector<std::string>& assumed_down);
+                                const NodeCredentials& credentials, const NeighbourRules& rules);
 
 // The entry in a cluster backup's log from which the next check learns that `node` was restored.
 LogEvent restore_event(const std::string& node, const std::string& target);

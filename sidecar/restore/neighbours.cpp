@@ -102,15 +102,19 @@ private:
     erlang::NodeConnection connection_;
 };
 
+// Whether a neighbour's restore is recent, and these nodes have not taken part in it already.
+bool is_ongoing_restore(Timestamp restored, const NeighbourQuestion& question) {
+    return now() - restored < one_restore &&
+           (!question.restored_before || restored - *question.restored_before > one_restore);
+}
+
 // Whether it only waits for the nodes that are restored now, or has done nothing without them yet.
 bool is_of_the_same_restore(RunningNode& node, const NeighbourQuestion& question) {
     const auto origin = node.origin();
     if (question.cluster_backup.empty() || !origin || origin->backup != question.cluster_backup) {
         return false;
     }
-    return !node.serves() || (now() - origin->restored < one_restore &&
-                              (!question.restored_before ||
-                               origin->restored - *question.restored_before > one_restore));
+    return !node.serves() || is_ongoing_restore(origin->restored, question);
 }
 
 State state_of(const std::string& name, const NeighbourQuestion& question) {
@@ -158,16 +162,21 @@ Neighbour ask(const std::string& node, const NeighbourQuestion& question) {
         addresses = erlang::resolve_host(host, question.lookup);
         if (is_listed()) {
             auto neighbour = ask_itself(node, question);
-            // The node may have ended meanwhile. A busy epmd also names one that has just ended.
-            if (neighbour.state != State::unknown || is_listed()) {
+            if (neighbour.state != State::unknown) {
                 return neighbour;
+            }
+            // The node may have ended meanwhile. A busy epmd also names one that has just ended.
+            if (is_listed()) {
+                const auto logged = question.logged_restores.find(node);
+                const bool is_restored = logged != question.logged_restores.end() &&
+                                         is_ongoing_restore(logged->second, question);
+                return {node, is_restored ? State::restored : State::unknown, neighbour.reason,
+                        true};
             }
         }
         return {node, State::down, {}};
     } catch (const Error& error) {
-        auto neighbour = unknown_because(node, error);
-        neighbour.is_absent = std::ranges::none_of(addresses, erlang::has_route_to);
-        return neighbour;
+        return unknown_because(node, error);
     }
 }
 
@@ -202,11 +211,12 @@ std::vector<Neighbour> ask_neighbours(const std::vector<std::string>& nodes,
 }
 
 std::vector<Neighbour> blocking_neighbours(std::vector<Neighbour> neighbours,
-                                           const std::vector<std::string>& assumed_down) {
+                                           const NeighbourRules& rules) {
     std::erase_if(neighbours, [&](const Neighbour& neighbour) {
-        return neighbour.state == State::unknown
-                   ? neighbour.is_absent || std::ranges::count(assumed_down, neighbour.node) > 0
-                   : neighbour.state != State::member;
+        const bool may_be_member = neighbour.state == State::unknown &&
+                                   (neighbour.is_running || rules.require_down) &&
+                                   std::ranges::count(rules.assumed_down, neighbour.node) == 0;
+        return rules.beside_cluster || !(neighbour.state == State::member || may_be_member);
     });
     return neighbours;
 }

@@ -7,6 +7,7 @@
 #include "sidecar/base/timestamp.hpp"
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -23,10 +24,8 @@ struct Neighbour {
     };
     std::string node;
     State state = State::unknown;
-    std::string reason;  // of `unknown`
-    // Of `unknown`: the host has no address or no route here, as is usual for a deleted pod or
-    // machine and in an isolated network. A host that is merely silent may be partitioned.
-    bool is_absent = false;
+    std::string reason;       // of `unknown`
+    bool is_running = false;  // of `unknown`: its epmd lists it, but it cannot be asked
 };
 
 // "down", "unknown", "apart", "restored", "member".
@@ -37,6 +36,8 @@ struct NeighbourQuestion {
     std::string cluster_backup;         // of which they are parts; else empty
     // When one of them was restored from that backup before.
     std::optional<Timestamp> restored_before;
+    // When each node was last restored from it, by the repository's log.
+    std::map<std::string, Timestamp> logged_restores;
     std::string cookie;  // empty: there is none, because of `no_cookie`
     std::string no_cookie;
     std::optional<erlang::TlsOptions> tls;  // none: they talk plainly
@@ -48,9 +49,15 @@ struct NeighbourQuestion {
 std::vector<Neighbour> ask_neighbours(const std::vector<std::string>& nodes,
                                       const NeighbourQuestion& question);
 
-// Those that run as members, or may do so. `assumed_down` applies only to nodes of unknown state.
+struct NeighbourRules {
+    bool beside_cluster = false;                 // no node blocks the restore
+    bool require_down = false;                   // an unreachable node blocks it
+    std::vector<std::string> assumed_down = {};  // applies only to nodes of unknown state
+};
+
+// Those that run, unless they are known to be apart or restored from the same backup.
 std::vector<Neighbour> blocking_neighbours(std::vector<Neighbour> neighbours,
-                                           const std::vector<std::string>& assumed_down);
+                                           const NeighbourRules& rules);
 
 // The nodes that a file of RabbitMQ lists, `cluster_nodes.config` in a data directory.
 std::vector<std::string> nodes_in(std::string_view erlang_text);

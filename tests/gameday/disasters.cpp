@@ -240,12 +240,9 @@ void GameDay::lose_most_of_cluster(const Nodes& lost) {
     const auto earlier = begin(site_.safe_location());
     next_backup(site_, all_nodes);
     Nodes survivors;
-    std::string force = "--force";
     for (const Node node : all_nodes) {
         if (includes_node(lost, node)) {
             site_.lose_machine(node);
-            force +=
-                site_.lost_machines_time_out() ? " --assume-down " + site_.at(node).node() : "";
         } else {
             site_.lose_disk(node);
             survivors.push_back(node);
@@ -263,8 +260,7 @@ void GameDay::lose_most_of_cluster(const Nodes& lost) {
     for (const Node node : survivors) {
         site_.run_all(node, site_
                                 .recipe(heading, node,
-                                        {{"--force", force},
-                                         {" ID ", " " + backup.id + " "},
+                                        {{" ID ", " " + backup.id + " "},
                                          {"rabbit@a", site_.at(node).node()}})
                                 .at(0));
     }

@@ -154,7 +154,7 @@ void Site::lose_disk(Node node) {
 }
 
 void Site::lose_machine(Node node) {
-    if (lost_machines_time_out()) {
+    if (lost_machines_ == LostMachines::time_out) {
         isolate(node);
     }
     lose_disk(node);

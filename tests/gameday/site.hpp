@@ -42,7 +42,6 @@ public:
     harness::Broker& at(Node node) { return *nodes_.at(node); }
     // In the order of their real names.
     Nodes running();
-    bool lost_machines_time_out() const { return lost_machines_ == LostMachines::time_out; }
     bool shares_repository() const { return bucket_.has_value(); }
     // Where a node's backups outlive its machine.
     Location safe_location() const { return bucket_ ? Location::repository : Location::copies; }

@@ -21,6 +21,7 @@ for example in "$examples"/*.yaml; do
     yq --slurp . "$example" > "$work/given/$(basename "$example" .yaml).json"
 done
 [ "$2" != kubernetes ] || sed 's/#- /- /' "$examples/restore.yaml" | yq --slurp . > "$work/given/restore_encrypted.json"
+[ "$2" != kubernetes ] || yq --slurp . "$project/tests/compatibility/restore-1.0.0.yaml" > "$work/given/restore-1.0.0.json"
 weed=${HOT_BACKUP_TEST_WEED:-${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/rabbitmq-hot-backup/seaweedfs/bin/weed}
 [ ! -x "$weed" ] || ln -s "$weed" "$work/given/weed"
 cp "$here/$2_in_root.sh" "$work/given/in_root.sh"

@@ -111,6 +111,12 @@ for restore in "rabbitmqctl restore_queue classic-0 --missing" \
 done
 delete_cluster
 
+# The manifest of 1.0.0 gives the restore no cookie.
+define restore-1.0.0
+create_cluster
+await "a quorum queue lacks its message after the restore of 1.0.0" has_message 2 quorum
+delete_cluster
+
 rm -r /volumes/hot-backups
 define sidecar
 create_cluster

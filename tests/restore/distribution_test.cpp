@@ -115,15 +115,18 @@ TEST_CASE("distribution over IPv6 and with TLS flags reaches a node") {
 TEST_CASE("a node of unknown state blocks a restore, unless it is absent or assumed to be down") {
     using State = Neighbour::State;
     const std::vector<Neighbour> nodes{{"down", State::down, ""},
-                                       {"absent", State::unknown, "", true},
+                                       {"running", State::unknown, "", true},
                                        {"silent", State::unknown, ""},
                                        {"member", State::member, ""}};
     CHECK(blocking_neighbours(nodes, {}).size() == 2);
-    const auto blocking = blocking_neighbours(nodes, {"silent", "member"});
+    CHECK(blocking_neighbours(nodes, {}).front().node == "running");
+    CHECK(blocking_neighbours(nodes, {.require_down = true}).size() == 3);
+    const auto blocking =
+        blocking_neighbours(nodes, {false, true, {"running", "silent", "member"}});
     REQUIRE(blocking.size() == 1);
     CHECK(blocking.front().node == "member");
     // An empty host name fails to resolve without a query to a name server.
-    CHECK(ask_neighbours({"a@"}, {}).at(0).is_absent);
+    CHECK(blocking_neighbours(ask_neighbours({"a@"}, {}), {}).empty());
 }
 
 }  // namespace distribution_cases

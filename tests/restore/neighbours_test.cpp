@@ -61,6 +61,17 @@ TEST_CASE("nobody can tell what a node does that epmd knows and that does not an
     CHECK(to_string(found.at(1).state) == "unknown");
     CHECK(blocking_neighbours(found, {}).size() == 1);
     CHECK_THAT(found.at(1).reason, Catch::Contains("cannot connect to the node b@localhost"));
+
+    // Only the log of the restore that is going on shows that it is harmless.
+    const auto state = [&] {
+        return to_string(ask_neighbours({"b@localhost"}, question).at(0).state);
+    };
+    question.logged_restores["b@localhost"] = now() - 25h;
+    CHECK(state() == "unknown");
+    question.logged_restores["b@localhost"] = now() - 1h;
+    CHECK(state() == "restored");
+    question.restored_before = now() - 1h;
+    CHECK(state() == "unknown");
 }
 
 TEST_CASE("a node that has just ended is down, though a busy epmd names it once more") {

@@ -83,8 +83,9 @@ Restored restore(const Repository& repository, const std::string& id, const std:
 std::vector<Neighbour> checked_neighbours(const Repository& repository, const std::string& cluster,
                                           const std::vector<NodeToRestore>& nodes,
                                           const RestoreArguments& arguments, Output& output) {
-    const auto check = check_neighbours(repository, cluster, nodes, arguments.target.credentials,
-                                        arguments.beside_cluster, arguments.assumed_down);
+    const auto check = check_neighbours(
+        repository, cluster, nodes, arguments.target.credentials,
+        {arguments.beside_cluster, arguments.require_down, arguments.assumed_down});
     report_neighbours(check, nodes, output);
     return check.neighbours;
 }
