@@ -32,6 +32,16 @@ std::uint64_t estimate_new_messages(const QueueName& name, const BackupQueue& wa
     return difference ? difference->appended.size() : counts.messages;
 }
 
+// Grows with a restore, an import or a declaration, which do not count as clients' activity.
+std::uint64_t count_contents(Broker& broker) {
+    std::uint64_t contents = 0;
+    broker.stream_inventory(std::chrono::seconds(10), [&](const ServedQueue& queue) {
+        contents += 1 + queue.ready.value_or(0) + queue.unacknowledged.value_or(0) +
+                    (queue.last_offset ? *queue.last_offset + 1 : 0);
+    });
+    return contents;
+}
+
 }  // namespace
 
 Promotion::Promotion(PluginTarget& target, StandbyState& state, LocalCopy& copy,
@@ -44,6 +54,10 @@ Promotion::Promotion(PluginTarget& target, StandbyState& state, LocalCopy& copy,
       blocked_(std::move(blocked)),
       source_(choose_promotion_source(request, state, copy)),
       replica_(target, source_.repositories, state, blocked_) {
+    if (state_.provisional && !reopen()) {
+        is_up_to_date_ = true;
+        return;
+    }
     check_activity();
     if (!state_.applying.empty() && (!may_remove_ || source_.backup.empty())) {
         source_.problems.push_back(
@@ -52,6 +66,42 @@ Promotion::Promotion(PluginTarget& target, StandbyState& state, LocalCopy& copy,
     }
     if (source_.backup.empty()) {
         report_unavailable_backup();
+    }
+}
+
+// Returns whether a repeated promotion has a backup to apply.
+bool Promotion::reopen() {
+    std::erase(state_.problems, state_.provisional->problem);
+    if (state_.applying.empty() && (as_is_ || source_.backup == state_.backup)) {
+        return false;
+    }
+    // A promoted broker forgets its clients' activity when it restarts.
+    const auto activity = activity_on_standby(standby_);
+    const bool is_used =
+        !activity.clients.empty() || activity.boots != state_.boots ||
+        (state_.applying.empty() && count_contents(standby_) > state_.provisional->contents);
+    if (is_used && !as_is_) {
+        throw Error(ErrorCode::usage,
+                    "applying backup " + source_.backup +
+                        " could discard changes, because the broker was used or restarted after "
+                        "its promotion",
+                    "Keep it with `standby promote --as-is`. `restore --into --missing` adds what "
+                    "its queues lack, including what was consumed since.");
+    }
+    state_.used_by_clients = is_used;
+    state_.applying = source_.backup;  // so every queue is compared by content
+    return true;
+}
+
+// Remembers whether a repeated promotion may find a newer backup.
+void Promotion::record_source() {
+    add_problems(source_.problems);
+    if (source_.is_fallback) {
+        state_.provisional = {source_.problems.front(), is_up_to_date_
+                                                            ? state_.provisional->contents
+                                                            : count_contents(standby_)};
+    } else {
+        state_.provisional.reset();
     }
 }
 
@@ -115,6 +165,14 @@ void Promotion::report_unavailable_backup() {
 
 std::optional<Round> Promotion::run(const RestoreDelayed& restore_delayed) {
     std::optional<Round> round;
+    if (is_up_to_date_) {
+        record_source();
+        write_standby_state(standby_, state_);
+        if (source_.followed) {
+            record_promotion(*source_.followed, source_.backup, standby_.identity());
+        }
+        return round;
+    }
     if (!source_.backup.empty()) {
         if (!state_.exclusion.probes.empty()) {
             write_standby_state(standby_, state_);  // the plugin's guard must know new ones
@@ -238,8 +296,13 @@ void Promotion::restore_retained() {
 
 // Delayed messages cannot be taken back, so they follow the point of no return.
 void Promotion::finish(const RestoreDelayed& restore_delayed) {
-    add_problems(source_.problems);
     const bool has_delayed = may_have_delayed_messages();
+    if (state_.provisional) {
+        state_.notices.emplace_back(
+            "any retained MQTT messages and delayed messages of the first promotion stay, so they "
+            "may be outdated or repeated");
+    }
+    record_source();
     if (has_delayed) {
         const auto excluded = state_.exclusion.options();
         state_.problems.push_back(

@@ -3,6 +3,7 @@
 // It applies the backup, releases the policies, fills the deferred queues, restores retained
 // messages, starts the links, and records the promotion. If it is interrupted before that, the next
 // round or promotion finds `applying` in the state, and makes the standby inert and exact again.
+// A provisional promotion is repeated in the same way, while the broker stays promoted.
 #pragma once
 
 #include "sidecar/standby/promotion_source.hpp"
@@ -31,6 +32,8 @@ public:
 
 private:
     void check_activity();
+    bool reopen();
+    void record_source();
     void report_unavailable_backup();
     void release();
     std::vector<QueueName> queues_to_fill();
@@ -56,7 +59,8 @@ private:
         std::optional<BackupQueues> queues;
     };
     std::map<std::string, LocalBackup> local_backups_;
-    bool may_remove_ = true;  // no client has used the standby, and all nodes say so
+    bool is_up_to_date_ = false;  // a repeated promotion has no other backup to apply
+    bool may_remove_ = true;      // no client has used the standby, and all nodes say so
 };
 
 }  // namespace hot_backup

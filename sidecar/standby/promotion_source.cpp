@@ -89,6 +89,7 @@ PromotionSource source_in_local_copy(const PromotionRequest& request, const Stan
     source.backup = source.choice.newest->id;
     source.problems.push_back("backup " + source.backup +
                               " is from the local copy, and newer ones may exist: " + cause.what());
+    source.is_fallback = true;
     pin_in_local_copy(source, state, copy);
     return source;
 }

@@ -19,6 +19,7 @@ struct PromotionSource {
     std::vector<Repository> repositories;  // that have it
     SourceChoice choice;
     std::vector<std::string> problems;   // newer backups may exist
+    bool is_fallback = false;            // to the local copy, as the first problem says
     std::optional<Repository> followed;  // if it is reachable
     std::unique_ptr<BackupPin> pin;
 };

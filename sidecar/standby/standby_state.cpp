@@ -100,6 +100,9 @@ StandbyState read_standby_state(const Json& json) {
         .deferred = json.value("deferred", std::set<std::string>()),
         .deferred_messages = json.value("deferred_messages", std::uint64_t{0}),
         .delivery_rate = json.value("delivery_rate", std::uint64_t{0})};
+    if (const auto provisional = json.value("provisional", Json()); provisional.is_object()) {
+        state.provisional = {provisional.at("problem"), provisional.at("contents")};
+    }
     for (const auto& timeline : json.value("timelines", Json())) {
         state.timelines.push_back({timeline.at(0), timeline.at(1), timeline.at(2)});
     }
@@ -137,44 +140,48 @@ std::string to_text(const StandbyState& state) {
     for (const auto& [name, since, last] : state.timelines) {
         timelines.push_back(OrderedJson::array({name, since, last}));
     }
-    const OrderedJson json{{"version", standby_state_version},
-                           {"state", name_of(state.phase)},
-                           {"reason", state.reason},
-                           {"used_by_clients", state.used_by_clients},
-                           {"source", state.source},
-                           {"source_name", state.source_name},
-                           {"repository", state.repository},
-                           {"quorum", state.quorum},
-                           {"delay_ms", state.delay_ms},
-                           {"own_users", state.own.users},
-                           {"own_global_parameters", state.own.global_parameters},
-                           {"own_vhosts", state.own.vhosts},
-                           {"backup", state.backup},
-                           {"instant_ms", milliseconds_json(state.instant)},
-                           {"applied_ms", milliseconds_json(state.applied)},
-                           {"checked_ms", milliseconds_json(state.checked)},
-                           {"applying", state.applying},
-                           {"boots", state.boots},
-                           {"queues", state.queues},
-                           {"messages", state.messages},
-                           {"held_back", state.held_back},
-                           {"behind", encode_queue_set(state.behind)},
-                           {"problems", state.problems},
-                           {"omissions", state.omissions},
-                           {"excluded_queues", state.exclusion.queues},
-                           {"excluded_vhosts", state.exclusion.vhosts},
-                           {"only_vhosts", state.exclusion.only_vhosts},
-                           {"probe_queues", encode_queue_set(state.exclusion.probes)},
-                           {"timelines", std::move(timelines)},
-                           {"local_copy", state.local_copy},
-                           {"failure", state.failure},
-                           {"notices", state.notices},
-                           {"counts", state.counts},
-                           {"deferred", state.deferred},
-                           {"returns", encode_pairs(state.returns)},
-                           {"last_readable", encode_pairs(state.last_readable)},
-                           {"deferred_messages", state.deferred_messages},
-                           {"delivery_rate", state.delivery_rate}};
+    const OrderedJson json{
+        {"version", standby_state_version},
+        {"state", name_of(state.phase)},
+        {"reason", state.reason},
+        {"used_by_clients", state.used_by_clients},
+        {"source", state.source},
+        {"source_name", state.source_name},
+        {"repository", state.repository},
+        {"quorum", state.quorum},
+        {"delay_ms", state.delay_ms},
+        {"own_users", state.own.users},
+        {"own_global_parameters", state.own.global_parameters},
+        {"own_vhosts", state.own.vhosts},
+        {"backup", state.backup},
+        {"instant_ms", milliseconds_json(state.instant)},
+        {"applied_ms", milliseconds_json(state.applied)},
+        {"checked_ms", milliseconds_json(state.checked)},
+        {"applying", state.applying},
+        {"boots", state.boots},
+        {"queues", state.queues},
+        {"messages", state.messages},
+        {"held_back", state.held_back},
+        {"behind", encode_queue_set(state.behind)},
+        {"problems", state.problems},
+        {"omissions", state.omissions},
+        {"excluded_queues", state.exclusion.queues},
+        {"excluded_vhosts", state.exclusion.vhosts},
+        {"only_vhosts", state.exclusion.only_vhosts},
+        {"probe_queues", encode_queue_set(state.exclusion.probes)},
+        {"timelines", std::move(timelines)},
+        {"local_copy", state.local_copy},
+        {"failure", state.failure},
+        {"notices", state.notices},
+        {"counts", state.counts},
+        {"deferred", state.deferred},
+        {"returns", encode_pairs(state.returns)},
+        {"last_readable", encode_pairs(state.last_readable)},
+        {"deferred_messages", state.deferred_messages},
+        {"delivery_rate", state.delivery_rate},
+        {"provisional", state.provisional ? OrderedJson{{"problem", state.provisional->problem},
+                                                        {"contents", state.provisional->contents}}
+                                          : OrderedJson(false)}};
     return json.dump(-1, ' ', false, OrderedJson::error_handler_t::replace);
 }
 

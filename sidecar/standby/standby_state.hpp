@@ -29,6 +29,12 @@ struct FollowedTimeline {
     std::uint64_t last = 0;
 };
 
+// Of a promotion from the local copy, which a repeated `promote` may bring up to date.
+struct ProvisionalPromotion {
+    std::string problem;         // the one that says so
+    std::uint64_t contents = 0;  // queues plus messages afterwards
+};
+
 struct StandbyState {
     enum class Phase { following, stopped, promoted };
 
@@ -72,6 +78,7 @@ struct StandbyState {
     std::map<std::string, std::string> last_readable = {};
     std::uint64_t deferred_messages = 0;  // of `messages`
     std::uint64_t delivery_rate = 0;      // messages a second; 0: not measured
+    std::optional<ProvisionalPromotion> provisional = {};
 
     bool is_deferred(const QueueName& queue) const;
     void add_problem(std::string problem);

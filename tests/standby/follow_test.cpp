@@ -173,6 +173,58 @@ TEST_CASE("drift is repaired, a restart is survived, and a promotion can go back
     CHECK(drain(standby, "quorum") == numbers(1, 10));
 }
 
+TEST_CASE("a promotion from the local copy catches up when it is repeated, unless it was used") {
+    skip_without_standby();
+    const Broker primary;
+    const Broker standby;
+    const auto away = primary.directory() / "away";
+    AmqpClient client(primary.amqp_port());
+    declare(client, "orders", "quorum");
+    client.declare_queue("expiring", {.arguments = {{"x-message-ttl", {500'000}}}});
+    set_policy(primary,
+               {.name = "limit", .pattern = "orders", .definition = R"({"max-length": 100})"});
+    const auto replace_with = [&](int first, int last) {
+        for (const char* queue : {"orders", "expiring"}) {
+            client.purge_queue(queue);
+            publish_numbers(client, queue, first, last);
+        }
+        back_up(primary);
+    };
+    const auto promote_without_repository = [&] {
+        std::filesystem::rename(primary.repository(), away);
+        for (int attempt = 0; attempt < 2; ++attempt) {
+            CHECK_THAT(standby_error(standby, {"promote"}, 1), Contains("newer ones may exist"));
+        }
+        std::filesystem::rename(away, primary.repository());
+    };
+    replace_with(1, 3);
+    expect_standby(standby, {"--once", "-r", primary.repository()});
+    replace_with(4, 9);
+    promote_without_repository();
+
+    SECTION("unused") {
+        AmqpClient(standby.amqp_port()).declare_queue("new");
+        CHECK_THAT(standby_error(standby, {"promote"}, 2), Contains("could discard changes"));
+        AmqpClient(standby.amqp_port()).delete_queue("new");
+        CHECK(expect_standby(standby, {"promote"}).at("problems").empty());
+        CHECK(
+            standby
+                .eval(
+                    R"([<<"limit">>] =:= [proplists:get_value(name, P) || P <- rabbit_policy:list()].)")
+                .is_atom("true"));
+        CHECK(drain(standby, "orders") == numbers(4, 9));
+        CHECK(drain(standby, "expiring") == numbers(4, 9));
+    }
+    SECTION("used") {
+        CHECK(AmqpClient(standby.amqp_port()).get("orders") == "1");
+        CHECK_THAT(standby_error(standby, {"promote"}, 2), Contains("could discard changes"));
+        expect_standby(standby, {"promote", "--as-is"});
+        CHECK(drain(standby, "orders") == numbers(2, 3));
+        CHECK(drain(standby, "expiring") == numbers(1, 3));
+    }
+    CHECK_THAT(standby_error(standby, {"promote"}, 2), Contains("was promoted"));
+}
+
 TEST_CASE("a standby deletes nothing that is not the primary's") {
     skip_without_standby();
     Broker primary;

@@ -194,7 +194,11 @@ void restore_delayed_of_promotion(const PromotionSource& source, const StandbySt
 void promote(const StandbyArguments& arguments, Output& output) {
     auto target = connect_to_standby(arguments);
     Broker& standby = *target.plugin();
-    auto state = state_of_unpromoted(standby);
+    auto state = state_of_standby(standby);
+    const bool is_repeated = state.provisional && !arguments.dry_run;
+    if (!is_repeated) {
+        throw_if_promoted(standby, state);
+    }
     PromotionRequest request{arguments.as_is, arguments.dry_run, arguments.at, [&] {
                                  return open_source_repositories(arguments.repository, standby);
                              }};
@@ -218,7 +222,14 @@ void promote(const StandbyArguments& arguments, Output& output) {
     if (!alarms.empty() && !state.applying.empty()) {
         blocked(alarms);  // the takeover waits for the follower's round
     }
-    state = take_over_standby(standby);
+    if (is_repeated) {
+        lock_standby(standby, false);
+        state = state_of_standby(standby);
+    }
+    // Another promotion may have caught up meanwhile.
+    if (!state.provisional) {
+        state = take_over_standby(standby);
+    }
     const auto round =
         Promotion(target, state, copy, request, blocked).run([&](const PromotionSource& source) {
             restore_delayed_of_promotion(source, state, arguments, output);
@@ -229,8 +240,13 @@ void promote(const StandbyArguments& arguments, Output& output) {
     print_standby_state(arguments.node.name, state, {}, output);
     throw_if_problems(
         state, "the broker is promoted, but may be incomplete",
-        "It can serve clients. Before consumers connect, `restore --into --missing` adds what a "
-        "queue lacks; afterwards it also restores what they have consumed.");
+        std::string(
+            state.provisional
+                ? "Until clients use it, `standby promote` catches up once the repository is back. "
+                : "") +
+            "It can serve clients. Before consumers connect, `restore --into --missing` adds what "
+            "a "
+            "queue lacks; afterwards it also restores what they have consumed.");
 }
 
 void resume(const StandbyArguments& arguments, Output& output) {
