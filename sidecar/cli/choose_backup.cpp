@@ -129,7 +129,8 @@ std::string choose_backup(const Repository& repository, const std::string& text,
 }
 
 std::string choose_backup_to_change(const Repository& repository, const std::string& text,
-                                    const BackupsToChange& arguments, Output& output) {
+                                    const BackupsToChange& arguments, BackupChange change,
+                                    Output& output) {
     if (text != "latest") {
         return arguments.source.empty() ? repository.resolve(text)
                                         : named_backup(repository, text, arguments.source).id;
@@ -145,7 +146,7 @@ std::string choose_backup_to_change(const Repository& repository, const std::str
                           : NodeState();
     assign_lineages(repository, readable, 0, node);
     const auto [chosen, candidates] =
-        choose_to_change(readable, {arguments.moment, arguments.source}, node);
+        choose_to_change(readable, {arguments.moment, arguments.source}, node, change);
     if (!candidates.empty()) {
         throw ambiguous_choice(candidates, output);
     }
@@ -153,8 +154,10 @@ std::string choose_backup_to_change(const Repository& repository, const std::str
         const auto lineages = lineages_of(readable);
         const auto is_own = [&, last = chosen](const BackupOrigin& origin) {
             return last != nullptr && origin.lineage == last->lineage &&
-                   origin.head == last->head && !foreign_sequence(origin, node) &&
-                   is_managed(relation_of(origin, lineages[origin.lineage], node));
+                   origin.head == last->head &&
+                   (change == BackupChange::harmless ||
+                    (!foreign_sequence(origin, node) &&
+                     is_managed(relation_of(origin, lineages[origin.lineage], node))));
         };
         return choose_tagged(repository, origins, arguments, is_own, output).id;
     }

@@ -28,7 +28,8 @@ std::string choose_backup(const Repository& repository, const std::string& text,
 // For a command that deletes or annotates: `latest` and --at select a backup of --source, or of
 // acting_node(). Errors as of choose_backup_to_restore().
 std::string choose_backup_to_change(const Repository& repository, const std::string& text,
-                                    const BackupsToChange& arguments, Output& output);
+                                    const BackupsToChange& arguments, BackupChange change,
+                                    Output& output);
 
 // The last backup that --at and --tag admit; it says which one that is, and warns of each that
 // cannot be read and may be a later one. Error not_found: there is none.

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <fstream>
 #include <iostream>
 
 namespace hot_backup {
@@ -32,7 +33,27 @@ std::string read_answer(const std::function<void()>& poll) {
     }
 }
 
+// Empty if the process cannot be seen.
+std::string process_status(pid_t process, const std::string& key) {
+    std::ifstream status("/proc/" + std::to_string(process) + "/status");
+    for (std::string line; std::getline(status, line);) {
+        if (line.starts_with(key + ":\t")) {
+            return line.substr(key.size() + 2);
+        }
+    }
+    return {};
+}
+
 }  // namespace
+
+bool is_typed_command() {
+    pid_t command = ::getpid();
+    for (pid_t parent = ::getppid(); process_status(parent, "Name") == "sudo";) {
+        command = parent;
+        parent = std::stoi('0' + process_status(parent, "PPid"));
+    }
+    return ::getpgid(command) == command && ::getsid(command) != command;
+}
 
 bool is_interactive(const Output& output) {
     return !output.json() && ::isatty(STDIN_FILENO) == 1 && ::isatty(STDERR_FILENO) == 1;

@@ -167,7 +167,14 @@ TEST_CASE("delete asks only a person, and deletes only what was confirmed") {
     const auto exists = [&](const std::string& id) {
         return std::filesystem::exists(repository / "manifests" / (id + ".manifest"));
     };
-    const auto command = shell_command({"delete", "latest", "-r", repository});
+    const auto scripted = shell_command({"delete", "latest", "-r", repository});
+    for (const auto& script : {scripted + "; true", "exec " + scripted}) {
+        const auto id = make_backup(repository);
+        CHECK_THAT(on_terminal(script).output, !Contains("[y/N]"));
+        CHECK_FALSE(exists(id));
+    }
+    // With job control, as in an interactive shell. The trap keeps the shell from using exec.
+    const auto command = "set -m; trap : EXIT; " + scripted;
     const auto first = make_backup(repository);
     for (const auto* answer : {"n\n", "\n", "\x04"}) {
         const auto declined = on_terminal(command + " --quiet", {.input = answer});

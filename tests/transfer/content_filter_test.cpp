@@ -41,6 +41,23 @@ TEST_CASE("filter: a text does not match the queue's name in the default exchang
     CHECK(selects({.routing_key = "order.eu"}, message));
 }
 
+TEST_CASE("filter: a raw match is that of version 1.0.0, and any other has a caveat") {
+    const auto message =
+        sample(R"(caf\u00e9)", R"({"type":"bill","headers":{"n":771,"l":["red"]}})");
+    for (const auto& [text, is_raw] : std::map<std::string, bool>{{"caf", true},
+                                                                  {"bill", true},
+                                                                  {"red", true},
+                                                                  {"café", false},
+                                                                  {"order.eu", false},
+                                                                  {"771", false}}) {
+        CAPTURE(text);
+        CHECK(selects({.text = text}, message));
+        CHECK(selects({.text = text, .raw_match = true}, message) == is_raw);
+        CHECK(ContentFilter({.text = text}).compare_with_raw_match(message).caveat.empty() ==
+              is_raw);
+    }
+}
+
 TEST_CASE("filter: headers of every type are compared as text") {
     const auto message = sample("", R"({"headers":{"a":771234,"b":{"$int8":-8},"c":true,"d":1.5,
         "e":{"$binary":"Ynl0ZXM="},"f":{"$decimal":"12.50"},"g":{"$timestamp":1795332761},

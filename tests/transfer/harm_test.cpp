@@ -169,6 +169,7 @@ TEST_CASE("harm: a copy keeps its messages, and a retry queue may pass them on")
     const auto copied = scene.restore("delay", {"--as", "copy (1)"});
     CHECK_THAT(copied.output,
                Contains("x-dead-letter-exchange") && Contains("overrides policy retry"));
+    CHECK_THAT(copied.output, Contains("--keep-dead-lettering keeps them, as version 1.0.0 did"));
     CHECK(copied.line("short_lived").is_null());
     CHECK(scene.length("copy (1)") == 3);
     scene.restore("delay", {"--as", "copy.quorum", "--queue-type", "quorum"});

@@ -226,7 +226,16 @@ TEST_CASE("resume: an import continues in a corrected file, but not in another o
 
     const Destination full("replaced", ten_bytes);
     full.load(line("1") + line("far too large"), 1);
-    CHECK_THAT(full.load(line("x") + line("y"), 1).output, Contains("was modified"));
+    CHECK_THAT(full.load(line("1") + line("y"), 1).output, Contains("was modified"));
+}
+
+TEST_CASE("resume: a failed import does not block the next batch at its path") {
+    const Destination target("batches");
+    target.load(line("1") + line("2") + "{}\n", 1);
+    CHECK_THAT(target.load(line("3") + line("4") + line("5"), 0).output,
+               Contains("was not completed"));
+    CHECK(drain("batches") == Words{"1", "2", "3", "4", "5"});
+    CHECK(hot_backup::list_journals(target.scratch.path()).empty());
 }
 
 TEST_CASE("resume: an interrupted import from a pipe reports its progress") {

@@ -21,7 +21,9 @@ std::string resolve_for_deletion(const Repository& repository, const std::string
                                  const BackupsToChange& wanted, Output& output) {
     const bool in_doubt =
         is_backup_id(text) && !repository.has_backup(text) && !repository.parts_here(text).empty();
-    return in_doubt ? text : choose_backup_to_change(repository, text, wanted, output);
+    return in_doubt ? text
+                    : choose_backup_to_change(repository, text, wanted, BackupChange::destructive,
+                                              output);
 }
 
 // The parts of a cluster backup that its deletion here leaves where they are.
@@ -222,7 +224,8 @@ ExitCode delete_command(const DeleteArguments& given, Output& output) {
     const auto repository = open_repository(given.repository.path);
     prepare_as_peer(repository, given.peers, given.backup.ids);
     // A script that captures the output may still have a terminal as its input.
-    const bool asks = !given.yes && !given.dry_run && is_interactive(output) && output.width();
+    const bool asks = !given.yes && !given.dry_run && is_interactive(output) && output.width() &&
+                      is_typed_command();
     const auto arguments = asks ? ask_to_delete(repository, given, output) : given;
     if (arguments.peers.all_nodes) {
         delete_on_all_nodes(repository, arguments, output);

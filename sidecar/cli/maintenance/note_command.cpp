@@ -11,8 +11,8 @@ ExitCode note_command(const NoteArguments& arguments, Output& output) {
     const auto repository = open_repository(arguments.repository.path);
     prepare_as_peer(repository, arguments.peers, arguments.backup.ids);
     PeerRepositories peers(repository, arguments.peers, output);
-    const auto id =
-        choose_backup_to_change(repository, arguments.backup.id(), arguments.backup, output);
+    const auto id = choose_backup_to_change(repository, arguments.backup.id(), arguments.backup,
+                                            BackupChange::harmless, output);
     const auto when = arguments.when.value_or(now());
     append_to_log(repository, id, {when, "note", arguments.text});
     output.line("added a note to the log of " + id);

@@ -9,11 +9,11 @@ namespace {
 
 // All of them before anything is done: a typing error in the last one changes nothing.
 std::vector<std::string> resolve_all(const Repository& repository, const BackupsToChange& wanted,
-                                     Output& output) {
+                                     BackupChange change, Output& output) {
     std::vector<std::string> ids;
     for (const auto& text : wanted.ids) {
-        ids.push_back(
-            resolve_whole(repository, choose_backup_to_change(repository, text, wanted, output)));
+        ids.push_back(resolve_whole(
+            repository, choose_backup_to_change(repository, text, wanted, change, output)));
     }
     return ids;
 }
@@ -24,7 +24,8 @@ ExitCode protect_command(const ProtectArguments& arguments, Output& output) {
     const auto repository = open_repository(arguments.repository.path);
     prepare_as_peer(repository, arguments.peers, arguments.backup.ids);
     PeerRepositories peers(repository, arguments.peers, output);
-    for (const auto& id : resolve_all(repository, arguments.backup, output)) {
+    for (const auto& id :
+         resolve_all(repository, arguments.backup, BackupChange::harmless, output)) {
         const auto when = now();
         protect(repository, id, {when, arguments.reason});
         log_or_warn(repository, id, {when, "protected", arguments.reason}, output);
@@ -45,7 +46,8 @@ ExitCode unprotect_command(const UnprotectArguments& arguments, Output& output) 
     const auto repository = open_repository(arguments.repository.path);
     prepare_as_peer(repository, arguments.peers, arguments.backup.ids);
     PeerRepositories peers(repository, arguments.peers, output);
-    for (const auto& id : resolve_all(repository, arguments.backup, output)) {
+    for (const auto& id :
+         resolve_all(repository, arguments.backup, BackupChange::destructive, output)) {
         const bool was_protected = unprotect(repository, id);
         if (was_protected) {
             log_or_warn(repository, id, {now(), "unprotected", ""}, output);

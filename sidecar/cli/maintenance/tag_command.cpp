@@ -28,11 +28,14 @@ ExitCode tag_command(const TagArguments& arguments, Output& output) {
     const auto repository = open_repository(arguments.repository.path);
     prepare_as_peer(repository, arguments.peers, arguments.backup.ids);
     PeerRepositories peers(repository, arguments.peers, output);
+    const auto change =
+        arguments.removed.empty() ? BackupChange::harmless : BackupChange::destructive;
     // A mistyped ID changes no backup.
     std::vector<std::string> ids;
     for (const auto& text : arguments.backup.ids) {
         ids.push_back(resolve_whole(
-            repository, choose_backup_to_change(repository, text, arguments.backup, output)));
+            repository,
+            choose_backup_to_change(repository, text, arguments.backup, change, output)));
     }
     for (const auto& id : ids) {
         const auto tags = change_tags(repository, id, arguments.added, arguments.removed);

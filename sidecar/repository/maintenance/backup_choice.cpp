@@ -63,6 +63,13 @@ bool is_acknowledged_by(const Contender& one, const Contender& other) {
            is_listed(other.lineage.newest().supersedes, one);
 }
 
+// Whether the timeline `one` has had no backup since `other` began.
+bool is_rolled_back_by(const Contender& one, const Contender& other) {
+    const BackupOrigin& last = one.lineage.newest();
+    return has_same_identity(one, other) &&
+           std::max(last.sequence, last.head_since) < other.lineage.newest().head_since;
+}
+
 // Removes each contender for which `gives_way(it, other)` holds with some other one.
 void eliminate(Contenders& contenders, const auto& gives_way) {
     Contenders left;
@@ -95,12 +102,7 @@ void narrow_down(Contenders& contenders, const DataIdentity& own) {
         return has_same_identity(one, other) && other.lineage.identity() == own.id &&
                other.timeline() == own.timeline && one.timeline() != own.timeline;
     });
-    // A timeline that has had no backup since the other began.
-    eliminate(contenders, [](const Contender& one, const Contender& other) {
-        const BackupOrigin& last = one.lineage.newest();
-        return has_same_identity(one, other) &&
-               std::max(last.sequence, last.head_since) < other.lineage.newest().head_since;
-    });
+    eliminate(contenders, is_rolled_back_by);
     // An empty successor, or a node that was backed up empty before it joined its cluster.
     eliminate(contenders, [](const Contender& one, const Contender& other) {
         return !one.has_queues() && other.has_queues() && !has_same_identity(one, other) &&
@@ -165,14 +167,24 @@ BackupChoice choose_for_restore(const std::vector<BackupOrigin>& origins,
 }
 
 BackupChoice choose_to_change(const std::vector<BackupOrigin>& origins,
-                              const ChoiceRequest& request, const NodeState& node) {
+                              const ChoiceRequest& request, const NodeState& node,
+                              BackupChange change) {
     const auto lineages = lineages_of(origins);
     auto contenders = contenders_among(origins, request, [&](const BackupOrigin& origin) {
         return origin.matches(request.source) && !foreign_sequence(origin, node) &&
                is_managed(relation_of(origin, lineages[origin.lineage], node));
     });
-    eliminate(contenders, [](const Contender& one, const Contender& other) {
-        return other.backup != nullptr && is_acknowledged_by(one, other);
+    const bool is_harmless = change == BackupChange::harmless;
+    if (is_harmless && contenders.empty()) {
+        contenders = contenders_among(origins, request, [&](const BackupOrigin& origin) {
+            return origin.matches(request.source) &&
+                   relation_of(origin, lineages[origin.lineage], node) ==
+                       BackupRelation::other_timeline;
+        });
+    }
+    eliminate(contenders, [&](const Contender& one, const Contender& other) {
+        return other.backup != nullptr &&
+               (is_acknowledged_by(one, other) || (is_harmless && is_rolled_back_by(one, other)));
     });
     return choice_among(contenders);
 }

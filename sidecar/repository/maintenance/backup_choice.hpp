@@ -35,10 +35,15 @@ struct BackupChoice {
 BackupChoice choose_for_restore(const std::vector<BackupOrigin>& origins,
                                 const ChoiceRequest& request);
 
+// `harmless`: it adds a protection, a tag or a note.
+enum class BackupChange { destructive, harmless };
+
 // For a command that deletes or annotates the backup: only one that `node` manages, and never by a
 // guess between brokers, identities or timelines. The request's destination is ignored.
+// A harmless change also follows a rollback, as a restore does.
 BackupChoice choose_to_change(const std::vector<BackupOrigin>& origins,
-                              const ChoiceRequest& request, const NodeState& node);
+                              const ChoiceRequest& request, const NodeState& node,
+                              BackupChange change = BackupChange::destructive);
 
 // Whether the destination can make a difference to the choice among these backups.
 bool has_several_sources(const std::vector<BackupOrigin>& origins);

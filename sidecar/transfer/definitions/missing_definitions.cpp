@@ -214,6 +214,7 @@ private:
         rename_queue(adapted.declaration, move.to.name);
         auto detail = without(refused, "refuses");
         if (!lossy.empty()) {
+            result_.isolates_copy = true;
             detail +=
                 (detail.empty() ? "without " : "; without ") + lossy +
                 ", so that the copy keeps its messages (--keep-dead-lettering keeps the settings)";
@@ -246,6 +247,7 @@ private:
                         "match, declare the queue yourself, or add --keep-dead-lettering.");
         }
         if (policy) {
+            result_.isolates_copy = true;
             declare(
                 policy->key, policy->definition,
                 "it overrides policy " + policy->overridden +

@@ -42,6 +42,7 @@ struct DefinitionDifference {
     std::vector<DefinitionFinding> findings;
     // In the order in which it can be declared.
     std::vector<MissingDefinition> missing;
+    bool isolates_copy = false;  // a renamed queue gets other settings than its original
 };
 
 // What the broker's RabbitMQ takes. It refuses a policy that says anything else, and a queue with

@@ -34,6 +34,7 @@ std::string encode_filter_options(const MessageChoice& choice) {
         }
     };
     bytes += choice.regex ? "r" : "";
+    bytes += choice.raw_match ? "w" : "";
     bytes += choice.ignore_case ? "i" : "";
     bytes += choice.routing_key ? sized_field('k', *choice.routing_key) : "";
     bytes += choice.match_by ? sized_field('m', choice.match_by->text()) : "";

@@ -63,7 +63,71 @@ std::string input_version_of(const Path& path) {
     return std::to_string(sum == 0 ? stamp(path) : sum);
 }
 
-Journal open_import_journal(const ImportRequest& request, const std::string& cluster,
+// `file` stays empty for a directory, and must outlive the result.
+std::unique_ptr<MessageInput> open_import_input(const ImportRequest& request,
+                                                std::optional<PolledInput>& file,
+                                                const std::function<void()>& poll) {
+    if (std::error_code ignored;
+        request.file != "-" && std::filesystem::is_directory(request.file, ignored)) {
+        return open_dump_directory(request.file);
+    }
+    file.emplace(request.file, poll);
+    return open_json_input([&file] { return file->read(); },
+                           request.body_directory
+                               ? std::optional<BodyDirectory>(*request.body_directory)
+                               : std::nullopt);
+}
+
+// Visits a digest of each body, in a file or directory, until `visit` returns false. It also ends
+// at invalid input, which the import reports.
+void scan_bodies(const ImportRequest& request, const std::function<void()>& poll,
+                 const std::function<bool(std::string)>& visit) {
+    std::optional<PolledInput> file;
+    try {
+        for (const auto input = open_import_input(request, file, poll); input->advance(); poll()) {
+            if (const auto message = input->read(request.queue, nullptr);
+                message && !visit(checksum(message->body).hex())) {
+                break;
+            }
+        }
+    } catch (const std::exception&) {
+        throw_if_interrupted();
+    }
+}
+
+std::vector<std::string> first_messages_of(const ImportRequest& request) {
+    constexpr std::size_t most = 16;
+    std::vector<std::string> digests;
+    scan_bodies(
+        request, [] {},
+        [&](std::string digest) {
+            digests.push_back(std::move(digest));
+            return digests.size() < most;
+        });
+    return digests;
+}
+
+// Whether the path now has another batch: valid messages, but none of the first ones that were
+// sent.
+bool is_another_batch(const ImportRequest& request, const Journal& earlier, const QueueName& queue,
+                      TransferTarget& target) {
+    const auto context = earlier.context().value_or(JournalContext());
+    auto sent = context.first_messages;
+    if (sent.empty() || context.input_version == input_version_of(request.file)) {
+        return false;
+    }
+    sent.resize(std::min<std::size_t>(sent.size(), earlier.find(queue).sent));
+    bool is_new = false;
+    scan_bodies(
+        request, [&] { target.poll(); },
+        [&](const std::string& digest) {
+            is_new = std::ranges::count(sent, digest) == 0;
+            return is_new;
+        });
+    return is_new;
+}
+
+Journal open_import_journal(const ImportRequest& request, TransferTarget& target,
                             const QueueName& queue, const WarningSink& warn) {
     std::error_code ignored;
     const auto status = std::filesystem::status(request.file, ignored);
@@ -74,6 +138,7 @@ Journal open_import_journal(const ImportRequest& request, const std::string& clu
     if (input.empty()) {
         return {};  // a deleted file, such as /dev/stdin for a here-document
     }
+    const auto cluster = target.identity().cluster;
     const auto path = request.scratch /
                       journal_name("import", {cluster, queue.vhost, queue.name, input.string()});
     const RestoreIdentity identity{"", input, cluster, "",
@@ -81,6 +146,11 @@ Journal open_import_journal(const ImportRequest& request, const std::string& clu
     // Another --from overrides the position of the interrupted import.
     if (const auto earlier = try_inspect_journal(path);
         earlier && request.from > 1 && earlier->identity().messages != identity.messages) {
+        Journal::claim(path).remove();
+    } else if (earlier && is_another_batch(request, *earlier, queue, target)) {
+        warn(
+            "an earlier import from this path was not completed. The input has other messages now, "
+            "so it is imported from the start");
         Journal::claim(path).remove();
     } else if (earlier && earlier->identity().messages != identity.messages) {
         throw Error(
@@ -98,10 +168,10 @@ public:
               ImportListener& listener)
         : wanted_(request),
           listener_(listener),
-          input_(open_input()),
+          input_(open_import_input(request, file_, [this] { poll(); })),
           target_(connect()),
           queue_(find_queue_of(*target_, wanted_)),
-          journal_(open_import_journal(request, target_->identity().cluster, queue_, warn_)),
+          journal_(open_import_journal(request, *target_, queue_, warn_)),
           delivery_(*target_, journal_, queue_, Destination::queue, *this),
           audit_(*target_, queue_, delivery_.transport().type()) {}
 
@@ -149,7 +219,8 @@ private:
                 "To continue after that message, add " + from_option() + ". To start over, run " +
                     discard_command(journal_.path()) + ".");
         }
-        journal_.write_context({.input_version = version});
+        journal_.write_context(
+            {.input_version = version, .first_messages = first_messages_of(wanted_)});
     }
 
     std::optional<Error> check_earlier_attempts() {
@@ -196,18 +267,6 @@ private:
         throw Error(ErrorCode::failed,
                     input_->place(number_) + ": the broker refused it: " + reason,
                     "Change that message or the broker's limit.");
-    }
-
-    std::unique_ptr<MessageInput> open_input() {
-        if (std::error_code ignored;
-            wanted_.file != "-" && std::filesystem::is_directory(wanted_.file, ignored)) {
-            return open_dump_directory(wanted_.file);
-        }
-        file_.emplace(wanted_.file, [this] { poll(); });
-        return open_json_input([this] { return file_->read(); },
-                               wanted_.body_directory
-                                   ? std::optional<BodyDirectory>(*wanted_.body_directory)
-                                   : std::nullopt);
     }
 
     void adding(const Message& message) override {

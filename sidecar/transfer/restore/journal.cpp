@@ -237,7 +237,8 @@ void Journal::parse_line(std::string_view text) {
     } else if (line.contains("selector")) {
         context_ = JournalContext{line.at("selector"), line.at("pin_task"),
                                   line.at("repositories").get<std::vector<std::string>>(),
-                                  line.at("input_version")};
+                                  line.at("input_version"),
+                                  line.value("first_messages", std::vector<std::string>())};
     } else if (line.contains("backups")) {
         period_ = period_of(line);
     } else if (line.contains("left_out")) {
@@ -300,7 +301,8 @@ void Journal::write_context(const JournalContext& context) {
     append(to_line(OrderedJson{{"selector", context.selector},
                                {"pin_task", context.pin_task},
                                {"repositories", context.repositories},
-                               {"input_version", context.input_version}}));
+                               {"input_version", context.input_version},
+                               {"first_messages", context.first_messages}}));
     context_ = context;
 }
 

@@ -86,8 +86,9 @@ struct RestoreIdentity {
 struct JournalContext {
     std::string selector = {};  // see RestoreRequest
     std::string pin_task = {};
-    std::vector<std::string> repositories = {};  // that hold its pins
-    std::string input_version = {};              // changes when an imported file does
+    std::vector<std::string> repositories = {};    // that hold its pins
+    std::string input_version = {};                // changes when an imported file does
+    std::vector<std::string> first_messages = {};  // of an imported file, as digests
 };
 
 class Journal {

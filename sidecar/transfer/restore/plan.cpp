@@ -244,7 +244,8 @@ Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* jo
             journal->forget(to, Destination::exchange);
         }
     }
-    auto& [findings, missing] = plan.difference;
+    auto& findings = plan.difference.findings;
+    auto& missing = plan.difference.missing;
     std::vector<erlang::Term> declarations;
     for (const auto& definition : missing) {
         declarations.push_back(definition.declaration);

@@ -53,6 +53,12 @@ public:
         make_plan();
         validate_request();
         listener_.planned(plan_);
+        if (plan_.difference.isolates_copy) {
+            warn_(
+                "the copy gets no dead lettering, TTL or length limits, so an application that "
+                "declares it with them is refused. --keep-dead-lettering keeps them, as version "
+                "1.0.0 did");
+        }
         warn_of_other_restores(request_, journal_location(), plan_, warn_);
         fail(plan_.uninterpretable);
         if (request_.dry_run) {
