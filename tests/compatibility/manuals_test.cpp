@@ -1,0 +1,175 @@
+// Runs the commands of each released manual as a script, with and without a terminal, and compares
+// their exit statuses and effects with those of that release.
+//
+// A line of VERSION.txt has, separated by tabs: the result without a terminal, the result with one
+// at which nobody types, and the command. These files are frozen. To add a release, list its new
+// commands with empty results, and run its case with HOT_BACKUP_RECORD=ITS_BUILD_DIRECTORY.
+#include "sidecar/base/environment.hpp"
+#include "sidecar/base/shell_word.hpp"
+#include "tests/harness/amqp_client.hpp"
+#include "tests/harness/paths.hpp"
+#include "tests/harness/skip.hpp"
+#include "tests/harness/wait.hpp"
+#include "tests/integration/support.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <regex>
+#include <sstream>
+
+namespace manuals_cases {
+
+using namespace harness;
+using namespace std::chrono_literals;
+
+namespace {
+
+std::optional<std::string> recorded_build() {
+    return hot_backup::environment_value("HOT_BACKUP_RECORD");
+}
+
+// A zone in which it is about 12:05 now, so that no schedule is due and no day ends in the test.
+std::string zone_at_noon() {
+    const auto minutes = std::chrono::system_clock::now().time_since_epoch() / 1min % 1440 - 725;
+    return std::string(minutes < 0 ? "TEST-" : "TEST") + std::to_string(std::abs(minutes) / 60) +
+           ':' + std::to_string(std::abs(minutes) % 60);
+}
+
+BrokerOptions machine_options(const std::filesystem::path& files) {
+    BrokerOptions options{.plugins = {"rabbitmq_management"},
+                          .environment = {{"TZ", zone_at_noon()}, {"TMPDIR", files.string()}},
+                          .repository = files / "backups"};
+    options.environment["RABBITMQ_HOT_BACKUP_REPOSITORY"] = options.repository.string();
+    if (const auto build = recorded_build()) {
+        options.engine = *build + "/sidecar/rabbitmq-hot-backup";
+        options.release = "4.2.5";
+        options.environment["RABBITMQ_PLUGINS_DIR"] =
+            *build + "/plugins:" + (rabbitmq_home() / "plugins").string();
+    }
+    return options;
+}
+
+// The machine that a manual assumes.
+class Machine {
+public:
+    explicit Machine(bool has_terminal) : has_terminal_(has_terminal) {
+        AmqpClient client(broker_.amqp_port());
+        client.declare_queue("orders");
+        for (const char* body : {"order 1001", "order 1002", "order 1042"}) {
+            client.publish("", "orders", body);
+        }
+    }
+
+    std::string run(const std::string& command) {
+        if (command.starts_with("systemctl")) {
+            broker_.running() ? broker_.stop() : broker_.start();
+            return effects();
+        }
+        const auto build = recorded_build();
+        write_file(files_ / "script", (build ? "PATH=" + *build + "/sidecar:$PATH\n" : "") +
+                                          localize(command) + "\nexit $?\n");
+        const auto script = "sh " + hot_backup::shell_word(files_ / "script");
+        const auto result = broker_.shell(
+            has_terminal_ ? "script -qec " + hot_backup::shell_word(script) + " /dev/null" : script,
+            5min);
+        output_ = result.output + result.error_output;
+        return "exit " + std::to_string(result.exit_code) + ", " + effects();
+    }
+
+    const std::string& output() const { return output_; }
+
+private:
+    std::vector<nlohmann::json> backups() const {
+        auto lines = run_cli({"list", "--json", "-r", broker_.repository()}).lines;
+        std::erase_if(lines, [](const auto& line) { return !line.contains("backup"); });
+        return lines;
+    }
+
+    std::string localize(std::string command) const {
+        const auto all = backups();
+        const std::vector<std::pair<std::string, std::string>> names{
+            {"sudo ", ""},
+            {"-u admin", "--fail --silent --noproxy '*' -u guest:guest"},
+            {"localhost:15672", "127.0.0.1:" + std::to_string(broker_.management_port())},
+            {R"(rabbit@(HOST|NEW|\$\(hostname -s\)))", broker_.node()},
+            {"COOKIE-OF-NEW", broker_.cookie_file()},
+            {"/var/backups/rabbitmq|/mnt/backups", broker_.repository()},
+            {"/var/lib/rabbitmq/mnesia", broker_.data_base()},
+            {"/var/backups|/mnt|/etc/rabbitmq", files_.path()},
+            {"20261122T[0-9.]*Z?", all.empty() ? "" : all.front().at("backup")},
+            {"2 hours ago", "0 seconds ago"}};
+        for (const auto& [pattern, name] : names) {
+            command = std::regex_replace(command, std::regex(pattern), name);
+        }
+        return command;
+    }
+
+    std::string effects() {
+        std::string queues;
+        if (broker_.running()) {
+            // The schedule starts the verification that follows a backup.
+            wait_for("the end of all jobs", [&] {
+                return broker_
+                    .eval(
+                        "[] =:= rabbit_hot_backup_jobs:running() andalso "
+                        "is_map(rabbit_hot_backup_schedule:status()) andalso [] =:= "
+                        "rabbit_hot_backup_jobs:running().")
+                    .is_atom("true");
+            });
+            queues = broker_
+                         .eval(R"(iolist_to_binary(lists:sort(
+                [[", ", Name, " ", integer_to_list(Count)] || Q <- rabbit_amqqueue:list(),
+                 [{_, {_, _, _, Name}}, {_, Count}] <- [rabbit_amqqueue:info(Q, [name, messages])]])).)")
+                         .as<erlang::Binary>()
+                         ->bytes;
+        }
+        // A letter for each backup: protected, tagged, or neither.
+        std::string marks;
+        for (const auto& backup : backups()) {
+            marks += backup.at("protected") == true ? 'p' : backup.at("tags").empty() ? 'b' : 't';
+        }
+        return '[' + marks + ']' + queues;
+    }
+
+    bool has_terminal_;
+    TempDir files_;
+    Broker broker_{machine_options(files_.path())};
+    std::string output_;
+};
+
+void check_manual(const std::string& version) {
+    if (tested_version() != hot_backup::RabbitmqVersion{4, 2, 5}) {
+        skip("the results were recorded on RabbitMQ 4.2.5");
+    }
+    const auto path = source_path("tests/compatibility/" + version + ".txt");
+    Machine plain(false);
+    Machine terminal(true);
+    std::istringstream lines(read_file(path));
+    std::string recording;
+    for (std::string line; std::getline(lines, line);) {
+        const auto command = line.substr(line.rfind('\t') + 1);
+        auto found = plain.run(command);
+        found.append("\t").append(terminal.run(command)).append("\t").append(command);
+        INFO(plain.output() << "\nwith a terminal:\n" << terminal.output());
+        if (!recorded_build()) {
+            REQUIRE(found == line);
+        }
+        recording += found + '\n';
+    }
+    REQUIRE_FALSE(recording.empty());
+    if (recorded_build()) {
+        write_file(path, recording);
+    }
+}
+
+}  // namespace
+
+TEST_CASE("the commands of 1.0.0 have their results") {
+    check_manual("1.0.0");
+}
+
+TEST_CASE("the commands that 1.1.0 added have their results") {
+    check_manual("1.1.0");
+}
+
+}  // namespace manuals_cases
