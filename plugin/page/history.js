@@ -81,7 +81,7 @@ function depth_in(history, backup) {
 }
 
 // The history's falls, and one between the newest backup and now, by the rule of
-// sidecar/contents/queue_history.hpp. That one has no `after`.
+// sidecar/contents/history/queue_history.hpp. That one has no `after`.
 function falls_of(history) {
     var newest = history.depths[history.depths.length - 1];
     if (!newest || !newest.messages || !is_number(history.present_messages)) return history.falls;

@@ -11,7 +11,7 @@
 #include "sidecar/base/sleep.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/base/version.hpp"
-#include "sidecar/contents/checked_node.hpp"
+#include "sidecar/contents/node/checked_node.hpp"
 #include "sidecar/repository/ring_rollback.hpp"
 #include "sidecar/storage/noatime_read.hpp"
 #include "sidecar/storage/object/cache_control.hpp"

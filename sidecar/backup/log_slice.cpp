@@ -2,7 +2,7 @@
 
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/fields.hpp"
-#include "sidecar/contents/live_directory.hpp"
+#include "sidecar/contents/node/live_directory.hpp"
 #include "sidecar/message_log/tap_slicer.hpp"
 #include "sidecar/message_log/wal_slicer.hpp"
 #include "sidecar/rabbitmq/queue/ra_config.hpp"

@@ -1,6 +1,6 @@
 #include "sidecar/backup/wal_indexes.hpp"
 
-#include "sidecar/contents/live_directory.hpp"
+#include "sidecar/contents/node/live_directory.hpp"
 #include "sidecar/rabbitmq/queue/wal_scan.hpp"
 #include "sidecar/repository/file_reader.hpp"
 

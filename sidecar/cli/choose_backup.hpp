@@ -3,7 +3,7 @@
 
 #include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
-#include "sidecar/contents/period.hpp"
+#include "sidecar/contents/replay/period.hpp"
 #include "sidecar/repository/maintenance/backup_choice.hpp"
 #include "sidecar/repository/repository.hpp"
 

@@ -5,7 +5,7 @@
 #include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/cli/invocation.hpp"
-#include "sidecar/contents/listing_reader.hpp"
+#include "sidecar/contents/history/listing_reader.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/tags.hpp"

@@ -8,7 +8,7 @@
 // The broker and the copy are gone with the object.
 #pragma once
 
-#include "sidecar/contents/checked_node.hpp"
+#include "sidecar/contents/node/checked_node.hpp"
 #include "sidecar/restore/node_directory.hpp"
 #include "sidecar/sandbox/sandbox.hpp"
 #include "sidecar/sandbox/sandbox_brokers.hpp"

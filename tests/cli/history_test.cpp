@@ -1,7 +1,7 @@
 // `history`, mostly on backups made by hand, which have statistics and no queue files to count;
 // tests/ui/history.test.js has those of a broker.
-#include "sidecar/contents/deleted_queues.hpp"
-#include "sidecar/contents/queue_history.hpp"
+#include "sidecar/contents/history/deleted_queues.hpp"
+#include "sidecar/contents/history/queue_history.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/pack_damage.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"

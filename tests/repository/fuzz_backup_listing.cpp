@@ -1,5 +1,5 @@
 // libFuzzer: the entries of the history cache. The input is a catalogue, a line feed and a listing.
-#include "sidecar/contents/backup_listing.hpp"
+#include "sidecar/contents/history/backup_listing.hpp"
 
 #include <cstdlib>
 

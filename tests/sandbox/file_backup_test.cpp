@@ -1,7 +1,7 @@
 // A dead node's directory without a broker: the backup that is not bootable, and
 // `messages --from-directory`.
 #include "sidecar/backup/file_backup.hpp"
-#include "sidecar/contents/checked_node.hpp"
+#include "sidecar/contents/node/checked_node.hpp"
 #include "sidecar/restore/restore.hpp"
 #include "sidecar/storage/noatime_read.hpp"
 #include "tests/harness/administration.hpp"

@@ -1,4 +1,4 @@
-#include "sidecar/contents/live_directory.hpp"
+#include "sidecar/contents/node/live_directory.hpp"
 
 #include "tests/harness/temp_dir.hpp"
 

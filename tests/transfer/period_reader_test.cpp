@@ -1,5 +1,5 @@
 // The period reader on backups with constructed queue files.
-#include "sidecar/contents/period_reader.hpp"
+#include "sidecar/contents/replay/period_reader.hpp"
 
 #include "erlang_port/external_term.hpp"
 #include "sidecar/repository/write/backup_writer.hpp"

@@ -1,7 +1,7 @@
 // Reading a backup on several cores gives the same bytes and errors as on one.
 #include "sidecar/contents/backup_directory.hpp"
 #include "sidecar/contents/message_screen.hpp"
-#include "sidecar/contents/rejected_ranges.hpp"
+#include "sidecar/contents/replay/rejected_ranges.hpp"
 #include "sidecar/repository/maintenance/verify.hpp"
 #include "sidecar/repository/write/backup_writer.hpp"
 #include "tests/harness/temp_dir.hpp"

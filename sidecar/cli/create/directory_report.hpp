@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"
-#include "sidecar/contents/checked_node.hpp"
+#include "sidecar/contents/node/checked_node.hpp"
 #include "sidecar/rabbitmq/queue_type.hpp"
 #include "sidecar/repository/repository.hpp"
 #include "sidecar/sandbox/revived_node.hpp"

@@ -3,9 +3,9 @@
 
 #include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
-#include "sidecar/contents/deleted_queues.hpp"
-#include "sidecar/contents/queue_backlogs.hpp"
-#include "sidecar/contents/queue_history.hpp"
+#include "sidecar/contents/history/deleted_queues.hpp"
+#include "sidecar/contents/history/queue_backlogs.hpp"
+#include "sidecar/contents/history/queue_history.hpp"
 #include "sidecar/repository/maintenance/logged_period.hpp"
 
 namespace hot_backup {

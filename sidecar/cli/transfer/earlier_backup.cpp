@@ -4,7 +4,7 @@
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/cli/moment.hpp"
 #include "sidecar/contents/backup_queues.hpp"
-#include "sidecar/contents/queue_history.hpp"
+#include "sidecar/contents/history/queue_history.hpp"
 #include "sidecar/repository/maintenance/timeline.hpp"
 #include "sidecar/storage/object/object_cache.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"

@@ -3,7 +3,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/messages_arguments.hpp"
-#include "sidecar/contents/live_queue.hpp"
+#include "sidecar/contents/node/live_queue.hpp"
 #include "sidecar/transfer/messages/fingerprint.hpp"
 
 #include <iostream>

@@ -6,7 +6,7 @@
 #include "sidecar/cli/transfer/message_printer.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
 #include "sidecar/contents/backup_queues.hpp"
-#include "sidecar/contents/queue_damage.hpp"
+#include "sidecar/contents/node/queue_damage.hpp"
 #include "sidecar/restore/node_directory.hpp"
 #include "sidecar/transfer/source/selection.hpp"
 

@@ -1,7 +1,7 @@
 #include "sidecar/transfer/messages/content_filter.hpp"
 
 #include "sidecar/base/text.hpp"
-#include "sidecar/contents/classic_replay.hpp"
+#include "sidecar/contents/replay/classic_replay.hpp"
 #include "sidecar/rabbitmq/message/basic_properties.hpp"
 #include "sidecar/rabbitmq/message/field_bytes.hpp"
 #include "sidecar/transfer/messages/decoded_body.hpp"

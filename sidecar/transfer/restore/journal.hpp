@@ -7,7 +7,7 @@
 #pragma once
 
 #include "sidecar/base/descriptor.hpp"
-#include "sidecar/contents/period.hpp"
+#include "sidecar/contents/replay/period.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 #include "sidecar/transfer/target/destination.hpp"
 

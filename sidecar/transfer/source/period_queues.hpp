@@ -2,7 +2,7 @@
 // the same, and which backup gives their definitions.
 #pragma once
 
-#include "sidecar/contents/period_reader.hpp"
+#include "sidecar/contents/replay/period_reader.hpp"
 #include "sidecar/transfer/messages/message_choice.hpp"
 #include "sidecar/transfer/source/exclusion.hpp"
 #include "sidecar/transfer/source/queue_source.hpp"

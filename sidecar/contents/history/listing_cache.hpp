@@ -1,0 +1,29 @@
+// Listing cache: keeps each backup's queue listing on the local disk, so that `history` reads only
+// new backups. docs/internals/format.md, "The history cache". Safe in any thread.
+#pragma once
+
+#include "sidecar/contents/history/listing_reader.hpp"
+#include "sidecar/repository/derived_cache.hpp"
+#include "sidecar/repository/maintenance/backup_origin.hpp"
+
+namespace hot_backup {
+
+class ListingCache {
+public:
+    // The repositories and the reader outlive it. `directory` is that of the object cache.
+    ListingCache(const std::vector<Repository>& repositories, ListingReader& reader,
+                 const Path& directory);
+
+    // Errors as of find_backup_set() and the reader.
+    BackupListing read(const BackupOrigin& backup);
+
+private:
+    std::shared_ptr<const QueueCatalogue> find_catalogue(const std::string& id);
+
+    const std::vector<Repository>& repositories_;
+    ListingReader& reader_;
+    DerivedCache entries_;
+    Memo<QueueCatalogue> catalogues_{8};  // that are on the disk
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,40 @@
+// Queue history: the depth of one queue across a broker's backups, and where it fell.
+//
+// Depths start as the numbers that the backups record. Those may be the broker's statistics, which
+// lag by seconds: a backup taken just after a purge still has the old number. So the backups on
+// both sides of a fall are counted first, in the queue's files, which may move the fall; the backup
+// that a fall recommends has the messages. Counts from files are never cached.
+#pragma once
+
+#include "sidecar/contents/history/backup_sampler.hpp"
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
+
+namespace hot_backup {
+
+struct QueueDepth {
+    const BackupOrigin* backup = nullptr;
+    std::optional<StoredQueue> queue = {};  // none: the backup does not have it
+    bool damaged = false;                   // by its last verification, or in the queue's files
+};
+
+// The queue was deleted, or lost at least half of its messages; and those were ten or more, or a
+// tenth of its highest depth. The numbers are indexes of depths.
+struct QueueFall {
+    std::size_t before = 0;
+    std::size_t after = 0;
+    std::size_t restore_from = 0;  // `before`, or if that is damaged an earlier one with messages
+};
+
+struct QueueHistory {
+    std::optional<QueueName> queue;  // none: no backup that was read has it
+    std::string similar;             // then: a name that may have been meant, or empty
+    std::vector<QueueDepth> depths;  // oldest first, from the first backup that has the queue
+    std::vector<QueueFall> falls;    // oldest first
+    std::vector<UnreadableBackup> unreadable;
+    std::size_t unread = 0;  // backups that the budget did not reach
+};
+
+// Of the first of `names` that any backup has. Throws only Error interrupted.
+QueueHistory read_queue_history(const BackupSeries& series, const std::vector<QueueName>& names);
+
+}  // namespace hot_backup

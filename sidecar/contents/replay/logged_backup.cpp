@@ -1,0 +1,97 @@
+#include "sidecar/contents/replay/logged_backup.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+
+BackupQueues& LoggedBackup::files() {
+    if (!files_) {
+        files_.emplace(backup_, options_.before_read, options_.caches);
+        files_->allow_minority(options_.minority);
+    }
+    return *files_;
+}
+
+const std::list<LoggedBackup::Slice>& LoggedBackup::slices() {
+    if (slices_) {
+        return *slices_;
+    }
+    auto& all = slices_.emplace();
+    for (std::size_t node = 0; node < backup_.nodes.size(); ++node) {
+        const auto& summary = backup_.nodes[node].summary;
+        if (!summary.message_log) {
+            continue;
+        }
+        try {
+            auto& data = *files().directories().at(node);
+            const auto file = data.find(slice_table_path);
+            all.push_back({&summary, summary.message_log->from, summary.message_log->pattern, &data,
+                           parse_slice_table(file ? data.read(*file, 0, file->size) : "")});
+        } catch (const Error& error) {
+            if (error.code() == ErrorCode::interrupted) {
+                throw;
+            }
+            if (options_.unreadable) {
+                options_.unreadable(error);
+            }
+        }
+    }
+    for (const auto& slice : all) {
+        for (std::size_t number = 0; number < slice.table.logs.size(); ++number) {
+            logs_.insert({slice.table.logs[number].queue, {&slice, number}});
+        }
+    }
+    return all;
+}
+
+std::set<QueueName> LoggedBackup::active_queues(Timestamp from, Timestamp to) {
+    std::set<QueueName> queues;
+    for (const auto& slice : slices()) {
+        for (const auto& log : slice.table.logs) {
+            if (log.last_message != Timestamp() && log.last_message >= from &&
+                log.first_message <= to) {
+                queues.insert(log.queue);
+            }
+        }
+        for (const auto& gap : slice.table.gaps) {
+            if (!gap.queue.empty() && gap.to >= from && gap.from <= to) {
+                queues.insert({gap.vhost, gap.queue});
+            }
+        }
+    }
+    return queues;
+}
+
+bool LoggedBackup::has_log(const QueueName& queue) {
+    return !slices().empty() && logs_.contains(queue);
+}
+
+std::vector<LoggedBackup::Log> LoggedBackup::logs_of(const QueueName& queue, bool of_quorum_queue) {
+    slices();
+    std::vector<Log> logs;
+    for (auto [found, end] = logs_.equal_range(queue); found != end; ++found) {
+        if (const auto [slice, number] = found->second;
+            slice->table.logs[number].is_quorum == of_quorum_queue) {
+            logs.push_back(
+                {slice, std::make_shared<SliceReader>(*slice->files, slice->table, number)});
+        }
+    }
+    std::ranges::stable_sort(logs, {}, [](const Log& log) { return log.entries->log().opened; });
+    return logs;
+}
+
+bool LoggedBackup::is_continued_by(const Slice& slice) const {
+    return std::ranges::any_of(backup_.nodes, [&](const BackedUpNode& node) {
+        return node.summary.node == slice.summary->node && node.summary.instant == slice.from;
+    });
+}
+
+void LoggedBackup::close() {
+    logs_.clear();
+    slices_.reset();
+    files_.reset();
+    options_.caches = nullptr;
+    options_.unreadable = nullptr;
+}
+
+}  // namespace hot_backup

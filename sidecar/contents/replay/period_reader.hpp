@@ -1,0 +1,115 @@
+// Period reader: the messages that queues had in any backup of a period, each once, by backup, then
+// by queue, then by position. A stream's messages are chosen by their own time, and so are those
+// that are replayed from a log.
+//
+// It costs about what the backups store: a queue whose files have not changed is not opened, the
+// readers scan only what has changed (NodeCache), and so does DistinctMessages.
+#pragma once
+
+#include "sidecar/contents/replay/distinct_messages.hpp"
+#include "sidecar/contents/replay/period.hpp"
+#include "sidecar/contents/replay/queue_replay.hpp"
+
+namespace hot_backup {
+
+class PeriodReader final : public MessageSource {
+public:
+    struct Callbacks {
+        // The queues to read, among those that a backup defines and those in its slices, sorted.
+        // Not asked again while both stay the same.
+        std::function<std::vector<QueueName>(Snapshot& metadata,
+                                             const std::set<QueueName>& in_slices)>
+            choose;
+        MakeMessageTest make_test;  // none: all messages
+        // A backup, a queue of it or some of its messages cannot be read. The error names them.
+        std::function<void(const Error&)> left_out;
+        // As in BackupDirectory; also called with 0 for each queue.
+        BackupDirectory::BeforeRead before_read;
+        // Told at the end about matches that may be wrong. Without it, the copies in a recreated
+        // stream count as messages of their own.
+        std::function<void(const std::string&)> warning = {};
+        MinorityWarning minority = {};
+        // Required if the period reads logs.
+        std::function<void(const Error&)> gap = {};
+        std::function<void(const std::string&)> log_warning = {};
+        bool tracks_consumed = false;  // for last_seen()
+    };
+    struct Backup {
+        std::string id;
+        Timestamp instant;
+    };
+
+    // The repositories outlive it.
+    PeriodReader(const std::vector<Repository>& repositories, Period period, Callbacks callbacks,
+                 std::optional<MessageKey> key = {});
+
+    std::optional<Message> next() override;
+    WorkDone work_done() const override;
+    // Of the message that next() gave.
+    const QueueName& queue() const { return chosen_.at(next_queue_ - 1).queue; }
+    bool is_from_log() const { return chosen_.at(next_queue_ - 1).from_log; }
+    // Those that were opened so far. The last has the message that next() gave.
+    const std::vector<Backup>& backups() const noexcept { return backups_; }
+    // Of the `number`th message, counted from 0, that next() gave of the queue. Those from its log
+    // are counted separately, and have no position.
+    Sighting last_seen(const QueueName& name, std::size_t number, bool from_log = false) const {
+        return from_log ? logged_.at(name).last_seen(number)
+                        : followed_.at(name).messages.last_seen(number);
+    }
+
+private:
+    struct Followed {
+        Followed(const MessageFilter& filter, const std::string& name) : messages(filter, name) {}
+        DistinctMessages messages;
+        std::optional<Digest> fingerprint;  // of its files, if its last pass read all of them
+        bool uses_shared_store = false;
+        std::optional<std::uint64_t> stream_end;  // of a logged stream
+    };
+    struct Chosen {
+        QueueName queue;
+        bool from_log = false;
+    };
+
+    bool open_next_backup();
+    std::vector<Chosen> choose_queues(bool is_earlier, bool is_later);
+    bool is_replayed(const QueueName& name);
+    BackupQueues& files() { return context_.backup().files(); }
+    const std::string& backup_id() const { return context_.backup().set().id; }
+    void open_log(const QueueName& name);
+    void open_next_queue();
+    void check_stream(const QueueName& name);
+    std::optional<Message> read_queue();
+    void warn_once(const std::function<void(const std::string&)>& warn, const std::string& text);
+    void finish();
+    void report(const Error& error, const std::string& what);
+    void report_queue(const Error& error);
+
+    const std::vector<Repository>& repositories_;
+    Period period_;
+    std::vector<std::string> ids_ = period_.all_backups();
+    Callbacks callbacks_;
+    MessageFilter filter_;
+    NodeCaches caches_;
+    ReplayContext context_;
+    std::map<QueueName, Followed> followed_;
+    std::map<QueueName, QueueReplay> logged_;
+    std::vector<Backup> backups_;
+    std::size_t next_backup_ = 0;
+    std::pair<Digest, std::vector<QueueName>> last_choice_;  // with BackupQueues::queues_digest()
+    std::set<QueueName> in_slices_;                          // that it was chosen from
+    bool is_finished_ = false;
+    std::set<std::string> warnings_;  // already reported
+
+    // Of the backup at hand.
+    std::vector<Chosen> chosen_;
+    std::size_t next_queue_ = 0;
+    bool complete_ = false;
+
+    // Of the queue at hand.
+    std::unique_ptr<BackupQueue> open_;
+    Followed* following_ = nullptr;
+    QueueReplay* log_ = nullptr;  // instead of these two
+    bool damaged_ = false;
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,35 @@
+// Replay gaps: reports the gaps of one queue that are in a period. One failure may leave several
+// overlapping gaps, which become one error.
+#pragma once
+
+#include "sidecar/base/error.hpp"
+#include "sidecar/contents/replay/period.hpp"
+
+#include <functional>
+#include <map>
+
+namespace hot_backup {
+
+class ReplayGaps {
+public:
+    // The period outlives it.
+    ReplayGaps(const Period& period, QueueName queue, std::function<void(const Error&)> report)
+        : period_(period), queue_(std::move(queue)), report_(std::move(report)) {}
+
+    const QueueName& queue() const noexcept { return queue_; }
+
+    void add(Timestamp from, Timestamp to, const std::string& cause);
+    // Messages that were waiting at --since may be missing.
+    void add_unknown_start();
+    // Reports those added since the last call.
+    void flush();
+
+private:
+    const Period& period_;
+    QueueName queue_;
+    std::function<void(const Error&)> report_;
+    std::multimap<Timestamp, std::pair<Timestamp, std::string>> pending_;  // by their start
+    std::pair<Timestamp, Timestamp> last_reported_;
+};
+
+}  // namespace hot_backup
