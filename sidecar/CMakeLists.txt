@@ -48,7 +48,7 @@ add_layer(object_storage storage/http storage/s3 storage/azure storage/google st
 add_layer(rabbitmq rabbitmq rabbitmq/message rabbitmq/queue)
 add_layer(salvage rabbitmq/salvage)
 add_layer(repository definitions repository/format repository/encryption repository
-    repository/maintenance repository/write repository/copy)
+    repository/lineage repository/maintenance repository/write repository/copy)
 add_layer(capture message_log contents contents/history contents/replay contents/node capture)
 add_layer(backup broker relay restore backup sandbox)
 add_layer(transfer transfer/messages transfer/definitions transfer/target transfer/amqp

@@ -1,7 +1,7 @@
 #include "sidecar/backup/backup_stamp.hpp"
 
 #include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/maintenance/timeline.hpp"
+#include "sidecar/repository/lineage/timeline.hpp"
 
 #include <algorithm>
 #include <random>

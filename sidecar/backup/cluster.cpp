@@ -4,8 +4,8 @@
 #include "sidecar/base/json_fields.hpp"
 #include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/base/version.hpp"
+#include "sidecar/repository/lineage/timeline.hpp"
 #include "sidecar/repository/maintenance/cluster_slice.hpp"
-#include "sidecar/repository/maintenance/timeline.hpp"
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 #include "sidecar/backup/stopped_identity.hpp"
 
 #include "sidecar/rabbitmq/erlang_text.hpp"
-#include "sidecar/repository/maintenance/backup_origin.hpp"
+#include "sidecar/repository/lineage/backup_origin.hpp"
 #include "sidecar/restore/restore.hpp"
 #include "sidecar/storage/noatime_read.hpp"
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sidecar/cli/arguments.hpp"
-#include "sidecar/repository/maintenance/backup_origin.hpp"
+#include "sidecar/repository/lineage/backup_origin.hpp"
 
 namespace hot_backup {
 

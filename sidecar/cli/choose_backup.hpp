@@ -4,7 +4,7 @@
 #include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/contents/replay/period.hpp"
-#include "sidecar/repository/maintenance/backup_choice.hpp"
+#include "sidecar/repository/lineage/backup_choice.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <functional>

@@ -1,8 +1,8 @@
 #include "sidecar/cli/parser.hpp"
 
+#include "sidecar/base/moment.hpp"
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/cli/argument_checks.hpp"
-#include "sidecar/cli/moment.hpp"
 #include "sidecar/repository/tags.hpp"
 
 namespace hot_backup {

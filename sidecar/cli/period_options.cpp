@@ -1,4 +1,4 @@
-#include "sidecar/cli/moment.hpp"
+#include "sidecar/base/moment.hpp"
 #include "sidecar/cli/parser.hpp"
 
 namespace hot_backup {

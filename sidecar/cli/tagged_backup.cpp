@@ -1,11 +1,11 @@
 #include "sidecar/cli/tagged_backup.hpp"
 
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/moment.hpp"
 #include "sidecar/base/text.hpp"
-#include "sidecar/cli/moment.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/maintenance/backup_choice.hpp"
+#include "sidecar/repository/lineage/backup_choice.hpp"
 #include "sidecar/repository/tags.hpp"
 
 #include <algorithm>

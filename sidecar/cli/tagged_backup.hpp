@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sidecar/cli/arguments.hpp"
-#include "sidecar/repository/maintenance/lineage.hpp"
+#include "sidecar/repository/lineage/lineage.hpp"
 
 namespace hot_backup {
 

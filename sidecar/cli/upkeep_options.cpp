@@ -1,7 +1,7 @@
+#include "sidecar/base/moment.hpp"
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/base/time_zone.hpp"
 #include "sidecar/cli/argument_checks.hpp"
-#include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/parser.hpp"
 #include "sidecar/cli/peer_options.hpp"
 

@@ -1,7 +1,7 @@
 // Admission: whether a broker may become a standby, which deletes whatever the backup lacks.
 #pragma once
 
-#include "sidecar/repository/maintenance/backup_origin.hpp"
+#include "sidecar/repository/lineage/backup_origin.hpp"
 #include "sidecar/standby/definition_sync.hpp"
 
 namespace hot_backup {

@@ -1,7 +1,7 @@
 // Source backups: finds the backup that a standby is to apply, at the cost of a listing.
 #pragma once
 
-#include "sidecar/repository/maintenance/lineage.hpp"
+#include "sidecar/repository/lineage/lineage.hpp"
 #include "sidecar/standby/source_choice.hpp"
 
 #include <map>

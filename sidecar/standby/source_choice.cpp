@@ -1,7 +1,7 @@
 #include "sidecar/standby/source_choice.hpp"
 
 #include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/maintenance/backup_order.hpp"
+#include "sidecar/repository/lineage/backup_order.hpp"
 
 #include <algorithm>
 

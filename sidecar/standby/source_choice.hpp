@@ -6,7 +6,7 @@
 // same until the primary's next backup.
 #pragma once
 
-#include "sidecar/repository/maintenance/backup_origin.hpp"
+#include "sidecar/repository/lineage/backup_origin.hpp"
 #include "sidecar/standby/standby_state.hpp"
 
 namespace hot_backup {

@@ -30,7 +30,7 @@ add_hot_backup_test(cli.quantity
 
 add_hot_backup_test(cli.moment
     LABEL unit
-    SOURCES moment_test.cpp ${PROJECT_SOURCE_DIR}/sidecar/cli/moment.cpp
+    SOURCES moment_test.cpp
     LIBRARIES hot_backup_repository)
 
 add_hot_backup_test(cli.usage

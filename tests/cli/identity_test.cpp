@@ -1,6 +1,6 @@
 // A backup belongs to the data that it came from: what prune and restore make of identities.
 #include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/maintenance/backup_choice.hpp"
+#include "sidecar/repository/lineage/backup_choice.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/temp_dir.hpp"

@@ -1,5 +1,5 @@
 // Moments as people write them, and what nobody means.
-#include "sidecar/cli/moment.hpp"
+#include "sidecar/base/moment.hpp"
 
 #include "sidecar/base/error.hpp"
 #include "tests/harness/time_zone.hpp"

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "sidecar/repository/annotations.hpp"
-#include "sidecar/repository/maintenance/backup_choice.hpp"
+#include "sidecar/repository/lineage/backup_choice.hpp"
 #include "sidecar/repository/maintenance/backup_verification.hpp"
 #include "sidecar/repository/maintenance/prune.hpp"
 #include "sidecar/repository/maintenance/repair.hpp"

@@ -7,7 +7,7 @@
 #include "sidecar/cli/create/directory_report.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/repository/format/names.hpp"
-#include "sidecar/repository/maintenance/backup_order.hpp"
+#include "sidecar/repository/lineage/backup_order.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/sandbox/revived_node.hpp"
 #include "sidecar/storage/noatime_read.hpp"

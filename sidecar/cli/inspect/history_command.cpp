@@ -1,11 +1,11 @@
+#include "sidecar/base/moment.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/inspect/history_output.hpp"
 #include "sidecar/cli/inspect_arguments.hpp"
-#include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/maintenance/timeline.hpp"
+#include "sidecar/repository/lineage/timeline.hpp"
 #include "sidecar/storage/object/object_cache.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
 

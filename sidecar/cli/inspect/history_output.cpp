@@ -1,10 +1,10 @@
 #include "sidecar/cli/inspect/history_output.hpp"
 
 #include "sidecar/base/environment.hpp"
+#include "sidecar/base/moment.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/cli/inspect/message_log_output.hpp"
-#include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
 

@@ -1,6 +1,6 @@
 #include "sidecar/cli/inspect/message_log_output.hpp"
 
-#include "sidecar/cli/moment.hpp"
+#include "sidecar/base/moment.hpp"
 #include "sidecar/diagnostics/backup_description.hpp"
 #include "sidecar/repository/format/summary_fields.hpp"
 

@@ -1,6 +1,6 @@
 #include "sidecar/cli/output/origin_output.hpp"
 
-#include "sidecar/repository/maintenance/backup_choice.hpp"
+#include "sidecar/repository/lineage/backup_choice.hpp"
 
 #include <algorithm>
 

@@ -3,7 +3,7 @@
 
 #include "sidecar/base/json.hpp"
 #include "sidecar/cli/output/output.hpp"
-#include "sidecar/repository/maintenance/lineage.hpp"
+#include "sidecar/repository/lineage/lineage.hpp"
 
 #include <string>
 

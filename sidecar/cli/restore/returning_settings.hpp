@@ -3,7 +3,7 @@
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"
-#include "sidecar/repository/maintenance/backup_origin.hpp"
+#include "sidecar/repository/lineage/backup_origin.hpp"
 
 namespace hot_backup {
 

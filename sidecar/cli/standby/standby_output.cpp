@@ -1,6 +1,6 @@
 #include "sidecar/cli/standby/standby_output.hpp"
 
-#include "sidecar/cli/moment.hpp"
+#include "sidecar/base/moment.hpp"
 
 namespace hot_backup {
 namespace {

@@ -1,11 +1,11 @@
 #include "sidecar/cli/transfer/earlier_backup.hpp"
 
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/moment.hpp"
 #include "sidecar/base/shell_word.hpp"
-#include "sidecar/cli/moment.hpp"
 #include "sidecar/contents/backup_queues.hpp"
 #include "sidecar/contents/history/queue_history.hpp"
-#include "sidecar/repository/maintenance/timeline.hpp"
+#include "sidecar/repository/lineage/timeline.hpp"
 #include "sidecar/storage/object/object_cache.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
 

@@ -1,6 +1,6 @@
+#include "sidecar/base/moment.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/messages_arguments.hpp"
-#include "sidecar/cli/moment.hpp"
 #include "sidecar/sandbox/scratch_directory.hpp"
 #include "sidecar/transfer/restore/journal_directory.hpp"
 

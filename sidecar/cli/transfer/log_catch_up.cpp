@@ -2,8 +2,8 @@
 
 #include "sidecar/backup/delegated_backup.hpp"
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/moment.hpp"
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/storage/object/cache_control.hpp"

@@ -1,7 +1,7 @@
+#include "sidecar/base/moment.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/confirmation.hpp"
-#include "sidecar/cli/moment.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/cli/reader_pins.hpp"

@@ -1,7 +1,7 @@
 #include "sidecar/cli/transfer/search_hits.hpp"
 
 #include "sidecar/base/text.hpp"
-#include "sidecar/repository/maintenance/backup_origin.hpp"
+#include "sidecar/repository/lineage/backup_origin.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
 
 #include <algorithm>

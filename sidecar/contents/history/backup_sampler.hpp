@@ -9,7 +9,7 @@
 #include "sidecar/base/work_done.hpp"
 #include "sidecar/contents/history/backup_listing.hpp"
 #include "sidecar/contents/message_counts.hpp"
-#include "sidecar/repository/maintenance/lineage.hpp"
+#include "sidecar/repository/lineage/lineage.hpp"
 
 #include <functional>
 #include <mutex>

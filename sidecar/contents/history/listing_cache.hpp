@@ -4,7 +4,7 @@
 
 #include "sidecar/contents/history/listing_reader.hpp"
 #include "sidecar/repository/derived_cache.hpp"
-#include "sidecar/repository/maintenance/backup_origin.hpp"
+#include "sidecar/repository/lineage/backup_origin.hpp"
 
 namespace hot_backup {
 

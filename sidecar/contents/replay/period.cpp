@@ -2,7 +2,7 @@
 
 #include "sidecar/message_log/slice_table.hpp"
 #include "sidecar/repository/format/log_pattern.hpp"
-#include "sidecar/repository/maintenance/backup_origin.hpp"
+#include "sidecar/repository/lineage/backup_origin.hpp"
 
 namespace hot_backup {
 

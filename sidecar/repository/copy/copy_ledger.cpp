@@ -3,7 +3,7 @@
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/copy.hpp"
 #include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/maintenance/backup_order.hpp"
+#include "sidecar/repository/lineage/backup_order.hpp"
 #include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "sidecar/repository/maintenance/assessment.hpp"
 
-#include "sidecar/repository/maintenance/timeline.hpp"
+#include "sidecar/repository/lineage/timeline.hpp"
 
 #include <algorithm>
 #include <ranges>

@@ -1,7 +1,7 @@
 #include "sidecar/repository/maintenance/bootable.hpp"
 
-#include "sidecar/repository/maintenance/lineage.hpp"
-#include "sidecar/repository/maintenance/timeline.hpp"
+#include "sidecar/repository/lineage/lineage.hpp"
+#include "sidecar/repository/lineage/timeline.hpp"
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 // Log window: which backups the message log needs, according to the `keep` that slices record.
 #pragma once
 
-#include "sidecar/repository/maintenance/backup_origin.hpp"
+#include "sidecar/repository/lineage/backup_origin.hpp"
 
 namespace hot_backup {
 

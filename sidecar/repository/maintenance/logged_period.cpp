@@ -1,9 +1,9 @@
 #include "sidecar/repository/maintenance/logged_period.hpp"
 
 #include "sidecar/repository/format/log_pattern.hpp"
+#include "sidecar/repository/lineage/timeline.hpp"
 #include "sidecar/repository/maintenance/cluster_slice.hpp"
 #include "sidecar/repository/maintenance/log_window.hpp"
-#include "sidecar/repository/maintenance/timeline.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -4,7 +4,7 @@
 
 #include "sidecar/base/json.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
-#include "sidecar/repository/maintenance/backup_origin.hpp"
+#include "sidecar/repository/lineage/backup_origin.hpp"
 
 namespace hot_backup {
 

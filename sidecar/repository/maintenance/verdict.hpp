@@ -1,11 +1,11 @@
 // Verdict: the one definition of a good backup, for `list`, `check`, retention and the plugin.
 // docs/verify.md, "The verdict".
 //
-// It has two halves: the condition of the backup itself, and its relation to a node.
+// It has two halves: the condition of the backup itself, and its relation to a node (lineage.hpp).
 #pragma once
 
 #include "sidecar/repository/annotations.hpp"
-#include "sidecar/repository/maintenance/lineage.hpp"
+#include "sidecar/repository/lineage/lineage.hpp"
 
 namespace hot_backup {
 
@@ -47,24 +47,5 @@ std::string describe_problems(const BackupOrigin& origin, const BackupCondition&
 
 // Before this time the backup is dated in the future, so its age proves nothing.
 Timestamp plausible_from(const BackupOrigin& origin);
-
-enum class BackupRelation {
-    own,
-    without_node,  // of its cluster and timeline, but without its files
-    other_node,
-    other_identity,
-    other_timeline,
-};
-
-// As it is written in JSON.
-std::string_view name_of(BackupRelation relation);
-
-BackupRelation relation_of(const BackupOrigin& origin, const Lineage& lineage,
-                           const NodeState& node);
-
-// Whether the node's retention, and its `delete latest`, may touch such a backup.
-constexpr bool is_managed(BackupRelation relation) {
-    return relation == BackupRelation::own || relation == BackupRelation::without_node;
-}
 
 }  // namespace hot_backup

@@ -4,7 +4,7 @@
 // definitions and delivers the messages. Repeating an interrupted request resumes it.
 #pragma once
 
-#include "sidecar/repository/maintenance/backup_origin.hpp"
+#include "sidecar/repository/lineage/backup_origin.hpp"
 #include "sidecar/sandbox/sandbox.hpp"
 #include "sidecar/transfer/restore/queue_survey.hpp"
 #include "sidecar/transfer/restore/restore_request.hpp"

@@ -1,4 +1,4 @@
-#include "sidecar/cli/moment.hpp"
+#include "sidecar/base/moment.hpp"
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/pattern.hpp"
@@ -17,8 +17,6 @@
 
 namespace hot_backup {
 namespace {
-
-using std::chrono::microseconds;
 
 // Regular expressions are not to see a long text that was pasted by mistake.
 constexpr std::size_t longest_moment = 100;
@@ -41,9 +39,9 @@ std::optional<Pattern::Groups> match_form(const std::string& text, const std::st
     return found.empty() ? std::nullopt : std::optional(found.front());
 }
 
-microseconds fraction_of_second(std::string fraction) {
+std::chrono::microseconds fraction_of_second(std::string fraction) {
     fraction.resize(6, '0');
-    return microseconds{std::atoi(fraction.c_str())};
+    return std::chrono::microseconds{std::atoi(fraction.c_str())};
 }
 
 // "now", "@1797602700", "2 hours ago", "an hour ago".
@@ -175,9 +173,9 @@ std::optional<std::chrono::sys_days> parse_day(const std::string& text,
 }
 
 // "14:05", "14:05:07.25", "3:45pm", "3 pm". Empty: midnight.
-std::optional<microseconds> parse_time_of_day(const std::string& text) {
+std::optional<std::chrono::microseconds> parse_time_of_day(const std::string& text) {
     if (text.empty()) {
-        return microseconds{0};
+        return std::chrono::microseconds{0};
     }
     const auto match =
         match_form(text, R"((\d\d?)(?::(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?)? *(?:(am)|(pm))?)");
@@ -267,7 +265,7 @@ std::string moment_text(Timestamp time) {
     return text + ' ' + offset_text(offset);
 }
 
-std::string span_text(microseconds time) {
+std::string span_text(std::chrono::microseconds time) {
     const auto whole = std::chrono::floor<std::chrono::seconds>(time).count();
     constexpr std::int64_t minute = 60;
     constexpr std::int64_t hour = 60 * minute;

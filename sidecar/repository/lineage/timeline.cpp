@@ -1,4 +1,4 @@
-#include "sidecar/repository/maintenance/timeline.hpp"
+#include "sidecar/repository/lineage/timeline.hpp"
 
 #include <algorithm>
 

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "sidecar/repository/format/node_state.hpp"
-#include "sidecar/repository/maintenance/backup_origin.hpp"
+#include "sidecar/repository/lineage/backup_origin.hpp"
 
 namespace hot_backup {
 

@@ -10,7 +10,7 @@
 #pragma once
 
 #include "sidecar/repository/format/node_state.hpp"
-#include "sidecar/repository/maintenance/backup_origin.hpp"
+#include "sidecar/repository/lineage/backup_origin.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -68,5 +68,24 @@ std::vector<Lineage> lineages_of(const std::vector<BackupOrigin>& origins);
 // The same for the wanted backups, with each unsucceeded timeline as a lineage of its own.
 std::vector<Lineage> branches_of(const std::vector<BackupOrigin>& origins,
                                  const std::function<bool(const BackupOrigin&)>& is_wanted = {});
+
+enum class BackupRelation {
+    own,
+    without_node,  // of its cluster and timeline, but without its files
+    other_node,
+    other_identity,
+    other_timeline,
+};
+
+// As it is written in JSON.
+std::string_view name_of(BackupRelation relation);
+
+BackupRelation relation_of(const BackupOrigin& origin, const Lineage& lineage,
+                           const NodeState& node);
+
+// Whether the node's retention, and its `delete latest`, may touch such a backup.
+constexpr bool is_managed(BackupRelation relation) {
+    return relation == BackupRelation::own || relation == BackupRelation::without_node;
+}
 
 }  // namespace hot_backup

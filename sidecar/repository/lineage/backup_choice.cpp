@@ -1,7 +1,6 @@
-#include "sidecar/repository/maintenance/backup_choice.hpp"
+#include "sidecar/repository/lineage/backup_choice.hpp"
 
-#include "sidecar/repository/maintenance/timeline.hpp"
-#include "sidecar/repository/maintenance/verdict.hpp"
+#include "sidecar/repository/lineage/timeline.hpp"
 
 #include <algorithm>
 #include <map>

@@ -1,4 +1,4 @@
-#include "sidecar/repository/maintenance/backup_order.hpp"
+#include "sidecar/repository/lineage/backup_order.hpp"
 
 #include <algorithm>
 #include <tuple>

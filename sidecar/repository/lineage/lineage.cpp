@@ -1,12 +1,13 @@
-#include "sidecar/repository/maintenance/lineage.hpp"
+#include "sidecar/repository/lineage/lineage.hpp"
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/parallel.hpp"
 #include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/maintenance/backup_order.hpp"
-#include "sidecar/repository/maintenance/timeline.hpp"
+#include "sidecar/repository/lineage/backup_order.hpp"
+#include "sidecar/repository/lineage/timeline.hpp"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <span>
 
@@ -237,6 +238,32 @@ std::vector<Lineage> branches_of(const std::vector<BackupOrigin>& origins,
         }
     }
     return branches;
+}
+
+std::string_view name_of(BackupRelation relation) {
+    constexpr std::array names{"own", "without_node", "other_node", "other_identity",
+                               "other_timeline"};
+    return names.at(static_cast<std::size_t>(relation));
+}
+
+BackupRelation relation_of(const BackupOrigin& origin, const Lineage& lineage,
+                           const NodeState& node) {
+    const bool is_named = !node.node.empty();
+    const bool has_node = !is_named || origin.nodes.contains(node.node) ||
+                          (!origin.of_cluster && origin.head_name == node.node);
+    // The members of a cluster change, so any backup of its lineage may name the node.
+    if (!has_node && !(origin.of_cluster && lineage.names.contains(node.node))) {
+        return BackupRelation::other_node;
+    }
+    const DataIdentity& data = node.data;
+    if (!data.id.empty() && origin.identity != data.id && !(origin.lacks_identity() && is_named)) {
+        return BackupRelation::other_identity;
+    }
+    if (!data.timeline.empty() && origin.head != data.timeline &&
+        origin.timeline != data.timeline) {
+        return BackupRelation::other_timeline;
+    }
+    return has_node ? BackupRelation::own : BackupRelation::without_node;
 }
 
 }  // namespace hot_backup

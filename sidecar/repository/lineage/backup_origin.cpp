@@ -1,4 +1,4 @@
-#include "sidecar/repository/maintenance/backup_origin.hpp"
+#include "sidecar/repository/lineage/backup_origin.hpp"
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/repository/format/identifier.hpp"

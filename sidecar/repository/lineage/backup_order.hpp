@@ -5,7 +5,7 @@
 // placed among them.
 #pragma once
 
-#include "sidecar/repository/maintenance/backup_origin.hpp"
+#include "sidecar/repository/lineage/backup_origin.hpp"
 
 namespace hot_backup {
 

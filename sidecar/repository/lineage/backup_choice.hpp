@@ -2,7 +2,7 @@
 // backups' origins. docs/identity.md, "Which backup a restore takes".
 #pragma once
 
-#include "sidecar/repository/maintenance/lineage.hpp"
+#include "sidecar/repository/lineage/lineage.hpp"
 
 #include <optional>
 #include <string>
