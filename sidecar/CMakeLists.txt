@@ -53,7 +53,7 @@ add_layer(capture message_log contents contents/history contents/replay contents
 add_layer(backup broker relay restore backup sandbox)
 add_layer(transfer transfer/messages transfer/definitions transfer/target transfer/amqp
     transfer/source transfer/restore standby recovery drill diagnostics)
-add_layer(cli cli/output cli cli/create cli/inspect cli/restore cli/transfer cli/standby cli/maintenance)
+add_layer(cli cli/output cli/parsing cli cli/completion cli/create cli/inspect cli/restore cli/transfer cli/standby cli/maintenance)
 
 # The linker keeps the first copy of an inline function, so the units that are optimized for speed come first.
 set(objects base storage rabbitmq repository capture salvage object_storage backup transfer cli)

@@ -3,8 +3,8 @@
 #include "sidecar/base/version.hpp"
 #include "sidecar/cli/command_table.hpp"
 #include "sidecar/cli/given_keys.hpp"
-#include "sidecar/cli/help_text.hpp"
-#include "sidecar/cli/usage_error.hpp"
+#include "sidecar/cli/parsing/help_text.hpp"
+#include "sidecar/cli/parsing/usage_error.hpp"
 
 #include <map>
 

@@ -3,13 +3,13 @@
 #pragma once
 
 #include "sidecar/cli/argument_checks.hpp"
-#include "sidecar/cli/command_tree.hpp"
-#include "sidecar/cli/create_arguments.hpp"
+#include "sidecar/cli/create/create_command.hpp"
 #include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/messages_arguments.hpp"
+#include "sidecar/cli/parsing/command_tree.hpp"
 #include "sidecar/cli/recover_arguments.hpp"
-#include "sidecar/cli/restore_arguments.hpp"
+#include "sidecar/cli/restore/restore_command.hpp"
 #include "sidecar/cli/standby_arguments.hpp"
 
 #include <CLI/CLI.hpp>

@@ -20,7 +20,7 @@ add_hot_backup_test(cli.output
         ${PROJECT_SOURCE_DIR}/sidecar/cli/output/printable.cpp
         ${PROJECT_SOURCE_DIR}/sidecar/cli/output/progress_line.cpp
         ${PROJECT_SOURCE_DIR}/sidecar/cli/output/terminal_layout.cpp
-        ${PROJECT_SOURCE_DIR}/sidecar/cli/bash_words.cpp
+        ${PROJECT_SOURCE_DIR}/sidecar/cli/completion/bash_words.cpp
     LIBRARIES hot_backup_backup)
 
 add_hot_backup_test(cli.quantity

@@ -1,6 +1,6 @@
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/base/unicode.hpp"
-#include "sidecar/cli/bash_words.hpp"
+#include "sidecar/cli/completion/bash_words.hpp"
 #include "sidecar/cli/output/terminal_layout.hpp"
 
 #include <catch2/catch.hpp>

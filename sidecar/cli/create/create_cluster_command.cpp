@@ -2,7 +2,7 @@
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/fields.hpp"
-#include "sidecar/cli/create_arguments.hpp"
+#include "sidecar/cli/create/create_command.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/cluster_output.hpp"
 #include "sidecar/cli/output/coverage_output.hpp"

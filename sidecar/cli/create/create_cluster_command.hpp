@@ -5,7 +5,7 @@
 #pragma once
 
 #include "sidecar/broker/broker.hpp"
-#include "sidecar/cli/create_arguments.hpp"
+#include "sidecar/cli/create/create_command.hpp"
 #include "sidecar/cli/output/exit_code.hpp"
 #include "sidecar/cli/output/output.hpp"
 

@@ -1,3 +1,4 @@
+#include "sidecar/cli/create/create_command.hpp"
 #include "erlang_port/node_channel.hpp"
 #include "sidecar/backup/backup.hpp"
 #include "sidecar/backup/delegated_backup.hpp"
@@ -7,7 +8,6 @@
 #include "sidecar/cli/create/create_cluster_command.hpp"
 #include "sidecar/cli/create/create_from_directory.hpp"
 #include "sidecar/cli/create/created_backup.hpp"
-#include "sidecar/cli/create_arguments.hpp"
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"

@@ -1,6 +1,6 @@
 #include "sidecar/cli/create/created_backup.hpp"
 
-#include "sidecar/cli/create_arguments.hpp"
+#include "sidecar/cli/create/create_command.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/coverage_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"
-#include "sidecar/cli/restore_arguments.hpp"
+#include "sidecar/cli/restore/restore_command.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <string>

@@ -1,3 +1,4 @@
+#include "sidecar/cli/restore/restore_command.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/broker/configured_repository.hpp"
@@ -11,7 +12,6 @@
 #include "sidecar/cli/restore/proven_renaming.hpp"
 #include "sidecar/cli/restore/restored_node.hpp"
 #include "sidecar/cli/restore/returning_settings.hpp"
-#include "sidecar/cli/restore_arguments.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/bootable.hpp"
 #include "sidecar/repository/open.hpp"

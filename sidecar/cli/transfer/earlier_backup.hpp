@@ -6,7 +6,7 @@
 // a few seconds for each at most, and its failures are ignored.
 #pragma once
 
-#include "sidecar/cli/restore_arguments.hpp"
+#include "sidecar/cli/restore/restore_command.hpp"
 
 namespace hot_backup {
 

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "sidecar/cli/messages_arguments.hpp"
-#include "sidecar/cli/restore_arguments.hpp"
+#include "sidecar/cli/restore/restore_command.hpp"
 
 namespace hot_backup {
 

@@ -5,7 +5,7 @@
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/cli/reader_pins.hpp"
-#include "sidecar/cli/restore_arguments.hpp"
+#include "sidecar/cli/restore/restore_command.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/earlier_backup.hpp"
 #include "sidecar/cli/transfer/log_catch_up.hpp"

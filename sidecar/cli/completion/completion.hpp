@@ -2,7 +2,7 @@
 // For the names in a repository it runs the program on $PATH: see completion_names.hpp.
 #pragma once
 
-#include "sidecar/cli/command_tree.hpp"
+#include "sidecar/cli/parsing/command_tree.hpp"
 
 #include <string>
 #include <string_view>

@@ -1,4 +1,4 @@
-#include "sidecar/cli/bash_words.hpp"
+#include "sidecar/cli/completion/bash_words.hpp"
 
 namespace hot_backup {
 namespace {

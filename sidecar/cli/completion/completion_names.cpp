@@ -1,8 +1,8 @@
-#include "sidecar/cli/completion_names.hpp"
+#include "sidecar/cli/completion/completion_names.hpp"
 
 #include "sidecar/base/environment.hpp"
-#include "sidecar/cli/bash_words.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
+#include "sidecar/cli/completion/bash_words.hpp"
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/cli/invocation.hpp"
 #include "sidecar/contents/history/listing_reader.hpp"

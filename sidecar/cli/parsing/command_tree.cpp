@@ -1,8 +1,8 @@
-#include "sidecar/cli/command_tree.hpp"
+#include "sidecar/cli/parsing/command_tree.hpp"
 
 #include "sidecar/base/text.hpp"
-#include "sidecar/cli/parser.hpp"
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <array>
 

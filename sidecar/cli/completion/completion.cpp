@@ -1,4 +1,4 @@
-#include "sidecar/cli/completion.hpp"
+#include "sidecar/cli/completion/completion.hpp"
 
 #include "sidecar/base/text.hpp"
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sidecar/base/error.hpp"
-#include "sidecar/cli/command_tree.hpp"
+#include "sidecar/cli/parsing/command_tree.hpp"
 
 #include <string>
 #include <vector>

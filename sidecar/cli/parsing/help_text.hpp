@@ -1,7 +1,7 @@
 // Help: formats `--help` and `help COMMAND` for a terminal of 100 columns.
 #pragma once
 
-#include "sidecar/cli/command_tree.hpp"
+#include "sidecar/cli/parsing/command_tree.hpp"
 
 #include <string>
 #include <string_view>

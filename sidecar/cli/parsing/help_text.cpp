@@ -1,7 +1,7 @@
-#include "sidecar/cli/help_text.hpp"
+#include "sidecar/cli/parsing/help_text.hpp"
 
 #include "sidecar/base/text.hpp"
-#include "sidecar/cli/usage_error.hpp"
+#include "sidecar/cli/parsing/usage_error.hpp"
 
 #include <algorithm>
 #include <sstream>

@@ -1,4 +1,4 @@
-#include "sidecar/cli/usage_error.hpp"
+#include "sidecar/cli/parsing/usage_error.hpp"
 
 #include "sidecar/base/nearest.hpp"
 
