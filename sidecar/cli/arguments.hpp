@@ -91,4 +91,20 @@ struct DirectoryArguments {
     std::optional<std::string> node_name;  // none: read from the directory
 };
 
+// How a command applies to the other repositories of a cluster backup.
+struct PeerArguments {
+    NodeArguments node;  // through which they are reached
+    bool node_given = false;
+    bool all_nodes = false;  // verify, delete
+    bool this_node = false;  // annotations
+    std::vector<std::string> allow_missing;
+    bool is_node_repository = false;  // the node chose the repository, so it is not a copy
+    std::string expected_repository;  // a UUID, if the command runs on behalf of another node
+};
+
+// The node whose message log a reader brings up to date.
+struct LogNodeArguments : NodeArguments {
+    bool given = false;  // by --node
+};
+
 }  // namespace hot_backup

@@ -7,7 +7,6 @@
 #pragma once
 
 #include "sidecar/cli/arguments.hpp"
-#include "sidecar/cli/output/exit_code.hpp"
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/repository/repository.hpp"
 
@@ -28,12 +27,5 @@ std::vector<Repository> open_cluster_repositories(const RepositoryArguments& arg
 struct ClusterRepositoriesScope {
     ~ClusterRepositoriesScope();
 };
-
-// `relay`: the plugin runs it to serve this node's repository to the other nodes.
-struct RelayArguments {
-    RepositoryArguments repository;
-    std::uint64_t rate_limit = 0;
-};
-ExitCode relay_command(const RelayArguments& arguments, Output& output);
 
 }  // namespace hot_backup

@@ -1,18 +1,14 @@
 #include "sidecar/cli/command_line.hpp"
 
 #include "sidecar/base/version.hpp"
-#include "sidecar/cli/command_table.hpp"
-#include "sidecar/cli/given_keys.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/parsing/help_text.hpp"
 #include "sidecar/cli/parsing/usage_error.hpp"
 
-#include <map>
+#include <array>
 
 namespace hot_backup {
 namespace {
-
-// Validates the options of the command that was parsed.
-using FinishParsing = std::function<ParsedCommandLine(const CommandTree&)>;
 
 void add_verbosity(CLI::App& command) {
     auto* quiet = command.add_flag("-q,--quiet")
@@ -22,6 +18,54 @@ void add_verbosity(CLI::App& command) {
         ->excludes(quiet);
 }
 
+std::string version_output(const CLI::App& command, const CommandTree&) {
+    const std::string version(program_version);
+    return (command.count("--json") > 0
+                ? to_line(OrderedJson{{"message_type", "summary"}, {"version", version}})
+                : program_name + (' ' + version)) +
+           '\n';
+}
+
+void define_help(Commands& commands) {
+    commands.add_text({
+        .name = "version",
+        .description = "Print the version.",
+        .examples = "  rabbitmq-hot-backup version\n",
+        .bind =
+            [](CLI::App& command) {
+                command.add_flag("--json")->description("Print JSON, one object per line.");
+            },
+        .text = version_output,
+    });
+    commands.add_text({
+        .name = "help",
+        .description = "Print the help of a command.",
+        .examples = "  rabbitmq-hot-backup help restore\n",
+        .bind =
+            [](CLI::App& command) {
+                command.add_option("COMMAND")->description(
+                    "The command. Default: list all commands.");
+            },
+        .text =
+            [](const CLI::App& command, const CommandTree& tree) {
+                return help_for(tree, given_value(command, "COMMAND"));
+            },
+    });
+}
+
+// In the order of the help.
+constexpr std::array command_definitions{
+    define_create,   define_list,        define_show,           define_diff,
+    define_history,  define_verify,      define_definitions,    define_restore,
+    define_messages, define_search,      define_import,         define_journals,
+    define_recover,  define_standby,     define_archive,        define_copy,
+    define_delete,   define_protect,     define_note,           define_tag,
+    define_prune,    define_key,         define_check,          define_status,
+    define_unlock,   define_completion,  define_help,           define_complete_names,
+    define_relay,    define_fingerprint, define_plugin_requests};
+
+}  // namespace
+
 Verbosity verbosity_of(const CLI::App& command, const CommandTraits& traits) {
     if (was_given(command, "--quiet")) {
         return traits.prints_data ? Verbosity::quiet : Verbosity::silent;
@@ -29,62 +73,21 @@ Verbosity verbosity_of(const CLI::App& command, const CommandTraits& traits) {
     return was_given(command, "--verbose") ? Verbosity::verbose : Verbosity::normal;
 }
 
-// A command without repository options still gets its keys from the environment.
-template <class Options>
-std::shared_ptr<RepositoryArguments> repository_group(const std::shared_ptr<Options>& options) {
-    if constexpr (requires { options->repository; }) {
-        return {options, &options->repository};
+void Commands::add_text(const TextCommandEntry& entry) {
+    auto& command = *app_.add_subcommand(entry.name, entry.description);
+    entry.bind(command);
+    complete(command, entry.examples, std::bind_front(entry.text, std::cref(command)));
+}
+
+void Commands::complete(CLI::App& command, const char* examples, Finisher finish) {
+    finishers_[&command] = std::move(finish);
+    if (command.get_description().empty()) {
+        command.group("");
     } else {
-        return std::make_shared<RepositoryArguments>();
+        command.footer(help_footer(examples));
+        add_verbosity(command);
     }
 }
-
-template <class Options>
-FinishParsing bind_entry(CLI::App& command, const CommandEntry<Options>& entry) {
-    const auto options = std::make_shared<Options>();
-    entry.bind(command, *options);
-    return [&command, &entry, options](const CommandTree&) {
-        const auto repository = repository_group(options);
-        if (!names_key(repository->keys)) {
-            take_key_from_environment(repository->keys);
-        }
-        if (entry.validate != nullptr) {
-            entry.validate(command, *options);
-        }
-        const auto traits = entry.traits != nullptr ? entry.traits(*options) : CommandTraits();
-        const auto run = [&entry, options](Output& output) {
-            if (entry.prepare != nullptr) {
-                entry.prepare(*options, output);
-            }
-            return entry.run(*options, output);
-        };
-        return Invocation{repository, traits, wants_json(command), verbosity_of(command, traits),
-                          run};
-    };
-}
-
-FinishParsing bind_entry(CLI::App& command, const TextCommandEntry& entry) {
-    entry.bind(command);
-    return [&command, &entry](const CommandTree& tree) { return entry.text(command, tree); };
-}
-
-std::map<const CLI::App*, FinishParsing> add_commands(CLI::App& app) {
-    std::map<const CLI::App*, FinishParsing> commands;
-    const auto add = [&](const auto& entry) {
-        auto* command = app.add_subcommand(entry.name, entry.description);
-        commands[command] = bind_entry(*command, entry);
-        if (command->get_description().empty()) {
-            command->group("");
-        } else {
-            command->footer(help_footer(entry.examples));
-            add_verbosity(*command);
-        }
-    };
-    std::apply([&](const auto&... entries) { (add(entries), ...); }, command_table);
-    return commands;
-}
-
-}  // namespace
 
 ParsedCommandLine parse_command_line(std::vector<std::string> words) {
     CLI::App app("Online, incremental backup and restore for RabbitMQ.", program_name);
@@ -96,7 +99,10 @@ ParsedCommandLine parse_command_line(std::vector<std::string> words) {
                     "  sudo rabbitmq-hot-backup verify latest\n"));
     app.require_subcommand(1);
     app.fallthrough(false);
-    const auto commands = add_commands(app);
+    Commands commands(app);
+    for (const auto define : command_definitions) {
+        define(commands);
+    }
     const auto tree = command_tree(app);
     words = with_command_first(tree, std::move(words));
     try {
@@ -108,7 +114,7 @@ ParsedCommandLine parse_command_line(std::vector<std::string> words) {
     } catch (const CLI::ParseError& error) {
         throw usage_error(tree, words, error.what());
     }
-    return commands.at(app.get_subcommands().front())(tree);
+    return commands.finish_parsing(tree);
 }
 
 }  // namespace hot_backup

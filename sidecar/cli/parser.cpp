@@ -209,4 +209,93 @@ std::vector<CLI::Option*> add_sandbox(CLI::App& command, SandboxArguments& sandb
     };
 }
 
+void add_exact(CLI::App& command, bool& exact) {
+    command.add_flag("--exact", exact,
+                     "Count the messages of every queue exactly, without a time limit.");
+}
+
+CLI::Option* add_inspected_node(CLI::App& command, NodeArguments& node) {
+    auto* option = command.add_option("-n,--node", node.name,
+                                      "The node to connect to (environment: RABBITMQ_NODENAME).");
+    add_connection(command, node.credentials);
+    return option->type_name("NODE");
+}
+
+CLI::Option* add_queue(CLI::App& command, std::string& name, std::optional<std::string>& vhost,
+                       const std::string& description) {
+    auto* queue = command.add_option("--queue", name, description);
+    command.add_option("--vhost", vhost, "The vhost of --queue NAME. Default: /.")
+        ->type_name("VHOST")
+        ->needs(queue);
+    return queue->type_name("[VHOST/]NAME")->required();
+}
+
+void add_journal_directory(CLI::App& command, std::optional<std::string>& scratch) {
+    command
+        .add_option("--scratch", scratch,
+                    "Directory for journals. Default: $TMPDIR, then /var/tmp.")
+        ->type_name("DIR");
+}
+
+CLI::Option* add_limit(CLI::App& command, const char* name, std::optional<Timestamp>& moment,
+                       std::string& typed, const char* description) {
+    return command
+        .add_option_function<std::string>(
+            name,
+            [name, &moment, &typed](const std::string& text) {
+                moment = parse_moment(text, now());
+                typed += std::string(typed.empty() ? "" : " ") + name + " " + text;
+            },
+            description)
+        ->type_name("TIME");
+}
+
+CLI::Option* add_consumed(CLI::App& command, PeriodArguments& period) {
+    return command.add_flag_callback(
+        "--consumed",
+        [&period] {
+            period.consumed = true;
+            period.typed += " --consumed";
+        },
+        "Include the consumed messages of quorum queues that the backups still have. Gaps are "
+        "reported, with exit status 1.");
+}
+
+CLI::Option* add_as_of(CLI::App& command, PeriodArguments& period) {
+    return command
+        .add_option_function<std::string>(
+            "--as-of",
+            [&period](const std::string& text) {
+                period.since = period.until = parse_moment(text, now());
+                period.typed = "--as-of " + text;
+                period.as_of = true;
+            },
+            "Instead of an ID: exactly what a quorum queue held at this time, even between two "
+            "backups.")
+        ->type_name("TIME")
+        ->excludes("--since", "--until", "--consumed");
+}
+
+CLI::Option* add_allow_minority(CLI::App& command, bool& allowed) {
+    return command.add_flag("--allow-minority", allowed,
+                            "Read a quorum queue or stream even from a minority of its members, "
+                            "which may lack the newest messages.");
+}
+
+void add_exclusion(CLI::App& command, Exclusion& exclusion) {
+    command
+        .add_option("--exclude-queue", exclusion.queues,
+                    "Skip this queue or shell pattern. A NAME alone applies to every vhost. May be "
+                    "repeated.")
+        ->type_name("[VHOST/]NAME")
+        ->expected(1)
+        ->take_all();
+    command
+        .add_option("--exclude-vhost", exclusion.vhosts,
+                    "Skip this vhost or shell pattern, with everything in it. May be repeated.")
+        ->type_name("VHOST")
+        ->expected(1)
+        ->take_all();
+}
+
 }  // namespace hot_backup

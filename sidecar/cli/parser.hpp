@@ -1,16 +1,11 @@
 // Option bindings: connect CLI11 options to the fields of an options struct, which must outlive the
-// parser. Only files in this folder may include this header, because CLI11 is slow to compile.
+// parser. These are the options that several commands share.
 #pragma once
 
 #include "sidecar/cli/argument_checks.hpp"
-#include "sidecar/cli/create/create_command.hpp"
-#include "sidecar/cli/inspect_arguments.hpp"
-#include "sidecar/cli/maintenance_arguments.hpp"
-#include "sidecar/cli/messages_arguments.hpp"
 #include "sidecar/cli/parsing/command_tree.hpp"
-#include "sidecar/cli/recover_arguments.hpp"
-#include "sidecar/cli/restore/restore_command.hpp"
-#include "sidecar/cli/standby_arguments.hpp"
+#include "sidecar/transfer/messages/message_choice.hpp"
+#include "sidecar/transfer/source/exclusion.hpp"
 
 #include <CLI/CLI.hpp>
 #include <chrono>
@@ -57,10 +52,6 @@ CLI::Option* add_tags(CLI::App& command, const std::string& name, std::vector<st
 void add_log_node(CLI::App& command, LogNodeArguments& node);
 void add_retry_lock(CLI::App& command, std::chrono::seconds& retry_lock);
 std::vector<CLI::Option*> add_sandbox(CLI::App& command, SandboxArguments& sandbox);
-// --since and --until, after all other options of `restore`.
-void add_restore_period(CLI::App& restore, PeriodArguments& period);
-// --since, --until and --source, after all other options of `messages`.
-void add_messages_period(CLI::App& messages, MessagesArguments& arguments);
 // `text_option` names the option or positional argument for the search text.
 std::vector<CLI::Option*> add_message_filter(CLI::App& command, MessageChoice& choice,
                                              const std::string& text_option = "--grep");
@@ -74,41 +65,14 @@ void add_amqp_options(CLI::App& command);
 // URL is malformed, or conflicts with another option.
 void read_amqp_options(const CLI::App& command, TargetArguments& target, const char* vhost_option,
                        std::optional<std::string>& vhost);
-
-// For the entries in command_table.hpp.
-void bind_create(CLI::App& command, CreateArguments& arguments);
-void bind_list(CLI::App& command, ListArguments& arguments);
-void bind_show(CLI::App& command, ShowArguments& arguments);
-void bind_diff(CLI::App& command, DiffArguments& arguments);
-void validate_diff(const CLI::App& command, DiffArguments& arguments);
-void bind_history(CLI::App& command, HistoryArguments& arguments);
-void bind_verify(CLI::App& command, VerifyArguments& arguments);
-void bind_definitions(CLI::App& command, DefinitionsArguments& arguments);
-void validate_definitions(const CLI::App& command, DefinitionsArguments& arguments);
-void bind_restore(CLI::App& command, RestoreArguments& arguments);
-void validate_restore(const CLI::App& command, RestoreArguments& arguments);
-void bind_messages(CLI::App& command, MessagesArguments& arguments);
-void validate_messages(const CLI::App& command, MessagesArguments& arguments);
-void bind_search(CLI::App& command, SearchArguments& arguments);
-void validate_search(const CLI::App& command, SearchArguments& arguments);
-void bind_import(CLI::App& command, ImportArguments& arguments);
-void validate_import(const CLI::App& command, ImportArguments& arguments);
-void bind_journals(CLI::App& command, JournalsArguments& arguments);
-void bind_recover(CLI::App& command, RecoverArguments& arguments);
-void bind_standby(CLI::App& command, StandbyArguments& arguments);
-void bind_archive(CLI::App& command, ArchiveArguments& arguments);
-void validate_archive(const CLI::App& command, ArchiveArguments& arguments);
-void bind_copy(CLI::App& command, CopyArguments& arguments);
-void bind_delete(CLI::App& command, DeleteArguments& arguments);
-void bind_protect(CLI::App& command, ProtectArguments& arguments);
-void bind_unprotect(CLI::App& command, UnprotectArguments& arguments);
-void bind_note(CLI::App& command, NoteArguments& arguments);
-void bind_tag(CLI::App& command, TagArguments& arguments);
-void bind_prune(CLI::App& command, PruneArguments& arguments);
-void validate_prune(const CLI::App& command, PruneArguments& arguments);
-void bind_key(CLI::App& command, KeyArguments& arguments);
-void bind_check(CLI::App& command, CheckArguments& arguments);
-void bind_status(CLI::App& command, StatusArguments& arguments);
-void bind_unlock(CLI::App& command, UnlockArguments& arguments);
+void add_exact(CLI::App& command, bool& exact);
+CLI::Option* add_inspected_node(CLI::App& command, NodeArguments& node);
+CLI::Option* add_queue(CLI::App& command, std::string& name, std::optional<std::string>& vhost,
+                       const std::string& description);
+void add_journal_directory(CLI::App& command, std::optional<std::string>& scratch);
+CLI::Option* add_limit(CLI::App& command, const char* name, std::optional<Timestamp>& moment,
+                       std::string& typed, const char* description);
+CLI::Option* add_consumed(CLI::App& command, PeriodArguments& period);
+CLI::Option* add_as_of(CLI::App& command, PeriodArguments& period);
 
 }  // namespace hot_backup

@@ -1,5 +1,8 @@
-#include "sidecar/cli/plugin_requests.hpp"
-
+// Plugin requests: hidden commands that read one line of JSON from standard input, which keeps
+// secrets out of the process list, and print a summary. rabbit_hot_backup_program:request/4.
+#include "erlang_port/stdio_channel.hpp"
+#include "sidecar/backup/port_program.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/diagnostics/cached_check.hpp"
 #include "sidecar/diagnostics/check_storage.hpp"
 #include "sidecar/diagnostics/notification.hpp"
@@ -20,8 +23,6 @@ Json read_plugin_request() {
     return request;
 }
 
-}  // namespace
-
 ExitCode protection_command(Output& output) {
     output.summary(check_from_cache(read_plugin_request()));
     return exit_done;
@@ -38,6 +39,28 @@ ExitCode notify_command(Output& output) {
     send_notification(request.at("url"), request.at("event"));
     output.summary(OrderedJson::object());
     return exit_done;
+}
+
+ExitCode port_command(const NoArguments&, Output&) {
+    configure_object_storage(RepositoryArguments());
+    run_port_program(std::make_unique<erlang::StdioChannel>());
+    return exit_done;
+}
+
+}  // namespace
+
+void define_plugin_requests(Commands& commands) {
+    commands.add<NoArguments>({
+        .name = "port",
+        .bind = [](CLI::App&, auto&) {},
+        .traits = [](const auto&) -> CommandTraits {
+            return {.setup = RepositorySetup::none, .cache = CacheUse::routine};
+        },
+        .run = port_command,
+    });
+    commands.add(plugin_request<protection_command>("protection"));
+    commands.add(plugin_request<probe_command>("probe"));
+    commands.add(plugin_request<notify_command>("notify"));
 }
 
 }  // namespace hot_backup

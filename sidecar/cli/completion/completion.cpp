@@ -1,6 +1,7 @@
-#include "sidecar/cli/completion/completion.hpp"
-
+// Shell completion: generates a script that completes commands, options, their choices and paths.
+// For the names in a repository it runs the program on $PATH: see completion_names.cpp.
 #include "sidecar/base/text.hpp"
+#include "sidecar/cli/commands.hpp"
 
 namespace hot_backup {
 namespace {
@@ -289,13 +290,33 @@ complete -c rabbitmq-hot-backup -f
     return text;
 }
 
-}  // namespace
-
 std::string completion_script(const CommandTree& tree, std::string_view shell) {
     if (shell == "bash") {
         return bash_script(tree);
     }
     return shell == "zsh" ? zsh_script(tree) : fish_script(tree);
+}
+
+}  // namespace
+
+void define_completion(Commands& commands) {
+    commands.add_text({
+        .name = "completion",
+        .description = "Print a shell completion script.",
+        .examples = "  source <(rabbitmq-hot-backup completion bash)\n"
+                    "  rabbitmq-hot-backup completion fish | source\n",
+        .bind =
+            [](CLI::App& command) {
+                command.add_option("SHELL")
+                    ->description("bash, zsh or fish.")
+                    ->required()
+                    ->check(CLI::IsMember({"bash", "zsh", "fish"}));
+            },
+        .text =
+            [](const CLI::App& command, const CommandTree& tree) {
+                return completion_script(tree, given_value(command, "SHELL"));
+            },
+    });
 }
 
 }  // namespace hot_backup

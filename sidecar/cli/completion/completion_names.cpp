@@ -1,7 +1,11 @@
-#include "sidecar/cli/completion/completion_names.hpp"
-
+// Completion names: the hidden command that gives completion scripts the names in a repository.
+//
+// Standard input has the words of the command line, each ended by NUL. With --bash it has the raw
+// line, the part before the cursor, and the text to replace. The command prints one name per line,
+// never prompts, runs no password command, and gives up after a few seconds.
 #include "sidecar/base/environment.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/completion/bash_words.hpp"
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/cli/invocation.hpp"
@@ -19,6 +23,11 @@
 
 namespace hot_backup {
 namespace {
+
+struct CompleteArguments {
+    std::string kind;  // "backups", "queues", "vhosts" or "tags"
+    bool bash = false;
+};
 
 using OfferName = std::function<void(const std::string&)>;
 
@@ -153,8 +162,6 @@ void limit_completion_time() {
     ::alarm(seconds);
 }
 
-}  // namespace
-
 ExitCode complete_command(const CompleteArguments& arguments, Output& output) {
     limit_completion_time();
     std::vector<std::string> input;
@@ -193,6 +200,21 @@ ExitCode complete_command(const CompleteArguments& arguments, Output& output) {
         return exit_done;
     };
     return run_invocation({repository, {.node = node}, false, Verbosity::quiet, run}, output);
+}
+
+}  // namespace
+
+void define_complete_names(Commands& commands) {
+    commands.add<CompleteArguments>({
+        .name = "complete-names",
+        .bind =
+            [](CLI::App& command, auto& arguments) {
+                command.add_option("KIND", arguments.kind)->required();
+                command.add_flag("--bash", arguments.bash);
+            },
+        .traits = [](const auto&) -> CommandTraits { return {.setup = RepositorySetup::none}; },
+        .run = complete_command,
+    });
 }
 
 }  // namespace hot_backup

@@ -1,4 +1,4 @@
-// The options and the entry point of `create`.
+// The options of `create`.
 #pragma once
 
 #include "sidecar/cli/arguments.hpp"
@@ -34,6 +34,5 @@ struct CreateArguments {
     bool salvage = false;
     bool no_boot = false;
 };
-ExitCode create_command(const CreateArguments& arguments, Output& output);
 
 }  // namespace hot_backup

@@ -1,7 +1,7 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
-#include "sidecar/cli/inspect_arguments.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output/output_file.hpp"
 #include "sidecar/cli/output/skipped_records_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
@@ -12,6 +12,32 @@
 
 namespace hot_backup {
 namespace {
+
+struct DefinitionsArguments {
+    RepositoryArguments repository;
+    BackupArguments backup;
+    std::string output_file;  // empty: standard output
+    bool for_rabbitmq_4 = false;
+};
+
+void bind_definitions(CLI::App& command, DefinitionsArguments& arguments) {
+    add_repository(command, arguments.repository);
+    add_backup(command, arguments.backup);
+    command
+        .add_option("-o,--output", arguments.output_file,
+                    "Write to this file instead of standard output.")
+        ->type_name("FILE");
+    command.add_flag("--for-rabbitmq-4", arguments.for_rabbitmq_4,
+                     "Omit the policy keys and queue arguments that RabbitMQ 4 rejects.");
+}
+
+void validate_definitions(const CLI::App& command, DefinitionsArguments& arguments) {
+    if (wants_json(command) && arguments.output_file.empty()) {
+        throw Error(ErrorCode::usage, "definitions --json needs --output",
+                    "Without --json, the definitions are printed as one JSON document.");
+    }
+    check_backup_choice(arguments.backup);
+}
 
 void print_removed_settings(const std::vector<RemovedSettings>& found, bool left_out,
                             Output& output) {
@@ -31,8 +57,6 @@ void print_removed_settings(const std::vector<RemovedSettings>& found, bool left
         }
     }
 }
-
-}  // namespace
 
 ExitCode definitions_command(const DefinitionsArguments& arguments, Output& output) {
     const auto repositories = open_cluster_repositories(
@@ -87,6 +111,20 @@ ExitCode definitions_command(const DefinitionsArguments& arguments, Output& outp
                     {"removed_settings", report.removed_settings.size()},
                     {"backup_settings", report.has_backup_settings}});
     return exit_done;
+}
+
+}  // namespace
+
+void define_definitions(Commands& commands) {
+    commands.add<DefinitionsArguments>({
+        .name = "definitions",
+        .description = "Print a backup's definitions as JSON for import_definitions.",
+        .examples = "  sudo rabbitmq-hot-backup definitions latest --output definitions.json\n",
+        .bind = bind_definitions,
+        .validate = validate_definitions,
+        .prepare = resolve_cluster_criteria,
+        .run = definitions_command,
+    });
 }
 
 }  // namespace hot_backup

@@ -1,9 +1,9 @@
 #include "sidecar/base/moment.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/inspect/show_list.hpp"
 #include "sidecar/cli/inspect/show_queues.hpp"
-#include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/output/skipped_records_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/definitions/backup_diff.hpp"
@@ -14,6 +14,42 @@
 
 namespace hot_backup {
 namespace {
+
+struct DiffArguments {
+    RepositoryArguments repository;
+    BackupArguments backup;  // two IDs; --at selects the first
+    bool all = false;
+    bool exact = false;
+};
+
+void bind_diff(CLI::App& command, DiffArguments& arguments) {
+    add_repository(command, arguments.repository);
+    auto* ids = command
+                    .add_option("ID", arguments.backup.ids,
+                                "Two backups, each as an ID, an ID prefix or latest. The second "
+                                "defaults to latest.")
+                    ->expected(1, 2);
+    add_backup_criteria(command, arguments.backup);
+    command.add_flag("--all", arguments.all,
+                     "Show every changed queue, not only the 50 that changed most.");
+    add_exact(command, arguments.exact);
+    command.callback([&arguments, ids] {
+        auto& backups = arguments.backup.ids;
+        if (arguments.backup.has_criteria()) {
+            backups.insert(backups.begin(), "");
+        } else if (ids->count() == 0) {
+            throw CLI::RequiredError("ID");
+        } else if (backups.size() == 1) {
+            backups.emplace_back("latest");
+        }
+    });
+}
+
+void validate_diff(const CLI::App&, DiffArguments& arguments) {
+    if (arguments.backup.has_criteria() && arguments.backup.ids.size() > 2) {
+        throw criteria_and_id_error(arguments.backup);
+    }
+}
 
 // People see the queues that changed most, unless they want all of them.
 constexpr std::size_t max_changed_queues = 50;
@@ -179,8 +215,6 @@ void print_sides(const Side& from, const Side& to, Output& output) {
                 span_text(std::chrono::abs(later)) + (later.count() < 0 ? " earlier" : " later"));
 }
 
-}  // namespace
-
 ExitCode diff_command(const DiffArguments& arguments, Output& output) {
     const auto repositories =
         open_cluster_repositories(arguments.repository, {arguments.backup.ids}, output);
@@ -222,6 +256,22 @@ ExitCode diff_command(const DiffArguments& arguments, Output& output) {
                     {"queues", changed_queues},
                     {"estimated_counts", estimates.queues()}});
     return exit_done;
+}
+
+}  // namespace
+
+void define_diff(Commands& commands) {
+    commands.add<DiffArguments>({
+        .name = "diff",
+        .description = "Show differences between two backups.",
+        .examples = "  sudo rabbitmq-hot-backup diff 20261122T073241.512Z latest\n"
+                    "  sudo rabbitmq-hot-backup diff --at \"2 hours ago\"\n",
+        .bind = bind_diff,
+        .validate = validate_diff,
+        .traits = query_traits,
+        .prepare = resolve_cluster_criteria,
+        .run = diff_command,
+    });
 }
 
 }  // namespace hot_backup

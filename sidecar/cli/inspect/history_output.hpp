@@ -1,7 +1,7 @@
 // Output of `history`: docs/json.md.
 #pragma once
 
-#include "sidecar/cli/inspect_arguments.hpp"
+#include "sidecar/cli/inspect/history_command.hpp"
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/contents/history/deleted_queues.hpp"
 #include "sidecar/contents/history/queue_backlogs.hpp"

@@ -1,8 +1,8 @@
 #include "sidecar/base/moment.hpp"
 #include "sidecar/base/parallel.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/inspect/list_etag.hpp"
 #include "sidecar/cli/inspect/list_table.hpp"
-#include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/cluster_output.hpp"
 #include "sidecar/cli/output/cluster_parts_output.hpp"
@@ -21,6 +21,44 @@
 
 namespace hot_backup {
 namespace {
+
+struct ListArguments {
+    RepositoryArguments repository;
+    std::optional<NodeState> node_state;  // from the plugin
+    std::string source;                   // a node or cluster
+    std::vector<std::string> tags;
+    std::optional<std::size_t> latest;  // how many of the newest
+    bool parts = false;
+    std::optional<std::string> unless;  // a stamp from an earlier run
+    bool only_changes = false;          // since that stamp
+};
+
+void bind_list(CLI::App& command, ListArguments& arguments) {
+    add_repository(command, arguments.repository);
+    command.add_flag("--parts", arguments.parts, "Also list each node's part of a cluster backup.");
+    auto* unless =
+        command.add_option("--unless", arguments.unless,
+                           "For scripts: list only if something has changed since this stamp.");
+    unless->type_name("STAMP")->needs("--json");
+    command
+        .add_option("-n,--node", arguments.source,
+                    "List only the backups that contain this node, or are of this cluster.")
+        ->type_name("NODE")
+        ->excludes(unless);
+    add_tags(command, "--tag", arguments.tags,
+             "List only the backups with this tag. If repeated, with all of them.")
+        ->excludes(unless);
+    command
+        .add_option("--latest", arguments.latest, "List only the newest N of the matching backups.")
+        ->type_name("N")
+        ->check(CLI::Range(1, 1'000'000))
+        ->excludes(unless);
+    command
+        .add_flag("--changes", arguments.only_changes,
+                  "For scripts: list only the backups that are new or changed since the stamp.")
+        ->needs(unless);
+    add_node_state(command, arguments.node_state);
+}
 
 // An estimate: `list` does not read queues.
 std::string messages_text(std::optional<std::uint64_t> messages) {
@@ -346,8 +384,6 @@ bool is_unchanged(const ListEtag& stamp, const std::string& known, Output& outpu
     return !changed;
 }
 
-}  // namespace
-
 ExitCode list_command(const ListArguments& arguments, Output& output) {
     const auto repository = open_or_report_space(arguments.repository.path, output);
     const HeldListing held(repository.file_system());
@@ -392,6 +428,22 @@ ExitCode list_command(const ListArguments& arguments, Output& output) {
     report_space(repository.directory(), &repository, output);
     listing.throw_if_unreadable();
     return exit_done;
+}
+
+}  // namespace
+
+void define_list(Commands& commands) {
+    commands.add<ListArguments>({
+        .name = "list",
+        .description = "List the backups of a repository.",
+        .examples = "  sudo rabbitmq-hot-backup list\n"
+                    "  rabbitmq-hot-backup list --repository /mnt/backups --json\n",
+        .bind = bind_list,
+        .traits = [](const auto&) -> CommandTraits {
+            return {.prints_data = true, .cache = CacheUse::routine};
+        },
+        .run = list_command,
+    });
 }
 
 }  // namespace hot_backup

@@ -2,9 +2,9 @@
 
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/inspect/message_log_output.hpp"
+#include "sidecar/cli/inspect/show_command.hpp"
 #include "sidecar/cli/inspect/show_list.hpp"
 #include "sidecar/cli/inspect/show_queues.hpp"
-#include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/cluster_output.hpp"

@@ -1,7 +1,7 @@
 // Cluster `show`: prints the details of a cluster backup.
 #pragma once
 
-#include "sidecar/cli/inspect_arguments.hpp"
+#include "sidecar/cli/inspect/show_command.hpp"
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/cli/output/verdict_output.hpp"
 #include "sidecar/repository/annotations.hpp"

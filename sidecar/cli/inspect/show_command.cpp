@@ -1,10 +1,11 @@
+#include "sidecar/cli/inspect/show_command.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/inspect/message_log_output.hpp"
 #include "sidecar/cli/inspect/show_cluster.hpp"
 #include "sidecar/cli/inspect/show_list.hpp"
 #include "sidecar/cli/inspect/show_queues.hpp"
-#include "sidecar/cli/inspect_arguments.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/coverage_output.hpp"
@@ -17,6 +18,52 @@
 
 namespace hot_backup {
 namespace {
+
+void add_list_part(CLI::App& show, PageArguments& part, CLI::Option& list) {
+    auto* filter = show.add_option(
+        "--filter", part.filter, "Show only entries whose name contains this text, ignoring case.");
+    filter->type_name("TEXT")->needs(&list);
+    show.add_flag("--regex", part.regex, "Treat the filter as a regular expression.")
+        ->needs(filter);
+    auto* sort = show.add_option("--sort", part.sort, "Sort by a column, such as messages.");
+    sort->type_name("COLUMN")->needs(&list);
+    show.add_flag("--reverse", part.reverse, "Sort in descending order.")->needs(sort);
+    show.add_option("--offset", part.offset, "Skip the first N entries.")
+        ->type_name("N")
+        ->check(count_problem)
+        ->needs(&list);
+    show.add_option("--limit", part.limit, "Show at most N entries.")
+        ->type_name("N")
+        ->check(count_problem)
+        ->needs(&list);
+}
+
+void bind_show(CLI::App& command, ShowArguments& arguments) {
+    add_repository(command, arguments.repository);
+    add_backup(command, arguments.backup);
+    command.add_option("--part", arguments.part, "Show this node's part of a cluster backup.")
+        ->type_name("NODE");
+    command.add_option("--vhost", arguments.view.vhost, "Show only the queues of this vhost.")
+        ->type_name("NAME");
+    command.add_flag("--all", arguments.all,
+                     "Show every queue, not only the 50 with the most messages.");
+    add_exact(command, arguments.view.exact);
+    command.add_flag("--files", arguments.files, "Also list every data file.");
+    command
+        .add_option("--without", arguments.without,
+                    "Omit the list of queues, of files, or both: queues,files.")
+        ->type_name("PARTS")
+        ->delimiter(',')
+        ->take_all()
+        ->check(CLI::IsMember({"queues", "files"}));
+    auto* list = command.add_option(
+        "--list", arguments.list,
+        "Print only one list: queues, files, configuration (with file contents), "
+        "log, or findings (of the last verification and drill).");
+    list->type_name("LIST")->check(
+        CLI::IsMember({"queues", "files", "configuration", "log", "findings"}));
+    add_list_part(command, arguments.view.page, *list);
+}
 
 void show_summary(const std::string& id, const Summary& summary, Output& output) {
     output.line("backup      " + id);
@@ -186,8 +233,6 @@ ReadScope scope_of_show(const ShowArguments& arguments) {
     return {.backups = arguments.backup.ids, .needs = needs};
 }
 
-}  // namespace
-
 ExitCode show_command(const ShowArguments& arguments, Output& output) {
     const auto is_left_out = [&](const char* part) {
         return std::find(arguments.without.begin(), arguments.without.end(), part) !=
@@ -254,6 +299,24 @@ ExitCode show_command(const ShowArguments& arguments, Output& output) {
         output.summary(std::move(json));
     }
     return exit_done;
+}
+
+}  // namespace
+
+void define_show(Commands& commands) {
+    commands.add<ShowArguments>({
+        .name = "show",
+        .description = "Show the contents of a backup.",
+        .examples =
+            "  sudo rabbitmq-hot-backup show latest\n"
+            "  sudo rabbitmq-hot-backup show --at \"2026-12-18 14:05\"\n"
+            "  sudo rabbitmq-hot-backup show latest --list queues --sort messages --reverse\n",
+        .bind = bind_show,
+        .validate = validate_backup_choice,
+        .traits = query_traits,
+        .prepare = resolve_cluster_criteria,
+        .run = show_command,
+    });
 }
 
 }  // namespace hot_backup

@@ -2,7 +2,7 @@
 // counts, or as human-readable lines.
 #pragma once
 
-#include "sidecar/cli/inspect_arguments.hpp"
+#include "sidecar/cli/inspect/show_command.hpp"
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/definitions/queue_inventory.hpp"
 #include "sidecar/repository/repository.hpp"

@@ -1,6 +1,6 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/maintenance_arguments.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output/framed_output.hpp"
 #include "sidecar/cli/output/output_file.hpp"
 #include "sidecar/cli/reader_pins.hpp"
@@ -13,6 +13,34 @@
 
 namespace hot_backup {
 namespace {
+
+struct ArchiveArguments {
+    RepositoryArguments repository;
+    BackupArguments backup;
+    std::string output_file;  // empty: standard output
+    bool framed = false;
+};
+
+void bind_archive(CLI::App& command, ArchiveArguments& arguments) {
+    add_repository(command, arguments.repository);
+    add_backup(command, arguments.backup);
+    auto* output = command.add_option("-o,--output", arguments.output_file,
+                                      "Write to this file instead of standard output.");
+    output->type_name("FILE");
+    command
+        .add_flag("--framed", arguments.framed,
+                  "For programs: write one frame to standard output for each byte read from "
+                  "standard input.")
+        ->excludes(output);
+}
+
+void validate_archive(const CLI::App& command, ArchiveArguments& arguments) {
+    if (wants_json(command) && arguments.output_file.empty()) {
+        throw Error(ErrorCode::usage, "archive --json needs --output",
+                    "Without --output, standard output carries the archive.");
+    }
+    check_backup_choice(arguments.backup);
+}
 
 void write_to(std::ostream& stream, const Archive& archive, Output& output) {
     std::uint64_t done = 0;
@@ -64,8 +92,6 @@ void write_framed(const ArchiveArguments& arguments, Output& output) {
     }
 }
 
-}  // namespace
-
 ExitCode archive_command(const ArchiveArguments& arguments, Output& output) {
     if (arguments.framed) {
         write_framed(arguments, output);
@@ -90,6 +116,20 @@ ExitCode archive_command(const ArchiveArguments& arguments, Output& output) {
                 format_bytes(archive.bytes()));
     output.summary({{"backup", id}, {"output", arguments.output_file}, {"bytes", archive.bytes()}});
     return exit_done;
+}
+
+}  // namespace
+
+void define_archive(Commands& commands) {
+    commands.add<ArchiveArguments>({
+        .name = "archive",
+        .description = "Export one backup as a tar archive that unpacks to a repository.",
+        .examples = "  sudo rabbitmq-hot-backup archive latest --output backup.tar\n",
+        .bind = bind_archive,
+        .validate = validate_archive,
+        .prepare = resolve_criteria,
+        .run = archive_command,
+    });
 }
 
 }  // namespace hot_backup

@@ -1,7 +1,37 @@
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/maintenance/check_report.hpp"
-#include "sidecar/cli/maintenance_arguments.hpp"
+#include "sidecar/diagnostics/setup_check.hpp"
 
 namespace hot_backup {
+namespace {
+
+struct CheckArguments {
+    RepositoryArguments repository;
+    NodeArguments node;
+    CheckRequest request;  // check_command() adds the repository and the node
+};
+
+void bind_check(CLI::App& command, CheckArguments& arguments) {
+    using namespace std::chrono_literals;
+    add_repository(command, arguments.repository);
+    add_inspected_node(command, arguments.node)->each([&arguments](const std::string&) {
+        arguments.request.node_given = true;
+    });
+    command.add_flag("--offline", arguments.request.offline,
+                     "Do not contact the node. Settings are read from the configuration files.");
+    add_duration(
+        command, "--max-age", {0ms, 1s, 3650 * 24h, "1s to 3650d", "90min or 2d"},
+        [&arguments](std::chrono::milliseconds age) {
+            arguments.request.max_age = std::chrono::ceil<std::chrono::seconds>(age);
+        },
+        "Fail if the last good backup or copy is older than this. Default: 26h, or the "
+        "schedule's interval plus 2h if that is longer.");
+    command
+        .add_option("--rabbitmq-home", arguments.request.rabbitmq_home,
+                    "The RabbitMQ installation that checks the configuration files. Default: the "
+                    "one on this machine.")
+        ->type_name("DIR");
+}
 
 ExitCode check_command(const CheckArguments& arguments, Output& output) {
     auto request = arguments.request;
@@ -14,6 +44,22 @@ ExitCode check_command(const CheckArguments& arguments, Output& output) {
     check_setup(request,
                 [&](const char* name, const CheckResult& result) { report.add(name, result); });
     return report.finish();
+}
+
+}  // namespace
+
+void define_check(Commands& commands) {
+    commands.add<CheckArguments>({
+        .name = "check",
+        .description = "Check the node, settings, repository and last backup.",
+        .examples = "  sudo rabbitmq-hot-backup check\n",
+        .bind = bind_check,
+        // It reports an invalid repository as one of its findings.
+        .traits = [](const auto&) -> CommandTraits {
+            return {.setup = RepositorySetup::none, .cache = CacheUse::routine};
+        },
+        .run = check_command,
+    });
 }
 
 }  // namespace hot_backup

@@ -4,7 +4,7 @@
 // knows which backups are its own.
 #pragma once
 
-#include "sidecar/cli/maintenance_arguments.hpp"
+#include "sidecar/cli/maintenance/prune_command.hpp"
 
 namespace hot_backup {
 

@@ -5,7 +5,7 @@
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/maintenance_arguments.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/copy/annotation_sync.hpp"
@@ -18,6 +18,60 @@
 
 namespace hot_backup {
 namespace {
+
+struct CopyArguments {
+    RepositoryArguments repository;
+    BackupArguments backup;
+    std::chrono::seconds retry_lock{0};
+    std::string to;
+    std::string to_key_file;  // empty: the source's key
+    bool all = false;
+    bool newer = false;     // only backups that were never copied
+    bool existing = false;  // do not initialize the destination
+    bool plain = false;     // --unencrypted
+    bool annotations_only = false;
+};
+
+void bind_copy(CLI::App& command, CopyArguments& arguments) {
+    add_repository(command, arguments.repository);
+    auto* id = command.add_option("ID", arguments.backup.ids,
+                                  "Backups, each as an ID, an ID prefix or latest. Default: all.");
+    add_backup_criteria(command, arguments.backup);
+    command
+        .add_option("--to", arguments.to,
+                    "The destination repository: a directory or an object storage URL. It is "
+                    "initialized if it does not exist.")
+        ->type_name("DIR")
+        ->required();
+    command.add_flag("--all", arguments.all, "Copy all backups. Default without an ID.")
+        ->excludes(id);
+    command.add_flag(
+        "--newer", arguments.newer,
+        "Copy only backups that were never copied, so that pruned copies are not copied again.");
+    command
+        .add_flag("--annotations-only", arguments.annotations_only,
+                  "Only update the protection and tags of existing copies.")
+        ->excludes(id)
+        ->excludes("--newer");
+    command.add_flag(
+        "--existing", arguments.existing,
+        "Fail if the destination is not a repository yet, as when its disk is not mounted.");
+    auto* key_file = command.add_option("--to-key-file", arguments.to_key_file,
+                                        "Key file of the destination. Default: the source's key.");
+    key_file->type_name("FILE");
+    command
+        .add_flag("--unencrypted", arguments.plain,
+                  "Copy an encrypted repository to an unencrypted destination.")
+        ->excludes(key_file);
+    add_retry_lock(command, arguments.retry_lock);
+    command.callback([&arguments, id] {
+        arguments.all = id->count() == 0 && !arguments.backup.moment;
+        if (arguments.all && !arguments.backup.tags.empty()) {
+            throw Error(ErrorCode::usage, "copy --tag needs latest or --at",
+                        "`copy latest --tag TAG` copies the newest backup with the tag.");
+        }
+    });
+}
 
 // It is encrypted as this one is, if nothing else was said.
 KeySource keys_of_target(const CopyArguments& copy) {
@@ -331,8 +385,6 @@ private:
     std::uint64_t bytes_ = 0;
 };
 
-}  // namespace
-
 ExitCode copy_command(const CopyArguments& arguments, Output& output) {
     const auto source = open_repository(arguments.repository.path);
     refuse_same_directory(source, arguments);
@@ -347,6 +399,24 @@ ExitCode copy_command(const CopyArguments& arguments, Output& output) {
         CopyRun(source, arguments, output).run();
     }
     return exit_done;
+}
+
+}  // namespace
+
+void define_copy(Commands& commands) {
+    commands.add<CopyArguments>({
+        .name = "copy",
+        .description = "Copy backups to another repository, incrementally.",
+        .examples = "  sudo rabbitmq-hot-backup copy --to /mnt/offsite\n"
+                    "  sudo rabbitmq-hot-backup copy latest --to /mnt/offsite\n",
+        .bind = bind_copy,
+        .validate = validate_backup_choice,
+        .traits = [](const auto& arguments) -> CommandTraits {
+            return {.cache = CacheUse::routine, .copy_destination = arguments.to};
+        },
+        .prepare = resolve_criteria,
+        .run = copy_command,
+    });
 }
 
 }  // namespace hot_backup

@@ -1,9 +1,10 @@
 #include "sidecar/base/moment.hpp"
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/confirmation.hpp"
 #include "sidecar/cli/maintenance/peer_repositories.hpp"
-#include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
+#include "sidecar/cli/peer_options.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/lineage/backup_origin.hpp"
@@ -13,6 +14,33 @@
 #include <algorithm>
 
 namespace hot_backup {
+namespace {
+
+struct DeleteArguments {
+    RepositoryArguments repository;
+    PeerArguments peers;
+    BackupsToChange backup;
+    std::chrono::seconds retry_lock{0};
+    bool force = false;
+    bool dry_run = false;
+    bool yes = false;
+};
+
+void bind_delete(CLI::App& command, DeleteArguments& arguments) {
+    add_repository(command, arguments.repository);
+    add_backups_to_change(command, arguments.backup);
+    command.add_flag("--force", arguments.force,
+                     "Delete a backup even if a running or unfinished restore has pinned it.");
+    command.add_flag("-y,--yes", arguments.yes, "Do not ask for confirmation.");
+    add_retry_lock(command, arguments.retry_lock);
+    command.add_flag("--dry-run", arguments.dry_run,
+                     "Check that the backups can be deleted, without deleting anything.");
+    add_all_nodes(command, arguments.peers,
+                  "Delete a cluster backup from the repositories of all its nodes. Nothing is "
+                  "deleted unless every node can delete it.");
+}
+
+}  // namespace
 
 namespace {
 
@@ -218,8 +246,6 @@ DeleteArguments ask_to_delete(const Repository& repository, DeleteArguments argu
     return arguments;
 }
 
-}  // namespace
-
 ExitCode delete_command(const DeleteArguments& given, Output& output) {
     const auto repository = open_repository(given.repository.path);
     prepare_as_peer(repository, given.peers, given.backup.ids);
@@ -244,6 +270,20 @@ ExitCode delete_command(const DeleteArguments& given, Output& output) {
         output.summary(std::move(json));
     }
     return exit_done;
+}
+
+}  // namespace
+
+void define_delete(Commands& commands) {
+    commands.add<DeleteArguments>({
+        .name = "delete",
+        .description = "Delete backups. Other backups are never affected.",
+        .examples = "  sudo rabbitmq-hot-backup delete 20261122T073241.512Z\n",
+        .bind = bind_delete,
+        .validate = validate_backup_change,
+        .traits = peer_traits,
+        .run = delete_command,
+    });
 }
 
 }  // namespace hot_backup

@@ -1,7 +1,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
-#include "sidecar/cli/maintenance_arguments.hpp"
+#include "sidecar/cli/maintenance/verify_command.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/skipped_records_output.hpp"

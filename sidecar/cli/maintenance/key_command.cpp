@@ -1,6 +1,6 @@
 #include "sidecar/base/shell_word.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/given_keys.hpp"
-#include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/encryption/key_text.hpp"
 #include "sidecar/repository/encryption/password.hpp"
@@ -18,6 +18,60 @@
 
 namespace hot_backup {
 namespace {
+
+struct KeyArguments {
+    RepositoryArguments repository;
+    std::chrono::seconds retry_lock{0};
+    std::string action;  // "generate", "create", "add", "list", "remove", "rotate" or "export"
+    std::string name;    // remove
+    // add: the new key. If both are empty, the user is prompted.
+    // generate: the file to write. Empty: standard output.
+    std::string new_key_file;
+    std::string new_password_file;
+};
+
+void bind_key(CLI::App& command, KeyArguments& arguments) {
+    add_repository(command, arguments.repository, AllowUnencrypted::omitted);
+    command
+        .add_option(
+            "ACTION", arguments.action,
+            "generate: print a new key, or write it to --key-file, without a repository; "
+            "create: initialize an encrypted repository; add, list, remove: manage its keys; "
+            "rotate: use a new master key for new data; export: print a key for a paper copy.")
+        ->required()
+        ->check(CLI::IsMember({"generate", "create", "add", "list", "remove", "rotate", "export"}));
+    command.add_option("KEY", arguments.name,
+                       "remove: the name of the key, as shown by `key list`.");
+    auto* new_key_file =
+        command.add_option("--new-key-file", arguments.new_key_file,
+                           "add: the new key file. It is created if it does not exist.");
+    new_key_file->type_name("FILE");
+    command
+        .add_option("--new-password-file", arguments.new_password_file,
+                    "add: a file with the new password on its first line. Without either option, "
+                    "you are prompted for a password.")
+        ->type_name("FILE")
+        ->excludes(new_key_file);
+    add_retry_lock(command, arguments.retry_lock);
+    command.callback([&arguments] {
+        if ((arguments.action == "remove") == arguments.name.empty()) {
+            throw CLI::RequiredError(arguments.name.empty() ? "KEY" : "no KEY");
+        }
+        // Only an option names the file to generate: the environment's is a key that is in use.
+        if (arguments.action == "generate" && arguments.new_key_file.empty()) {
+            arguments.new_key_file = arguments.repository.keys.key_file;
+        }
+    });
+}
+
+CommandTraits key_traits(const KeyArguments& arguments) {
+    if (arguments.action == "generate") {
+        return {.prints_data =
+                    arguments.repository.keys.key_file.empty() && arguments.new_key_file.empty(),
+                .setup = RepositorySetup::validate};
+    }
+    return {.prints_data = arguments.action == "list" || arguments.action == "export"};
+}
 
 constexpr const char* lost_key =
     "if you lose the key, the backups cannot be recovered. Keep a copy elsewhere, ideally on "
@@ -297,10 +351,24 @@ const std::map<std::string, Action> key_actions{
     {"list", list_ring},        {"remove", remove_from_ring}, {"rotate", rotate_master},
     {"export", export_key}};
 
-}  // namespace
-
 ExitCode key_command(const KeyArguments& arguments, Output& output) {
     return key_actions.at(arguments.action)(arguments, output);
+}
+
+}  // namespace
+
+void define_key(Commands& commands) {
+    commands.add<KeyArguments>({
+        .name = "key",
+        .description = "Initialize an encrypted repository and manage its keys.",
+        .examples =
+            "  sudo rabbitmq-hot-backup key create --key-file /etc/rabbitmq/hot-backup.key\n"
+            "  sudo rabbitmq-hot-backup key export --key-file /etc/rabbitmq/hot-backup.key\n"
+            "  rabbitmq-hot-backup key generate --key-file hot-backup.key\n",
+        .bind = bind_key,
+        .traits = key_traits,
+        .run = key_command,
+    });
 }
 
 }  // namespace hot_backup

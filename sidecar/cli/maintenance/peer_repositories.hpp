@@ -4,7 +4,7 @@
 #pragma once
 
 #include "sidecar/broker/peer_command.hpp"
-#include "sidecar/cli/maintenance_arguments.hpp"
+#include "sidecar/cli/invocation.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <map>

@@ -1,11 +1,40 @@
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/maintenance/peer_repositories.hpp"
-#include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
+#include "sidecar/cli/peer_options.hpp"
 #include "sidecar/repository/open.hpp"
 
 namespace hot_backup {
 namespace {
+
+struct ProtectArguments {
+    RepositoryArguments repository;
+    PeerArguments peers;
+    BackupsToChange backup;
+    std::string reason;
+};
+
+struct UnprotectArguments {
+    RepositoryArguments repository;
+    PeerArguments peers;
+    BackupsToChange backup;
+};
+
+void bind_protect(CLI::App& command, ProtectArguments& arguments) {
+    add_repository(command, arguments.repository);
+    add_backups_to_change(command, arguments.backup);
+    command.add_option("--reason", arguments.reason, "The reason to record with the protection.")
+        ->type_name("TEXT")
+        ->check(text_problem);
+    add_this_node(command, arguments.peers);
+}
+
+void bind_unprotect(CLI::App& command, UnprotectArguments& arguments) {
+    add_repository(command, arguments.repository);
+    add_backups_to_change(command, arguments.backup);
+    add_this_node(command, arguments.peers);
+}
 
 // All of them before anything is done: a typing error in the last one changes nothing.
 std::vector<std::string> resolve_all(const Repository& repository, const BackupsToChange& wanted,
@@ -17,8 +46,6 @@ std::vector<std::string> resolve_all(const Repository& repository, const Backups
     }
     return ids;
 }
-
-}  // namespace
 
 ExitCode protect_command(const ProtectArguments& arguments, Output& output) {
     const auto repository = open_repository(arguments.repository.path);
@@ -59,6 +86,29 @@ ExitCode unprotect_command(const UnprotectArguments& arguments, Output& output) 
     }
     peers.warn_if_failed("unprotected here, but not on all nodes");
     return exit_done;
+}
+
+}  // namespace
+
+void define_protect(Commands& commands) {
+    commands.add<ProtectArguments>({
+        .name = "protect",
+        .description = "Protect backups from delete and prune.",
+        .examples = "  sudo rabbitmq-hot-backup protect latest --reason \"before the upgrade\"\n",
+        .bind = bind_protect,
+        .validate = validate_backup_change,
+        .traits = peer_traits,
+        .run = protect_command,
+    });
+    commands.add<UnprotectArguments>({
+        .name = "unprotect",
+        .description = "Remove the protection of backups.",
+        .examples = "  sudo rabbitmq-hot-backup unprotect 20261122T073241.512Z\n",
+        .bind = bind_unprotect,
+        .validate = validate_backup_change,
+        .traits = peer_traits,
+        .run = unprotect_command,
+    });
 }
 
 }  // namespace hot_backup

@@ -1,14 +1,16 @@
+#include "sidecar/cli/maintenance/prune_command.hpp"
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/base/time_zone.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/confirmation.hpp"
 #include "sidecar/cli/maintenance/configured_retention.hpp"
-#include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/maintenance/prune.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/storage/object/cache_control.hpp"
 
+#include <strings.h>
 #include <algorithm>
 #include <array>
 #include <ctime>
@@ -16,6 +18,86 @@
 
 namespace hot_backup {
 namespace {
+
+using namespace std::chrono_literals;
+
+void set_time_zone(PruneArguments& prune, const std::string& zone) {
+    prune.utc = ::strcasecmp(zone.c_str(), "utc") == 0;
+    if (!prune.utc && ::strcasecmp(zone.c_str(), "local") != 0) {
+        check_time_zone(zone);
+        prune.named_zone = zone;
+    }
+}
+
+void bind_prune(CLI::App& command, PruneArguments& arguments) {
+    add_repository(command, arguments.repository);
+    auto& rules = arguments.rules;
+    const auto add_rule = [&](const char* option, unsigned& count, const char* description) {
+        command.add_option(option, count, description)
+            ->type_name("N")
+            ->check(CLI::Range(1, 1'000'000));
+    };
+    command
+        .add_option_function<std::string>(
+            "--keep-within",
+            [&rules](const std::string& text) { rules.within = parse_duration(text, 0ms).value(); },
+            "Keep all backups newer than this duration, such as 90min, 2h, 7d, 4w, 6mo or 1y.")
+        ->type_name("TIME")
+        ->check(retention_period_problem);
+    add_rule("--keep-last", rules.last, "Keep the last N backups.");
+    add_rule("--keep-hourly", rules.hourly,
+             "Keep the last N hourly backups: the newest of each hour that has one.");
+    add_rule("--keep-daily", rules.daily, "Keep the last N daily backups.");
+    add_rule("--keep-weekly", rules.weekly,
+             "Keep the last N weekly backups. Weeks begin on Monday.");
+    add_rule("--keep-monthly", rules.monthly, "Keep the last N monthly backups.");
+    add_rule("--keep-yearly", rules.yearly, "Keep the last N yearly backups.");
+    add_tags(command, "--keep-tag", rules.tags, "Keep all backups with this tag. Can be repeated.");
+    command
+        .add_option("--source", arguments.source,
+                    "Prune only the backups of this node or its cluster. Default: all.")
+        ->type_name("NODE");
+    command
+        .add_option("--identity", arguments.identity,
+                    "Prune only the backups of this identity, as printed by `show`. Default: each "
+                    "identity separately.")
+        ->type_name("IDENTITY");
+    command
+        .add_option("--timeline", arguments.timeline,
+                    "Prune only the backups of this timeline, as printed by `show`. Default: each "
+                    "timeline separately.")
+        ->type_name("TIMELINE");
+    add_node_state(command, arguments.node_state);
+    add_retry_lock(command, arguments.retry_lock);
+    command.add_flag("-y,--yes", arguments.yes, "Do not ask for confirmation.");
+    command.add_flag("--dry-run", arguments.dry_run,
+                     "Show what would be deleted, without deleting anything.");
+    command
+        .add_option_function<std::string>(
+            "--time-zone",
+            [&arguments](const std::string& zone) { set_time_zone(arguments, zone); },
+            "Time zone in which days begin: local (default), UTC or a name such as Europe/Berlin.")
+        ->type_name("ZONE");
+    auto* configured = command.add_flag(
+        "--configured", arguments.configured,
+        "Apply the running node's hot_backup.retention to its own backups, as its schedule does.");
+    configured->excludes("--keep-within", "--keep-last", "--keep-hourly", "--keep-daily",
+                         "--keep-weekly", "--keep-monthly", "--keep-yearly", "--keep-tag",
+                         "--source", "--identity", "--timeline", "--time-zone", "--node-state");
+    command
+        .add_option("-n,--node", arguments.node.name,
+                    "With --configured: a node on this machine. Default: the local node.")
+        ->type_name("NODE")
+        ->needs(configured);
+    add_connection(command, arguments.node.credentials);
+}
+
+void validate_prune(const CLI::App&, PruneArguments& arguments) {
+    if (arguments.rules == RetentionRules{} && !arguments.configured) {
+        throw Error(ErrorCode::usage, "prune needs a rule",
+                    "Specify what to keep, such as --keep-daily 7. Nothing was deleted.");
+    }
+}
 
 std::string describe_time_zone(const PruneArguments& prune) {
     if (prune.utc) {
@@ -192,8 +274,6 @@ void refresh_from_node(PruneArguments& arguments, const PruneArguments& given) {
     arguments.node_state = current.node_state;
 }
 
-}  // namespace
-
 ExitCode prune_command(const PruneArguments& given, Output& output) {
     auto arguments = given;
     if (given.configured) {
@@ -245,6 +325,40 @@ ExitCode prune_command(const PruneArguments& given, Output& output) {
     }
     summarize(backups, result, arguments, output);
     return exit_done;
+}
+
+}  // namespace
+
+PruneArguments parse_prune_options(const std::vector<std::string>& options) {
+    PruneArguments arguments;
+    CLI::App command;
+    bind_prune(command, arguments);
+    try {
+        command.parse(std::vector<std::string>(options.rbegin(), options.rend()));
+    } catch (const CLI::ParseError& error) {
+        throw Error(ErrorCode::failed,
+                    std::string("cannot apply the node's retention: ") + error.what(),
+                    "Use the same version as the node's plugin. Nothing was deleted.");
+    }
+    validate_prune(command, arguments);
+    return arguments;
+}
+
+void define_prune(Commands& commands) {
+    commands.add<PruneArguments>({
+        .name = "prune",
+        .description = "Delete backups according to retention rules.",
+        .examples = "  sudo rabbitmq-hot-backup prune --keep-daily 7 --keep-weekly 4 --dry-run\n"
+                    "  sudo rabbitmq-hot-backup prune --configured\n",
+        .bind = bind_prune,
+        .validate = validate_prune,
+        .traits = [](const auto& arguments) -> CommandTraits {
+            return {.prints_data = arguments.dry_run,
+                    .cache = CacheUse::routine,
+                    .node = arguments.node};
+        },
+        .run = prune_command,
+    });
 }
 
 }  // namespace hot_backup

@@ -2,7 +2,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/moment.hpp"
 #include "sidecar/broker/node_inquiry.hpp"
-#include "sidecar/cli/maintenance_arguments.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/output/verdict_output.hpp"
 #include "sidecar/diagnostics/backup_description.hpp"
 #include "sidecar/diagnostics/check_standby.hpp"
@@ -12,6 +12,16 @@
 
 namespace hot_backup {
 namespace {
+
+struct StatusArguments {
+    RepositoryArguments repository;
+    NodeArguments node;
+};
+
+void bind_status(CLI::App& command, StatusArguments& arguments) {
+    add_repository(command, arguments.repository);
+    add_inspected_node(command, arguments.node);
+}
 
 void status_line(const char* label, const std::string& text, Output& output) {
     output.line(pad(label, 13) + printable(text));
@@ -122,8 +132,6 @@ bool report_standby_status(const StatusArguments& arguments, Output& output) {
     return false;
 }
 
-}  // namespace
-
 ExitCode status_command(const StatusArguments& arguments, Output& output) {
     // First, because a standby usually has no repository of its own yet.
     const bool is_standby = report_standby_status(arguments, output);
@@ -149,6 +157,21 @@ ExitCode status_command(const StatusArguments& arguments, Output& output) {
     json["node"] = report_node_status(arguments, output);
     output.summary(std::move(json));
     return exit_done;
+}
+
+}  // namespace
+
+void define_status(Commands& commands) {
+    commands.add<StatusArguments>({
+        .name = "status",
+        .description = "Show the repository, last backup and schedule.",
+        .examples = "  sudo rabbitmq-hot-backup status\n",
+        .bind = bind_status,
+        .traits = [](const auto& arguments) -> CommandTraits {
+            return {.prints_data = true, .cache = CacheUse::routine, .node = arguments.node};
+        },
+        .run = status_command,
+    });
 }
 
 }  // namespace hot_backup

@@ -1,11 +1,28 @@
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/maintenance/peer_repositories.hpp"
-#include "sidecar/cli/maintenance_arguments.hpp"
+#include "sidecar/cli/peer_options.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/tags.hpp"
 
 namespace hot_backup {
 namespace {
+
+struct TagArguments {
+    RepositoryArguments repository;
+    PeerArguments peers;
+    BackupsToChange backup;
+    std::vector<std::string> added;
+    std::vector<std::string> removed;
+};
+
+void bind_tag(CLI::App& command, TagArguments& arguments) {
+    add_repository(command, arguments.repository);
+    add_backups_to_change(command, arguments.backup);
+    add_tags(command, "--add", arguments.added, "Add this tag. Can be repeated.");
+    add_tags(command, "--remove", arguments.removed, "Remove this tag. Can be repeated.");
+    add_this_node(command, arguments.peers);
+}
 
 PeerCommand peer_tag_command(const TagArguments& arguments, const std::string& id) {
     PeerCommand command{{"tag", id}};
@@ -17,8 +34,6 @@ PeerCommand peer_tag_command(const TagArguments& arguments, const std::string& i
     }
     return command;
 }
-
-}  // namespace
 
 ExitCode tag_command(const TagArguments& arguments, Output& output) {
     if (arguments.added.empty() && arguments.removed.empty()) {
@@ -47,6 +62,20 @@ ExitCode tag_command(const TagArguments& arguments, Output& output) {
     }
     peers.warn_if_failed("tags changed here, but not on all nodes");
     return exit_done;
+}
+
+}  // namespace
+
+void define_tag(Commands& commands) {
+    commands.add<TagArguments>({
+        .name = "tag",
+        .description = "Add or remove tags of backups.",
+        .examples = "  sudo rabbitmq-hot-backup tag latest --add before-upgrade\n",
+        .bind = bind_tag,
+        .validate = validate_backup_change,
+        .traits = peer_traits,
+        .run = tag_command,
+    });
 }
 
 }  // namespace hot_backup

@@ -1,4 +1,4 @@
-#include "sidecar/cli/maintenance_arguments.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
@@ -7,6 +7,14 @@
 
 namespace hot_backup {
 namespace {
+
+struct UnlockArguments {
+    RepositoryArguments repository;
+};
+
+void bind_unlock(CLI::App& command, UnlockArguments& arguments) {
+    add_repository(command, arguments.repository);
+}
 
 // The lock, the leases of a cluster backup, and the claims that are the lock in object storage.
 std::set<Path> list_locks(FileSystem& file_system, const Path& directory) {
@@ -23,8 +31,6 @@ std::set<Path> list_locks(FileSystem& file_system, const Path& directory) {
     }
     return locks;
 }
-
-}  // namespace
 
 // Taking the lock removes exactly those that are provably stale, and fails on any other.
 ExitCode unlock_command(const UnlockArguments& arguments, Output& output) {
@@ -52,6 +58,18 @@ ExitCode unlock_command(const UnlockArguments& arguments, Output& output) {
                               : "removed " + plural(removed, "stale lock", "stale locks"));
     output.summary({{"removed", removed}});
     return exit_done;
+}
+
+}  // namespace
+
+void define_unlock(Commands& commands) {
+    commands.add<UnlockArguments>({
+        .name = "unlock",
+        .description = "Remove stale locks. Never removes a lock that may be in use.",
+        .examples = "  sudo rabbitmq-hot-backup unlock\n",
+        .bind = bind_unlock,
+        .run = unlock_command,
+    });
 }
 
 }  // namespace hot_backup

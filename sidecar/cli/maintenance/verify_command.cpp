@@ -1,11 +1,14 @@
+#include "sidecar/cli/maintenance/verify_command.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/priority.hpp"
+#include "sidecar/base/quantity.hpp"
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/maintenance/peer_verification.hpp"
 #include "sidecar/cli/maintenance/verify_stored.hpp"
-#include "sidecar/cli/maintenance_arguments.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
+#include "sidecar/cli/peer_options.hpp"
 #include "sidecar/diagnostics/check_keys.hpp"
 #include "sidecar/repository/maintenance/backup_verification.hpp"
 #include "sidecar/storage/object/cache_control.hpp"
@@ -15,6 +18,51 @@
 
 namespace hot_backup {
 namespace {
+
+void bind_verify(CLI::App& command, VerifyArguments& arguments) {
+    add_repository(command, arguments.repository);
+    add_backup(command, arguments.backup);
+    auto* all = command.add_flag("--all", arguments.all, "Verify every backup in the repository.")
+                    ->excludes("ID")
+                    ->excludes("--at", "--tag");
+    auto* boot = command
+                     .add_flag("--boot", arguments.boot,
+                               "Run a drill (test restore): boot an isolated broker from the "
+                               "backup and compare its contents.")
+                     ->excludes(all);
+    auto* only_new =
+        command
+            .add_flag("--new", arguments.only_new,
+                      "Skip data shared with the previous backup, if that one was verified intact.")
+            ->excludes(boot);
+    command
+        .add_option_function<std::string>(
+            "--period",
+            [&period = arguments.reread_period](const std::string& text) {
+                period = parse_duration(text, {});
+            },
+            "Spread the re-reading of shared data over this duration. Default: 30d in object "
+            "storage; a directory is read in full once an hour.")
+        ->type_name("DURATION")
+        ->check([](const std::string& text) {
+            using namespace std::chrono_literals;
+            return duration_problem(text, {0ms, 1min, 9999 * 24h, "1min to 9999d", "12h or 30d"});
+        })
+        ->needs(only_new);
+    command
+        .add_option("--with", arguments.repository.with,
+                    "Additional repositories that hold parts of a cluster backup. A part that is "
+                    "in none of them counts as corruption.")
+        ->type_name("DIR");
+    for (auto* option : add_sandbox(command, arguments.sandbox)) {
+        option->needs(boot);
+    }
+    add_all_nodes(command, arguments.peers,
+                  "Also have the other nodes verify their parts of a cluster backup.")
+        ->excludes(boot)
+        ->excludes(only_new)
+        ->excludes("--with");
+}
 
 // The backup that is asked for. `latest` is the newest one that can be read, and with it all newer
 // ones: it must not look as if the newest were good.
@@ -116,8 +164,6 @@ std::size_t verify_all(const std::vector<Repository>& repositories,
     return damaged;
 }
 
-}  // namespace
-
 ExitCode verify_command(const VerifyArguments& arguments, Output& output) {
     if (arguments.boot) {
         return drill_command(arguments, output);
@@ -169,6 +215,29 @@ ExitCode verify_command(const VerifyArguments& arguments, Output& output) {
     check_keys(repository);
     peers.throw_if_failed("not verified on all nodes");
     return exit_done;
+}
+
+}  // namespace
+
+void define_verify(Commands& commands) {
+    commands.add<VerifyArguments>({
+        .name = "verify",
+        .description = "Verify a backup against its checksums, or by a test restore (--boot).",
+        .examples = "  sudo rabbitmq-hot-backup verify latest\n"
+                    "  sudo rabbitmq-hot-backup verify latest --boot\n",
+        .bind = bind_verify,
+        .validate = validate_backup_choice,
+        .traits = [](const auto& arguments) -> CommandTraits {
+            return {.cache = arguments.only_new ? CacheUse::routine : CacheUse::none,
+                    .node = arguments.peers.node};
+        },
+        .prepare =
+            [](auto& arguments, Output& output) {
+                arguments.boot ? resolve_cluster_criteria(arguments, output)
+                               : resolve_criteria(arguments, output);
+            },
+        .run = verify_command,
+    });
 }
 
 }  // namespace hot_backup

@@ -1,13 +1,38 @@
 // `recover-cluster`: continues a cluster without its lost nodes. docs/restore.md.
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/broker/node_access.hpp"
-#include "sidecar/cli/recover_arguments.hpp"
+#include "sidecar/cli/commands.hpp"
+#include "sidecar/recovery/cluster_recovery.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
 
 #include <algorithm>
 
 namespace hot_backup {
 namespace {
+
+struct RecoverArguments {
+    NodeArguments node;
+    cluster_recovery::Request request;
+};
+
+void bind_recover(CLI::App& command, RecoverArguments& arguments) {
+    using namespace std::chrono_literals;
+    auto& request = arguments.request;
+    command.add_option("--lost", request.lost, "A node that is permanently lost.")
+        ->type_name("NODE")
+        ->required();
+    command.add_flag("--dry-run", request.dry_run, "Print the steps, and change nothing.");
+    add_duration(
+        command, "--wait", {1s, 0s, 1h, "0s to 1h", "30s or 5min"},
+        [&request](std::chrono::milliseconds time) { request.wait = time; },
+        "How long to wait for the surviving nodes to start. Default: 1min.");
+    command
+        .add_option("-n,--node", arguments.node.name,
+                    "A surviving node (environment: RABBITMQ_NODENAME).")
+        ->type_name("NODE");
+    add_connection(command, arguments.node.credentials);
+    add_json(command, "Print JSON Lines: steps, summary, errors.");
+}
 
 void check_lost_names(const cluster_recovery::Nodes& lost) {
     constexpr std::size_t longest_atom = 255;
@@ -59,8 +84,6 @@ OrderedJson report_lost_queues(const std::vector<QueueName>& queues, const std::
     return entries;
 }
 
-}  // namespace
-
 ExitCode recover_command(const RecoverArguments& arguments, Output& output) {
     const auto& request = arguments.request;
     check_lost_names(request.lost);
@@ -96,6 +119,22 @@ ExitCode recover_command(const RecoverArguments& arguments, Output& output) {
                     "restore it under another name with --as, or into a new cluster.");
     }
     return exit_done;
+}
+
+}  // namespace
+
+void define_recover(Commands& commands) {
+    commands.add<RecoverArguments>({
+        .name = "recover-cluster",
+        .description = "Continue a cluster without its permanently lost nodes.",
+        .examples = "  sudo rabbitmq-hot-backup recover-cluster --lost rabbit@b --lost rabbit@c\n",
+        .bind = bind_recover,
+        // Even with --quiet, the queues that are deleted must be named.
+        .traits = [](const auto&) -> CommandTraits {
+            return {.prints_data = true, .setup = RepositorySetup::none};
+        },
+        .run = recover_command,
+    });
 }
 
 }  // namespace hot_backup

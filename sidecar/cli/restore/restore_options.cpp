@@ -1,8 +1,25 @@
 #include "sidecar/base/shell_word.hpp"
-#include "sidecar/cli/parser.hpp"
+#include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/restore/restore_command.hpp"
 
 namespace hot_backup {
 namespace {
+
+void add_restore_period(CLI::App& restore, PeriodArguments& period) {
+    auto* since = add_limit(
+        restore, "--since", period.since, period.typed,
+        "Instead of an ID: restore each message found in any backup since this "
+        "time, once. For a stream or a logged queue: the messages that entered it since then.");
+    add_limit(restore, "--until", period.until, period.typed, "End of the period. Default: now.")
+        ->needs(since);
+    add_consumed(restore, period)->needs(since);
+    auto* as_of = add_as_of(restore, period);
+    for (const auto* other : {"--target-dir", "--at", "--tag", "--message", "--boot",
+                              "--definitions-only", "--delayed-only"}) {
+        since->excludes(restore.get_option(other));
+        as_of->excludes(restore.get_option(other));
+    }
+}
 
 // What comes besides the queues and what they need, and as what.
 void add_scope(CLI::App& restore, TransferRequest& scope, CLI::Option* into) {
@@ -234,8 +251,6 @@ std::string backup_selector(const CLI::App& restore, const BackupArguments& back
            (backup.tags.empty() ? "" : " --tag " + joined(backup.tags, ","));
 }
 
-}  // namespace
-
 void bind_restore(CLI::App& command, RestoreArguments& arguments) {
     add_repository(command, arguments.repository);
     add_backup(command, arguments.backup);
@@ -322,6 +337,34 @@ void validate_restore(const CLI::App& command, RestoreArguments& arguments) {
     if (!arguments.target.amqp) {
         arguments.reusable_options = quote_reusable_options(command);
     }
+}
+
+}  // namespace
+
+void define_restore(Commands& commands) {
+    commands.add<RestoreArguments>({
+        .name = "restore",
+        .description = "Restore queues into a running broker (--into), or a node's data directory "
+                       "(--target-dir).",
+        .examples =
+            "  sudo rabbitmq-hot-backup restore latest "
+            "--target-dir /var/lib/rabbitmq/mnesia/rabbit@HOST\n"
+            "  sudo rabbitmq-hot-backup restore latest --queue orders\n"
+            "  sudo rabbitmq-hot-backup restore --since 14:05 --queue orders\n"
+            "  rabbitmq-hot-backup restore latest --queue orders --into amqps://USER@HOST\n",
+        .bind = bind_restore,
+        .validate = validate_restore,
+        .traits = [](const auto& arguments) -> CommandTraits {
+            return {.prints_data = arguments.dry_run,
+                    .node = arguments.target.node(),
+                    .password_in_url = arguments.target.password_in_url};
+        },
+        .run =
+            [](const auto& arguments, Output& output) {
+                return arguments.target.into.empty() ? restore_command(arguments, output)
+                                                     : restore_into_command(arguments, output);
+            },
+    });
 }
 
 }  // namespace hot_backup

@@ -4,9 +4,9 @@
 #include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/standby/standby_output.hpp"
-#include "sidecar/cli/standby_arguments.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
 #include "sidecar/repository/format/names.hpp"
@@ -14,6 +14,7 @@
 #include "sidecar/standby/follower.hpp"
 #include "sidecar/storage/store_settings.hpp"
 #include "sidecar/transfer/restore/restore_job.hpp"
+#include "sidecar/transfer/source/exclusion.hpp"
 
 #include <thread>
 
@@ -21,6 +22,114 @@ namespace hot_backup {
 namespace {
 
 using namespace std::chrono_literals;
+
+struct StandbyArguments {
+    RepositoryArguments repository;
+    NodeArguments node;
+    std::string action = "follow";  // or "status", "promote", "resume"
+    std::string source;
+    std::optional<std::chrono::milliseconds> delay;
+    std::optional<std::chrono::milliseconds> check_interval;
+    std::optional<Timestamp> at;
+    Exclusion exclusion;
+    std::string local_copy;
+    std::vector<std::string> own_repositories;
+    bool dry_run = false;
+    bool quorum = false;  // --queue-type quorum
+    bool once = false;
+    bool as_is = false;
+    bool new_source = false;
+};
+
+void check_standby(const CLI::App& standby, const std::string& action) {
+    static const std::vector<std::pair<const char*, std::string>> owners{
+        {"--queue-type", "follow"}, {"--delay", "follow"},         {"--check-interval", "follow"},
+        {"--once", "follow"},       {"--at", "promote"},           {"--as-is", "promote"},
+        {"--new-source", "resume"}, {"--exclude-queue", "follow"}, {"--exclude-vhost", "follow"},
+        {"--vhost", "follow"},      {"--dry-run", "promote"}};
+    for (const auto& [option, owner] : owners) {
+        if (standby.count(option) > 0 && owner != action) {
+            throw Error(ErrorCode::usage,
+                        std::string(option) + " is not an option of `standby " + action + "`",
+                        "Use it with `standby " + owner + "`.");
+        }
+    }
+    if (action == "follow" && standby.count("--into") == 0) {
+        throw Error(
+            ErrorCode::usage, "standby needs --into",
+            "Name the empty broker that will follow the backups, such as --into rabbit@HOST.");
+    }
+}
+
+void bind_standby(CLI::App& command, StandbyArguments& arguments) {
+    add_repository(command, arguments.repository);
+    command.get_option("--repository")
+        ->description(
+            "The repository with the primary's backups: a directory or object storage. Default: "
+            "the one that the standby follows.");
+    command
+        .add_option("ACTION", arguments.action,
+                    "follow: apply each new backup. status: show the lag. promote: fail over. "
+                    "resume: continue following after a stop.")
+        ->check(CLI::IsMember({"follow", "status", "promote", "resume"}))
+        ->type_name("")
+        ->capture_default_str();
+    command
+        .add_option("--into", arguments.node.name,
+                    "A node of the standby. Default, except for follow: the local node.")
+        ->type_name("NODE");
+    command
+        .add_option("--source", arguments.source,
+                    "The node, cluster or identity to follow, if the repository has several.")
+        ->type_name("NODE");
+    command
+        .add_option("--with", arguments.repository.with,
+                    "Additional repositories with parts of a cluster backup.")
+        ->type_name("DIR");
+    command
+        .add_option_function<std::string>(
+            "--queue-type", [&arguments](const std::string&) { arguments.quorum = true; },
+            "quorum: classic queues become quorum queues.")
+        ->check(CLI::IsMember({"quorum"}))
+        ->type_name("quorum");
+    add_duration(
+        command, "--delay", {1s, 0s, 24h * 30, "0s to 30d", "1h or 90min"},
+        [&arguments](std::chrono::milliseconds time) { arguments.delay = time; },
+        "Apply a backup only when it is this old. Default: the previous value, initially 0.");
+    add_duration(
+        command, "--check-interval", {1s, 0s, 24h * 30, "0s to 30d", "1h or 1d"},
+        [&arguments](std::chrono::milliseconds time) { arguments.check_interval = time; },
+        "How often every message is compared with the backup. Default: 6h.");
+    command
+        .add_option("--vhost", arguments.exclusion.only_vhosts,
+                    "Follow only this vhost or shell pattern. May be repeated.")
+        ->type_name("VHOST")
+        ->expected(1)
+        ->take_all();
+    add_exclusion(command, arguments.exclusion);
+    command
+        .add_option("--local-copy", arguments.local_copy,
+                    "The directory for the standby's own copy of the backup. Default: the previous "
+                    "one, initially beside the node's data directory.")
+        ->type_name("DIR");
+    // Hidden: the plugin passes it.
+    command.add_option("--own-repository", arguments.own_repositories)->group("");
+    command.add_flag(
+        "--dry-run", arguments.dry_run,
+        "promote: only show the point in time, what would be missing, and the expected duration.");
+    command.add_flag("--once", arguments.once, "Apply the backup that is due, and exit.");
+    auto* at = add_time(command, "--at", arguments.at,
+                        "promote: use the last backup at or before this time, such as 14:05.");
+    command
+        .add_flag("--as-is", arguments.as_is,
+                  "promote: apply no newer backup, and keep what clients have changed.")
+        ->excludes(at);
+    command.add_flag(
+        "--new-source", arguments.new_source,
+        "resume: follow the newest backup's source, which replaces the standby's data.");
+    add_connection(command, arguments.node.credentials);
+    command.callback([&arguments, &command] { check_standby(command, arguments.action); });
+}
 
 constexpr auto reconnect_interval = 1s;
 
@@ -285,8 +394,6 @@ void show_status(const StandbyArguments& arguments, Output& output) {
     }
 }
 
-}  // namespace
-
 ExitCode standby_command(const StandbyArguments& arguments, Output& output) {
     const auto& action = arguments.action;
     if (action == "follow") {
@@ -299,6 +406,27 @@ ExitCode standby_command(const StandbyArguments& arguments, Output& output) {
         show_status(arguments, output);
     }
     return exit_done;
+}
+
+}  // namespace
+
+void define_standby(Commands& commands) {
+    commands.add<StandbyArguments>({
+        .name = "standby",
+        .description = "Keep a warm standby in sync with the backups, and fail over to it.",
+        .examples =
+            "  sudo rabbitmq-hot-backup standby --into rabbit@HOST --repository /mnt/backups\n"
+            "  sudo rabbitmq-hot-backup standby status\n"
+            "  sudo rabbitmq-hot-backup standby promote --at 14:05\n",
+        .bind = bind_standby,
+        // A standby remembers the repository that it follows, which is not its own.
+        .traits = [](const auto& arguments) -> CommandTraits {
+            return {.prints_data = arguments.action == "status" || arguments.dry_run,
+                    .setup = RepositorySetup::validate,
+                    .node = arguments.node};
+        },
+        .run = standby_command,
+    });
 }
 
 }  // namespace hot_backup

@@ -2,7 +2,7 @@
 // each queue from standard input: docs/internals/protocol.md, "Reading a live queue".
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/text.hpp"
-#include "sidecar/cli/messages_arguments.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/contents/node/live_queue.hpp"
 #include "sidecar/transfer/messages/fingerprint.hpp"
 
@@ -74,8 +74,6 @@ bool fingerprint_next_queue(ScanCache& scans, Output& output) {
     return request.value("stay", false);
 }
 
-}  // namespace
-
 ExitCode fingerprint_command(Output& output) {
     ScanCache scans;
     while (fingerprint_next_queue(scans, output)) {
@@ -83,6 +81,13 @@ ExitCode fingerprint_command(Output& output) {
         output.finish();
     }
     return exit_done;
+}
+
+}  // namespace
+
+// For the plugin: identifies the messages in a live queue on this machine.
+void define_fingerprint(Commands& commands) {
+    commands.add(plugin_request<fingerprint_command>("fingerprint"));
 }
 
 }  // namespace hot_backup

@@ -1,4 +1,4 @@
-#include "sidecar/cli/messages_arguments.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/cli/transfer/transfer_output.hpp"
 #include "sidecar/sandbox/scratch_directory.hpp"
@@ -7,6 +7,44 @@
 
 namespace hot_backup {
 namespace {
+
+struct ImportArguments {
+    TargetArguments target;
+    std::string queue;  // NAME or VHOST/NAME
+    std::optional<std::string> vhost;
+    std::uint64_t from = 1;
+    std::optional<std::string> body_directory;
+    std::string file;  // empty: standard input
+    std::optional<std::string> scratch;
+};
+
+// It reads no backup, and so has no repository.
+void bind_import(CLI::App& command, ImportArguments& arguments) {
+    command.add_option("FILE", arguments.file,
+                       "JSON from `messages`, the management API or rabbitmqadmin, or a directory "
+                       "from rabbitmq-dump-queue. Default, or -: standard input.");
+    add_queue(command, arguments.queue, arguments.vhost, "The target queue.");
+    command.add_option("--from", arguments.from, "Start at the Nth message of the input.")
+        ->type_name("N")
+        ->check(count_problem);
+    command
+        .add_option("-n,--into,--node", arguments.target.into,
+                    "The target node (environment: RABBITMQ_NODENAME), or the URL of any broker, "
+                    "which needs no plugin: amqp[s]://USER@HOST:PORT/VHOST.")
+        ->type_name("NODE|URL");
+    command
+        .add_option("--body-dir", arguments.body_directory,
+                    "The directory of bodies written by `messages --body-dir`.")
+        ->type_name("DIR");
+    add_journal_directory(command, arguments.scratch);
+    add_connection(command, arguments.target.credentials);
+    add_amqp_options(command);
+    add_json(command, "Print JSON Lines: status, summary, errors.");
+}
+
+void validate_import(const CLI::App& command, ImportArguments& arguments) {
+    read_amqp_options(command, arguments.target, "--vhost", arguments.vhost);
+}
 
 class ImportPrinter final : public ImportListener {
 public:
@@ -78,8 +116,6 @@ private:
     std::uint64_t transient_ = 0;
 };
 
-}  // namespace
-
 ExitCode import_command(const ImportArguments& arguments, Output& output) {
     ImportPrinter printer(output);
     const auto result = import_messages(
@@ -92,6 +128,24 @@ ExitCode import_command(const ImportArguments& arguments, Output& output) {
         throw Error(*result.failure);
     }
     return exit_done;
+}
+
+}  // namespace
+
+void define_import(Commands& commands) {
+    commands.add<ImportArguments>({
+        .name = "import",
+        .description = "Import messages from JSON or files into a queue of a running broker.",
+        .examples = "  sudo rabbitmq-hot-backup import --queue orders messages.jsonl\n",
+        .bind = bind_import,
+        .validate = validate_import,
+        .traits = [](const auto& arguments) -> CommandTraits {
+            return {.setup = RepositorySetup::configure,
+                    .node = arguments.target.node(),
+                    .password_in_url = arguments.target.password_in_url};
+        },
+        .run = import_command,
+    });
 }
 
 }  // namespace hot_backup

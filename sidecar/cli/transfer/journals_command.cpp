@@ -1,6 +1,6 @@
 #include "sidecar/base/moment.hpp"
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/messages_arguments.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/sandbox/scratch_directory.hpp"
 #include "sidecar/transfer/restore/journal_directory.hpp"
 
@@ -8,6 +8,21 @@
 
 namespace hot_backup {
 namespace {
+
+struct JournalsArguments {
+    std::optional<std::string> scratch;
+    std::optional<std::string> discard;
+};
+
+void bind_journals(CLI::App& command, JournalsArguments& arguments) {
+    add_journal_directory(command, arguments.scratch);
+    command
+        .add_option("--discard", arguments.discard,
+                    "Abandon the restore or import with this journal, and unpin its backup. "
+                    "Delivered messages stay in their queues.")
+        ->type_name("FILE");
+    add_json(command, "Print JSON Lines: journals, summary, errors.");
+}
 
 void print_journal(const Journal& journal, Output& output) {
     const auto& identity = journal.identity();
@@ -47,8 +62,6 @@ void discard_named_journal(const std::string& path, Output& output) {
     output.summary({{"discarded", path}, {"warnings", output.warnings()}});
 }
 
-}  // namespace
-
 ExitCode journals_command(const JournalsArguments& arguments, Output& output) {
     if (arguments.discard) {
         discard_named_journal(*arguments.discard, output);
@@ -66,6 +79,21 @@ ExitCode journals_command(const JournalsArguments& arguments, Output& output) {
     output.line(plural(journals.size(), "journal", "journals") + " in " + printable(directory));
     output.summary({{"directory", directory}, {"journals", journals.size()}});
     return exit_done;
+}
+
+}  // namespace
+
+void define_journals(Commands& commands) {
+    commands.add<JournalsArguments>({
+        .name = "journals",
+        .description = "List or discard interrupted queue restores and imports.",
+        .examples = "  sudo rabbitmq-hot-backup journals\n",
+        .bind = bind_journals,
+        .traits = [](const auto& arguments) -> CommandTraits {
+            return {.prints_data = !arguments.discard, .setup = RepositorySetup::none};
+        },
+        .run = journals_command,
+    });
 }
 
 }  // namespace hot_backup

@@ -5,7 +5,7 @@
 // a warning. Call them before open_cluster_repositories(), whose view of the backups is fixed.
 #pragma once
 
-#include "sidecar/cli/messages_arguments.hpp"
+#include "sidecar/cli/invocation.hpp"
 #include "sidecar/cli/restore/restore_command.hpp"
 
 namespace hot_backup {

@@ -1,8 +1,8 @@
 // Message printer: prints the messages that the options of `messages` select, one a line.
 #pragma once
 
-#include "sidecar/cli/messages_arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
+#include "sidecar/cli/transfer/messages_command.hpp"
 #include "sidecar/rabbitmq/message/message_source.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 #include "sidecar/transfer/messages/body_directory.hpp"

@@ -2,8 +2,8 @@
 // `messages --page` a single one. docs/json.md specifies the requests and replies.
 #pragma once
 
-#include "sidecar/cli/messages_arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
+#include "sidecar/cli/transfer/messages_command.hpp"
 #include "sidecar/repository/maintenance/backup_set.hpp"
 
 namespace hot_backup {

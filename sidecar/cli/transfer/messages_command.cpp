@@ -1,7 +1,8 @@
+#include "sidecar/cli/transfer/messages_command.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
-#include "sidecar/cli/messages_arguments.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/message_printer.hpp"
@@ -14,6 +15,117 @@
 #include "sidecar/transfer/source/sandbox_source.hpp"
 
 namespace hot_backup {
+namespace {
+
+void add_directory_source(CLI::App& messages, MessagesArguments& arguments,
+                          const std::vector<CLI::Option*>& sandbox_options) {
+    auto& directory = arguments.directory;
+    auto* from = messages.add_option(
+        "--from-directory", directory.path,
+        "Read a stopped node's data directory instead of a backup. It is not modified.");
+    from->type_name("DIR");
+    for (const char* of_a_backup :
+         {"ID", "--at", "--tag", "--repository", "--with", "--serve", "--page", "--boot"}) {
+        from->excludes(messages.get_option(of_a_backup));
+    }
+    for (auto* option : sandbox_options) {
+        from->excludes(option);
+    }
+    messages
+        .add_option("--node-name", directory.node_name,
+                    "The node's name. Default: detected from its files.")
+        ->type_name("NODE")
+        ->needs(from);
+}
+
+void add_messages_period(CLI::App& messages, MessagesArguments& arguments) {
+    auto& period = arguments.period;
+    for (auto* limit :
+         {add_limit(
+              messages, "--since", period.since, period.typed,
+              "Instead of an ID: print each message found in any backup since this time, "
+              "once. For a stream or a logged queue: the messages that entered it since then."),
+          add_limit(messages, "--until", period.until, period.typed,
+                    "End of the period. Default: now."),
+          add_consumed(messages, period), add_as_of(messages, period)}) {
+        limit->excludes("--at", "--tag", "--boot", "--serve", "--page", "--from-directory");
+    }
+    messages
+        .add_option("--source", arguments.backup.source,
+                    "For a period: the node, cluster, identity or timeline whose backups to read.")
+        ->type_name("NODE");
+}
+
+void bind_messages(CLI::App& command, MessagesArguments& arguments) {
+    add_repository(command, arguments.repository);
+    add_backup(command, arguments.backup);
+    auto* queue = add_queue(command, arguments.queue, arguments.vhost, "The queue.");
+    command.add_option("--from", arguments.from, "Start at the Nth message of the queue.")
+        ->type_name("N")
+        ->check(count_problem);
+    command.add_option("--count", arguments.count, "Print at most N messages.")
+        ->type_name("N")
+        ->check(count_problem);
+    auto filters = add_message_filter(command, arguments.filter);
+    filters.push_back(add_match_by(command, arguments.filter));
+    command
+        .add_option("--body-dir", arguments.body_directory,
+                    "Write each body to a separate file in this directory.")
+        ->type_name("DIR");
+    command
+        .add_option("--with", arguments.repository.with,
+                    "Additional repositories with parts of a cluster backup.")
+        ->type_name("DIR");
+    command
+        .add_flag_callback(
+            "--serve",
+            [&arguments, queue] {
+                arguments.serve = true;
+                queue->required(false);
+            },
+            "For programs: serve page requests from standard input.")
+        ->needs("--json")
+        ->excludes("--queue", "--from", "--count", "--body-dir");
+    command
+        .add_option_function<std::string>(
+            "--page",
+            [&arguments, queue](const std::string& question) {
+                arguments.page = question;
+                queue->required(false);
+            },
+            "For programs: serve one page request, without booting a broker.")
+        ->type_name("JSON")
+        ->needs("--json")
+        ->excludes("--serve", "--queue", "--from", "--count", "--body-dir");
+    for (auto* option : filters) {
+        option->excludes("--serve", "--page");
+    }
+    command.add_flag("--boot", arguments.boot,
+                     "Read from a broker booted from the backup, not from the queue's files.");
+    add_directory_source(command, arguments, add_sandbox(command, arguments.sandbox));
+    add_messages_period(command, arguments);
+    add_log_node(command, arguments.node);
+    add_allow_minority(command, arguments.allow_minority)
+        ->excludes("--boot", "--serve", "--page", "--from-directory");
+}
+
+void validate_messages(const CLI::App&, MessagesArguments& arguments) {
+    check_backup_choice(arguments.backup);
+    check_period(arguments.period);
+    check_filter_options(arguments.filter);
+    if (arguments.has_period() && !arguments.backup.is_latest()) {
+        throw Error(ErrorCode::usage,
+                    std::string(arguments.period.as_of      ? "--as-of"
+                                : arguments.period.consumed ? "--consumed"
+                                                            : "--since and --until") +
+                        " cannot be combined with a backup ID",
+                    "Omit the ID: the period selects the backups.");
+    }
+    if (!arguments.has_period() && !arguments.backup.source.empty()) {
+        throw Error(ErrorCode::usage, "--source needs --since or --until",
+                    "To read a single backup, name its ID.");
+    }
+}
 
 ExitCode messages_command(const MessagesArguments& arguments, Output& output) {
     if (!arguments.directory.path.empty()) {
@@ -76,6 +188,27 @@ ExitCode messages_command(const MessagesArguments& arguments, Output& output) {
                     {"warnings", output.warnings()}});
     throw_if_incomplete(gaps.losses());
     return exit_done;
+}
+
+}  // namespace
+
+void define_messages(Commands& commands) {
+    commands.add<MessagesArguments>({
+        .name = "messages",
+        .description = "Print a queue's messages from a backup as JSON Lines.",
+        .examples = "  sudo rabbitmq-hot-backup messages latest --queue orders --count 20\n"
+                    "  sudo rabbitmq-hot-backup messages latest --queue orders --grep order-1234\n",
+        .bind = bind_messages,
+        .validate = validate_messages,
+        .traits = [](const auto& arguments) -> CommandTraits {
+            return {.prints_data = true,
+                    .setup = arguments.directory.path.empty() ? RepositorySetup::locate
+                                                              : RepositorySetup::none,
+                    .node = arguments.node};
+        },
+        .prepare = resolve_cluster_criteria,
+        .run = messages_command,
+    });
 }
 
 }  // namespace hot_backup

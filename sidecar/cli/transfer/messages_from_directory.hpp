@@ -2,7 +2,7 @@
 // read.
 #pragma once
 
-#include "sidecar/cli/messages_arguments.hpp"
+#include "sidecar/cli/transfer/messages_command.hpp"
 
 namespace hot_backup {
 

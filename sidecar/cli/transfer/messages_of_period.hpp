@@ -1,7 +1,7 @@
 // `messages --since`: prints the messages that `restore --since` would restore.
 #pragma once
 
-#include "sidecar/cli/messages_arguments.hpp"
+#include "sidecar/cli/transfer/messages_command.hpp"
 
 namespace hot_backup {
 

@@ -5,8 +5,8 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
-#include "sidecar/cli/messages_arguments.hpp"
 #include "sidecar/cli/reader_pins.hpp"
+#include "sidecar/cli/transfer/search_command.hpp"
 #include "sidecar/cli/transfer/search_hits.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 

@@ -1,8 +1,9 @@
+#include "sidecar/cli/transfer/search_command.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/moment.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
-#include "sidecar/cli/messages_arguments.hpp"
+#include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/transfer/log_catch_up.hpp"
 #include "sidecar/cli/transfer/search_hits.hpp"
@@ -11,6 +12,60 @@
 
 namespace hot_backup {
 namespace {
+
+void bind_search(CLI::App& command, SearchArguments& arguments) {
+    add_repository(command, arguments.repository);
+    add_message_filter(command, arguments.filter, "TEXT");
+    add_match_by(command, arguments.filter);
+    command.get_option("TEXT")->check(
+        [](const std::string& text) { return text.empty() ? "the search string is empty" : ""; });
+    command
+        .add_option("--queue", arguments.queues,
+                    "Search only this queue: NAME, VHOST/NAME or a shell pattern. Can be repeated.")
+        ->type_name("PATTERN")
+        ->expected(1)
+        ->allow_extra_args(false)
+        ->take_all();
+    command
+        .add_option_function<std::string>(
+            "--vhost", [&arguments](const std::string& vhost) { arguments.vhosts = {vhost}; },
+            "Virtual host of --queue NAME. Without --queue: search all its queues.")
+        ->type_name("VHOST");
+    add_allow_minority(command, arguments.allow_minority);
+    auto& period = arguments.period;
+    add_limit(command, "--since", period.since, period.typed,
+              "Search only backups since this time, such as 14:05 or \"2 hours ago\". For a "
+              "stream or a logged queue: the messages that entered it since then.");
+    add_limit(command, "--until", period.until, period.typed,
+              "Search only backups up to this time.");
+    add_consumed(command, period);
+    command
+        .add_option("--source", arguments.source,
+                    "Node, cluster, identity or timeline whose backups to search, if the "
+                    "repository has several.")
+        ->type_name("NODE");
+    command
+        .add_option("--with", arguments.repository.with,
+                    "Another repository that holds parts of a cluster's backups. Can be repeated.")
+        ->type_name("DIR")
+        ->allow_extra_args(false);
+    add_log_node(command, arguments.node);
+    // For the plugin, whose TEXT may look like an option.
+    command.add_option("--grep", arguments.filter.text)->group("");
+    command.add_option("--hits", arguments.hits)->group("");
+    command.add_option("--seconds", arguments.seconds)->group("");
+    add_node_state(command, arguments.node_state);
+}
+
+void validate_search(const CLI::App&, SearchArguments& arguments) {
+    check_period(arguments.period);
+    check_filter_options(arguments.filter);
+    if (!arguments.filter.filters_content()) {
+        throw Error(
+            ErrorCode::usage, "search needs TEXT or a filter",
+            "Name the text to find, or use --header, --property, --routing-key or --only-ids.");
+    }
+}
 
 std::string sighting_text(const PeriodReader::Backup& backup) {
     return moment_text(backup.instant) + "  backup " + backup.id;
@@ -48,8 +103,6 @@ void throw_if_not_all_searched(const std::vector<Error>& errors) {
             (errors.size() > 1 ? "; and " + std::to_string(errors.size() - 1) + " more" : ""),
         errors.front().hint());
 }
-
-}  // namespace
 
 ExitCode search_command(const SearchArguments& arguments, Output& output) {
     if (arguments.hits > 0) {
@@ -115,6 +168,24 @@ ExitCode search_command(const SearchArguments& arguments, Output& output) {
                     {"warnings", output.warnings()}});
     throw_if_not_all_searched(errors);
     return exit_done;
+}
+
+}  // namespace
+
+void define_search(Commands& commands) {
+    commands.add<SearchArguments>({
+        .name = "search",
+        .description = "Search messages for a string, across queues and backups.",
+        .examples =
+            "  sudo rabbitmq-hot-backup search order-1234\n"
+            "  sudo rabbitmq-hot-backup search order-1234 --queue orders --since \"2 hours ago\"\n",
+        .bind = bind_search,
+        .validate = validate_search,
+        .traits = [](const auto& arguments) -> CommandTraits {
+            return {.prints_data = true, .node = arguments.node};
+        },
+        .run = search_command,
+    });
 }
 
 }  // namespace hot_backup

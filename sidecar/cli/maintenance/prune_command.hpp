@@ -1,0 +1,28 @@
+// The options of `prune`.
+#pragma once
+
+#include "sidecar/cli/invocation.hpp"
+#include "sidecar/repository/maintenance/retention_rules.hpp"
+
+namespace hot_backup {
+
+struct PruneArguments {
+    RepositoryArguments repository;
+    std::chrono::seconds retry_lock{0};
+    std::optional<NodeState> node_state;  // from the plugin
+    RetentionRules rules;
+    std::string source;      // a node or cluster; empty: all
+    std::string identity;    // empty: each separately
+    std::string timeline;    // empty: each separately
+    bool utc = false;        // days begin in UTC instead of local time
+    std::string named_zone;  // such as Europe/Berlin; replaces local time
+    bool dry_run = false;
+    bool yes = false;
+    bool configured = false;  // take the rules, the scope and the time zone from `node`
+    NodeArguments node;
+};
+
+// Reads the options that the plugin passes to `prune`. Error failed: they are invalid.
+PruneArguments parse_prune_options(const std::vector<std::string>& options);
+
+}  // namespace hot_backup
