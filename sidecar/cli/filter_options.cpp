@@ -47,11 +47,10 @@ std::vector<CLI::Option*> add_message_filter(CLI::App& command, MessageChoice& c
                                              "Select messages with this property value, such as "
                                              "type=invoice. If repeated, all must match."),
                           "NAME=VALUE"),
-        command
-            .add_option_function<std::string>(
-                "--routing-key", [&choice](const std::string& key) { choice.routing_key = key; },
-                "Select messages whose routing key matches this topic pattern, such as order.#.")
-            ->type_name("PATTERN")};
+        add_value(
+            command, "--routing-key", "PATTERN",
+            [&choice](const std::string& key) { choice.routing_key = key; },
+            "Select messages whose routing key matches this topic pattern, such as order.#.")};
     add_id_options(command, "--only-id", choice.only_ids,
                    "Select messages whose ID is in this file, one per line.", options);
     add_id_options(command, "--skip-id", choice.skip_ids,
@@ -63,13 +62,11 @@ std::vector<CLI::Option*> add_message_filter(CLI::App& command, MessageChoice& c
 }
 
 CLI::Option* add_match_by(CLI::App& command, MessageChoice& choice) {
-    return command
-        .add_option_function<std::string>(
-            "--match-by",
-            [&choice](const std::string& key) { choice.match_by = MessageKey::parse(key); },
-            "Identify messages by the application's ID: message-id or header:NAME. Default for ID "
-            "files: message-id.")
-        ->type_name("KEY");
+    return add_value(
+        command, "--match-by", "KEY",
+        [&choice](const std::string& key) { choice.match_by = MessageKey::parse(key); },
+        "Identify messages by the application's ID: message-id or header:NAME. Default for ID "
+        "files: message-id.");
 }
 
 void check_filter_options(const MessageChoice& choice) {

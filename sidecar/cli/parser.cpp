@@ -30,29 +30,23 @@ bool wants_json(const CLI::App& command) {
 
 void add_repository(CLI::App& command, RepositoryArguments& repository, AllowUnencrypted flag) {
     auto& keys = repository.keys;
-    command
-        .add_option("-r,--repository", repository.path,
-                    "The repository. A directory, s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or "
-                    "gs://BUCKET/PREFIX. Default: $RABBITMQ_HOT_BACKUP_REPOSITORY, then the "
-                    "node's hot_backup.repository, then /var/backups/rabbitmq.")
-        ->type_name("DIR")
+    add_value(command, "-r,--repository", "DIR", repository.path,
+              "The repository. A directory, s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or "
+              "gs://BUCKET/PREFIX. Default: $RABBITMQ_HOT_BACKUP_REPOSITORY, then the "
+              "node's hot_backup.repository, then /var/backups/rabbitmq.")
         ->each([&repository](const std::string&) { repository.given = true; });
-    auto* key_file =
-        command.add_option("--key-file", keys.key_file,
-                           "Key of an encrypted repository. A new repository is encrypted with "
-                           "it. Default: $RABBITMQ_HOT_BACKUP_KEY_FILE, then the node's "
-                           "hot_backup.encryption.key_file.");
-    key_file->type_name("FILE");
-    auto* password_file = command.add_option(
-        "--password-file", keys.password_file,
+    auto* key_file = add_value(command, "--key-file", "FILE", keys.key_file,
+                               "Key of an encrypted repository. A new repository is encrypted with "
+                               "it. Default: $RABBITMQ_HOT_BACKUP_KEY_FILE, then the node's "
+                               "hot_backup.encryption.key_file.");
+    auto* password_file = add_value(
+        command, "--password-file", "FILE", keys.password_file,
         "Read the repository password from the first line of a file or pipe. - is standard input. "
         "Default: $RABBITMQ_HOT_BACKUP_PASSWORD_FILE, or prompt on a terminal.");
-    password_file->type_name("FILE")->excludes(key_file);
-    command
-        .add_option("--password-command", keys.password_command,
-                    "Shell command that prints the repository password. Default: "
-                    "$RABBITMQ_HOT_BACKUP_PASSWORD_COMMAND.")
-        ->type_name("COMMAND")
+    password_file->excludes(key_file);
+    add_value(command, "--password-command", "COMMAND", keys.password_command,
+              "Shell command that prints the repository password. Default: "
+              "$RABBITMQ_HOT_BACKUP_PASSWORD_COMMAND.")
         ->excludes(key_file)
         ->excludes(password_file);
     if (flag == AllowUnencrypted::offered) {
@@ -77,11 +71,9 @@ void add_backups_to_change(CLI::App& command, BackupsToChange& backup) {
 
 CLI::Option* add_time(CLI::App& command, const std::string& name, std::optional<Timestamp>& time,
                       const std::string& description) {
-    return command
-        .add_option_function<std::string>(
-            name, [&time](const std::string& text) { time = parse_moment(text, now()); },
-            description)
-        ->type_name("TIME");
+    return add_value(
+        command, name, "TIME",
+        [&time](const std::string& text) { time = parse_moment(text, now()); }, description);
 }
 
 void add_backup_criteria(CLI::App& command, BackupArguments& backup) {
@@ -96,11 +88,9 @@ void add_backup_criteria(CLI::App& command, BackupArguments& backup) {
 void require_backup(CLI::App& command, CLI::Option& id, BackupsToChange& backup) {
     add_backup_criteria(command, backup);
     add_node_state(command, backup.node_state);
-    command
-        .add_option("--source", backup.source,
-                    "The node, cluster, identity or timeline that latest and --at refer to. "
-                    "Default: the local node.")
-        ->type_name("NODE");
+    add_value(command, "--source", "NODE", backup.source,
+              "The node, cluster, identity or timeline that latest and --at refer to. "
+              "Default: the local node.");
     command.callback([&backup, &id] {
         if (id.count() == 0 && !backup.moment) {
             throw CLI::RequiredError("ID");
@@ -118,59 +108,47 @@ void add_node_state(CLI::App& command, std::optional<NodeState>& state) {
 void add_connection(CLI::App& command, NodeCredentials& credentials) {
     command.add_flag("-l,--longnames", credentials.long_names,
                      "The node uses long (fully qualified) names.");
-    command
-        .add_option("--cookie-file", credentials.cookie_file,
-                    "File with the Erlang cookie. Default: $RABBITMQ_ERLANG_COOKIE, then "
-                    "~/.erlang.cookie, then RabbitMQ's "
-                    "own.")
-        ->type_name("FILE");
-    command
-        .add_option("--tls", credentials.tls_file,
-                    "The nodes' -ssl_dist_optfile, if they use inter-node TLS. Default: the one in "
-                    "rabbitmq-env.conf.")
-        ->type_name("FILE");
+    add_value(command, "--cookie-file", "FILE", credentials.cookie_file,
+              "File with the Erlang cookie. Default: $RABBITMQ_ERLANG_COOKIE, then "
+              "~/.erlang.cookie, then RabbitMQ's "
+              "own.");
+    add_value(command, "--tls", "FILE", credentials.tls_file,
+              "The nodes' -ssl_dist_optfile, if they use inter-node TLS. Default: the one in "
+              "rabbitmq-env.conf.");
 }
 
 void add_rate_limit(CLI::App& command, const std::function<void(std::uint64_t)>& store,
                     const std::string& description) {
-    command
-        .add_option_function<std::string>(
-            "--rate-limit", [store](const std::string& text) { store(parse_size(text).value()); },
-            description)
-        ->type_name("SIZE")
+    add_value(
+        command, "--rate-limit", "SIZE",
+        [store](const std::string& text) { store(parse_size(text).value()); }, description)
         ->check(size_problem);
 }
 
 CLI::Option* add_duration(CLI::App& command, const std::string& name, const DurationRange& range,
                           const std::function<void(std::chrono::milliseconds)>& store,
                           const std::string& description) {
-    return command
-        .add_option_function<std::string>(
-            name,
-            [range, store](const std::string& text) {
-                store(parse_duration(text, range.unit).value());
-            },
-            description)
-        ->type_name("DURATION")
+    return add_value(
+               command, name, "DURATION",
+               [range, store](const std::string& text) {
+                   store(parse_duration(text, range.unit).value());
+               },
+               description)
         ->check([range](const std::string& text) { return duration_problem(text, range); });
 }
 
 CLI::Option* add_tags(CLI::App& command, const std::string& name, std::vector<std::string>& tags,
                       const std::string& description) {
-    return command.add_option(name, tags, description)
-        ->type_name("TAG")
+    return add_value(command, name, "TAG", tags, description)
         ->delimiter(',')
         ->allow_extra_args(false)
         ->check(tag_problem);
 }
 
 void add_log_node(CLI::App& command, LogNodeArguments& node) {
-    command
-        .add_option(
-            "-n,--node", node.name,
-            "The node to ask for a backup if its message log has newer messages of the period. "
-            "Default: the local node, unless a repository is given.")
-        ->type_name("NODE")
+    add_value(command, "-n,--node", "NODE", node.name,
+              "The node to ask for a backup if its message log has newer messages of the period. "
+              "Default: the local node, unless a repository is given.")
         ->each([&node](const std::string&) { node.given = true; });
     add_connection(command, node.credentials);
 }
@@ -187,15 +165,11 @@ void add_retry_lock(CLI::App& command, std::chrono::seconds& retry_lock) {
 
 std::vector<CLI::Option*> add_sandbox(CLI::App& command, SandboxArguments& sandbox) {
     return {
-        command
-            .add_option("--rabbitmq-home", sandbox.rabbitmq_home,
-                        "RabbitMQ installation for the temporary broker (the directory with sbin "
-                        "and plugins). Default: the installed one.")
-            ->type_name("DIR"),
-        command
-            .add_option("--scratch", sandbox.scratch,
-                        "Directory for temporary files. Default: $TMPDIR, then /var/tmp.")
-            ->type_name("DIR"),
+        add_value(command, "--rabbitmq-home", "DIR", sandbox.rabbitmq_home,
+                  "RabbitMQ installation for the temporary broker (the directory with sbin "
+                  "and plugins). Default: the installed one."),
+        add_value(command, "--scratch", "DIR", sandbox.scratch,
+                  "Directory for temporary files. Default: $TMPDIR, then /var/tmp."),
         command.add_flag(
             "--any-version", sandbox.any_version,
             "Allow a newer RabbitMQ version than the backup's for the temporary broker."),
@@ -221,33 +195,28 @@ CLI::Option* add_inspected_node(CLI::App& command, NodeArguments& node) {
     return option->type_name("NODE");
 }
 
-CLI::Option* add_queue(CLI::App& command, std::string& name, std::optional<std::string>& vhost,
-                       const std::string& description) {
+CLI::Option* add_queue_option(CLI::App& command, std::string& name,
+                              std::optional<std::string>& vhost, const std::string& description) {
     auto* queue = command.add_option("--queue", name, description);
-    command.add_option("--vhost", vhost, "The vhost of --queue NAME. Default: /.")
-        ->type_name("VHOST")
+    add_value(command, "--vhost", "VHOST", vhost, "The vhost of --queue NAME. Default: /.")
         ->needs(queue);
     return queue->type_name("[VHOST/]NAME")->required();
 }
 
 void add_journal_directory(CLI::App& command, std::optional<std::string>& scratch) {
-    command
-        .add_option("--scratch", scratch,
-                    "Directory for journals. Default: $TMPDIR, then /var/tmp.")
-        ->type_name("DIR");
+    add_value(command, "--scratch", "DIR", scratch,
+              "Directory for journals. Default: $TMPDIR, then /var/tmp.");
 }
 
-CLI::Option* add_limit(CLI::App& command, const char* name, std::optional<Timestamp>& moment,
-                       std::string& typed, const char* description) {
-    return command
-        .add_option_function<std::string>(
-            name,
-            [name, &moment, &typed](const std::string& text) {
-                moment = parse_moment(text, now());
-                typed += std::string(typed.empty() ? "" : " ") + name + " " + text;
-            },
-            description)
-        ->type_name("TIME");
+CLI::Option* add_period_limit(CLI::App& command, const char* name, std::optional<Timestamp>& moment,
+                              std::string& typed, const char* description) {
+    return add_value(
+        command, name, "TIME",
+        [name, &moment, &typed](const std::string& text) {
+            moment = parse_moment(text, now());
+            typed += std::string(typed.empty() ? "" : " ") + name + " " + text;
+        },
+        description);
 }
 
 CLI::Option* add_consumed(CLI::App& command, PeriodArguments& period) {
@@ -262,17 +231,15 @@ CLI::Option* add_consumed(CLI::App& command, PeriodArguments& period) {
 }
 
 CLI::Option* add_as_of(CLI::App& command, PeriodArguments& period) {
-    return command
-        .add_option_function<std::string>(
-            "--as-of",
-            [&period](const std::string& text) {
-                period.since = period.until = parse_moment(text, now());
-                period.typed = "--as-of " + text;
-                period.as_of = true;
-            },
-            "Instead of an ID: exactly what a quorum queue held at this time, even between two "
-            "backups.")
-        ->type_name("TIME")
+    return add_value(
+               command, "--as-of", "TIME",
+               [&period](const std::string& text) {
+                   period.since = period.until = parse_moment(text, now());
+                   period.typed = "--as-of " + text;
+                   period.as_of = true;
+               },
+               "Instead of an ID: exactly what a quorum queue held at this time, even between two "
+               "backups.")
         ->excludes("--since", "--until", "--consumed");
 }
 
@@ -283,17 +250,13 @@ CLI::Option* add_allow_minority(CLI::App& command, bool& allowed) {
 }
 
 void add_exclusion(CLI::App& command, Exclusion& exclusion) {
-    command
-        .add_option("--exclude-queue", exclusion.queues,
-                    "Skip this queue or shell pattern. A NAME alone applies to every vhost. May be "
-                    "repeated.")
-        ->type_name("[VHOST/]NAME")
+    add_value(command, "--exclude-queue", "[VHOST/]NAME", exclusion.queues,
+              "Skip this queue or shell pattern. A NAME alone applies to every vhost. May be "
+              "repeated.")
         ->expected(1)
         ->take_all();
-    command
-        .add_option("--exclude-vhost", exclusion.vhosts,
-                    "Skip this vhost or shell pattern, with everything in it. May be repeated.")
-        ->type_name("VHOST")
+    add_value(command, "--exclude-vhost", "VHOST", exclusion.vhosts,
+              "Skip this vhost or shell pattern, with everything in it. May be repeated.")
         ->expected(1)
         ->take_all();
 }

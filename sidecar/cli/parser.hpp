@@ -20,6 +20,19 @@ CommandTree command_tree(const CLI::App& app);
 // Whether a command has --allow-unencrypted.
 enum class AllowUnencrypted { offered, omitted };
 
+// Adds an option with a value. `target` is a variable, or a function that receives the text.
+template <class Target>
+CLI::Option* add_value(CLI::App& command, const std::string& name, const char* placeholder,
+                       Target&& target, const std::string& description) {
+    if constexpr (std::is_invocable_v<Target, std::string>) {
+        return command
+            .add_option_function<std::string>(name, std::forward<Target>(target), description)
+            ->type_name(placeholder);
+    } else {
+        return command.add_option(name, target, description)->type_name(placeholder);
+    }
+}
+
 bool was_given(const CLI::App& command, const char* name);
 // Empty if the option was not given.
 std::string given_value(const CLI::App& command, const char* name);
@@ -67,11 +80,11 @@ void read_amqp_options(const CLI::App& command, TargetArguments& target, const c
                        std::optional<std::string>& vhost);
 void add_exact(CLI::App& command, bool& exact);
 CLI::Option* add_inspected_node(CLI::App& command, NodeArguments& node);
-CLI::Option* add_queue(CLI::App& command, std::string& name, std::optional<std::string>& vhost,
-                       const std::string& description);
+CLI::Option* add_queue_option(CLI::App& command, std::string& name,
+                              std::optional<std::string>& vhost, const std::string& description);
 void add_journal_directory(CLI::App& command, std::optional<std::string>& scratch);
-CLI::Option* add_limit(CLI::App& command, const char* name, std::optional<Timestamp>& moment,
-                       std::string& typed, const char* description);
+CLI::Option* add_period_limit(CLI::App& command, const char* name, std::optional<Timestamp>& moment,
+                              std::string& typed, const char* description);
 CLI::Option* add_consumed(CLI::App& command, PeriodArguments& period);
 CLI::Option* add_as_of(CLI::App& command, PeriodArguments& period);
 

@@ -5,18 +5,14 @@ namespace {
 
 // Returns --allow-missing.
 CLI::Option* add_peer_access(CLI::App& command, PeerArguments& peers) {
-    command
-        .add_option("-n,--node", peers.node.name,
-                    "The cluster member through which the others are reached. Default: the local "
-                    "node.")
-        ->type_name("NODE")
+    add_value(command, "-n,--node", "NODE", peers.node.name,
+              "The cluster member through which the others are reached. Default: the local "
+              "node.")
         ->each([&peers](const std::string&) { peers.node_given = true; });
     add_connection(command, peers.node.credentials);
     command.add_option("--peer-repository", peers.expected_repository)->group("");
-    return command
-        .add_option("--allow-missing", peers.allow_missing,
-                    "Skip this node if it is down or has lost its part. Can be repeated.")
-        ->type_name("NODE")
+    return add_value(command, "--allow-missing", "NODE", peers.allow_missing,
+                     "Skip this node if it is down or has lost its part. Can be repeated.")
         ->allow_extra_args(false);
 }
 

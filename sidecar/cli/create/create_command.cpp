@@ -29,35 +29,28 @@ void add_cluster(CLI::App& create, CreateArguments& arguments) {
     auto* one = create.add_flag("--this-node", arguments.this_node,
                                 "Back up only this node, even if it is a cluster member.");
     one->excludes(all);
-    create
-        .add_option("--allow-missing", arguments.allow_missing,
-                    "Skip these nodes if they are down. Data that only they hold is not backed up.")
-        ->type_name("NODE")
+    add_value(create, "--allow-missing", "NODE", arguments.allow_missing,
+              "Skip these nodes if they are down. Data that only they hold is not backed up.")
         ->delimiter(',')
         ->excludes(one);
 }
 
 void add_from_directory(CLI::App& create, CreateArguments& arguments) {
-    auto* from = create.add_option(
-        "--from-directory", arguments.directory.path,
+    auto* from = add_value(
+        create, "--from-directory", "DIR", arguments.directory.path,
         "Back up a stopped node from its data directory, or from a copy, snapshot or volume that "
         "contains it. The directory is not modified: a sandbox broker boots a copy.");
-    from->type_name("DIR");
     for (const char* of_a_running_node :
          {"--node", "--longnames", "--cookie-file", "--max-pause", "--secrets", "--transient",
           "--new-repository", "--cluster", "--this-node", "--allow-missing"}) {
         from->excludes(create.get_option(of_a_running_node));
     }
-    create
-        .add_option("--rabbitmq-version", arguments.rabbitmq_version,
-                    "The RabbitMQ version that the node ran. Default: the installed one, if the "
-                    "feature flags match.")
-        ->type_name("VERSION")
+    add_value(create, "--rabbitmq-version", "VERSION", arguments.rabbitmq_version,
+              "The RabbitMQ version that the node ran. Default: the installed one, if the "
+              "feature flags match.")
         ->needs(from);
-    create
-        .add_option("--node-name", arguments.directory.node_name,
-                    "The name of the node. Default: read from its files.")
-        ->type_name("NODE")
+    add_value(create, "--node-name", "NODE", arguments.directory.node_name,
+              "The name of the node. Default: read from its files.")
         ->needs(from);
     create
         .add_flag(
@@ -78,10 +71,8 @@ void add_from_directory(CLI::App& create, CreateArguments& arguments) {
 
 void bind_create(CLI::App& command, CreateArguments& arguments) {
     add_repository(command, arguments.repository, AllowUnencrypted::omitted);
-    command
-        .add_option("-n,--node", arguments.node.name,
-                    "The node to back up (environment: RABBITMQ_NODENAME).")
-        ->type_name("NODE")
+    add_value(command, "-n,--node", "NODE", arguments.node.name,
+              "The node to back up (environment: RABBITMQ_NODENAME).")
         ->capture_default_str();
     add_connection(command, arguments.node.credentials);
     add_duration(
@@ -93,12 +84,10 @@ void bind_create(CLI::App& command, CreateArguments& arguments) {
         command, [&arguments](std::uint64_t rate) { arguments.rate_limit = rate; },
         "Maximum bytes to read per second, such as 50MB or 1GiB. 0 is unlimited. "
         "Default: hot_backup.rate_limit.");
-    command
-        .add_option_function<std::string>(
-            "--compression",
-            [&arguments](const std::string& name) { arguments.compression = compression_of(name); },
-            "Compression of the backup. Default: hot_backup.compression.")
-        ->type_name("zstd|none")
+    add_value(
+        command, "--compression", "zstd|none",
+        [&arguments](const std::string& name) { arguments.compression = compression_of(name); },
+        "Compression of the backup. Default: hot_backup.compression.")
         ->check(CLI::IsMember({"zstd", "none"}));
     command.add_flag("--secrets", arguments.secrets,
                      "Also back up the files that the configuration refers to, including private "

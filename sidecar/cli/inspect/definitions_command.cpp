@@ -23,10 +23,8 @@ struct DefinitionsArguments {
 void bind_definitions(CLI::App& command, DefinitionsArguments& arguments) {
     add_repository(command, arguments.repository);
     add_backup(command, arguments.backup);
-    command
-        .add_option("-o,--output", arguments.output_file,
-                    "Write to this file instead of standard output.")
-        ->type_name("FILE");
+    add_value(command, "-o,--output", "FILE", arguments.output_file,
+              "Write to this file instead of standard output.");
     command.add_flag("--for-rabbitmq-4", arguments.for_rabbitmq_4,
                      "Omit the policy keys and queue arguments that RabbitMQ 4 rejects.");
 }

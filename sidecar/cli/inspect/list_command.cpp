@@ -36,21 +36,17 @@ struct ListArguments {
 void bind_list(CLI::App& command, ListArguments& arguments) {
     add_repository(command, arguments.repository);
     command.add_flag("--parts", arguments.parts, "Also list each node's part of a cluster backup.");
-    auto* unless =
-        command.add_option("--unless", arguments.unless,
-                           "For scripts: list only if something has changed since this stamp.");
-    unless->type_name("STAMP")->needs("--json");
-    command
-        .add_option("-n,--node", arguments.source,
-                    "List only the backups that contain this node, or are of this cluster.")
-        ->type_name("NODE")
+    auto* unless = add_value(command, "--unless", "STAMP", arguments.unless,
+                             "For scripts: list only if something has changed since this stamp.");
+    unless->needs("--json");
+    add_value(command, "-n,--node", "NODE", arguments.source,
+              "List only the backups that contain this node, or are of this cluster.")
         ->excludes(unless);
     add_tags(command, "--tag", arguments.tags,
              "List only the backups with this tag. If repeated, with all of them.")
         ->excludes(unless);
-    command
-        .add_option("--latest", arguments.latest, "List only the newest N of the matching backups.")
-        ->type_name("N")
+    add_value(command, "--latest", "N", arguments.latest,
+              "List only the newest N of the matching backups.")
         ->check(CLI::Range(1, 1'000'000))
         ->excludes(unless);
     command

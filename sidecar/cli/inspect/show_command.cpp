@@ -20,20 +20,19 @@ namespace hot_backup {
 namespace {
 
 void add_list_part(CLI::App& show, PageArguments& part, CLI::Option& list) {
-    auto* filter = show.add_option(
-        "--filter", part.filter, "Show only entries whose name contains this text, ignoring case.");
-    filter->type_name("TEXT")->needs(&list);
+    auto* filter = add_value(show, "--filter", "TEXT", part.filter,
+                             "Show only entries whose name contains this text, ignoring case.");
+    filter->needs(&list);
     show.add_flag("--regex", part.regex, "Treat the filter as a regular expression.")
         ->needs(filter);
-    auto* sort = show.add_option("--sort", part.sort, "Sort by a column, such as messages.");
-    sort->type_name("COLUMN")->needs(&list);
+    auto* sort =
+        add_value(show, "--sort", "COLUMN", part.sort, "Sort by a column, such as messages.");
+    sort->needs(&list);
     show.add_flag("--reverse", part.reverse, "Sort in descending order.")->needs(sort);
-    show.add_option("--offset", part.offset, "Skip the first N entries.")
-        ->type_name("N")
+    add_value(show, "--offset", "N", part.offset, "Skip the first N entries.")
         ->check(count_problem)
         ->needs(&list);
-    show.add_option("--limit", part.limit, "Show at most N entries.")
-        ->type_name("N")
+    add_value(show, "--limit", "N", part.limit, "Show at most N entries.")
         ->check(count_problem)
         ->needs(&list);
 }
@@ -41,27 +40,24 @@ void add_list_part(CLI::App& show, PageArguments& part, CLI::Option& list) {
 void bind_show(CLI::App& command, ShowArguments& arguments) {
     add_repository(command, arguments.repository);
     add_backup(command, arguments.backup);
-    command.add_option("--part", arguments.part, "Show this node's part of a cluster backup.")
-        ->type_name("NODE");
-    command.add_option("--vhost", arguments.view.vhost, "Show only the queues of this vhost.")
-        ->type_name("NAME");
+    add_value(command, "--part", "NODE", arguments.part,
+              "Show this node's part of a cluster backup.");
+    add_value(command, "--vhost", "NAME", arguments.view.vhost,
+              "Show only the queues of this vhost.");
     command.add_flag("--all", arguments.all,
                      "Show every queue, not only the 50 with the most messages.");
     add_exact(command, arguments.view.exact);
     command.add_flag("--files", arguments.files, "Also list every data file.");
-    command
-        .add_option("--without", arguments.without,
-                    "Omit the list of queues, of files, or both: queues,files.")
-        ->type_name("PARTS")
+    add_value(command, "--without", "PARTS", arguments.without,
+              "Omit the list of queues, of files, or both: queues,files.")
         ->delimiter(',')
         ->take_all()
         ->check(CLI::IsMember({"queues", "files"}));
-    auto* list = command.add_option(
-        "--list", arguments.list,
-        "Print only one list: queues, files, configuration (with file contents), "
-        "log, or findings (of the last verification and drill).");
-    list->type_name("LIST")->check(
-        CLI::IsMember({"queues", "files", "configuration", "log", "findings"}));
+    auto* list =
+        add_value(command, "--list", "LIST", arguments.list,
+                  "Print only one list: queues, files, configuration (with file contents), "
+                  "log, or findings (of the last verification and drill).");
+    list->check(CLI::IsMember({"queues", "files", "configuration", "log", "findings"}));
     add_list_part(command, arguments.view.page, *list);
 }
 

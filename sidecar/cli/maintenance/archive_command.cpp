@@ -24,9 +24,8 @@ struct ArchiveArguments {
 void bind_archive(CLI::App& command, ArchiveArguments& arguments) {
     add_repository(command, arguments.repository);
     add_backup(command, arguments.backup);
-    auto* output = command.add_option("-o,--output", arguments.output_file,
-                                      "Write to this file instead of standard output.");
-    output->type_name("FILE");
+    auto* output = add_value(command, "-o,--output", "FILE", arguments.output_file,
+                             "Write to this file instead of standard output.");
     command
         .add_flag("--framed", arguments.framed,
                   "For programs: write one frame to standard output for each byte read from "

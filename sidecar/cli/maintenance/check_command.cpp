@@ -26,11 +26,9 @@ void bind_check(CLI::App& command, CheckArguments& arguments) {
         },
         "Fail if the last good backup or copy is older than this. Default: 26h, or the "
         "schedule's interval plus 2h if that is longer.");
-    command
-        .add_option("--rabbitmq-home", arguments.request.rabbitmq_home,
-                    "The RabbitMQ installation that checks the configuration files. Default: the "
-                    "one on this machine.")
-        ->type_name("DIR");
+    add_value(command, "--rabbitmq-home", "DIR", arguments.request.rabbitmq_home,
+              "The RabbitMQ installation that checks the configuration files. Default: the "
+              "one on this machine.");
 }
 
 ExitCode check_command(const CheckArguments& arguments, Output& output) {

@@ -37,11 +37,9 @@ void bind_copy(CLI::App& command, CopyArguments& arguments) {
     auto* id = command.add_option("ID", arguments.backup.ids,
                                   "Backups, each as an ID, an ID prefix or latest. Default: all.");
     add_backup_criteria(command, arguments.backup);
-    command
-        .add_option("--to", arguments.to,
-                    "The destination repository: a directory or an object storage URL. It is "
-                    "initialized if it does not exist.")
-        ->type_name("DIR")
+    add_value(command, "--to", "DIR", arguments.to,
+              "The destination repository: a directory or an object storage URL. It is "
+              "initialized if it does not exist.")
         ->required();
     command.add_flag("--all", arguments.all, "Copy all backups. Default without an ID.")
         ->excludes(id);
@@ -56,9 +54,8 @@ void bind_copy(CLI::App& command, CopyArguments& arguments) {
     command.add_flag(
         "--existing", arguments.existing,
         "Fail if the destination is not a repository yet, as when its disk is not mounted.");
-    auto* key_file = command.add_option("--to-key-file", arguments.to_key_file,
-                                        "Key file of the destination. Default: the source's key.");
-    key_file->type_name("FILE");
+    auto* key_file = add_value(command, "--to-key-file", "FILE", arguments.to_key_file,
+                               "Key file of the destination. Default: the source's key.");
     command
         .add_flag("--unencrypted", arguments.plain,
                   "Copy an encrypted repository to an unencrypted destination.")

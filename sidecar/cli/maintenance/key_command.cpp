@@ -42,15 +42,11 @@ void bind_key(CLI::App& command, KeyArguments& arguments) {
         ->check(CLI::IsMember({"generate", "create", "add", "list", "remove", "rotate", "export"}));
     command.add_option("KEY", arguments.name,
                        "remove: the name of the key, as shown by `key list`.");
-    auto* new_key_file =
-        command.add_option("--new-key-file", arguments.new_key_file,
-                           "add: the new key file. It is created if it does not exist.");
-    new_key_file->type_name("FILE");
-    command
-        .add_option("--new-password-file", arguments.new_password_file,
-                    "add: a file with the new password on its first line. Without either option, "
-                    "you are prompted for a password.")
-        ->type_name("FILE")
+    auto* new_key_file = add_value(command, "--new-key-file", "FILE", arguments.new_key_file,
+                                   "add: the new key file. It is created if it does not exist.");
+    add_value(command, "--new-password-file", "FILE", arguments.new_password_file,
+              "add: a file with the new password on its first line. Without either option, "
+              "you are prompted for a password.")
         ->excludes(new_key_file);
     add_retry_lock(command, arguments.retry_lock);
     command.callback([&arguments] {

@@ -24,16 +24,13 @@ void bind_note(CLI::App& command, NoteArguments& arguments) {
         command.add_option("ID", arguments.backup.ids, "A backup ID, an ID prefix or latest.")
             ->expected(1);
     require_backup(command, *id, arguments.backup);
-    command.add_option("--text", arguments.text, "The text of the note.")
-        ->type_name("TEXT")
+    add_value(command, "--text", "TEXT", arguments.text, "The text of the note.")
         ->required()
         ->check(text_problem);
-    command
-        .add_option_function<std::string>(
-            "--when",
-            [&arguments](const std::string& text) { arguments.when = parse_time(text, now()); },
-            "The time of the note, such as 14:05 or 2026-11-22T07:32:41Z. Default: now.")
-        ->type_name("TIME");
+    add_value(
+        command, "--when", "TIME",
+        [&arguments](const std::string& text) { arguments.when = parse_time(text, now()); },
+        "The time of the note, such as 14:05 or 2026-11-22T07:32:41Z. Default: now.");
     add_this_node(command, arguments.peers);
 }
 

@@ -24,8 +24,8 @@ struct UnprotectArguments {
 void bind_protect(CLI::App& command, ProtectArguments& arguments) {
     add_repository(command, arguments.repository);
     add_backups_to_change(command, arguments.backup);
-    command.add_option("--reason", arguments.reason, "The reason to record with the protection.")
-        ->type_name("TEXT")
+    add_value(command, "--reason", "TEXT", arguments.reason,
+              "The reason to record with the protection.")
         ->check(text_problem);
     add_this_node(command, arguments.peers);
 }

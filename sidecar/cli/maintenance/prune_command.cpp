@@ -33,16 +33,12 @@ void bind_prune(CLI::App& command, PruneArguments& arguments) {
     add_repository(command, arguments.repository);
     auto& rules = arguments.rules;
     const auto add_rule = [&](const char* option, unsigned& count, const char* description) {
-        command.add_option(option, count, description)
-            ->type_name("N")
-            ->check(CLI::Range(1, 1'000'000));
+        add_value(command, option, "N", count, description)->check(CLI::Range(1, 1'000'000));
     };
-    command
-        .add_option_function<std::string>(
-            "--keep-within",
-            [&rules](const std::string& text) { rules.within = parse_duration(text, 0ms).value(); },
-            "Keep all backups newer than this duration, such as 90min, 2h, 7d, 4w, 6mo or 1y.")
-        ->type_name("TIME")
+    add_value(
+        command, "--keep-within", "TIME",
+        [&rules](const std::string& text) { rules.within = parse_duration(text, 0ms).value(); },
+        "Keep all backups newer than this duration, such as 90min, 2h, 7d, 4w, 6mo or 1y.")
         ->check(retention_period_problem);
     add_rule("--keep-last", rules.last, "Keep the last N backups.");
     add_rule("--keep-hourly", rules.hourly,
@@ -53,41 +49,31 @@ void bind_prune(CLI::App& command, PruneArguments& arguments) {
     add_rule("--keep-monthly", rules.monthly, "Keep the last N monthly backups.");
     add_rule("--keep-yearly", rules.yearly, "Keep the last N yearly backups.");
     add_tags(command, "--keep-tag", rules.tags, "Keep all backups with this tag. Can be repeated.");
-    command
-        .add_option("--source", arguments.source,
-                    "Prune only the backups of this node or its cluster. Default: all.")
-        ->type_name("NODE");
-    command
-        .add_option("--identity", arguments.identity,
-                    "Prune only the backups of this identity, as printed by `show`. Default: each "
-                    "identity separately.")
-        ->type_name("IDENTITY");
-    command
-        .add_option("--timeline", arguments.timeline,
-                    "Prune only the backups of this timeline, as printed by `show`. Default: each "
-                    "timeline separately.")
-        ->type_name("TIMELINE");
+    add_value(command, "--source", "NODE", arguments.source,
+              "Prune only the backups of this node or its cluster. Default: all.");
+    add_value(command, "--identity", "IDENTITY", arguments.identity,
+              "Prune only the backups of this identity, as printed by `show`. Default: each "
+              "identity separately.");
+    add_value(command, "--timeline", "TIMELINE", arguments.timeline,
+              "Prune only the backups of this timeline, as printed by `show`. Default: each "
+              "timeline separately.");
     add_node_state(command, arguments.node_state);
     add_retry_lock(command, arguments.retry_lock);
     command.add_flag("-y,--yes", arguments.yes, "Do not ask for confirmation.");
     command.add_flag("--dry-run", arguments.dry_run,
                      "Show what would be deleted, without deleting anything.");
-    command
-        .add_option_function<std::string>(
-            "--time-zone",
-            [&arguments](const std::string& zone) { set_time_zone(arguments, zone); },
-            "Time zone in which days begin: local (default), UTC or a name such as Europe/Berlin.")
-        ->type_name("ZONE");
+    add_value(
+        command, "--time-zone", "ZONE",
+        [&arguments](const std::string& zone) { set_time_zone(arguments, zone); },
+        "Time zone in which days begin: local (default), UTC or a name such as Europe/Berlin.");
     auto* configured = command.add_flag(
         "--configured", arguments.configured,
         "Apply the running node's hot_backup.retention to its own backups, as its schedule does.");
     configured->excludes("--keep-within", "--keep-last", "--keep-hourly", "--keep-daily",
                          "--keep-weekly", "--keep-monthly", "--keep-yearly", "--keep-tag",
                          "--source", "--identity", "--timeline", "--time-zone", "--node-state");
-    command
-        .add_option("-n,--node", arguments.node.name,
-                    "With --configured: a node on this machine. Default: the local node.")
-        ->type_name("NODE")
+    add_value(command, "-n,--node", "NODE", arguments.node.name,
+              "With --configured: a node on this machine. Default: the local node.")
         ->needs(configured);
     add_connection(command, arguments.node.credentials);
 }

@@ -35,25 +35,21 @@ void bind_verify(CLI::App& command, VerifyArguments& arguments) {
             .add_flag("--new", arguments.only_new,
                       "Skip data shared with the previous backup, if that one was verified intact.")
             ->excludes(boot);
-    command
-        .add_option_function<std::string>(
-            "--period",
-            [&period = arguments.reread_period](const std::string& text) {
-                period = parse_duration(text, {});
-            },
-            "Spread the re-reading of shared data over this duration. Default: 30d in object "
-            "storage; a directory is read in full once an hour.")
-        ->type_name("DURATION")
+    add_value(
+        command, "--period", "DURATION",
+        [&period = arguments.reread_period](const std::string& text) {
+            period = parse_duration(text, {});
+        },
+        "Spread the re-reading of shared data over this duration. Default: 30d in object "
+        "storage; a directory is read in full once an hour.")
         ->check([](const std::string& text) {
             using namespace std::chrono_literals;
             return duration_problem(text, {0ms, 1min, 9999 * 24h, "1min to 9999d", "12h or 30d"});
         })
         ->needs(only_new);
-    command
-        .add_option("--with", arguments.repository.with,
-                    "Additional repositories that hold parts of a cluster backup. A part that is "
-                    "in none of them counts as corruption.")
-        ->type_name("DIR");
+    add_value(command, "--with", "DIR", arguments.repository.with,
+              "Additional repositories that hold parts of a cluster backup. A part that is "
+              "in none of them counts as corruption.");
     for (auto* option : add_sandbox(command, arguments.sandbox)) {
         option->needs(boot);
     }

@@ -6,11 +6,12 @@ namespace hot_backup {
 namespace {
 
 void add_restore_period(CLI::App& restore, PeriodArguments& period) {
-    auto* since = add_limit(
+    auto* since = add_period_limit(
         restore, "--since", period.since, period.typed,
         "Instead of an ID: restore each message found in any backup since this "
         "time, once. For a stream or a logged queue: the messages that entered it since then.");
-    add_limit(restore, "--until", period.until, period.typed, "End of the period. Default: now.")
+    add_period_limit(restore, "--until", period.until, period.typed,
+                     "End of the period. Default: now.")
         ->needs(since);
     add_consumed(restore, period)->needs(since);
     auto* as_of = add_as_of(restore, period);
@@ -23,10 +24,8 @@ void add_restore_period(CLI::App& restore, PeriodArguments& period) {
 
 // What comes besides the queues and what they need, and as what.
 void add_scope(CLI::App& restore, TransferRequest& scope, CLI::Option* into) {
-    restore
-        .add_option("--to-vhost", scope.to_vhost,
-                    "Restore the queues of one vhost into this vhost, which is created if needed.")
-        ->type_name("VHOST")
+    add_value(restore, "--to-vhost", "VHOST", scope.to_vhost,
+              "Restore the queues of one vhost into this vhost, which is created if needed.")
         ->needs(into);
     restore
         .add_option_function<std::string>(
@@ -57,12 +56,12 @@ void add_scope(CLI::App& restore, TransferRequest& scope, CLI::Option* into) {
 }
 
 void add_choice(CLI::App& restore, MessageChoice& choice, CLI::Option* into) {
-    auto* numbers = restore.add_option_function<std::string>(
-        "--message",
+    auto* numbers = add_value(
+        restore, "--message", "N,M",
         [&choice](const std::string& text) { choice.numbers = parse_numbers(text).value(); },
         "Restore only these messages of a single queue, such as 3,7,10-20. `messages` prints the "
         "numbers.");
-    numbers->type_name("N,M")->check(numbers_problem)->excludes("--all");
+    numbers->check(numbers_problem)->excludes("--all");
     auto options = add_message_filter(restore, choice);
     options.push_back(numbers);
     add_match_by(restore, choice)->needs(into);
@@ -102,14 +101,14 @@ void add_safeguards(CLI::App& restore, RestoreRequest& request) {
 }
 
 void add_rerouting(CLI::App& restore, std::optional<Rerouting>& rerouting) {
-    auto* exchange = restore.add_option_function<std::string>(
-        "--via-exchange",
+    auto* exchange = add_value(
+        restore, "--via-exchange", "[NAME]",
         [&rerouting](const std::string& name) {
             rerouting = Rerouting{.exchange = name.empty() ? std::nullopt : std::optional(name)};
         },
         "Republish one queue's messages through this exchange. Without a name: through the one "
         "that each was published to.");
-    exchange->type_name("[NAME]")->expected(0, 1);
+    exchange->expected(0, 1);
     auto* origin = restore.add_flag_callback(
         "--to-origin", [&rerouting] { rerouting = Rerouting{.to_origin = true}; },
         "Return one queue's dead letters to the queues that they died in.");
@@ -125,12 +124,12 @@ void add_rerouting(CLI::App& restore, std::optional<Rerouting>& rerouting) {
 void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
     auto& request = arguments.request;
     auto& scope = request.scope;
-    auto* into = restore.add_option(
-        "-n,--into,--node", arguments.target.into,
+    auto* into = add_value(
+        restore, "-n,--into,--node", "NODE|URL", arguments.target.into,
         "Restore queues and messages into this running broker. Either a node with the plugin, or "
         "any broker as amqp[s]://USER@HOST:PORT/VHOST. Default with --queue or --vhost: the local "
         "node.");
-    into->type_name("NODE|URL")->excludes("--target-dir")->excludes("--force");
+    into->excludes("--target-dir")->excludes("--force");
     into->excludes("--salvage")->excludes("--owner")->excludes("--part");
     into->excludes("--beside-cluster", "--assume-down", "--require-down", "--single-directory",
                    "--crash-recovery");
@@ -162,15 +161,11 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
                   ->expected(1)
                   ->take_all());
     with_into(restore.add_flag("--all", scope.selection.all, "Restore all queues."));
-    with_into(restore
-                  .add_option("--as", scope.as,
-                              "Restore a single queue under this name, without bindings.")
-                  ->type_name("NAME"));
+    with_into(add_value(restore, "--as", "NAME", scope.as,
+                        "Restore a single queue under this name, without bindings."));
     add_scope(restore, scope, into);
-    with_into(restore
-                  .add_option("--with", arguments.repository.with,
-                              "Additional repositories that hold parts of a cluster backup.")
-                  ->type_name("DIR"));
+    with_into(add_value(restore, "--with", "DIR", arguments.repository.with,
+                        "Additional repositories that hold parts of a cluster backup."));
     with_into(restore.add_flag("--delayed", scope.delayed,
                                "Also restore messages waiting in delayed message exchanges. "
                                "Implied by --all, --vhost and --everything."));
@@ -182,11 +177,9 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
         "Fail if a target queue already contains messages."));
     with_into(restore.add_flag("--definitions-only", request.definitions_only,
                                "Declare missing definitions, but restore no messages."));
-    with_into(restore
-                  .add_option("--journal", request.journal,
-                              "Progress file that lets the same command resume an interrupted "
-                              "restore. Default: a file in the --scratch directory.")
-                  ->type_name("FILE"));
+    with_into(add_value(restore, "--journal", "FILE", request.journal,
+                        "Progress file that lets the same command resume an interrupted "
+                        "restore. Default: a file in the --scratch directory."));
     with_into(restore
                   .add_flag_callback(
                       "--missing", [&request] { request.non_empty = NonEmptyPolicy::only_missing; },
@@ -254,44 +247,34 @@ std::string backup_selector(const CLI::App& restore, const BackupArguments& back
 void bind_restore(CLI::App& command, RestoreArguments& arguments) {
     add_repository(command, arguments.repository);
     add_backup(command, arguments.backup);
-    command
-        .add_option("--source", arguments.backup.source,
-                    "Restore a backup of this node, cluster, identity or timeline. Default: the "
-                    "target's own.")
-        ->type_name("NODE");
-    command
-        .add_option("--target-dir", arguments.target_dir,
-                    "Restore a node into this data directory, such as "
-                    "/var/lib/rabbitmq/mnesia/rabbit@HOST. A cluster backup gets one subdirectory "
-                    "per node.")
-        ->type_name("DIR");
-    command
-        .add_option(
-            "--part", arguments.part,
-            "Restore only this node of a cluster backup. --target-dir is then its data directory.")
-        ->type_name("NODE");
+    add_value(command, "--source", "NODE", arguments.backup.source,
+              "Restore a backup of this node, cluster, identity or timeline. Default: the "
+              "target's own.");
+    add_value(command, "--target-dir", "DIR", arguments.target_dir,
+              "Restore a node into this data directory, such as "
+              "/var/lib/rabbitmq/mnesia/rabbit@HOST. A cluster backup gets one subdirectory "
+              "per node.");
+    add_value(
+        command, "--part", "NODE", arguments.part,
+        "Restore only this node of a cluster backup. --target-dir is then its data directory.");
     command.add_flag("--force", arguments.force,
                      "Move existing data in --target-dir aside. Nothing is deleted.");
     command.add_flag("--dry-run", arguments.dry_run,
                      "Show what would be restored, and change nothing.");
     command.add_flag("--salvage", arguments.salvage,
                      "With --target-dir: skip corrupt files, and list them.");
-    command
-        .add_option("--owner", arguments.owner,
-                    "Owner of the restored files. Default for root: the owner of the replaced "
-                    "directory, or of its parent.")
-        ->type_name("USER[:GROUP]");
+    add_value(command, "--owner", "USER[:GROUP]", arguments.owner,
+              "Owner of the restored files. Default for root: the owner of the replaced "
+              "directory, or of its parent.");
     command.add_flag("--single-directory", arguments.single_directory,
                      "Restore everything into --target-dir, even if the node kept quorum queues or "
                      "streams on separate disks.");
     command.add_flag("--crash-recovery", arguments.crash_recovery,
                      "With --target-dir: leave the recovery of classic queues to RabbitMQ, which "
                      "then starts more slowly.");
-    command
-        .add_option("--assume-down", arguments.assumed_down,
-                    "Restore even if the state of this cluster node cannot be determined, for "
-                    "example because its machine is lost. Can be repeated.")
-        ->type_name("NODE")
+    add_value(command, "--assume-down", "NODE", arguments.assumed_down,
+              "Restore even if the state of this cluster node cannot be determined, for "
+              "example because its machine is lost. Can be repeated.")
         ->allow_extra_args(false);
     command.add_flag("--beside-cluster", arguments.beside_cluster,
                      "Restore even if other nodes of the cluster are running. A restored node "

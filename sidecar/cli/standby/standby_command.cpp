@@ -74,18 +74,12 @@ void bind_standby(CLI::App& command, StandbyArguments& arguments) {
         ->check(CLI::IsMember({"follow", "status", "promote", "resume"}))
         ->type_name("")
         ->capture_default_str();
-    command
-        .add_option("--into", arguments.node.name,
-                    "A node of the standby. Default, except for follow: the local node.")
-        ->type_name("NODE");
-    command
-        .add_option("--source", arguments.source,
-                    "The node, cluster or identity to follow, if the repository has several.")
-        ->type_name("NODE");
-    command
-        .add_option("--with", arguments.repository.with,
-                    "Additional repositories with parts of a cluster backup.")
-        ->type_name("DIR");
+    add_value(command, "--into", "NODE", arguments.node.name,
+              "A node of the standby. Default, except for follow: the local node.");
+    add_value(command, "--source", "NODE", arguments.source,
+              "The node, cluster or identity to follow, if the repository has several.");
+    add_value(command, "--with", "DIR", arguments.repository.with,
+              "Additional repositories with parts of a cluster backup.");
     command
         .add_option_function<std::string>(
             "--queue-type", [&arguments](const std::string&) { arguments.quorum = true; },
@@ -100,18 +94,14 @@ void bind_standby(CLI::App& command, StandbyArguments& arguments) {
         command, "--check-interval", {1s, 0s, 24h * 30, "0s to 30d", "1h or 1d"},
         [&arguments](std::chrono::milliseconds time) { arguments.check_interval = time; },
         "How often every message is compared with the backup. Default: 6h.");
-    command
-        .add_option("--vhost", arguments.exclusion.only_vhosts,
-                    "Follow only this vhost or shell pattern. May be repeated.")
-        ->type_name("VHOST")
+    add_value(command, "--vhost", "VHOST", arguments.exclusion.only_vhosts,
+              "Follow only this vhost or shell pattern. May be repeated.")
         ->expected(1)
         ->take_all();
     add_exclusion(command, arguments.exclusion);
-    command
-        .add_option("--local-copy", arguments.local_copy,
-                    "The directory for the standby's own copy of the backup. Default: the previous "
-                    "one, initially beside the node's data directory.")
-        ->type_name("DIR");
+    add_value(command, "--local-copy", "DIR", arguments.local_copy,
+              "The directory for the standby's own copy of the backup. Default: the previous "
+              "one, initially beside the node's data directory.");
     // Hidden: the plugin passes it.
     command.add_option("--own-repository", arguments.own_repositories)->group("");
     command.add_flag(

@@ -23,19 +23,14 @@ void bind_import(CLI::App& command, ImportArguments& arguments) {
     command.add_option("FILE", arguments.file,
                        "JSON from `messages`, the management API or rabbitmqadmin, or a directory "
                        "from rabbitmq-dump-queue. Default, or -: standard input.");
-    add_queue(command, arguments.queue, arguments.vhost, "The target queue.");
-    command.add_option("--from", arguments.from, "Start at the Nth message of the input.")
-        ->type_name("N")
+    add_queue_option(command, arguments.queue, arguments.vhost, "The target queue.");
+    add_value(command, "--from", "N", arguments.from, "Start at the Nth message of the input.")
         ->check(count_problem);
-    command
-        .add_option("-n,--into,--node", arguments.target.into,
-                    "The target node (environment: RABBITMQ_NODENAME), or the URL of any broker, "
-                    "which needs no plugin: amqp[s]://USER@HOST:PORT/VHOST.")
-        ->type_name("NODE|URL");
-    command
-        .add_option("--body-dir", arguments.body_directory,
-                    "The directory of bodies written by `messages --body-dir`.")
-        ->type_name("DIR");
+    add_value(command, "-n,--into,--node", "NODE|URL", arguments.target.into,
+              "The target node (environment: RABBITMQ_NODENAME), or the URL of any broker, "
+              "which needs no plugin: amqp[s]://USER@HOST:PORT/VHOST.");
+    add_value(command, "--body-dir", "DIR", arguments.body_directory,
+              "The directory of bodies written by `messages --body-dir`.");
     add_journal_directory(command, arguments.scratch);
     add_connection(command, arguments.target.credentials);
     add_amqp_options(command);

@@ -16,11 +16,9 @@ struct JournalsArguments {
 
 void bind_journals(CLI::App& command, JournalsArguments& arguments) {
     add_journal_directory(command, arguments.scratch);
-    command
-        .add_option("--discard", arguments.discard,
-                    "Abandon the restore or import with this journal, and unpin its backup. "
-                    "Delivered messages stay in their queues.")
-        ->type_name("FILE");
+    add_value(command, "--discard", "FILE", arguments.discard,
+              "Abandon the restore or import with this journal, and unpin its backup. "
+              "Delivered messages stay in their queues.");
     add_json(command, "Print JSON Lines: journals, summary, errors.");
 }
 

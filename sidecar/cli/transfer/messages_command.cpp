@@ -20,10 +20,9 @@ namespace {
 void add_directory_source(CLI::App& messages, MessagesArguments& arguments,
                           const std::vector<CLI::Option*>& sandbox_options) {
     auto& directory = arguments.directory;
-    auto* from = messages.add_option(
-        "--from-directory", directory.path,
-        "Read a stopped node's data directory instead of a backup. It is not modified.");
-    from->type_name("DIR");
+    auto* from =
+        add_value(messages, "--from-directory", "DIR", directory.path,
+                  "Read a stopped node's data directory instead of a backup. It is not modified.");
     for (const char* of_a_backup :
          {"ID", "--at", "--tag", "--repository", "--with", "--serve", "--page", "--boot"}) {
         from->excludes(messages.get_option(of_a_backup));
@@ -31,51 +30,41 @@ void add_directory_source(CLI::App& messages, MessagesArguments& arguments,
     for (auto* option : sandbox_options) {
         from->excludes(option);
     }
-    messages
-        .add_option("--node-name", directory.node_name,
-                    "The node's name. Default: detected from its files.")
-        ->type_name("NODE")
+    add_value(messages, "--node-name", "NODE", directory.node_name,
+              "The node's name. Default: detected from its files.")
         ->needs(from);
 }
 
 void add_messages_period(CLI::App& messages, MessagesArguments& arguments) {
     auto& period = arguments.period;
     for (auto* limit :
-         {add_limit(
+         {add_period_limit(
               messages, "--since", period.since, period.typed,
               "Instead of an ID: print each message found in any backup since this time, "
               "once. For a stream or a logged queue: the messages that entered it since then."),
-          add_limit(messages, "--until", period.until, period.typed,
-                    "End of the period. Default: now."),
+          add_period_limit(messages, "--until", period.until, period.typed,
+                           "End of the period. Default: now."),
           add_consumed(messages, period), add_as_of(messages, period)}) {
         limit->excludes("--at", "--tag", "--boot", "--serve", "--page", "--from-directory");
     }
-    messages
-        .add_option("--source", arguments.backup.source,
-                    "For a period: the node, cluster, identity or timeline whose backups to read.")
-        ->type_name("NODE");
+    add_value(messages, "--source", "NODE", arguments.backup.source,
+              "For a period: the node, cluster, identity or timeline whose backups to read.");
 }
 
 void bind_messages(CLI::App& command, MessagesArguments& arguments) {
     add_repository(command, arguments.repository);
     add_backup(command, arguments.backup);
-    auto* queue = add_queue(command, arguments.queue, arguments.vhost, "The queue.");
-    command.add_option("--from", arguments.from, "Start at the Nth message of the queue.")
-        ->type_name("N")
+    auto* queue = add_queue_option(command, arguments.queue, arguments.vhost, "The queue.");
+    add_value(command, "--from", "N", arguments.from, "Start at the Nth message of the queue.")
         ->check(count_problem);
-    command.add_option("--count", arguments.count, "Print at most N messages.")
-        ->type_name("N")
+    add_value(command, "--count", "N", arguments.count, "Print at most N messages.")
         ->check(count_problem);
     auto filters = add_message_filter(command, arguments.filter);
     filters.push_back(add_match_by(command, arguments.filter));
-    command
-        .add_option("--body-dir", arguments.body_directory,
-                    "Write each body to a separate file in this directory.")
-        ->type_name("DIR");
-    command
-        .add_option("--with", arguments.repository.with,
-                    "Additional repositories with parts of a cluster backup.")
-        ->type_name("DIR");
+    add_value(command, "--body-dir", "DIR", arguments.body_directory,
+              "Write each body to a separate file in this directory.");
+    add_value(command, "--with", "DIR", arguments.repository.with,
+              "Additional repositories with parts of a cluster backup.");
     command
         .add_flag_callback(
             "--serve",
@@ -86,15 +75,13 @@ void bind_messages(CLI::App& command, MessagesArguments& arguments) {
             "For programs: serve page requests from standard input.")
         ->needs("--json")
         ->excludes("--queue", "--from", "--count", "--body-dir");
-    command
-        .add_option_function<std::string>(
-            "--page",
-            [&arguments, queue](const std::string& question) {
-                arguments.page = question;
-                queue->required(false);
-            },
-            "For programs: serve one page request, without booting a broker.")
-        ->type_name("JSON")
+    add_value(
+        command, "--page", "JSON",
+        [&arguments, queue](const std::string& question) {
+            arguments.page = question;
+            queue->required(false);
+        },
+        "For programs: serve one page request, without booting a broker.")
         ->needs("--json")
         ->excludes("--serve", "--queue", "--from", "--count", "--body-dir");
     for (auto* option : filters) {

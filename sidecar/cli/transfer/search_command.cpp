@@ -19,35 +19,28 @@ void bind_search(CLI::App& command, SearchArguments& arguments) {
     add_match_by(command, arguments.filter);
     command.get_option("TEXT")->check(
         [](const std::string& text) { return text.empty() ? "the search string is empty" : ""; });
-    command
-        .add_option("--queue", arguments.queues,
-                    "Search only this queue: NAME, VHOST/NAME or a shell pattern. Can be repeated.")
-        ->type_name("PATTERN")
+    add_value(command, "--queue", "PATTERN", arguments.queues,
+              "Search only this queue: NAME, VHOST/NAME or a shell pattern. Can be repeated.")
         ->expected(1)
         ->allow_extra_args(false)
         ->take_all();
-    command
-        .add_option_function<std::string>(
-            "--vhost", [&arguments](const std::string& vhost) { arguments.vhosts = {vhost}; },
-            "Virtual host of --queue NAME. Without --queue: search all its queues.")
-        ->type_name("VHOST");
+    add_value(
+        command, "--vhost", "VHOST",
+        [&arguments](const std::string& vhost) { arguments.vhosts = {vhost}; },
+        "Virtual host of --queue NAME. Without --queue: search all its queues.");
     add_allow_minority(command, arguments.allow_minority);
     auto& period = arguments.period;
-    add_limit(command, "--since", period.since, period.typed,
-              "Search only backups since this time, such as 14:05 or \"2 hours ago\". For a "
-              "stream or a logged queue: the messages that entered it since then.");
-    add_limit(command, "--until", period.until, period.typed,
-              "Search only backups up to this time.");
+    add_period_limit(command, "--since", period.since, period.typed,
+                     "Search only backups since this time, such as 14:05 or \"2 hours ago\". For a "
+                     "stream or a logged queue: the messages that entered it since then.");
+    add_period_limit(command, "--until", period.until, period.typed,
+                     "Search only backups up to this time.");
     add_consumed(command, period);
-    command
-        .add_option("--source", arguments.source,
-                    "Node, cluster, identity or timeline whose backups to search, if the "
-                    "repository has several.")
-        ->type_name("NODE");
-    command
-        .add_option("--with", arguments.repository.with,
-                    "Another repository that holds parts of a cluster's backups. Can be repeated.")
-        ->type_name("DIR")
+    add_value(command, "--source", "NODE", arguments.source,
+              "Node, cluster, identity or timeline whose backups to search, if the "
+              "repository has several.");
+    add_value(command, "--with", "DIR", arguments.repository.with,
+              "Another repository that holds parts of a cluster's backups. Can be repeated.")
         ->allow_extra_args(false);
     add_log_node(command, arguments.node);
     // For the plugin, whose TEXT may look like an option.
