@@ -17,7 +17,7 @@ struct HandshakeSocket {
     bool received_tls_alert() const { return first_bytes == "\x15\x03"; }
 };
 
-// For ei_connect_xinit_ussi(), whose setup context points to a HandshakeSocket.
+// Callbacks for ei_connect_xinit_ussi(). The setup context must point to a HandshakeSocket.
 ei_socket_callbacks& connected_socket() noexcept;
 
 }  // namespace erlang

@@ -1,4 +1,4 @@
-// A TCP connection that is waited for only so long, and only while somebody wants it.
+// TCP client connections with deadlines and cancellation.
 #pragma once
 
 #include "erlang_port/channel.hpp"
@@ -10,27 +10,26 @@
 
 namespace erlang {
 
-// Where something listens.
+// The addresses and port of a server.
 struct Endpoint {
     Addresses addresses;
     std::uint16_t port = 0;
 };
 
-// How long a step may take, and what looks in between whether it is still wanted: it throws to end
-// the wait.
+// The deadline of an operation, and a callback that is polled meanwhile and throws to cancel it.
 struct Patience {
     Clock::time_point deadline;
     const std::function<void()>& interrupt;
 };
 
-// Its calls return 0 or an errno: ETIMEDOUT when the patience is over.
+// A client socket. Its operations return 0 or an errno: ETIMEDOUT once the deadline has passed.
 class TcpSocket {
 public:
-    // It does not block.
+    // The non-blocking descriptor.
     int fd() const noexcept { return socket_.number(); }
     // Tries the addresses in turn. If all fail, returns the error of the first.
     int connect(const Endpoint& endpoint, const Patience& patience);
-    // Until one of these events of poll() comes.
+    // Waits for one of these poll() events.
     int wait(short events, const Patience& patience) const;
 
 private:

@@ -1,7 +1,7 @@
 // Term view: reads a term in the external format in place, without copying its binaries or building
 // its lists. For stored messages and large states, where Term would cost too much.
 //
-// The bytes outlive every view of them. Asking a term for what it is not throws Error (failed).
+// The bytes must outlive their views. An accessor for the wrong type throws Error (failed).
 #pragma once
 
 #include <cstddef>
@@ -28,18 +28,18 @@ public:
     std::int64_t integer() const;
     std::string_view binary() const;
 
-    // Of a tuple. Reaching an element walks over those before it.
+    // Tuple access. Indexing scans all preceding elements.
     std::size_t arity() const;
     TermView operator[](std::size_t position) const;
-    // The element that follows one of this tuple's own, without that walk.
+    // The element of this tuple that follows `element`, found without that scan.
     TermView after(TermView element) const;
     // Whether it is a tuple that begins with this atom.
     bool is_record(std::string_view name) const;
 
-    // Of a list. Returns the tail of an improper one.
+    // Visits the elements of a list. Returns the tail of an improper list.
     std::optional<TermView> for_each(const std::function<void(TermView)>& consume) const;
 
-    // Of a map.
+    // Map iteration and lookup.
     void for_each_pair(const std::function<void(TermView key, TermView value)>& consume) const;
     std::optional<TermView> find(std::string_view atom_key) const;
 
@@ -47,7 +47,7 @@ private:
     explicit TermView(std::string_view bytes) : bytes_(bytes) {}
 
     void expect(Type wanted, const char* name) const;
-    // Returns the term that begins at `position`, and moves that behind it.
+    // Returns the term that begins at `position`, and advances `position` past it.
     TermView take(std::size_t& position) const;
 
     std::string_view bytes_;

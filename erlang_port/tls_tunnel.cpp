@@ -108,7 +108,7 @@ public:
         thread_ = std::thread([this] { carry(); });
     }
 
-    // Whatever our end was told is carried yet.
+    // Forwards pending outgoing data before it closes the connection.
     ~Relay() {
         ::close(plain_end_);
         ::shutdown(far_end_, SHUT_RDWR);
@@ -121,7 +121,7 @@ public:
     int plain_end() const noexcept { return plain_end_; }
 
 private:
-    // Bytes on their way in one direction.
+    // The buffer for one direction.
     class Carried {
     public:
         bool empty() const noexcept { return begin_ == end_; }
@@ -178,7 +178,7 @@ private:
         ::shutdown(far_end_, SHUT_RDWR);
     }
 
-    // Moves what can be moved now. False: one of the two is gone.
+    // Forwards as much as possible without blocking. False if either side has disconnected.
     bool pass_on() {
         to_node_waits_ = to_us_waits_ = 0;
         for (bool moved = true; moved;) {
@@ -234,7 +234,7 @@ private:
         return secure(result, moved, to_us_waits_, [&] { to_us_.filled(size); });
     }
 
-    // `waits` becomes the event of poll() that it cannot go on without.
+    // Handles the result of a TLS read or write. Sets `waits` to the poll() event needed to retry.
     template <typename Done>
     bool secure(int result, bool& moved, short& waits, const Done& done) {
         if (result == 1) {

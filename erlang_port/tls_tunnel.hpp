@@ -1,7 +1,7 @@
-// The way to nodes that talk over TLS (`-proto_dist inet_tls`).
+// TLS tunnel: connects to nodes that use TLS distribution (`-proto_dist inet_tls`).
 //
-// libei and our frames know plain sockets only. So they get one end of a pair of them, and a thread
-// carries everything between the other end and the node.
+// libei and our framing support only plain sockets, so they get one end of a socket pair. A thread
+// relays data between the other end and the node.
 #pragma once
 
 #include "erlang_port/tcp.hpp"
@@ -11,27 +11,26 @@
 
 namespace erlang {
 
-// What a node has for -ssl_dist_optfile, as far as a client needs it. Files in PEM; empty: none.
+// The client options of a node's -ssl_dist_optfile. Files are in PEM format; empty means none.
 struct TlsOptions {
-    std::string certificate;  // shown to the node
-    std::string key;          // of that; empty: in the same file
-    std::string password;     // of the key
-    std::string authorities;  // that sign the node's certificate; empty: it is not looked at
+    std::string certificate;  // the client certificate
+    std::string key;          // its private key; empty: in the certificate's file
+    std::string password;     // decrypts the key
+    std::string authorities;  // CAs for the node's certificate; empty: no verification
 };
 
 class TlsTunnel {
 public:
-    // Throws Error (unreachable) when the node cannot be reached so, or shows a certificate that
-    // counts for nothing; failed when a file of ours is no good. `host` is what the certificate has
-    // to be made for.
+    // The node's certificate must be issued for `host`. Throws Error: unreachable if the TLS
+    // connection fails or that certificate is rejected; failed if a file in `options` is unusable.
     TlsTunnel(const TlsOptions& options, const std::string& host, const Endpoint& endpoint,
               const Patience& patience);
-    // What was written to our end before goes to the node, if that takes it soon.
+    // Flushes pending data to the node, with a short timeout.
     ~TlsTunnel();
     TlsTunnel(const TlsTunnel&) = delete;
     TlsTunnel& operator=(const TlsTunnel&) = delete;
 
-    // Our end, which is closed with the tunnel.
+    // The unencrypted local socket, which is closed with the tunnel.
     int plain_end() const noexcept;
 
 private:
