@@ -11,7 +11,7 @@
 -define(TIMEOUT, 2000).
 
 -spec find([object()]) -> [object()].
-%% Each with its `kind`. Without backlogs among the objects, the program's order is kept.
+%% Returns the lost queues, each with its `kind`. Without backlogs, the program's order is kept.
 find(Objects) ->
     Deleted = [Queue#{<<"kind">> => <<"deleted">>}
                || Queue <- rabbit_hot_backup_program:of_type(<<"queue">>, Objects),

@@ -13,7 +13,7 @@
 -type filter() :: #{since | until => UnixMilliseconds :: integer(), from | to | tag => binary()}.
 
 -spec backups(rabbit_hot_backup_catalogue:place(), query()) -> rabbit_hot_backup_mgmt_reply:answer().
-%% The newest first.
+%% Lists the backups that match the query, newest first.
 backups(Place, Query) ->
     {_, Index} = rabbit_hot_backup_catalogue:index(Place),
     case [listed(Index), filter(Query), utc_offsets(Query)] of
@@ -67,7 +67,7 @@ meets(until, Time, #{<<"instant">> := Instant}) -> rabbit_hot_backup_time:millis
 meets(_, _, _) -> false.
 
 -spec utc_offsets(query()) -> {ok, [Minutes :: integer()]} | error().
-%% One, or none.
+%% The query's UTC offset, as a list of at most one element.
 utc_offsets(Query) ->
     Text = rabbit_hot_backup_mgmt_page:text(<<"utc_offset">>, Query, <<>>),
     case re:run(Text, "^(-?[0-9]{1,3})?\\z", [{capture, none}]) of
@@ -90,8 +90,7 @@ clock_time(Seconds, Offset) ->
     iolist_to_binary([Date, " ", Time, " UTC" | [Zone || Offset =/= 0]]).
 
 -spec listed(rabbit_hot_backup_catalogue:listing()) -> {ok, [object()]} | error().
-%% What can be listed, also when something is wrong with some of it: the list says with what. Before
-%% the first backup there is no repository.
+%% Keeps a partial listing, which marks its faulty entries. No repository means no backups yet.
 listed({[], #{code := not_found}}) -> {ok, []};
 listed({[], Error}) when Error =/= undefined -> {error, Error};
 listed({Objects, _}) -> {ok, Objects}.

@@ -1,4 +1,4 @@
-%% Resources of the API: the settings, and what would come of a change.
+%% Resources of the API: the settings, and a preview of changes to them.
 -module(rabbit_hot_backup_mgmt_settings).
 
 -export([methods/1, answer/3]).

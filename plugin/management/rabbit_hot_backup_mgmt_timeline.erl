@@ -35,7 +35,7 @@ point(Entry) ->
                maps:from_list([{<<"foreign">>, Kind} || Kind <- foreign(Entry)])).
 
 -spec foreign(entry()) -> [atom()].
-%% What it differs from this node in, if anything.
+%% How the backup's origin differs from this node, if at all.
 foreign(#{<<"relation">> := Own}) when Own =:= <<"own">>; Own =:= <<"inherited">> -> [];
 foreign(#{<<"relation">> := <<"other_identity">>}) -> [identity];
 foreign(#{<<"relation">> := <<"other_timeline">>}) -> [timeline];

@@ -29,14 +29,14 @@ function listed_backup(view) {
     return items_of(view.listed).find(function(backup) { return backup.backup === view.id; });
 }
 
-// The last one since the plugin was started: one that could not be done leaves no mark.
+// The last verify or drill job since the plugin started. One that could not run leaves no status.
 function last_check(view) {
     return items_of(view.jobs).find(function(job) {
         return job.backup === view.id && is_over(job) && (job.kind === 'verify' || job.kind === 'drill');
     });
 }
 
-// The description as it was loaded, with the current marks.
+// The cached description of a backup, updated with its current status.
 function with_marks(answer, listed) {
     if (!answer.ok || !listed) return answer;
     var body = Object.assign({}, answer.body);

@@ -13,7 +13,7 @@ function load_copies(view) {
     need_listing(view, 'copies', [status.body.settings.copy_to, last && last.backup]);
 }
 
-// The repository may no longer have the backup of such a job.
+// Whether the job restores from an off-site copy. The repository may no longer have its backup.
 function is_restore_from_copy(job, status) {
     return job.kind === 'restore' && Boolean(status) && status.ok &&
         job.repository === status.body.settings.copy_to;

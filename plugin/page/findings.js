@@ -1,6 +1,6 @@
-// What checks, dry runs and restores have found, in sentences.
+// Formats the findings of checks, dry runs and restores as sentences.
 
-// A thing in the broker: "queue orders in virtual host shop".
+// Names a broker object: "queue orders in virtual host shop".
 function thing_text(kind, name, vhost) {
     var words = kind === 'vhost' ? 'virtual host' : fmt_label(kind);
     return words + (name ? ' ' + name : '') +
@@ -12,7 +12,7 @@ function queue_text(finding) {
         thing_text('queue', finding.queue, finding.vhost);
 }
 
-// What the last check of one sort has found: `check` is the name of its mark.
+// The findings of the last check of one kind. `check` is the name of its status field.
 function findings_of(answer, check) {
     if (!answer || !answer.ok) return [];
     return answer.body.filter(function(one) {
@@ -22,7 +22,7 @@ function findings_of(answer, check) {
     });
 }
 
-// One line of text each. Of a sort that the page does not know it says what is meant for people.
+// Formats a finding as one line. An unknown type falls back to its human-readable text.
 function finding_text(finding) {
     switch (finding.message_type) {
     case 'damage':
@@ -76,7 +76,7 @@ function origin_text(origin) {
         (is_number(origin.messages) ? ', ' + fmt_plural(origin.messages, 'message', 'messages') : '');
 }
 
-// How the broker that a drill has booted differs from what the backup says.
+// Describes a difference between the backup and the broker that a drill booted from it.
 function difference_text(finding) {
     return thing_text(finding.kind, finding.name, finding.vhost) +
         (finding.node ? ' on ' + finding.node : '') + ' ' + how_it_differs(finding) +
@@ -116,7 +116,7 @@ function offset_text(offset) {
     return is_number(offset) ? 'offset ' + fmt_count(offset) : 'none';
 }
 
-// What became of one queue.
+// Describes the result of restoring one queue.
 function delivery_text(queue) {
     return fmt_plural(queue.messages, 'message', 'messages') + ' delivered to ' +
         queue_text(queue) +
@@ -126,7 +126,7 @@ function delivery_text(queue) {
             ' of them may be duplicates' : '');
 }
 
-// What waits in an exchange of the backup until it is due.
+// Describes the delayed messages in an exchange of the backup.
 function delayed_text(delayed) {
     return (is_number(delayed.expected_messages) ?
         fmt_plural(delayed.expected_messages, 'delayed message', 'delayed messages') :
@@ -135,7 +135,7 @@ function delayed_text(delayed) {
             delayed.obstacle ? ', cannot be restored: ' + delayed.obstacle : '');
 }
 
-// What a queue of a dry run has now.
+// Describes the current messages and consumers of a dry run's target queue.
 function presence_text(queue) {
     if (!is_number(queue.present_messages)) return '';
     return ', which currently has ' + fmt_plural(queue.present_messages, 'message', 'messages') + ' and ' +
@@ -152,7 +152,7 @@ function other_warnings(report) {
     });
 }
 
-// What a dry run says, sorted by what it means.
+// Groups the output of a dry run by category.
 function plan_of(lines) {
     function of_state(state) {
         return lines.filter(function(line) {
@@ -169,7 +169,7 @@ function plan_of(lines) {
             backup_needed: of_type('log_backup_needed')[0]};
 }
 
-// Why a backup outlives a pruning.
+// The reasons for which retention keeps a backup.
 var keep_reasons = {
     within: 'within the retention period',
     last: 'among the last backups', hourly: 'hourly', daily: 'daily', weekly: 'weekly',

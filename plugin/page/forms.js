@@ -1,4 +1,4 @@
-// What the forms share: times, the message filter, and reacting to typing.
+// Shared form helpers: time fields, the message filter, and input debouncing.
 
 // In milliseconds.
 var typing_pause = 300;
@@ -15,7 +15,7 @@ function after_typing(view, then) {
     }, typing_pause);
 }
 
-// In RFC 3339. Undefined for an empty field, and null for a half-filled one.
+// Reads a time field as RFC 3339. Undefined if it is empty, and null if it is incomplete.
 function read_time(id) {
     var field = document.getElementById(id);
     return field.value === '' && !field.validity.badInput ? undefined : new Date(field.value).toJSON();

@@ -9,7 +9,7 @@ function is_queue_section(some_page) {
     return some_page !== undefined && some_page.template === 'queue_section';
 }
 
-// After the management UI has drawn a whole page.
+// Adds the section to a queue's page. Called after the management UI has drawn a whole page.
 function add_queue_section() {
     var names = /^#\/queues\/([^/]+)\/([^/]+)$/.exec(location.hash);
     if (!names || current_template !== 'queue' || document.getElementById('hb-queue')) return;
@@ -80,8 +80,8 @@ function depth_in(history, backup) {
     return history.depths.find(function(depth) { return depth.backup === backup; });
 }
 
-// The history's falls, and one between the newest backup and now, by the rule of
-// sidecar/contents/history/queue_history.hpp. That one has no `after`.
+// The drops in queue depth, including any between the newest backup and now, which has no `after`.
+// The rule is that of sidecar/contents/queue_history.hpp.
 function falls_of(history) {
     var newest = history.depths[history.depths.length - 1];
     if (!newest || !newest.messages || !is_number(history.present_messages)) return history.falls;
@@ -93,14 +93,14 @@ function falls_of(history) {
                                  restore_from: (intact && intact.messages ? intact : newest).backup});
 }
 
-// The latest fall that has something to restore.
+// The latest drop in depth that has messages to restore.
 function latest_fall(history) {
     return falls_of(history).filter(function(fall) {
         return depth_in(history, fall.restore_from).messages !== 0;
     }).pop();
 }
 
-// The user's choice; else the last backup before the latest fall; else the newest.
+// The user's choice; else the last backup before the latest drop; else the newest.
 function chosen_backup(section) {
     var history = section.history.body;
     if (depth_in(history, section.choice)) return section.choice;
@@ -140,7 +140,7 @@ function fall_text(history, fall) {
 
 var depth_chart = {width: 600, height: 150, left: 55, right: 590, top: 14, bottom: 128, columns: 120};
 
-// A column for each backup, and one for now. Of many backups, a column shows the deepest of several.
+// Charts one column per backup and one for now. With many backups, each shows a group's maximum.
 function depth_chart_of(history, chosen) {
     var size = depth_chart;
     var fallen = new Set(falls_of(history).map(function(fall) { return fall.after; }));
@@ -185,7 +185,7 @@ function listen_to_queue_page() {
             add_queue_section();
         }
     }).observe(document.body, {childList: true, subtree: true});
-    // A purge, for one. The management UI has done it when this event has been handled.
+    // A form may change the queue, as a purge does. The UI has finished once this event is handled.
     document.addEventListener('submit', function() {
         if (!is_queue_section(page)) return;
         page.changes++;

@@ -1,4 +1,4 @@
-// The page that looks into a queue of a backup, and restores some of its messages.
+// The page that browses a queue in a backup and restores selected messages.
 
 function open_messages(id, vhost, queue) {
     open_page('messages', {id: id, vhost: vhost, queue: queue, filter: {}, ticked: [], answer: pending}, need_status);
@@ -9,7 +9,7 @@ function question_from(look, from) {
     return Object.assign({queue: queue_argument(look.vhost, look.queue), from: from}, look.filter);
 }
 
-// The broker answers with 202, after some seconds each time, while it boots a sandbox for the queue.
+// Requests messages. While the broker boots a sandbox, each poll returns 202 after a few seconds.
 function ask_for_messages(look, question) {
     look.question = question;
     look.answer = pending;
@@ -24,7 +24,7 @@ function ask_for_messages(look, question) {
     });
 }
 
-// `from`: where the same search goes on; null: as the form says.
+// Continues the search at message number `from`, or starts a new one from the form if that is null.
 function look_from(look, from) {
     var first = from || document.getElementById('hb-from').value.trim() || '1';
     if (!/^[1-9]\d{0,14}$/.test(first)) {
@@ -55,7 +55,7 @@ function plan_messages(look, selection, options) {
     return plan_steps(look, [restore_step(path_of(look.id), selection)], options);
 }
 
-// Of a body, an exchange or a routing key, which need not be UTF-8.
+// Formats a body, an exchange name or a routing key, which need not be UTF-8.
 function bytes_text(value) {
     return typeof value === 'string' ? value : 'base64: ' + value.$base64;
 }

@@ -31,7 +31,7 @@ function plan_steps(view, steps, options) {
     });
 }
 
-// One after the other, until the plan is outdated: [{path, body, answer, refused}].
+// Runs the dry runs in sequence until the plan is outdated: [{path, body, answer, refused}].
 function dry_runs(view, restore) {
     return restore.steps.reduce(function(earlier, step) {
         return earlier.then(function(runs) {
@@ -68,12 +68,12 @@ function is_restoring(view) {
     return Boolean(view.restore && view.restore.running);
 }
 
-// A running restore stays in view.
+// Discards the plan, unless its restore is running.
 function forget_plan(view) {
     if (!is_restoring(view)) view.restore = undefined;
 }
 
-// After a change of the form. The plan disappears at once, and `plan` makes the next one.
+// Handles a change of the form: hides the plan at once, and uses `plan` to create the next one.
 function plan_again(view, plan) {
     if (!view.restore || view.restore.jobs) return;
     var outdated = view.restore = {steps: view.restore.steps, options: view.restore.options};
@@ -97,14 +97,14 @@ function planned_text(queue) {
         'an unknown number of messages';
 }
 
-// Each queue of the plan once.
+// The plan's target queues, without duplicates.
 function target_queues(restore) {
     return Array.from(new Map(restore.plan.queues.map(function(queue) {
         return [queue_argument(queue.vhost, queue.queue), queue];
     })).values());
 }
 
-// How many messages the restored ones would meet in the queues of a plan.
+// The number of messages that are already in the plan's target queues.
 function present_messages(restore) {
     return restore.steps[0].selection.definitions_only ? 0 : target_queues(restore).reduce(function(sum, queue) {
         return sum + (queue.present_messages || 0);

@@ -30,7 +30,7 @@ function shows_replay(section) {
     return Boolean(section.restore) && is_replay(section.restore.steps[0].selection);
 }
 
-// Made from the request, which "Replay now" repeats.
+// Describes a replay from its request, which "Replay now" repeats.
 function replay_text(selection) {
     var filters = filter_criteria(selection).concat('regex', 'ignore_case', 'match_by').filter(function(key) {
         return key in selection;

@@ -1,6 +1,6 @@
-// The page that restores queues: which of them, how, first as a dry run.
+// The restore page: selects queues and options, and starts with a dry run.
 
-// `vhost` and `queue` where the user has come from one. A single queue gets its dry run at once.
+// Opens the page, with `vhost` and `queue` preselected if given. A queue's dry run starts at once.
 function open_restore(id, vhost, queue) {
     open_restore_page({
         id: id, vhost: vhost, queue: queue, which: vhost !== undefined && queue === undefined ? 'vhost' : 'chosen',
@@ -23,14 +23,14 @@ function load_restore(view) {
     need_listing(view, 'queues');
 }
 
-// Where in the list, or -1.
+// The index of the queue in `chosen`, or -1.
 function find_chosen(chosen, queue) {
     return chosen.findIndex(function(one) {
         return one.vhost === queue.vhost && one.name === queue.name;
     });
 }
 
-// A queue's box has been ticked, or not any more.
+// Updates the selection after a queue's checkbox has changed.
 function choose(view, box) {
     var names = box.getAttribute('data-choose').split('/').map(decodeURIComponent);
     var queue = {vhost: names[0], name: names[1]};
@@ -52,7 +52,7 @@ function choose_none(view) {
     forget_plan(view);
 }
 
-// A select holds the numbers of virtual hosts, whose names may be anything.
+// The selected virtual host. A <select> holds indexes, because names may contain any character.
 function chosen_vhost(view) {
     var field = document.getElementById('hb-vhost');
     return field.tagName === 'SELECT' ? view.backup.body.vhosts[field.value].name :
@@ -64,7 +64,7 @@ function queue_argument(vhost, name) {
     return vhost + ((vhost + name).indexOf('/', 1) < 0 ? '/' : '[/]') + name;
 }
 
-// As the API takes it; undefined after a complaint.
+// The selected queues in the API's format; undefined after showing a validation error.
 function chosen_queues(view) {
     if (view.which === 'all') return {all: true};
     if (view.which === 'vhost') {
@@ -81,7 +81,7 @@ function chosen_queues(view) {
     return {queues: view.chosen.map(function(queue) { return queue_argument(queue.vhost, queue.name); })};
 }
 
-// What is filled in, as the API takes it; undefined after a complaint.
+// The form's values in the API's format; undefined after showing a validation error.
 function read_selection(view) {
     var selection = chosen_queues(view);
     if (!selection) return undefined;

@@ -37,7 +37,7 @@ function search(view, question) {
     });
 }
 
-// Markup. The ranges are in order, and count code points.
+// Returns HTML with the ranges highlighted. They must be sorted, and count code points.
 function highlighted(text, ranges) {
     var characters = Array.from(text);
     var done = 0;

@@ -1,7 +1,6 @@
-// Sections that open and close. The management UI does it when their heading is clicked; here it can
-// be reached and told by keyboard, too.
+// Collapsible sections: adds keyboard focus and control to the management UI's clickable headings.
 
-// A heading for the template of a section. The UI remembers by its text what is open.
+// The HTML of a section heading. The UI remembers open sections by their heading text.
 function section_title(text) {
     return '<h2><span role="button" tabindex="0">' + escape_html(text) + '</span></h2>';
 }
@@ -10,7 +9,7 @@ function is_open(heading) {
     return $(heading).parent().hasClass('section-visible');
 }
 
-// Tells screen readers whether it is open. The contents of some sections are loaded only then.
+// Reports a section's state to screen readers. Some sections load their contents only when open.
 function track_section(heading) {
     $(heading).children('[role=button]').attr('aria-expanded', String(is_open(heading)));
     var name = heading.parentNode.getAttribute('data-opens');
@@ -19,14 +18,14 @@ function track_section(heading) {
     if (page.opened[name]) update_page(page);
 }
 
-// The UI remembers which were open.
+// Tracks the state of all sections, because the UI reopens those that were open.
 function look_at_sections() {
     $('#main .section > h2, #main .section-hidden > h2').each(function() {
         track_section(this);
     });
 }
 
-// On the document: the UI's own handler, on #main, has done its work then.
+// Listens on the document, so that the UI's own handler on #main runs first.
 function listen_to_sections() {
     $(document).on('click', '#main .section > h2, #main .section-hidden > h2', function() {
         track_section(this);

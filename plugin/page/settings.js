@@ -1,9 +1,9 @@
-// The form of settings. It says while one types when something will be due, and what makes no sense.
+// The settings form. It validates values and previews scheduled runs while the user types.
 //
-// Only what the user has changed is sent: others may change settings, too. What the form shows comes
-// from the broker again and again; a field that was touched is left alone.
+// Only changed fields are sent, because other users may be changing settings too. The form is
+// refreshed from the broker periodically, except for fields that the user has edited.
 
-// `focus` names the setting that the user has come for.
+// Opens the settings page. `focus` names the setting to focus.
 function open_settings(focus) {
     open_page('settings', {focus: focus, checks: 0, draw: redraw_settings}, load_settings);
 }
@@ -38,7 +38,7 @@ function setting_text(value) {
     return value === null || value === undefined ? '' : String(value);
 }
 
-// What holds without the form.
+// Formats the configured value, which applies unless the form overrides it.
 function configured_text(setting) {
     var units = {keep_last: 'backups', keep_hourly: 'hours', keep_daily: 'days',
                  keep_weekly: 'weeks', keep_monthly: 'months', keep_yearly: 'years'};
@@ -46,7 +46,7 @@ function configured_text(setting) {
     return (setting_text(setting.default) || 'none') + (unit && setting.default ? ' ' + unit : '');
 }
 
-// What this page may not change, where it is set.
+// The explicitly configured settings that this page cannot change.
 function settings_of_files(settings) {
     return settings.filter(function(setting) {
         return !setting.settable && setting.source !== 'default' && !/^notify\./.test(setting.name);
@@ -70,7 +70,7 @@ function fill_settings(answer) {
     });
 }
 
-// Null means "as configured". What is configured can only be undone by a word that says so.
+// The value to send. Null means "as configured", so turning a setting off needs "none" or 0.
 function wanted_value(setting, text) {
     if (text === setting_text(setting.default)) return null;
     if (text !== '') return text;
@@ -170,13 +170,13 @@ function reset_settings() {
         put_settings(page, changed, 'Settings reset to the config file values.') : undefined;
 }
 
-// What is wrong with a field's value, as it is typed or as it is.
+// The validation error of a field's edited or saved value, if any.
 function problem_of(view, name) {
     var source = view.checked || view.settings.body;
     return source.problems.filter(function(problem) { return problem.name === name; })[0];
 }
 
-// Beside its field a setting needs no name.
+// Formats a problem for display beside its field, without the setting's name.
 function problem_text(problem) {
     var name = problem.name || '';
     var reason = problem.reason;
@@ -189,7 +189,7 @@ function next_runs_of(view, name) {
     return (view.checked || view.settings.body).next_runs_local[name] || [];
 }
 
-// A duration in words, as it is typed or as it is: `6m` is minutes here, and months in other tools.
+// Spells out the edited or saved duration: `6m` is minutes here, and months in other tools.
 function period_text(view, setting) {
     var period = view.checked ? (view.checked.periods || {})[setting.name] : setting.period;
     if (!period || problem_of(view, setting.name)) return '';

@@ -14,7 +14,7 @@ function load_timeline(view, version) {
     need_listing(view, 'contents');
 }
 
-// Another node's backups count only where this node has none.
+// The backup at the selected time. Another node's backups count only if this node has none.
 function backup_at_moment(view) {
     var readable = items_of(view.earlier).filter(function(backup) { return !backup.unreadable; });
     return readable.find(function(backup) { return !/^(other_node|concurrent_timeline)$/.test(backup.relation); }) ||
@@ -27,7 +27,7 @@ function relation_text(backup) {
             concurrent_timeline: 'is on another timeline than this node'}[backup.relation];
 }
 
-// The filter of the queues is kept, to follow one queue through time.
+// Selects a point in time. The queue filter is kept, to follow one queue over time.
 function select_moment(view, time) {
     view.moment = time;
     view.earlier = pending;
@@ -61,14 +61,14 @@ function set_range(view, since, until) {
     read_filters(view);
 }
 
-// To a tenth of the period, around the selected time.
+// Zooms to a tenth of the period, centered on the selected time.
 function zoom_in(view) {
     if (!view.timeline.ok) return;
     var reach = Math.max(5000, (Date.parse(view.timeline.body.until) - Date.parse(view.timeline.body.since)) / 20);
     set_range(view, Date.parse(view.moment) - reach, Date.parse(view.moment) + reach);
 }
 
-// The keys of a slider. A key that is held down loads only the backup at which it stops.
+// Handles the slider's keys. A key that is held down loads only the backup at which it stops.
 function step_timeline(view, event) {
     var buckets = view.timeline.body.buckets;
     var steps = {ArrowLeft: -1, ArrowDown: -1, ArrowRight: 1, ArrowUp: 1, PageDown: -10, PageUp: 10,
