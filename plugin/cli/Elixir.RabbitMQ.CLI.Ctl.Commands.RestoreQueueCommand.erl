@@ -79,7 +79,7 @@ banner([Queue], #{vhost := VHost}) ->
     <<"Restoring queue ", Queue/binary, " in vhost ", VHost/binary, " ...">>.
 
 -spec run([binary()], rabbit_hot_backup_cli:options()) -> term().
-%% Nobody can be asked about a queue that has messages, so that takes an option.
+%% The command cannot prompt, so restoring into a non-empty queue requires --missing or --append.
 run([Queue], #{vhost := VHost, backup := Backup, missing := Missing, append := Append} = Options) ->
     Extra = [Key || {Key, _, _, _} <- extra_options(), is_map_key(Key, Options)],
     Selection = (maps:with([at, as, source, missing | Extra], Options))#{

@@ -1,8 +1,8 @@
-%% Opens the way to the plugin's modules: whoever loads this one finds all the others afterwards.
+%% Loader hook: loading this module adds the plugin's other modules to the code path.
 %%
-%% Both who looks for them first load this module before any other of the plugin, for its name: a
-%% node that boots takes the first file of `ebin`, rabbitmqctl the first module of the application
-%% that is called like a command. It is none, and rabbitmqctl goes on to the next.
+%% Its name makes it the first of the plugin's modules to be loaded: a booting node loads the first
+%% file in `ebin`, and rabbitmqctl the application's first module that is named like a command. It
+%% is not a command, so rabbitmqctl then skips it.
 -module('Elixir.RabbitMQ.CLI.HotBackup.Commands').
 
 -export([]).

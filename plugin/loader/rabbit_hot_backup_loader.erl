@@ -1,12 +1,10 @@
-%% Lets one directory of the plugin serve every release of Erlang, and no release be kept from
-%% starting RabbitMQ by it.
+%% Loader: lets one plugin directory serve all Erlang releases, and RabbitMQ start on any of them.
 %%
-%% A module loads on the release that compiled it and on some later ones. So the plugin's modules
-%% are there several times: `ebin-25` has those that Erlang/OTP 25 compiled. `ebin`, where RabbitMQ
-%% looks, has only this module and the one that calls it, and these load on every release: they are
-%% written so that the compiler needs nothing that a later VM has given up, or that an earlier one
-%% does not have. No function keeps the result of a call while it makes another one; there is no
-%% fun, no comprehension, no binary and no `try`.
+%% A module loads on the release that compiled it and on some later ones, so the plugin ships
+%% several builds: `ebin-25` has the modules compiled by Erlang/OTP 25. `ebin`, which RabbitMQ
+%% searches, has only this module and its caller. These two load on every release, because they
+%% avoid instructions that a later VM has dropped or an earlier one lacks: no function keeps the
+%% result of a call across another call, and there is no fun, comprehension, binary or `try`.
 -module(rabbit_hot_backup_loader).
 
 -behaviour(application).
@@ -22,11 +20,11 @@
                     {requires, core_initialized},
                     {enables, recovery}]}).
 
-%% How many releases later modules still load, as Erlang's makers promise.
+%% The number of later releases on which OTP guarantees that a compiled module loads.
 -define(REACH, 2).
 
 -spec open() -> ok.
-%% The modules for this release of Erlang are found from now on, if there are any.
+%% Adds the modules for this Erlang release to the code path, if there are any.
 open() ->
     open(code:where_is_file("rabbitmq_hot_backup.app")).
 
@@ -63,8 +61,7 @@ removed(_) ->
     describe_less().
 
 -spec describe_less() -> ok.
-%% RabbitMQ looks into all modules of a plugin, and complains of each that it does not find: what it
-%% is told of has to be there.
+%% Lists only loadable modules: RabbitMQ inspects all modules of a plugin, and reports missing ones.
 describe_less() ->
     described_less(
       application:load(
@@ -77,11 +74,11 @@ describe_less() ->
 
 -spec described_less(ok | {error, term()}) -> ok.
 described_less(ok) -> ok;
-%% By rabbitmqctl, which finds no commands then.
+%% Loaded by rabbitmqctl, which then finds no commands.
 described_less({error, {already_loaded, _}}) -> ok.
 
 -spec boot() -> ok.
-%% A broker in a sandbox boots by a module of the plugin, before anything else of it is loaded.
+%% Boot entry point of a sandbox broker. It runs before the rest of the plugin is loaded.
 boot() ->
     boot(open()).
 

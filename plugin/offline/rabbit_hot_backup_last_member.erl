@@ -8,7 +8,7 @@
 -define(FUNCTION, force_all_queues_shrink_member_to_current_member).
 
 -spec prepare(file:filename()) -> ok.
-%% Before RabbitMQ is started. `Directory` has those of all quorum queues.
+%% Runs before RabbitMQ starts. `Directory` contains the directories of all quorum queues.
 prepare(Directory) ->
     case has_function() of
         true ->
@@ -37,7 +37,7 @@ forget_others(File) ->
     end.
 
 -spec forget_in_snapshot(file:filename(), term()) -> ok.
-%% Ra 2: the checksum is of all that is behind it.
+%% Ra 2: the checksum covers everything after it.
 forget_in_snapshot(File, Id) ->
     case file:read_file(File) of
         {ok, <<"RASN", 1, _:32, Size:32, Meta:Size/binary, State/binary>>} ->
@@ -49,7 +49,7 @@ forget_in_snapshot(File, Id) ->
     end.
 
 -spec stand_alone() -> [rabbit_hot_backup_compat:queue()].
-%% When metadata is there, and no queue has been started. Returns the queues that have lost members.
+%% Runs once the metadata is loaded, before any queue starts. Returns the queues that lose members.
 stand_alone() ->
     Queues = [Queue || Queue <- rabbit_hot_backup_queue_compat:durable(),
                        rabbit_hot_backup_queue_compat:type(Queue) =:= <<"quorum">>,

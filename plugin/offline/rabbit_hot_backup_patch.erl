@@ -13,8 +13,8 @@
 -type patch() :: {module(), Source :: string()}.
 
 -spec load([patch()]) -> ok.
-%% Skips the modules and functions that this release lacks. A module is compiled from its file, so
-%% all of its patches have to be in one call.
+%% Applies the patches. Skips the modules and functions that this release lacks. A module is
+%% compiled from its file, so all of its patches have to be in one call.
 load(Patches) ->
     lists:foreach(fun(Module) ->
                           Sources = proplists:get_all_values(Module, Patches),

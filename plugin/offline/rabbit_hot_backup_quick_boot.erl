@@ -31,13 +31,13 @@
 -type applications() :: #{atom() => {file:filename(), [{atom(), term()}]}}.
 
 -spec boot() -> ok.
-%% For RABBITMQ_BOOT_MODULE.
+%% Entry point for RABBITMQ_BOOT_MODULE.
 boot() ->
     ok = load(),
     rabbit:boot().
 
 -spec load() -> ok.
-%% What is not loaded here is loaded as usual.
+%% Preloads the modules that a boot needs. All others are loaded on demand.
 load() ->
     ok = search_otp_first(),
     Found = applications([rabbit, mnesia | enabled_plugins()], #{}),
@@ -50,7 +50,7 @@ load() ->
                       {ok, Beam, _} <- [erl_prim_loader:get_file(File)]]).
 
 -spec search_otp_first() -> ok.
-%% RabbitMQ puts its 70 directories before them.
+%% Moves OTP's libraries ahead of RabbitMQ's 70 directories in the code path.
 search_otp_first() ->
     code:add_pathsa([filename:join(Library, "ebin") || Name <- [inets, ssl, stdlib, kernel],
                                                        Library <- [code:lib_dir(Name)],
@@ -119,7 +119,7 @@ runs_when_loaded(Module) ->
     lists:member(Module, [crypto, rabbit_feature_flags, rabbit_ff_registry]).
 
 -spec applications([atom()], applications()) -> applications().
-%% With all that they depend on.
+%% Finds the applications and all their dependencies.
 applications([], Found) ->
     Found;
 applications([Name | Rest], Found) when is_map_key(Name, Found) ->
@@ -145,8 +145,8 @@ libraries(Name) ->
         ++ [Library || Library <- [code:lib_dir(Name)], is_list(Library)].
 
 -spec ebin(Library :: file:filename()) -> file:filename().
-%% Ours has a directory for each release of Erlang that compiled it. This is the one that
-%% rabbit_hot_backup_loader takes, which is not on the code path yet.
+%% This plugin has one directory for each Erlang release that compiled it. Selects the same one as
+%% rabbit_hot_backup_loader, which is not on the code path yet.
 ebin(Library) ->
     Ebin = filename:join(Library, "ebin"),
     Release = list_to_integer(erlang:system_info(otp_release)),

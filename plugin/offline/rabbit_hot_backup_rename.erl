@@ -11,8 +11,8 @@
 -define(RAFT, "{quorum,quorum_wal,coordination}").
 
 -spec main() -> no_return().
-%% The arguments are the data directory, the old and the new name. The file `outcome` gets `renamed`,
-%% or why not.
+%% Entry point. The arguments are the data directory, the old name and the new name. Writes
+%% `renamed` or the reason for the failure to the file `outcome`.
 main() ->
     [Directory, Old, New] = init:get_plain_arguments(),
     Outcome = try directory(Directory, list_to_atom(Old), list_to_atom(New)) of
@@ -24,7 +24,7 @@ main() ->
     halt().
 
 -spec directory(file:filename(), Old :: node(), New :: node()) -> ok.
-%% Throws `{File, Reason}`, both texts.
+%% Renames the node in a data directory. Throws `{File, Reason}`, both strings.
 directory(Directory, Old, New) ->
     Each = fun(Pattern, Change) ->
                    [in_file(filename:join(Directory, File), Change)
@@ -93,7 +93,7 @@ table(File, Names) ->
     ok = dets:close(Table).
 
 -spec log(file:filename(), rabbit_hot_backup_rename_term:names()) -> ok.
-%% Of Mnesia. One that was open at the instant is repaired, as Mnesia would.
+%% Rewrites a Mnesia log. A log that was open during the backup is repaired, as Mnesia would.
 log(File, Names) ->
     old = element(2, disk_log:open([{name, old}, {file, File}, {repair, true}, {quiet, true}])),
     {ok, new} = disk_log:open([{name, new}, {file, File ++ "~"}]),

@@ -9,7 +9,7 @@
 -type names() :: rabbit_hot_backup_rename_term:names().
 
 -spec snapshot(file:filename(), names()) -> ok.
-%% Or a checkpoint.
+%% Rewrites a snapshot or a checkpoint.
 snapshot(File, Names) ->
     {ok, <<"RASN", 1, Checksum:32, Content/binary>>} = file:read_file(File),
     case {erlang:crc32(Content), Content} of
@@ -23,7 +23,7 @@ snapshot(File, Names) ->
     end.
 
 -spec segment(file:filename(), names()) -> ok.
-%% An index with room for so many entries, then the entries.
+%% Rewrites a segment: an index of fixed capacity, followed by the entries.
 segment(File, Names) ->
     {ok, <<"RASG", Version:16, Room:16, Rest/binary>> = Bytes} = file:read_file(File),
     Width = maps:get(Version, #{1 => 32, 2 => 64}),
@@ -42,7 +42,7 @@ segment(File, Names) ->
                                 [Data || {_, {Data, _}} <- Entries]]).
 
 -spec log(file:filename(), names()) -> ok.
-%% The write-ahead log.
+%% Rewrites a write-ahead log.
 log(File, Names) ->
     {ok, <<"RAWA", 1, Records/binary>>} = file:read_file(File),
     {ok, Device} = file:open(File, [write, raw, binary, delayed_write]),
@@ -69,7 +69,7 @@ write_records(Records, Device, Names) ->
 
 -spec entry(binary(), Sum, fun((binary()) -> Sum), names()) -> {binary(), Sum}
               when Sum :: non_neg_integer().
-%% The checksum is 0 where Ra is told to make none.
+%% The checksum is 0 if Ra's checksums are disabled.
 entry(Data, Sum, Checksum, Names) ->
     case Sum =:= 0 orelse Checksum(Data) =:= Sum of
         true ->

@@ -14,7 +14,7 @@
 -define(NEW_PID, 88).
 
 -spec names(Old :: node(), New :: node(), Tables :: [atom()]) -> names().
-%% Some tables of Mnesia are named after their node, such as that of delayed messages.
+%% Builds the renaming, including Mnesia tables named after the node, as for delayed messages.
 names(Old, New, Tables) ->
     Atoms = [{Atom, list_to_atom(Before ++ atom_to_list(New) ++ After)}
              || Atom <- [Old | Tables],
@@ -46,7 +46,7 @@ entry(Key, Value, Names) ->
     {term(Key, Names), term(Value, Names)}.
 
 -spec encoded(binary(), names()) -> binary().
-%% In the external term format.
+%% Like term/2, for a term in the external format.
 encoded(<<?VERSION, Tag, _/binary>> = Bytes, #names{old = Old} = Names) ->
     case Tag =/= ?COMPRESSED andalso binary:match(Bytes, atom_to_binary(Old)) of
         nomatch -> Bytes;
@@ -54,7 +54,7 @@ encoded(<<?VERSION, Tag, _/binary>> = Bytes, #names{old = Old} = Names) ->
     end.
 
 -spec path(string(), names()) -> string().
-%% Of something of Ra, which has a directory named after the node.
+%% Renames the node in a path of Ra, whose directory is named after the node.
 path(Path, #names{old = Old, new = New}) ->
     re:replace(Path, "^(.*/(?:quorum|quorum_wal|coordination)/)\\Q" ++ atom_to_list(Old) ++ "\\E(?=/|$)",
                "\\g{1}" ++ atom_to_list(New), [unicode, {return, list}]).

@@ -9,7 +9,7 @@
 %% Called by the patches.
 -export([entered/2, release_consumers/3, no_worker/1, header_value/1]).
 
-%% Of sidecar/transfer/source/queue_consumer.cpp, the only live consumer in a sandbox.
+%% The tag of sidecar/transfer/source/queue_consumer.cpp, the only live consumer in a sandbox.
 -define(READER_TAG, <<"rabbitmq-hot-backup">>).
 
 %% Positions in the records of rabbit_fifo, the same in machine versions 2 to 9.
@@ -101,7 +101,7 @@ dead_consumers(State) ->
         element(?CONSUMER_TAG, Config) =/= ?READER_TAG].
 
 -spec no_worker(Queue :: term()) -> ignore.
-%% In place of the process that forwards at-least-once dead letters.
+%% Replaces the start of the process that forwards at-least-once dead letters.
 no_worker(_) ->
     ignore.
 

@@ -5,7 +5,7 @@
 -export([prepare/1]).
 
 -spec prepare(file:filename()) -> ok.
-%% Before RabbitMQ is started in this VM, which has no name yet.
+%% Repairs the data directory. Runs before RabbitMQ starts, while this VM has no node name.
 prepare(Directory) ->
     ok = ensure_feature_flags(os:getenv("RABBITMQ_FEATURE_FLAGS_FILE"), Directory),
     Node = os:getenv("RABBITMQ_NODENAME"),
@@ -14,9 +14,9 @@ prepare(Directory) ->
                   ["quorum", "coordination"]).
 
 -spec ensure_feature_flags(file:filename(), file:filename()) -> ok.
-%% Without the file RabbitMQ takes its data for those of a release that had no feature flags, and
-%% what they brought is not read. It lies beside the data directory, so whoever copied that alone has
-%% none: then it gets what a new node enables. Which store has the metadata the directory shows.
+%% Without this file, RabbitMQ assumes that the data predates feature flags and ignores what they
+%% introduced. The file is stored beside the data directory, so a copy of that directory lacks it.
+%% It is recreated with a new node's flags, and the metadata store that the directory contains.
 ensure_feature_flags(File, Directory) ->
     case rabbit_hot_backup_text_term:read(File) of
         {ok, _} ->
@@ -34,9 +34,9 @@ ensure_feature_flags(File, Directory) ->
     end.
 
 -spec complete_raft(file:filename()) -> ok.
-%% Ra has the names of its servers in a table that it writes a while after a server has begun, and a
-%% queue without a name there begins anew, whatever its log holds. Each server's own directory says
-%% whose it is. What they have voted for is in another table, which is written at once.
+%% Rebuilds Ra's table of server names from the servers' own directories. Ra writes that table some
+%% time after a server starts, and a queue that is missing from it starts empty, whatever its log
+%% contains. Votes are in another table, which is written immediately.
 complete_raft(Directory) ->
     Read = [rabbit_hot_backup_text_term:read(filename:join(Directory, File))
             || File <- filelib:wildcard("*/config", Directory)],
@@ -52,7 +52,7 @@ complete_raft(Directory) ->
     end.
 
 -spec open_table(file:filename()) -> dets:tab_name().
-%% One that cannot be read is begun anew.
+%% An unreadable table is recreated empty.
 open_table(File) ->
     case dets:open_file(?MODULE, [{file, File}]) of
         {ok, Table} ->

@@ -18,7 +18,7 @@
                    members := [binary()], stream := binary()}.
 
 -spec prepare(file:filename()) -> ok.
-%% Before RabbitMQ is started.
+%% Prepares the data directory for the salvage. Runs before RabbitMQ starts.
 prepare(Directory) ->
     %% Messages are named after this number, which must not come twice.
     ok = file:write_file(filename:join(Directory, "rabbit_serial"),
@@ -70,7 +70,7 @@ is_khepri_stuck() ->
                                         Role =:= leader orelse Role =:= recover]).
 
 -spec forget_server(file:filename(), Name :: atom()) -> ok.
-%% Ra passes over what its log has of a server without a name.
+%% Ra skips the log entries of a server whose name is not registered.
 forget_server(Raft, Name) ->
     {ok, Names} = dets:open_file(?MODULE, [{file, filename:join(Raft, "names.dets")}]),
     _ = [file:del_dir_r(filename:join(Raft, UId)) || {_, UId} <- dets:lookup(Names, Name)],
@@ -83,8 +83,8 @@ first_epochs(Directory) ->
                   filelib:wildcard("stream/*/*.index", Directory)).
 
 -spec first_epoch(file:filename()) -> ok.
-%% A coordinator that begins anew counts the leaders of a stream from one on, and none may lead whose
-%% log has a later one. The number is in each record of an index, and in the chunk that it is of.
+%% Resets a stream's epochs. A new coordinator counts them from 1, and a replica whose log has a
+%% later epoch cannot lead. The epoch is stored in each index record and in its chunk.
 first_epoch(Index) ->
     {ok, Records} = file:read_file(Index),
     Segment = filename:rootname(Index) ++ ".segment",
@@ -107,7 +107,7 @@ overwrite(File, Bytes) ->
     file:close(Device).
 
 -spec recover_metadata() -> ok.
-%% Once the new store runs, and before the first virtual host is recovered.
+%% Fills the new metadata store. Runs once it has started, before the first vhost is recovered.
 recover_metadata() ->
     Directory = os:getenv("RABBITMQ_MNESIA_DIR"),
     Old = filename:join(Directory, ?OLD),
@@ -124,12 +124,12 @@ recover_metadata() ->
     report(Undeclared).
 
 -spec look_at_queues() -> ok.
-%% The same where nothing is to be salvaged.
+%% Replaces recover_metadata/0 when nothing is salvaged: only reports the queues.
 look_at_queues() ->
     report(undeclared_queues()).
 
 -spec undeclared_queues() -> [found()].
-%% RabbitMQ removes the files of such a classic queue.
+%% The queues that have files but no metadata. RabbitMQ removes the files of such a classic queue.
 undeclared_queues() ->
     {ok, Found} = file:read_file(beside_data("found_queues")),
     Queues = rabbit_hot_backup_queue_compat:durable(),
@@ -242,7 +242,7 @@ queue_record(Resource, #{type := stream, vhost := VHost, stream := Stream}) ->
                                      event_formatter => Formatter}).
 
 -spec lead_streams() -> ok.
-%% From this node's replicas alone, as soon as streams can be led.
+%% Starts the streams from this node's replicas alone, once the node has booted.
 lead_streams() ->
     case rabbit_hot_backup_compat:is_booted() of
         true ->
@@ -278,7 +278,7 @@ store_queue(Queue) ->
     end.
 
 -spec add_vhosts([binary()]) -> ok.
-%% With the exchanges that each has from the beginning.
+%% Adds the vhosts with their default exchanges.
 add_vhosts(Names) ->
     Metadata = #{description => <<>>, tags => []},
     _ = [case rabbit_hot_backup_compat:metadata_store() of

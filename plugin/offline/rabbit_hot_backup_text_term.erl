@@ -4,7 +4,7 @@
 -export([read/1]).
 
 -spec read(file:filename()) -> {ok, term()} | error.
-%% The first one of a file.
+%% Reads the first term of a file.
 read(File) ->
     case file:read_file(File) of
         {ok, Text} -> first_of(erl_scan:string(binary_to_list(Text)));
