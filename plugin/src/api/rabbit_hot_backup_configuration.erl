@@ -1,5 +1,4 @@
-%% What people are told of the settings, and how they change them while the node runs. The answers
-%% are those of the HTTP API: docs/openapi.json.
+%% Settings API: reports and changes settings at runtime. Results follow docs/openapi.json.
 -module(rabbit_hot_backup_configuration).
 
 -export([look/0, sources/0, problems/0, check/2, change/2]).
@@ -34,7 +33,7 @@ period(_, _) ->
 
 -spec written(rabbit_hot_backup_setting:setting(), rabbit_hot_backup_settings:source(), term()) ->
           term().
-%% Somebody has said that there is none, whatever the configuration has.
+%% The parameter explicitly turns the setting off, overriding the configuration.
 written(_, parameter, none) -> <<"none">>;
 written(Setting, _, Value) -> rabbit_hot_backup_setting:write(Setting, Value).
 
@@ -69,7 +68,7 @@ sources() ->
                                                rabbit_hot_backup_parameter:read())]).
 
 -spec problems() -> [json()].
-%% Values that are not taken.
+%% Describes the setting values that are rejected.
 problems() ->
     sentences(rabbit_hot_backup_settings:problems()).
 
@@ -78,7 +77,7 @@ sentences(Problems) ->
     [#{name => Name, reason => <<Reason/binary, ".">>} || {Name, Reason} <- Problems].
 
 -spec check(rabbit_hot_backup_parameter:changes(), TestsStorage :: boolean()) -> json().
-%% What would come of changes. A schedule that makes no sense has no runs.
+%% Validates and previews changes without applying them. An invalid schedule has no runs.
 check(Changes, TestsStorage) ->
     {Changed, Problems} = rabbit_hot_backup_parameter:changed(
                             Changes, rabbit_hot_backup_parameter:read()),
@@ -102,8 +101,7 @@ check(Changes, TestsStorage) ->
 
 -spec change(rabbit_hot_backup_parameter:changes(), User :: binary()) ->
           {ok, json()} | {error, rabbit_hot_backup_protocol:error()}.
-%% All of them, or none. They hold on every node from now on. Who changes something at the same
-%% moment on this node does not undo it.
+%% Applies all changes or none, cluster-wide. Concurrent calls on this node are serialized.
 change(Changes, User) ->
     global:trans({?MODULE, self()}, fun() -> write(Changes, User) end, [node()]).
 

@@ -10,7 +10,7 @@
 -define(DAY, 24 * 3600 * 1000).
 
 -spec run(promote | resume, options(), rabbit_hot_backup_jobs:actor()) -> result().
-%% A promotion that is incomplete has `problems` in its summary. It continues if the caller ends.
+%% Runs the action, even if the caller exits. An incomplete promotion's summary has `problems`.
 run(Action, Options, Actor) ->
     {_, Monitor} = spawn_monitor(erlang, apply, [fun work/3, [Action, Options, Actor]]),
     receive

@@ -4,7 +4,7 @@
 
 -export([run/2]).
 
-%% For the other nodes.
+%% Called by other nodes.
 -export([run_here/1]).
 
 -type request() :: #{caller := pid(), repository := binary(), path := binary(),
@@ -14,7 +14,8 @@
                 | down | no_plugin.
 
 -spec run(Node :: binary(), request()) -> answer().
-%% The command is ended when the caller disconnects. A name from a backup never becomes an atom.
+%% Runs a command on a node, and ends it if the caller disconnects. `Name` comes from a backup, so it
+%% never becomes an atom.
 run(Name, #{caller := Caller} = Request) ->
     case [Node || Node <- [node() | nodes()], atom_to_binary(Node) =:= Name] of
         [Node] ->

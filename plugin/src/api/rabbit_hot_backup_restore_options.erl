@@ -63,7 +63,7 @@ filter() ->
      {match_by, text, "--match-by"}].
 
 -spec types() -> #{atom() => atom()}.
-%% For rabbit_hot_backup_mgmt_body:fields/2.
+%% The option types, for rabbit_hot_backup_mgmt_body:fields/2.
 types() ->
     types(scope() ++ filter()).
 
@@ -104,7 +104,7 @@ arguments(Selection) ->
     arguments([{was_latest, boolean, "--was-latest"} | scope()] ++ filter(), Selection).
 
 -spec describe(selection()) -> binary().
-%% For the audit log. It omits the values of the filter, which may be contents of messages.
+%% Formats a selection for the audit log, without filter values, which may be message contents.
 describe(Selection) ->
     Filter = [Option || {_, _, Option} = Row <- filter(), arguments([Row], Selection) =/= []],
     iolist_to_binary(lists:join(" ", Filter ++ arguments(scope(), Selection))).

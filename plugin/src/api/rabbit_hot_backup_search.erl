@@ -12,7 +12,7 @@
 -define(OVERHEAD, 20000).
 
 -spec run(question()) -> {ok, rabbit_hot_backup_program:object()} | {error, rabbit_hot_backup_protocol:error()}.
-%% The program's summary, with the `hits`.
+%% Runs the search and returns the program's summary, with the `hits`.
 run(#{limit := Limit, seconds := Seconds} = Question) ->
     Arguments = ["search", "--repository", rabbit_hot_backup_settings:repository(),
                  "--hits", integer_to_list(Limit), "--seconds", integer_to_list(Seconds)

@@ -10,7 +10,7 @@
 
 -spec check(Changed :: [binary()], Valid :: [{rabbit_hot_backup_setting:setting(), term()}], Writes :: boolean()) ->
           {Tested :: [binary()], [rabbit_hot_backup_parameter:problem()]}.
-%% A location that is not being changed is left alone, so that its outage blocks no other change.
+%% Tests only the changed locations, so that an outage of another one does not block the change.
 check(Changed, Valid, Writes) ->
     Places = [{Name, rabbit_hot_backup_compat:path(Value)}
               || {#{name := Name, key := Key}, Value} <- Valid,

@@ -1,8 +1,8 @@
-%% Copies backups to the directory that the setting `copy_to` names, and applies the retention there.
+%% Copies backups to the directory that the setting `copy_to` names, and applies retention there.
 %%
-%% Whoever has made a backup asks for it and does not wait: a network that hangs is not to keep the
-%% next backup from being made. One copy runs at a time. What is asked for meanwhile is done after
-%% it, once: a copy takes along every backup that was not copied yet.
+%% Requests are asynchronous, so that a hung network cannot block the next backup. One copy runs at
+%% a time. Requests that arrive meanwhile are coalesced into one further run, because a run copies
+%% every backup that has not been copied yet.
 -module(rabbit_hot_backup_copies).
 
 -behaviour(gen_server).
@@ -11,7 +11,7 @@
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 -type stuck() :: rabbit_hot_backup_os_process:os_process() | none.
-%% A look at the directory that has not come back.
+%% A probe of the directory that has not returned.
 
 -record(state, {copying = none :: pid() | resting | none,
                 began = 0 :: integer(),  % in milliseconds of the monotonic clock
@@ -20,7 +20,7 @@
 
 %% How long the directory may take to answer, in milliseconds.
 -define(GLANCE, 10000).
-%% How long another writer there is waited for, and how long a retention may take then.
+%% Timeouts: for another writer's lock on the destination, and for retention there.
 -define(PATIENCE, 3600000).
 -define(REMOVE, 600000).
 %% How long the verification of a copy may take.
@@ -34,12 +34,12 @@ start_link() ->
     end.
 
 -spec copy(Backup :: binary()) -> ok.
-%% There is a new backup.
+%% Requests the copy of a new backup, asynchronously.
 copy(Backup) ->
     gen_server:cast(?MODULE, {copy, Backup}).
 
 -spec leave_to(node()) -> ok.
-%% That node shares this node's repository and copies the new backup, so it reports the copy's age.
+%% Leaves the copy of the new backup, and reporting its age, to a node that shares this repository.
 leave_to(Node) ->
     gen_server:cast(?MODULE, {leave_to, Node}).
 
@@ -121,7 +121,7 @@ failed(Error, Job) ->
     rabbit_hot_backup_monitor:failed(copy, Error, Job).
 
 -spec glance(Directory :: binary(), stuck()) -> stuck().
-%% A process that waits for a dead server cannot even be killed: one of them is enough.
+%% Probes the destination, one process at a time: one that hangs on a dead server cannot be killed.
 glance(Directory, none) ->
     case rabbit_hot_backup_catalogue:assess(Directory, ?GLANCE) of
         {late, Process} ->

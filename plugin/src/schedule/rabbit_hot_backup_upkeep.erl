@@ -9,7 +9,7 @@
 -define(LONGEST_REST, 60000).
 
 -spec rest(Worked :: non_neg_integer()) -> Milliseconds :: non_neg_integer().
-%% How long it is left out after a turn that took so many milliseconds.
+%% How long to skip upkeep after a run that took `Worked` milliseconds.
 rest(Worked) ->
     case rabbit_hot_backup_settings:is_frequent() of
         true -> min(?LONGEST_REST, Worked * ?REST_PER_WORK);

@@ -18,7 +18,7 @@
 -define(ANSWER, 2000).
 
 -spec start() -> ok.
-%% The table is the caller's, so it ends with the application: the node may be reset, and join
+%% The caller owns the table, so it ends with the application: the node may be reset, and join
 %% another cluster, before the next start. A VM without RabbitMQ has none.
 start() ->
     _ = rabbit_hot_backup_parameter_compat:has_events()
@@ -26,13 +26,13 @@ start() ->
     ok.
 
 -spec applies() -> boolean().
-%% False in a sandbox, and in a VM without RabbitMQ.
+%% Whether the runtime parameter applies. False in a sandbox, and in a VM without RabbitMQ.
 applies() ->
     application:get_env(rabbitmq_hot_backup, parameter, true)
         andalso rabbit_hot_backup_parameter_compat:has_events().
 
 -spec current() -> approval() | none.
-%% Other nodes call this.
+%% Returns this node's approval. Also called by other nodes.
 current() ->
     lookup(approval).
 
@@ -55,7 +55,7 @@ lookup(Key) ->
     end.
 
 -spec next(rabbit_hot_backup_parameter:parameter()) -> approval().
-%% Newer than the current one, also after the clock was set back.
+%% Creates an approval with a higher version than the current one, even if the clock was set back.
 next(Parameter) ->
     {Version, _} = current(),
     {max(Version + 1, os:system_time(microsecond)), Parameter}.
@@ -71,7 +71,7 @@ of_peers() ->
     [Approval || {Version, _} = Approval <- Answers, is_integer(Version)].
 
 -spec load() -> [approval()].
-%% The one in the file, if it can be read and belongs to this metadata store.
+%% Loads the approval from the file, if it is readable and belongs to this metadata store.
 load() ->
     try
         {ok, Bytes} = file:read_file(file()),
@@ -82,7 +82,7 @@ load() ->
     end.
 
 -spec set(approval()) -> ok.
-%% It applies even if the file cannot be written.
+%% Sets and saves the approval. It applies even if the file cannot be written.
 set(Approval) ->
     true = ets:insert(?MODULE, {approval, Approval}),
     case load() =:= [Approval] orelse save(Approval) of

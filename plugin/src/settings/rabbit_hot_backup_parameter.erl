@@ -14,7 +14,7 @@
 -type parameter() :: #{Name :: binary() => Written :: term()} | nonsense.
 
 -type changes() :: #{Name :: binary() => Written :: term()}.
-%% `null`: as configured.
+%% `null` resets a setting to its configured value.
 
 -type problem() :: {Name :: binary() | null, Reason :: binary()}.
 %% The reason has no full stop.
@@ -56,7 +56,7 @@ is_member({Name, _}) -> is_binary(Name);
 is_member(_) -> false.
 
 -spec write(parameter(), User :: binary()) -> ok | error.
-%% An error: the cluster's metadata cannot be written.
+%% Stores the parameter. Returns an error if the cluster's metadata cannot be written.
 write(nonsense, User) ->
     write(#{}, User);
 write(Parameter, User) ->
@@ -79,7 +79,7 @@ unconfirmed() ->
 %% ------------------------------------------------------------------
 
 -spec value(rabbit_hot_backup_setting:setting(), parameter()) -> {ok, term()} | none.
-%% What it says, if it makes sense.
+%% The parameter's value for a setting, if it is present and valid.
 value(#{name := Name} = Setting, Parameter) when is_map_key(Name, Parameter) ->
     case entry(Setting, maps:get(Name, Parameter)) of
         {ok, Value} -> {ok, Value};
@@ -102,7 +102,7 @@ setting_name(<<"hot_backup.", Name/binary>>) -> Name;
 setting_name(Name) -> Name.
 
 -spec changed(changes(), parameter()) -> {parameter(), [problem()]}.
-%% The parameter with those changes that make sense, and why the others do not.
+%% Returns the parameter with the valid changes applied, and the errors of the invalid ones.
 changed(Changes, nonsense) ->
     changed(Changes, #{});
 changed(Changes, Parameter) ->
@@ -145,7 +145,7 @@ change(Name, Written) ->
     end.
 
 -spec problems(parameter()) -> [problem()].
-%% What in it is not taken.
+%% The errors of the parameter's rejected entries.
 problems(nonsense) ->
     [{null, <<"the global parameter hot_backup must be a JSON object of settings and their values">>}];
 problems(Parameter) ->
@@ -153,7 +153,7 @@ problems(Parameter) ->
     Problems.
 
 -spec difference(Old :: parameter(), New :: parameter()) -> changes().
-%% The changes that lead from one to the other.
+%% The changes that turn the old parameter into the new one.
 difference(nonsense, New) ->
     difference(#{}, New);
 difference(Old, nonsense) ->
@@ -164,7 +164,7 @@ difference(Old, New) ->
                                 maps:find(Name, Old) =/= {ok, Written}]).
 
 -spec describe(changes()) -> binary().
-%% For the log: `max_pause = 100ms, schedule cleared`.
+%% Formats changes for the log: `max_pause = 100ms, schedule cleared`.
 describe(Changes) ->
     Parts = [case Written of
                  null -> [Name, " cleared"];

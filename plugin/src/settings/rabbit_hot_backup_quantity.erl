@@ -12,8 +12,8 @@
 -define(DAY, 86400000).
 
 -spec duration(string(), DefaultUnit :: non_neg_integer()) -> {ok, non_neg_integer()} | error.
-%% In milliseconds, rounded up. A number without a unit counts the default unit; where that is 0,
-%% only the number 0 may lack one.
+%% Parses a duration into milliseconds, rounded up. A number without a unit is in `DefaultUnit`; if
+%% that is 0, only the number 0 may omit its unit.
 duration(Text, DefaultUnit) ->
     case parts(Text) of
         [{Number, ""}] when DefaultUnit > 0; Number =:= "0" ->
@@ -35,8 +35,8 @@ is_ambiguous(Text) ->
     Has("M(?![A-Za-z])") orelse (Has("m(?![A-Za-z])") andalso Has("[0-9] *[yY]")).
 
 -spec size(string()) -> {ok, non_neg_integer()} | error.
-%% In bytes, rounded down. KB, MB and GB are powers of 1024 here, unlike on the command line, because
-%% existing settings rely on it. All other units are the same in both.
+%% Parses a size into bytes, rounded down. KB, MB and GB are powers of 1024 here, unlike on the
+%% command line, because existing settings rely on it. All other units are the same in both.
 size(Text) ->
     case [fraction(Number, Factor) || [{Number, Unit}] <- [parts(Text)], Factor <- size_unit(Unit)] of
         [{Numerator, Denominator}] -> bounded(Numerator div Denominator);
@@ -112,7 +112,7 @@ size_text(Bytes) ->
                                         {ok, Factor} <- [size("1" ++ Unit)]]).
 
 -spec with_unit(non_neg_integer(), [{Unit :: string(), Factor :: pos_integer()}]) -> binary().
-%% The first in which it is a whole number.
+%% Formats a number in the first unit that divides it.
 with_unit(0, _) ->
     <<"0">>;
 with_unit(Number, Units) ->
@@ -120,7 +120,7 @@ with_unit(Number, Units) ->
     iolist_to_binary([integer_to_list(Number div Factor), Unit]).
 
 -spec spell_out(Milliseconds :: pos_integer()) -> binary().
-%% As the CLI does: "6 minutes", "6 months (180 days)".
+%% Spells out a duration as the CLI does: "6 minutes", "6 months (180 days)".
 spell_out(Milliseconds) ->
     In = fun(Word, Factor) ->
                  Count = Milliseconds div Factor,

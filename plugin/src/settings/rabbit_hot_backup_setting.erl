@@ -11,7 +11,7 @@
 -export_type([setting/0, key/0, type/0]).
 
 -type key() :: atom() | {retention | copy_retention, Rule :: atom()}.
-%% Where its value is in the application's environment.
+%% The key of a setting in the application environment.
 
 -type setting() :: #{name := binary(), key := key(), type := type(), default := term(),
                      settable := boolean(), variable := {repository | copy, string()} | none,
@@ -25,7 +25,7 @@
 -type storage_type() :: path | address | region | days | word | sse | storage_class.
 %% The program receives these as text, and reads "none" as not set.
 
-%% A path has no more characters, and nothing else nearly as many.
+%% The maximum length of a value, in characters: that of a path. Other values are much shorter.
 -define(LONGEST, 4096).
 
 -define(HIDDEN, <<"(hidden)">>).
@@ -45,8 +45,8 @@ find(Wanted) ->
 %% Written values
 
 -spec read(setting(), Written :: term()) -> {ok, term()} | {error, Reason :: binary()}.
-%% What the environment would have for a setting of the parameter. Numbers and `true` may be written
-%% as such, too. The reason names the setting and what it may be, without a full stop.
+%% Parses a value of the runtime parameter into its application environment form. Also accepts
+%% numbers and booleans. An error names the setting and its valid values, without a full stop.
 read(#{name := Name, type := Type} = Setting, Written) ->
     case text(Written) of
         {ok, Text} ->
@@ -79,12 +79,12 @@ from_configuration(#{type := Type} = Setting, Term) ->
     end.
 
 -spec refusal(io:format(), [term()]) -> binary().
-%% What was written may be as long as a request.
+%% Truncates the error, because the rejected value may be as long as a request.
 refusal(Format, Arguments) ->
     unicode:characters_to_binary(io_lib:format(Format, Arguments, [{chars_limit, 1000}])).
 
 -spec text(term()) -> {ok, string()} | error.
-%% Without the blanks and the quotes around it.
+%% Converts a value to a string, without surrounding whitespace and quotes.
 text(Number) when is_integer(Number) -> {ok, integer_to_list(Number)};
 text(Switch) when is_boolean(Switch) -> {ok, atom_to_list(Switch)};
 text(Bytes) when is_binary(Bytes), byte_size(Bytes) =< 4 * ?LONGEST ->
@@ -244,7 +244,7 @@ without_query(#{type := Type}, Value) ->
     end.
 
 -spec shown(Name :: binary(), Written :: binary()) -> binary().
-%% What may be repeated of a value that a user has typed, even under a misspelled name.
+%% The displayable form of a value that a user typed. Hides secrets, even under a misspelled name.
 shown(Name, Written) ->
     case binary:match(Name, <<"notify">>) of
         nomatch -> Written;
@@ -287,7 +287,7 @@ must(#{type := {one_of, Values}}) -> lists:join(" or ", [atom_to_list(Value) || 
 %% Values of the environment
 
 -spec write(setting(), term()) -> binary() | integer() | boolean() | null.
-%% As one would write it in rabbitmq.conf. Null: nothing is written there.
+%% Formats a value as in rabbitmq.conf; `null` if it is unset.
 write(#{type := {one_of, _}}, Value) when is_boolean(Value) -> Value;
 write(#{type := {one_of, _}}, Value) -> atom_to_binary(Value);
 write(_, none) -> null;

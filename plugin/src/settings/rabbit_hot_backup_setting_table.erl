@@ -19,7 +19,7 @@
 -define(BOOLEAN, {one_of, [true, false]}).
 
 -spec rows() -> [{Section :: atom(), [row()]}].
-%% In the order of the HTTP API. The reference groups the rows by section.
+%% All settings, in the order of the HTTP API. The reference groups the rows by section.
 rows() ->
     [{general,
       [{"repository", place, "/var/backups/rabbitmq", runtime,

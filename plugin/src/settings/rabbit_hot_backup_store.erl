@@ -13,12 +13,12 @@
 -define(COPY_PREFIX, "HOT_BACKUP_COPY_").
 
 -spec variables() -> [variable()].
-%% Of the repository, as it is set. What is not is as the node's own environment has it.
+%% The variables configured for the repository. Others are inherited from the node's environment.
 variables() ->
     configured(repository).
 
 -spec copy_variables() -> [variable()].
-%% The same of the copy destination, with its location. None unless it has settings of its own.
+%% The copy destination's variables and location. Empty unless it has settings of its own.
 copy_variables() ->
     copy_variables(rabbit_hot_backup_settings:repository(), rabbit_hot_backup_settings:copy_to()).
 
@@ -55,7 +55,7 @@ written(Setting) ->
     end.
 
 -spec told() -> [{Name :: binary(), Value :: binary()}].
-%% The same for a program that a person starts: it has another environment, and another home.
+%% The variables for a CLI that a user starts, whose environment and home differ from the node's.
 told() ->
     Names = [Name || {Name, _} <- rabbit_hot_backup_setting_table:other_store_variables()]
         ++ [Name || #{variable := {repository, Name}} <- rabbit_hot_backup_setting_table:all()],

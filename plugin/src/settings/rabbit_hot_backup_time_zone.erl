@@ -124,7 +124,7 @@ day(Text) ->
     fun(Year) -> calendar:date_to_gregorian_days(Year, 1, 1) + Day end.
 
 -spec seconds(string()) -> integer().
-%% Of [-]hh[:mm[:ss]].
+%% Parses [-]hh[:mm[:ss]] into seconds.
 seconds("-" ++ Text) ->
     -seconds(Text);
 seconds(Text) ->
