@@ -1,10 +1,9 @@
-%% Declares what a backup has and this broker lacks, each definition as it was: docs/internals/protocol.md,
-%% `declare`.
+%% Declares the definitions that a backup has and this broker lacks, exactly as they were:
+%% docs/internals/protocol.md, `declare`.
 %%
-%% RabbitMQ's own import reads JSON. That has no types for arguments, gives queues the type that is
-%% the default here, and leaves out queues and bindings while nodes are missing. So each definition
-%% goes to the function that a client's declaration ends in, and is read back. One that is refused
-%% concerns no other.
+%% RabbitMQ's own JSON import loses argument types, applies this broker's default queue type, and
+%% skips queues and bindings while nodes are missing. So each definition is passed to the function
+%% that handles a client's declaration, and is read back. A rejection does not affect the others.
 %%
 %% The functions called here exist from 3.8 to 4.3 unless a comment says otherwise.
 -module(rabbit_hot_backup_declaration).
@@ -15,7 +14,7 @@
 -export_type([definition/0, outcome/0]).
 
 -type table() :: [{Name :: binary(), Type :: atom(), Value :: term()}].
-%% Arguments as AMQP has them.
+%% Arguments as an AMQP field table.
 
 -type definition() ::
         {vhost | vhost_metadata, VHost :: binary(), Metadata :: map()}
@@ -34,17 +33,17 @@
          Destination :: binary(), Key :: binary(), table()}
       | {delayed, VHost :: binary(), Exchange :: binary(), QueueVHost :: binary(),
          Queue :: binary()}.
-%% Exchanges and queues are durable. A policy is a parameter, and so are the limits of a vhost.
-%% `vhost_metadata`: of a vhost that exists; it keeps its default queue type unless it gets one.
-%% `delayed`: the queue, which is there, gets a copy of what this node keeps for the exchange.
+%% Exchanges and queues are durable. Policies and vhost limits are parameters. `vhost_metadata`
+%% updates an existing vhost, which keeps its default queue type unless one is given. `delayed`
+%% copies this node's delayed messages for the exchange into an existing queue.
 
 -type outcome() :: declared | {refused, Reason :: binary()}.
 
-%% Who has declared it, in RabbitMQ's events and in the records.
+%% The acting user in RabbitMQ's events and records.
 -define(ACTOR, <<"rmq-hot-backup">>).
 
 -spec declare([definition()]) -> [outcome()].
-%% In their order: what others need comes first.
+%% Declares the definitions in the given order, so dependencies must come first.
 declare(Definitions) ->
     [uninterrupted(fun() -> declare_one(Definition) end) || Definition <- Definitions].
 
@@ -64,8 +63,8 @@ uninterrupted(Change) ->
     end.
 
 -spec withdraw(VHost :: binary(), Queue :: binary()) -> boolean().
-%% Deletes a queue that was declared for nothing: one of ours without messages and consumers. Only a
-%% classic queue can be deleted on that condition, others stay.
+%% Deletes an unneeded queue if the plugin declared it and it has no messages or consumers. Only
+%% classic queues support conditional deletion; other types are kept.
 withdraw(VHost, Name) ->
     case rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)) of
         {ok, Queue} ->
@@ -116,7 +115,7 @@ refusal(Reason, Definition) ->
     {refused, unicode:characters_to_binary(reason(Reason, Definition))}.
 
 -spec added(term()) -> true.
-%% What the functions return when they have done it. Everything else is a reason.
+%% Whether RabbitMQ's return value means success. Any other value is an error reason.
 added(ok) -> true;
 added({ok, _}) -> true;
 added({new, _}) -> true;
@@ -165,8 +164,8 @@ add({binding, _, _, _, _, _, _} = Definition) ->
     rabbit_binding:add(binding(Definition), ?ACTOR).
 
 -spec typed(Type :: binary(), table()) -> table().
-%% A classic queue need not say what it is, and whoever declares it again need not say the same. Only
-%% where the default can be another type, from 3.12 on, it has to.
+%% Adds x-queue-type if needed. It is optional for a classic queue, and a redeclaration need not
+%% match, so such a queue gets it only where the default can be another type (from 3.12).
 typed(Type, Arguments) ->
     Says = lists:keymember(<<"x-queue-type">>, 1, Arguments),
     case Says orelse (Type =:= <<"classic">> andalso is_classic_default()) of
@@ -214,7 +213,7 @@ is_there(_) ->
     true.
 
 -spec reason(term(), Definition :: tuple()) -> iodata().
-%% In words. What RabbitMQ has none for is in the log of the node.
+%% Formats an error. If RabbitMQ has no text for it, the details are in the node's log.
 reason({error, Reason}, Definition) ->
     reason(Reason, Definition);
 reason({amqp_error, _, Text, _}, _) ->
@@ -241,14 +240,14 @@ reason(Reason, Definition) ->
     "RabbitMQ rejected it; see the node's log".
 
 -spec named(Definition :: tuple()) -> iodata().
-%% Without its values: a parameter may hold a password.
+%% Names a definition without its values, because a parameter may hold a password.
 named(Definition) ->
     [lists:join(" ", [atom_to_binary(element(1, Definition))
                       | [Part || Part <- tl(tuple_to_list(Definition)), is_binary(Part)]])].
 
 -spec refused_arguments() -> [binary()].
-%% Arguments that this node declares no queue with, and earlier releases do. From 4.3 on there are no
-%% classic queues of version 1.
+%% Queue arguments that this node rejects but earlier releases accept. From 4.3 there are no classic
+%% queues of version 1.
 refused_arguments() ->
     [<<"x-queue-master-locator">> || rabbit_hot_backup_compat:is_locator_refused()]
         ++ [<<"x-queue-version">> || not takes(<<"x-queue-version">>, {long, 1})].
@@ -263,12 +262,12 @@ takes(Argument, Value) ->
     end.
 
 -spec exchange_types() -> [binary()].
-%% Those of RabbitMQ and of its plugins that are enabled.
+%% The exchange types of RabbitMQ and its enabled plugins.
 exchange_types() ->
     [atom_to_binary(Type) || {Type, _} <- rabbit_registry:lookup_all(exchange)].
 
 -spec quorum_arguments() -> [binary()].
-%% Arguments that a quorum queue may have. From 3.9 on RabbitMQ says them.
+%% The arguments that a quorum queue accepts. RabbitMQ reports them from 3.9.
 quorum_arguments() ->
     case rabbit_hot_backup_compat:has(rabbit_quorum_queue, capabilities, 0) of
         true ->

@@ -1,9 +1,8 @@
-%% What waits in an exchange of the plugin rabbitmq_delayed_message_exchange, read without that
-%% plugin: in a broker that was booted from a backup it does not run, or it would publish what is
-%% due.
+%% Reads the delayed messages of rabbitmq_delayed_message_exchange without that plugin. It does not
+%% run in a broker booted from a backup, because it would publish the messages that are due.
 %%
-%% Up to RabbitMQ 4.2 it keeps the messages in a table of Mnesia on the node that took them, also
-%% where the metadata is in Khepri: bags of
+%% Up to RabbitMQ 4.2 it stores them in a Mnesia table on the node that received them, even if the
+%% metadata is in Khepri. The table is a bag of
 %%
 %%     {delay_entry, {delay_key, Due, Exchange}, Message, Reference}
 %%
@@ -12,9 +11,9 @@
 
 -export([copy/2]).
 
-%% How many messages the queue may have to confirm.
+%% The maximum number of unconfirmed messages.
 -define(WINDOW, 1000).
-%% How long it may confirm nothing, and Mnesia load its tables, in milliseconds.
+%% The timeout for the next confirm, and for Mnesia to load its tables, in milliseconds.
 -define(PATIENCE, 60000).
 
 -record(copying, {target :: rabbit_hot_backup_delivery_compat:target(),
@@ -23,8 +22,8 @@
 
 -spec copy(Exchange :: rabbit_hot_backup_compat:queue(), rabbit_hot_backup_compat:queue()) ->
           ok | {error, {error_string, string()}}.
-%% Copies the messages that this node keeps for the exchange into the queue, by the time when they
-%% are due: in the same order each time. The process that calls it must have no other messages.
+%% Copies this node's delayed messages for the exchange into the queue, in a deterministic order by
+%% due time. The calling process must have no other messages in its mailbox.
 copy(Exchange, {VHost, Queue}) ->
     {ok, Target} = rabbit_hot_backup_delivery_compat:open(VHost, Queue),
     Tables = tables(),
@@ -39,7 +38,7 @@ copy(Exchange, {VHost, Queue}) ->
     end.
 
 -spec tables() -> [atom()].
-%% Those with a replica on this node.
+%% The delayed message tables that have a replica on this node.
 tables() ->
     %% With the metadata in Khepri it is the exchange that starts Mnesia.
     _ = [mnesia:start() || mnesia:system_info(is_running) =:= no, mnesia:system_info(use_dir)],
@@ -69,7 +68,7 @@ copy_entry({delay_entry, {delay_key, Due, Record}, Stored, _}, Copying) ->
           Ready#copying{next = Next + 1}).
 
 -spec confirmed(Most :: non_neg_integer(), #copying{}) -> #copying{}.
-%% Waits until at most so many messages are unconfirmed.
+%% Waits until at most `Most` messages are unconfirmed.
 confirmed(Most, #copying{next = Next, confirmed = Confirmed} = Copying)
   when Next - Confirmed =< Most ->
     Copying;

@@ -13,7 +13,7 @@
 
 -spec arrange(VHost :: binary(), Exchange :: binary(), Order :: [term()]) ->
           #{ring := [map()], reordered := boolean()}.
-%% The ring takes the order only if it has exactly these members, with these weights.
+%% Reorders the ring, but only if it has exactly these members with these weights.
 arrange(VHost, Name, Order) ->
     Exchange = rabbit_misc:r(VHost, exchange, Name),
     Before = members(read(Exchange)),

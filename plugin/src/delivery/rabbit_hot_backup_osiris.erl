@@ -43,7 +43,7 @@ info(VHost, Name) ->
 
 -spec info(VHost :: binary(), Name :: binary(), FromEnd :: [non_neg_integer()]) ->
           {ok, map()} | {error, rabbit_hot_backup_protocol:error()}.
-%% Also the notes, and the offsets of the messages that have so many messages after them.
+%% Returns the offset range, the notes, and the offset at each distance in `FromEnd`, in messages.
 info(VHost, Name, FromEnd) ->
     with_writer(VHost, Name,
                 fun(#writer{pid = Pid} = Writer) ->
@@ -138,7 +138,7 @@ writer(Queue) ->
 
 -spec write(chunk(), Bytes :: binary(), Correlation :: term(), writer()) ->
           {ok, writer(), marks()} | {error, malformed_chunk | no_leader}.
-%% The writer confirms with the event `osiris_written`. It would crash on a malformed entry.
+%% Writes a chunk, confirmed by the event `osiris_written`. A malformed entry would crash the writer.
 write({chunk, Records, FiltersSize, Trailer, Gaps, Marks}, Bytes, Correlation, Writer0) ->
     try
         <<Filters:FiltersSize/binary, Encoded/binary>> = Bytes,

@@ -11,7 +11,7 @@
 
 -spec acquire(rabbit_hot_backup_compat:queue(), Session :: pid()) ->
           ok | {error, rabbit_hot_backup_protocol:error()}.
-%% The lock lasts as long as the session. On return no earlier delivery has messages in flight.
+%% Locks the queue until the session ends. On return, no earlier delivery has messages in flight.
 acquire({VHost, Name} = Queue, Session) ->
     case lock(Queue, Session) andalso is_settled(Queue) of
         true -> ok;

@@ -20,7 +20,7 @@
                        rabbit_fifo]).
 
 -spec accepted() -> [form()].
-%% The feature flags say what every node of the cluster can read.
+%% The stored forms that every node of the cluster can read, according to the feature flags.
 accepted() ->
     Forms = case rabbit_feature_flags:is_enabled('rabbitmq_4.0.0') of
                 true -> [mc_amqpl, mc_amqp, mc_mqtt, record];

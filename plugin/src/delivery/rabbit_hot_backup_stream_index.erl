@@ -18,8 +18,8 @@
 
 -spec offsets_from_end(Directory :: file:filename_all(), End :: non_neg_integer(),
                        Counts :: [non_neg_integer()]) -> [non_neg_integer() | none].
-%% For each count, the offset of the message that has so many messages between it and `End`, where
-%% a chunk ends. Reads no further back than that.
+%% For each count N, returns the offset of the message that has N messages between it and `End`, a
+%% chunk boundary. Reads no further back than necessary.
 offsets_from_end(Directory, End, Counts) ->
     {ok, Names} = file:list_dir(Directory),
     Indexes = [filename:join(Directory, Name)

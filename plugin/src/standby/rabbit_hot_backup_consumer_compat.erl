@@ -7,7 +7,7 @@
 -module(rabbit_hot_backup_consumer_compat).
 
 -export([open/1, take/3, settle/2, purge/1, event/2, renew_leases/2]).
-%% What clients do with queues.
+%% Detection of client activity on queues.
 -export([client_calls/0, used_by_client/2, consumed_queues/0, is_durable/1]).
 
 -export_type([consumer/0, receipt/0]).
@@ -29,7 +29,7 @@
 -define(CONSUMER_TIMEOUT, 10 * 365 * 24 * 3600 * 1000).
 
 -spec open(rabbit_hot_backup_compat:queue()) -> {ok, consumer()} | error.
-%% The caller monitors a classic queue from now on.
+%% Opens a queue for consuming. For a classic queue, the caller also starts to monitor it.
 open({VHost, Name}) ->
     case rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)) of
         {ok, Queue} ->
@@ -44,7 +44,7 @@ open({VHost, Name}) ->
     end.
 
 -spec take(Count :: non_neg_integer(), timeout(), consumer()) -> {[message()], consumer()}.
-%% In delivery order; fewer only if the queue has no more.
+%% Takes `Count` messages in delivery order; fewer only if the queue has no more.
 take(0, _, Consumer) ->
     {[], Consumer};
 take(Count, _, #consumer{type = <<"classic">>} = Consumer) ->
@@ -133,7 +133,7 @@ number(undefined, Default) -> Default;
 number(Number, _) -> Number.
 
 -spec settle([receipt()], consumer()) -> consumer().
-%% Asynchronous. A classic queue is fastest with the receipts in delivery order.
+%% Acknowledges messages asynchronously. A classic queue is fastest with receipts in delivery order.
 settle([], Consumer) ->
     Consumer;
 settle([{Tag, _} | _] = Receipts, #consumer{queue = Queue, state = State} = Consumer) ->
@@ -171,8 +171,8 @@ renew_lease(_, Queue) ->
 %% ------------------------------------------------------------------
 
 -spec client_calls() -> [{mfa(), MatchSpecification :: list()}].
-%% The filters omit the plugin's own deliveries and reads, and the dead letters of a promotion. Empty
-%% before 3.13.
+%% The functions to trace for client activity. The filters omit the plugin's own deliveries and
+%% reads, and the dead letters of a promotion. Empty before 3.13.
 client_calls() ->
     Omit = [{message, false}],
     [{{rabbit_queue_type, Function, Arity}, Filter}
@@ -197,7 +197,7 @@ name(Queue) ->
     {VHost, Name}.
 
 -spec consumed_queues() -> [rabbit_hot_backup_compat:queue()].
-%% In the whole cluster. Consumers of the stream protocol are not in the table.
+%% The queues with consumers, cluster-wide. Stream protocol consumers are not in the table.
 consumed_queues() ->
     [{VHost, Name}
      || {ok, Rows} <- erpc:multicall(rabbit_hot_backup_compat:running(), ets, tab2list, [consumer_created], 10000),
@@ -208,7 +208,7 @@ is_own_tag(<<?TAG, _/binary>>) -> true;
 is_own_tag(_) -> false.
 
 -spec is_durable(rabbit_hot_backup_compat:queue()) -> boolean().
-%% Whether it exists, and outlives both its connection and a restart.
+%% Whether the queue exists, and outlives both its connection and a restart.
 is_durable({VHost, Name}) ->
     case rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)) of
         {ok, Queue} -> amqqueue:is_durable(Queue) andalso amqqueue:get_exclusive_owner(Queue) =:= none;

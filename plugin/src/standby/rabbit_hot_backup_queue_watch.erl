@@ -31,7 +31,7 @@ stop() ->
     call(stop).
 
 -spec queues() -> queues().
-%% Since restart/1.
+%% The durable queues that clients have used since restart/1.
 queues() ->
     call(queues).
 

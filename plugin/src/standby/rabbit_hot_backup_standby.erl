@@ -12,7 +12,7 @@
 -define(RETRIES, 10).
 
 -spec look() -> rabbit_hot_backup_protocol:details().
-%% Asks no other node, so it also works while one is down.
+%% Returns the state, identity and lock status. Asks no other node, so it works while one is down.
 look() ->
     #{state => rabbit_hot_backup_standby_state:text(),
       identity => case rabbit_hot_backup_identity:id() of

@@ -20,7 +20,7 @@
 -define(ANSWER, 30000).
 
 -spec of_cluster() -> {ok, #{activity := binary(), boots := binary(), queues := [map()]}} | {error, error()}.
-%% `queues`: those that the activity concerns; empty if they are unknown.
+%% Client activity on all nodes. `queues` lists the affected queues; it is empty if they are unknown.
 of_cluster() ->
     case on_all(of_node, []) of
         {ok, Answers} ->
@@ -41,7 +41,7 @@ of_cluster() ->
     end.
 
 -spec watch(Reset :: boolean()) -> ok | {error, error()}.
-%% Marks all nodes as a standby's. Only a reset needs all of them.
+%% Marks all nodes as standby nodes. Only a reset requires all of them to respond.
 watch(false) ->
     _ = on_all(watch_node, [[]]),
     ok;
@@ -127,7 +127,7 @@ save() ->
                 end).
 
 -spec forget_probes() -> ok.
-%% Before the queue watch ends, because the next one cannot attribute their messages.
+%% Discounts probe traffic before the queue watch ends, because the next watch cannot attribute it.
 forget_probes() ->
     Counts = counts(),
     _ = [set_baseline([published, delivered, consumers]) || Counts =/= #{}, without_probes(Counts) =:= #{}],

@@ -6,7 +6,7 @@
 
 -type removable() :: rabbit_hot_backup_declaration:definition() | {user_limits, User :: binary()}.
 
-%% Who has removed it, in RabbitMQ's events.
+%% The acting user in RabbitMQ's events.
 -define(ACTOR, <<"rmq-hot-backup">>).
 
 -spec is_removable(term()) -> boolean().
@@ -18,7 +18,7 @@ is_removable(Definition) ->
 
 -spec remove(Session :: pid(), [removable()]) ->
           #{refused := [#{number := non_neg_integer(), reason := binary()}]}.
-%% In their order, each by itself. One that is gone already counts as removed.
+%% Removes the definitions in order, independently. One that is already absent counts as removed.
 remove(Session, Definitions) ->
     Numbered = lists:zip(lists:seq(0, length(Definitions) - 1), Definitions),
     #{refused => [#{number => Number, reason => Reason}

@@ -25,7 +25,7 @@
 -define(ANSWER, 20000).
 
 -spec count(queue()) -> non_neg_integer() | none.
-%% None: the queue is absent, or does not serve.
+%% Counts ready and unacknowledged messages; `none` if the queue is absent or unavailable.
 count(Queue) ->
     try
         {Ready, Unacknowledged} = rabbit_hot_backup_queue_compat:depth(Queue, ?ANSWER),

@@ -39,7 +39,7 @@ start_link() ->
     gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
 -spec status() -> status() | none.
-%% None: the broker is no standby, and never was.
+%% The standby's status, or `none` if the broker has never been a standby.
 status() ->
     case rabbit_hot_backup_standby_state:summary() of
         none ->

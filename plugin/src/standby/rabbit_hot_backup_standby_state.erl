@@ -98,7 +98,7 @@ marker() ->
     <<(rabbit_hot_backup_compat:data_dir())/binary, "-backup_standby">>.
 
 -spec is_standby() -> boolean().
-%% Until the promotion.
+%% Whether the broker is a standby that has not been promoted.
 is_standby() ->
     case summary() of
         #{state := Phase} -> Phase =/= promoted;
