@@ -1,9 +1,8 @@
-%% Starts the plugin's processes, and starts them again when they have ended.
+%% Starts the plugin's processes, and restarts them when they exit.
 %%
-%% Their supervisor gives up when they fail several times within a minute, as on a machine that is
-%% out of file descriptors, processes or ports. That passes. So they are started again after a pause
-%% that doubles from a second to a minute as long as they do not last. Nothing is needed for it that
-%% such a machine may lack.
+%% Their supervisor gives up after several failures within a minute, as when the machine is
+%% temporarily out of file descriptors, processes or ports. The keeper then retries with exponential
+%% backoff from a second to a minute, and needs none of those resources to do so.
 -module(rabbit_hot_backup_keeper).
 
 -behaviour(gen_server).
@@ -14,7 +13,7 @@
 
 -define(FIRST_PAUSE, 1000).
 -define(LONGEST_PAUSE, 60000).
-%% When they have run for so long, what happens later is a new story.
+%% The backoff is reset once the processes have run for this long.
 -define(LONG_ENOUGH, 120000).
 
 -record(state, {monitor :: reference() | undefined,  % of their supervisor
@@ -29,8 +28,8 @@ start_link() ->
     end.
 
 -spec tried() -> ok.
-%% Returns when the first attempt is over. That it has failed is no error: it is not the last one,
-%% and a node that boots must not fail with it.
+%% Waits for the first start attempt. A failure is not an error: the start is retried, and must not
+%% fail the node's boot.
 tried() ->
     gen_server:call(?MODULE, tried, infinity).
 

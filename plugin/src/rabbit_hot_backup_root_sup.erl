@@ -1,7 +1,7 @@
-%% The application's supervisor. Below it are the plugin's processes (rabbit_hot_backup_sup) and who
-%% starts them again when they have ended (rabbit_hot_backup_keeper).
+%% The application's supervisor. Its children are the plugin's processes (rabbit_hot_backup_sup) and
+%% the keeper that restarts them (rabbit_hot_backup_keeper).
 %%
-%% The plugin's processes are a temporary child: whatever ends them does not end the application.
+%% The plugin's processes are a temporary child, so their exit never stops the application.
 -module(rabbit_hot_backup_root_sup).
 
 -behaviour(supervisor).
@@ -17,7 +17,7 @@ start_link() ->
     end.
 
 -spec start_plugin() -> {ok, Supervisor :: pid()} | {error, term()}.
-%% Or finds them running.
+%% Starts the plugin's processes, unless they are already running.
 start_plugin() ->
     Child = #{id => rabbit_hot_backup_sup, start => {rabbit_hot_backup_sup, start_link, []},
               type => supervisor, restart => temporary, shutdown => infinity},
@@ -28,7 +28,7 @@ start_plugin() ->
     end.
 
 -spec leave() -> ok.
-%% What ends from now on is to end.
+%% Stops the keeper, so that the plugin's processes are no longer restarted.
 leave() ->
     supervisor:terminate_child(?MODULE, rabbit_hot_backup_keeper).
 

@@ -29,7 +29,7 @@ is_hibernating(Queue) ->
     end.
 
 -spec count(pid(), timeout()) -> {count(), Reductions :: non_neg_integer()}.
-%% With the queue's reductions at that moment.
+%% Returns the queue's message counts, and its reductions at that moment.
 count(Queue, Timeout) ->
     with_lanes(Queue, fun(Lanes) -> Count = count(Lanes), {Count, element(2, process_info(self(), reductions))} end, Timeout).
 
@@ -52,7 +52,7 @@ sync(Queue, Timeout) ->
     rabbit_hot_backup_guard:fire_timer(Queue, sync_timeout, Timeout).
 
 -spec sync_stores(VHost :: binary(), timeout()) -> ok.
-%% Makes the shared stores write what the queues have sent them. A store may hibernate without.
+%% Flushes what the queues have sent to the shared stores. A store may hibernate without flushing.
 sync_stores(VHost, Timeout) ->
     {ok, Supervisor} = rabbit_vhost_sup_sup:get_vhost_sup(VHost),
     _ = [ok = rabbit_hot_backup_guard:fire_timer(Store, sync, Timeout)
@@ -64,12 +64,12 @@ sync_stores(VHost, Timeout) ->
 %% Transient messages that are only in memory
 
 -spec can_read_memory() -> boolean().
-%% From 3.13.
+%% Whether messages can be read from a queue's memory: true from RabbitMQ 3.13.
 can_read_memory() ->
     rabbit_hot_backup_compat:has(mc, prepare, 2).
 
 -spec list_memory(pid(), timeout()) -> {count(), [lane()]}.
-%% The lanes are in the order of delivery; their sequence numbers are unordered.
+%% Lists the memory-only messages. Lanes are in delivery order; their sequence numbers are unordered.
 list_memory(Queue, Timeout) ->
     with_lanes(Queue,
                fun(Lanes) ->
@@ -88,7 +88,7 @@ list_lane(Lane) ->
 
 -spec read_memory(pid(), Lane :: pos_integer(), Ascending :: [sequence(), ...], timeout()) ->
           [{sequence(), Message :: term()}].
-%% The first few megabytes, without messages that were removed or written meanwhile. Bodies are shared.
+%% Reads the first few megabytes, skipping messages removed or written meanwhile. Bodies are shared.
 read_memory(Queue, Lane, [First | _] = Sequences, Timeout) ->
     Last = lists:last(Sequences),
     Read = fun(Lanes) ->
@@ -105,7 +105,7 @@ take_bytes([Term | Terms], Bytes) when Bytes > 0 -> [Term | take_bytes(Terms, By
 take_bytes(_, _) -> [].
 
 -spec encode(Message :: term()) -> [binary()].
-%% As the queue would store it. A large body is not copied.
+%% Encodes a message as the queue would store it. A large body is not copied.
 encode(Message) ->
     erlang:term_to_iovec(mc:prepare(store, Message)).
 

@@ -16,7 +16,8 @@
 -define(RA_BATCH, 16).
 
 -spec counters() -> counters() | unknown.
-%% Of this node, from 3.10. A classic queue counts before it sends, a quorum queue afterwards. Never waits.
+%% This node's dead letter counters, from 3.10. Never blocks. A classic queue counts before it sends, a quorum
+%% queue afterwards.
 counters() ->
     Rows = [{[Value || {_, Value} <- if is_map(Labels) -> maps:to_list(Labels); true -> Labels end], ByReason}
             || erlang:function_exported(rabbit_global_counters, messages_dead_lettered, 4),
@@ -54,12 +55,12 @@ follow([{VHost, Exchange, _} = Route | Routes], Seen) ->
         ++ follow(lists:usort(Next ++ Routes) -- [Route | Seen], [Route | Seen]).
 
 -spec delegates() -> [pid()].
-%% They pass the messages of other nodes on to classic queues.
+%% The delegate processes, which forward messages from other nodes to classic queues.
 delegates() ->
     [Delegate || {_, Delegate, _, _} <- supervisor:which_children(delegate_sup)].
 
 -spec log_position(ra_server()) -> {Applied :: integer(), Last :: integer()} | unknown.
-%% Of a local leader, from 3.13. Never waits.
+%% The log position of a local leader, from 3.13. Never blocks.
 log_position(Server) ->
     case erlang:function_exported(ra, key_metrics, 1) andalso ra:key_metrics(Server) of
         #{state := leader, last_applied := Applied, last_index := Last} -> {Applied, Last};
@@ -73,7 +74,7 @@ is_idle({Name, _} = Server) ->
         andalso case log_position(Server) of {Last, Last} -> true; _ -> false end.
 
 -spec await_applied(ra_server(), Index :: integer()) -> ok.
-%% Including the entries' effects, such as dead lettering. The caller bounds the time.
+%% Waits until `Index` is applied, with effects such as dead lettering. The caller bounds the time.
 await_applied(Server, Index) ->
     case {rabbit_hot_backup_guard:local_query(Server, fun erlang:is_tuple/1, infinity), log_position(Server)} of
         {{Applied, _}, {_, _}} when Applied >= Index -> ok;
@@ -81,7 +82,7 @@ await_applied(Server, Index) ->
     end.
 
 -spec await_replicated(ra_server() | StreamWriter :: pid()) -> ok.
-%% Until a majority has written what the local leader has received. The caller bounds the time.
+%% Waits until a majority has written what the local leader received. The caller bounds the time.
 await_replicated({_, _} = Server) ->
     %% Ra delays enqueues. It appends a batch of them between two calls, and a short one is the last.
     {_, Before} = log_position(Server),

@@ -56,7 +56,7 @@ turned_off(Feature, Node) ->
                                   "not found in RabbitMQ ", version(Node), " on ", atom_to_list(Node)]).
 
 -spec warnings() -> [binary()].
-%% Of this node, without the features that depend on other plugins.
+%% Warnings for the features that are off on this node, except those that depend on other plugins.
 warnings() ->
     [turned_off(Feature, node()) || Feature <- [flush, quorum_queries, transient, dead_letters, message_log, streams],
                                     not is_available(Feature, node())].
@@ -81,7 +81,7 @@ cached(Key, Check) ->
     persistent_term:get(Key).
 
 -spec is_supported_release(node()) -> boolean().
-%% The range of docs/versions.md.
+%% Whether the node's release is in the range that docs/versions.md lists.
 is_supported_release(Node) ->
     case [element(1, string:to_integer(Number)) || Number <- string:lexemes(version(Node), ".")] of
         [] -> true;

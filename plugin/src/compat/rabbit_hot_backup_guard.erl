@@ -13,18 +13,18 @@
 -type ra_server() :: {atom(), node()}.
 
 -spec protect(fun(() -> Result), Default) -> Result | Default.
-%% For code that must not fail its caller. The exception is dropped: it could contain a whole state.
+%% Returns `Default` if `Fun` raises. The exception is dropped: it could contain a whole state.
 protect(Fun, Default) ->
     try Fun() catch _:_ -> Default end.
 
 -spec ping(pid(), timeout()) -> ok.
-%% A system message, which every OTP process accepts.
+%% Pings a server with a system message, which every OTP process accepts.
 ping(Server, Timeout) ->
     {ok, _} = sys:statistics(Server, get, Timeout),
     ok.
 
 -spec run_in(pid(), fun(() -> term())) -> term().
-%% The state stays as it is. OTP catches exceptions.
+%% Runs `Fun` in the server's process without changing its state. OTP catches exceptions.
 run_in(Server, Fun) when node(Server) =:= node() ->
     sys:replace_state(Server, fun(State) -> _ = Fun(), State end, infinity).
 

@@ -96,7 +96,7 @@ ra_system() ->
     #{members => Path(Data), wals => Path(maps:get(wal_data_dir, System, Data)), wal_size => Size}.
 
 -spec members() -> [{Member :: atom(), Uid :: binary()}].
-%% Running or not.
+%% The quorum queue members registered on this node, running or not.
 members() ->
     ra_directory:list_registered(quorum_queues).
 

@@ -1,6 +1,6 @@
-%% Who writes a global runtime parameter. RabbitMQ has no validation hook for these: it only emits
-%% an event afterwards, on the node that wrote, with the name of the user. This module is the handler
-%% of that event. It is the same from 3.8 to 4.3 unless a comment says otherwise.
+%% Reports who writes a global runtime parameter. RabbitMQ has no validation hook for these: it only
+%% emits an event afterwards, on the node that wrote, with the name of the user. This module is the
+%% handler of that event. It is the same from 3.8 to 4.3 unless a comment says otherwise.
 -module(rabbit_hot_backup_parameter_compat).
 
 -behaviour(gen_event).
@@ -9,14 +9,14 @@
 -export([is_administrator/1, imported_at_boot/1]).
 -export([init/1, handle_event/2, handle_call/2, handle_info/2]).
 
-%% Those of rabbit.hrl.
+%% Copied from rabbit.hrl.
 -record(event, {type, props, reference, timestamp}).
 -record(user, {username, tags, authz_backends}).
 
 -type state() :: {Name :: atom(), Subscriber :: pid()}.
 
 -spec has_events() -> boolean().
-%% Not in a VM without RabbitMQ.
+%% Whether RabbitMQ's event manager is running. False in a VM without RabbitMQ.
 has_events() ->
     is_pid(whereis(rabbit_event)).
 
@@ -67,7 +67,7 @@ handle_info(_, State) ->
     {ok, State}.
 
 -spec name_of(User :: term()) -> binary().
-%% As valid UTF-8. Code that runs in the node may pass any term.
+%% The user name as valid UTF-8. Code that runs in the node may pass any term.
 name_of(User) ->
     case is_binary(User) andalso unicode:characters_to_binary(User) of
         User when is_binary(User) -> User;
@@ -99,7 +99,7 @@ is_external_administrator(User) ->
     end.
 
 -spec imported_at_boot(Name :: atom()) -> [Value :: term()].
-%% What the file of `management.load_definitions` sets the parameter to. RabbitMQ imports that file
+%% The parameter's values in the file of `management.load_definitions`. RabbitMQ imports that file
 %% before it starts any plugin, so nobody receives the event.
 imported_at_boot(Name) ->
     try

@@ -7,7 +7,7 @@
 -define(UNIX_EPOCH, 62167219200).
 
 -spec parse(binary()) -> {ok, UnixMilliseconds :: integer()} | error.
-%% For a text that may be invalid. Before Erlang 29, `calendar` accepts 25:61. From 29, it accepts
+%% Parses and validates a time. Before Erlang 29, `calendar` accepts 25:61. From 29, it accepts
 %% February 30 and rejects 24:00.
 parse(Text) ->
     try
@@ -24,7 +24,8 @@ parse(Text) ->
     end.
 
 -spec milliseconds(Rfc3339 :: binary()) -> UnixMilliseconds :: integer().
-%% For a valid time. Truncates, as a browser does. The first clause is faster for the program's own format.
+%% Converts a valid time to Unix milliseconds, truncating as a browser does. The first clause is a fast path
+%% for the program's own format.
 milliseconds(<<Y:4/binary, "-", Mo:2/binary, "-", D:2/binary, "T", H:2/binary, ":", Mi:2/binary, ":", S:2/binary,
                ".", Fraction:6/binary, "Z">>) ->
     [Year, Month, Day, Hour, Minute, Second, Micro] = [binary_to_integer(N) || N <- [Y, Mo, D, H, Mi, S, Fraction]],

@@ -7,7 +7,7 @@
 -export_type([digest/0]).
 
 -type digest() :: #{Event :: term() => {Told :: integer(), Since :: non_neg_integer()}}.
-%% When it was told last, in milliseconds, and how often it has happened since.
+%% For each event: when it was last logged, in milliseconds, and its occurrences since.
 
 -define(HOUR, 3600000).
 
@@ -17,7 +17,7 @@ new() ->
 
 -spec add(Event :: term(), Milliseconds :: integer(), digest()) ->
           {tell, Others :: non_neg_integer(), digest()} | {quiet, digest()}.
-%% It has happened. `Others`: how often it did since it was told last, without this time.
+%% Records an occurrence. `Others` counts those since the last log entry, excluding this one.
 add(Event, Now, Digest) ->
     case Digest of
         #{Event := {Told, Since}} when Now - Told < ?HOUR ->
@@ -29,6 +29,6 @@ add(Event, Now, Digest) ->
     end.
 
 -spec forget(Event :: term(), digest()) -> digest().
-%% The next time is as the first one.
+%% Resets an event, so that its next occurrence is logged.
 forget(Event, Digest) ->
     maps:remove(Event, Digest).

@@ -7,11 +7,11 @@
 
 -type notice() :: #{kind := binary(), level := binary(), message := binary(), hint := binary()}.
 
-%% For each job of the history. The backup's own log has the others.
+%% The limit for each job in the history. The backup's own log has the other notices.
 -define(MOST, 20).
 
 -spec from_engine(term()) -> [notice()].
-%% Drops malformed ones. Keeps the last ones, which are about missing messages.
+%% Drops malformed notices. Over the limit, keeps the last ones, which concern missing messages.
 from_engine(Terms) when length(Terms) >= 0 ->
     Notices = [#{kind => Kind, level => Level, message => Message, hint => Hint}
                || #{kind := Kind, level := Level, message := Message, hint := Hint} <- Terms,

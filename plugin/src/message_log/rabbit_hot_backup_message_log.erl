@@ -122,7 +122,7 @@ active_for(Queue) ->
     end.
 
 -spec status() -> status().
-%% Never waits.
+%% Returns the log's status without blocking.
 status() ->
     case current() of
         {#{} = Settings, Selector} ->
@@ -138,7 +138,7 @@ status() ->
 %% Backups
 
 -spec is_stored_in(Repository :: binary()) -> boolean().
-%% A backup to any other repository must not consume the spool.
+%% Whether the log is stored in this repository. A backup to any other must not consume the spool.
 is_stored_in(Repository) ->
     Parts = fun(Place) -> [Part || Part <- filename:split(Place), Part =/= <<".">>] end,
     status() =/= off andalso Parts(Repository) =:= Parts(rabbit_hot_backup_settings:repository()).

@@ -44,7 +44,7 @@ expect(Member, Nodes) ->
     ok.
 
 -spec list(timeout()) -> {ok, Started :: integer(), Files :: [map()], Uids :: [binary()]} | {error, binary()}.
-%% Links what is new first.
+%% Links any new files, then lists the spool.
 list(Timeout) ->
     call(list, Timeout).
 

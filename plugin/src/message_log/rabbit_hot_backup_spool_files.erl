@@ -29,7 +29,7 @@ exists() ->
     info(path("origin")) =/= [].
 
 -spec open() -> Started :: integer().
-%% Creates the spool, unless there is one of this metadata store. A reset of Khepri leaves the old one.
+%% Creates the spool, unless this metadata store has one. A reset of Khepri leaves the old spool.
 open() ->
     {_, _} = Store = rabbit_hot_backup_compat:store_fingerprint(),
     case read("origin") of
@@ -60,12 +60,12 @@ remove(Path) ->
     prim_file:del_dir(Path).
 
 -spec write(Name :: file:filename_all(), binary()) -> ok.
-%% Atomically and durably.
+%% Replaces a spool file atomically and durably.
 write(Name, Bytes) ->
     must("write to", rabbit_hot_backup_term_file:replace(path(Name), Bytes)).
 
 -spec read(Name :: string()) -> term().
-%% `none` if the file is missing or damaged.
+%% Reads the term in a spool file; `none` if the file is missing or corrupt.
 read(Name) ->
     case prim_file:read_file(path(Name)) of
         {ok, Bytes} -> try binary_to_term(Bytes) catch error:badarg -> none end;
@@ -109,7 +109,7 @@ tap(Number) ->
     path(integer_to_list(Number) ++ ".tap").
 
 -spec taps() -> [{pos_integer(), Path :: binary()}].
-%% Ascending. The last one is the writer's. It is never deleted, so the numbers continue.
+%% The tap files, ascending. The last is the writer's; it is never deleted, so numbering continues.
 taps() ->
     lists:sort([{Number, tap(Number)} || Name <- list(directory()), {Number, ".tap"} <- [string:to_integer(Name)]]).
 
@@ -127,7 +127,7 @@ was_stopped_cleanly() ->
 %% Quorum queues
 
 -spec wals() -> [{Sequence :: pos_integer(), {Name :: string(), Inode :: string()}, Path :: binary()}].
-%% Oldest first. A link is named SEQUENCE-INODE-NAME, because Ra's numbers can start again.
+%% The WAL links, oldest first. They are named SEQUENCE-INODE-NAME, as Ra's numbering can restart.
 wals() ->
     lists:sort([{Sequence, {Name, Inode}, filename:join(Directory, Link)}
                 || Directory <- lists:usort([directory(), in_wal_directory(?NAME)]), Link <- list(Directory),
@@ -143,7 +143,7 @@ in_use(Name) ->
     [{Name, integer_to_list(Inode)} || #file_info{inode = Inode} <- info(in_wal_directory(Name))].
 
 -spec link_wals() -> NextWal :: [binary()].
-%% Links only those after the newest linked one, so a released WAL is not linked again.
+%% Links only the WALs after the newest linked one, so a released WAL is not linked again.
 link_wals() ->
     InUse = lists:sort([Wal || Name <- list(in_wal_directory("")), lists:suffix(".wal", Name), Wal <- in_use(Name)]),
     Links = wals(),
@@ -197,7 +197,7 @@ configs() ->
      || Name <- list(path("members")), lists:suffix(".config", Name)].
 
 -spec link_config(Uid :: binary()) -> boolean().
-%% False if the member has no such file. Ra renames it into place, so it is always complete.
+%% Links a member's config; false if it has none. Ra renames it into place, so it is always complete.
 link_config(Uid) ->
     Source = filename:join([map_get(members, rabbit_hot_backup_log_compat:ra_system()), Uid, "config"]),
     case prim_file:make_link(Source, config(Uid)) of

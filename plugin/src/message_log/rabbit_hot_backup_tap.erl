@@ -60,7 +60,7 @@ counters(#{counters := Counters}) ->
     {Count, Time, case atomics:get(Counters, ?EMPTY_AT) of Later when Later > Time -> 0; At -> At end}.
 
 -spec install(pid(), rabbit_hot_backup_compat:queue(), IsFresh :: boolean()) -> ok.
-%% Does not wait. The request overtakes deliveries, and leaves an existing tap in place.
+%% Installs a tap asynchronously. The request overtakes deliveries, and keeps an existing tap.
 install(Queue, Name, IsFresh) ->
     install(Queue, Name, IsFresh andalso os:system_time(microsecond), nobody()).
 

@@ -29,12 +29,12 @@
 -define(SYNC_INTERVAL, 1000).
 
 -spec allow(Bytes :: integer()) -> ok.
-%% The first call also tells the writer that the spool exists.
+%% Sets how much the spool may grow. The first call also tells the writer that the spool exists.
 allow(Bytes) ->
     gen_server:cast(?MODULE, {room, Bytes}).
 
 -spec retain(IsSelected :: fun((rabbit_hot_backup_compat:queue()) -> boolean())) -> ok.
-%% Stops the other runs.
+%% Stops the runs of the queues that are not selected.
 retain(IsSelected) ->
     gen_server:cast(?MODULE, {retain, IsSelected}).
 

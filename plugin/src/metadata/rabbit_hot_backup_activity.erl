@@ -44,7 +44,7 @@ flush(Queue) ->
     element(2, once(flush, Queue, fun() -> ok = rabbit_hot_backup_classic_compat:sync(Queue, infinity) end)).
 
 -spec is_flushed(pid()) -> boolean().
-%% Does not wait. A queue flushes before it hibernates.
+%% Whether the queue is flushed. Does not block. A queue flushes before it hibernates.
 is_flushed(Queue) ->
     rabbit_hot_backup_classic_compat:is_hibernating(Queue) orelse not is_process_alive(Queue)
         orelse [true] =:= [[Count] =:= unchanged_count(Queue) || {_, Count} <- ets:lookup(?MODULE, {Queue, flush})].

@@ -41,7 +41,8 @@ new() ->
     ok.
 
 -spec remember(QuorumSources :: [{{atom(), node()}, Applied :: integer()}], [target()]) -> ok.
-%% From the flush; -1 if unknown. A source may be deleted before the pause, but its targets still count.
+%% Stores the sources and targets that the flush found; `Applied` is -1 if unknown. A source may be deleted
+%% before the pause, but its targets still count.
 remember(Sources, Targets) ->
     true = ets:insert(?MODULE, [{sources, Sources}, {targets, Targets}]),
     ok.
@@ -51,7 +52,7 @@ recall(Key) ->
     ets:lookup_element(?MODULE, Key, 2).
 
 -spec offer(Insist :: boolean()) -> offer() | none.
-%% None if this node cannot validate.
+%% This node's offer to validate dead letters, or `none` if it cannot.
 offer(Insist) ->
     Offer = fun() ->
                     true = rabbit_hot_backup_features:require(dead_letters, node()),
@@ -65,7 +66,7 @@ offer(Insist) ->
     rabbit_hot_backup_guard:protect(Offer, none).
 
 -spec agree([Armed :: map()]) -> #{validation => [offer()]}.
-%% What all nodes' appointments get. A node with an older plugin or program makes no offer.
+%% The fields to add to every node's appointment. A node with an older plugin or program makes no offer.
 agree(Armed) ->
     Offers = [Offer || #{dead_letters := #{} = Offer} <- Armed],
     maps:from_list([{validation, Offers} || length(Offers) =:= length(Armed)]).

@@ -40,7 +40,7 @@
 -define(ANSWER, 2000).
 
 -spec start() -> ok.
-%% The table is the caller's, so it ends with the application: the node may be reset before the next
+%% The caller owns the table, so it ends with the application: the node may be reset before the next
 %% start. A VM without RabbitMQ has no identity.
 start() ->
     case rabbit_hot_backup_compat:store_fingerprint() of
@@ -74,7 +74,7 @@ refresh() ->
     ok.
 
 -spec current() -> identity() | none.
-%% Other members call this.
+%% Returns this node's identity. Also called by other members.
 current() ->
     try
         ets:lookup_element(?MODULE, identity, 2)
@@ -106,13 +106,13 @@ timeline() ->
 
 -spec change_timeline(fun((Timeline) -> Timeline)) -> ok | {error, rabbit_hot_backup_protocol:error()}
               when Timeline :: rabbit_hot_backup_timeline:timeline().
-%% For the whole cluster.
+%% Applies `Change` to the timeline on all members of the cluster.
 change_timeline(Change) ->
     update_on_all(fun(Identity) -> maps:update_with(timeline, Change, with_peers(Identity)) end).
 
 -spec stamp(Sequence :: pos_integer(), ForkedFrom :: rabbit_hot_backup_timeline:name()) -> ok.
-%% A file that cannot be written does not stop the backup. After a restart the node then disowns that
-%% backup and starts a new timeline, which deletes nothing.
+%% Records a backup's sequence number. A failure to write the file does not stop the backup: after a
+%% restart the node disowns that backup and starts a new timeline, which deletes nothing.
 stamp(Sequence, ForkedFrom) ->
     _ = update(fun(#{timeline := Timeline} = Identity) ->
                        Identity#{timeline := rabbit_hot_backup_timeline:stamped(
@@ -121,7 +121,7 @@ stamp(Sequence, ForkedFrom) ->
     ok.
 
 -spec to_json(identity() | none) -> binary().
-%% For the program: docs/internals/protocol.md, "Node state".
+%% Encodes the identity for the program: docs/internals/protocol.md, "Node state".
 to_json(Identity) ->
     State = case Identity of
                 #{id := Id, supersedes := Others, timeline := Timeline} ->

@@ -1,17 +1,16 @@
-%% The way to the instant of a backup: a checkpoint of the metadata, and then a stop of the node in
-%% which nothing has been committed since. Then the files and the metadata are of one instant.
+%% Establishes a backup's point in time: checkpoints the metadata, then pauses the node. If nothing
+%% was committed in between, the files and the metadata are consistent.
 %%
-%% A backup of a cluster takes the same steps on every node, and before each of them the nodes wait
-%% for each other. Where they wait is a function that is passed in (at/0): it is told which step the
-%% node has reached, and returns what is next. A node alone goes on at once (alone/1).
+%% A cluster backup takes the same steps on every node, with a barrier before each. The barrier is a
+%% callback (at/0) that receives the step reached and returns the next one. A single node continues
+%% immediately (alone/1).
 %%
-%% With Mnesia, the commits are counted on every node, then one of them activates the checkpoint,
-%% then every node settles the transactions that it takes part in and flushes its log. So a commit
-%% that is under way anywhere meanwhile is seen on some node: as counted since, or as one that has to
-%% settle. A stop before which no node has counted any more is of what is in the checkpoint. (With
-%% Khepri: rabbit_hot_backup_khepri_instant.)
+%% With Mnesia, every node counts its commits, one node activates the checkpoint, and then every
+%% node settles the transactions that it takes part in and flushes its log. So some node detects any
+%% concurrent commit, either in its count or as a transaction to settle. If no count has grown by
+%% the pause, the pause matches the checkpoint. For Khepri, see rabbit_hot_backup_khepri_instant.
 %%
-%% Workers of the session do all of it.
+%% All steps run in the session's workers.
 -module(rabbit_hot_backup_instant).
 
 -export([start/3, stop/4, read/2, has_metadata/1, release/1]).
@@ -29,8 +28,8 @@
               | {locked, #{position := rabbit_hot_backup_khepri:position(), max_pause := pos_integer(), _ => _}}
               | committed
               | {held, rabbit_hot_backup_holder:held()}.
-%% Where the node has got to. `based`: the commits are counted. `armed`: the node can be stopped;
-%% `members` is for Khepri. `committed`: metadata was changed before the stop.
+%% The step that the node has reached. `based`: the commits are counted. `armed`: the node can be
+%% paused; `members` is for Khepri. `committed`: the metadata changed before the pause.
 
 -type order() :: {activate, attempt(), [node()]}
                | {flush, attempt(), Metadata :: node()}
@@ -39,7 +38,7 @@
                   rabbit_hot_backup_khepri:position() | none}
                | {verdict, attempt(), verdict()}
                | {fail, rabbit_hot_backup_protocol:error()}.
-%% What is next. `flush`: the metadata of all nodes is with the one that is named. `lock` and the
+%% The next step. `flush` names the node that stores the metadata for all nodes. `lock` and the
 %% position are for Khepri.
 
 -type attempt() :: non_neg_integer().
@@ -55,7 +54,7 @@
                       | {khepri, HasMetadata :: boolean(),
                          rabbit_hot_backup_khepri_checkpoint:checkpoint()}
                       | {void, verdict()}.
-%% `void`: the attempt was over before it came to a stop.
+%% `void`: the attempt ended before the pause.
 
 -type metadata() :: #{name := rabbit_hot_backup_checkpoints:name(),
                       locks := rabbit_hot_backup_table_locks:locks(),
@@ -66,7 +65,7 @@
                  | {error, rabbit_hot_backup_protocol:error()}.
 
 -spec alone(step()) -> order().
-%% A node alone waits for nobody.
+%% The barrier for a single node: returns the next step immediately.
 alone(based) ->
     case rabbit_hot_backup_compat:metadata_store() of
         mnesia -> {activate, 0, []};
@@ -202,14 +201,14 @@ forget(#{locks := Locks}, Session) ->
     rabbit_hot_backup_checkpoints:release(Session).
 
 -spec not_started(order()) -> started().
-%% The stop that the program asks for next says what came of the attempt.
+%% The program's next `stop` request reports the outcome of the attempt.
 not_started({verdict, _, Verdict}) ->
     {ok, without_metadata(rabbit_hot_backup_compat:metadata_store()), {void, Verdict}};
 not_started({fail, Error}) ->
     {error, Error}.
 
 -spec has_metadata(checkpoint()) -> boolean().
-%% Whether the metadata can be read here. That of a cluster is with one of its nodes.
+%% Whether the metadata can be read on this node. In a cluster, only one node has it.
 has_metadata(#checkpoint{name = Name}) -> Name =/= none;
 has_metadata({khepri, HasMetadata, _}) -> HasMetadata;
 has_metadata({void, _}) -> false.
@@ -221,7 +220,7 @@ read({khepri, true, Checkpoint}, HandOver) ->
     rabbit_hot_backup_khepri_checkpoint:read(Checkpoint, HandOver).
 
 -spec release(checkpoint()) -> ok.
-%% Whatever the checkpoint holds, except for Mnesia's own: rabbit_hot_backup_checkpoints has that.
+%% Releases the checkpoint's resources. rabbit_hot_backup_checkpoints owns the Mnesia checkpoint.
 release(#checkpoint{locks = Locks}) -> rabbit_hot_backup_table_locks:release(Locks);
 release({khepri, _, Checkpoint}) -> rabbit_hot_backup_khepri_checkpoint:release(Checkpoint);
 release({void, _}) -> ok.
@@ -233,7 +232,7 @@ release({void, _}) -> ok.
            #{session := pid(), holder := pid(), _ => _}) ->
           {ok, rabbit_hot_backup_holder:held(), checkpoint()}
         | {error, rabbit_hot_backup_protocol:error()}.
-%% A node is not paused when it is known already that the stop would be of no use.
+%% Pauses the node, unless the attempt is already known to have failed.
 stop(_, {void, Verdict} = Checkpoint, _, _) ->
     {ok, rabbit_hot_backup_holder:not_held(Verdict), Checkpoint};
 stop(MaxPause, {khepri, HasMetadata, Checkpoint}, At, Context) ->

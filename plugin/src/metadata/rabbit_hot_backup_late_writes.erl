@@ -8,15 +8,15 @@
 -define(LARGEST_MIB, 32).
 
 -spec flush() -> ok.
-%% There is one table for each virtual host. Publishers do not wait for its flush; subscribers may.
-%% An unchanged table costs nothing.
+%% Flushes each virtual host's table. Publishers do not wait for the flush; subscribers may. An
+%% unchanged table costs nothing.
 flush() ->
     _ = [sync(Table) || Table <- rabbit_hot_backup_compat:retained_messages(), not is_too_large(Table)],
     ok.
 
 -spec warnings() -> [binary()].
-%% What flush/0 leaves out. It does not save the ETS store, because the node would load that
-%% outdated file after a crash.
+%% Warnings about the data that flush/0 skips. It does not save the ETS store, because the node
+%% would load that outdated file after a crash.
 warnings() ->
     [<<"a virtual host has more than ", (integer_to_binary(?LARGEST_MIB))/binary, " MiB of retained "
        "MQTT messages. They are backed up as RabbitMQ last saved them, and may be out of date">>

@@ -38,7 +38,7 @@ restored(#{name := Name}) ->
     (initial())#{name := next_name(Name), restored_at := os:system_time(microsecond)}.
 
 -spec forked(From :: name(), timeline()) -> timeline().
-%% Unchanged if the node has already left that timeline.
+%% Forks a new timeline from `Name`, unless the node has already left that timeline.
 forked(Name, #{name := Name} = Timeline) ->
     with_own(Timeline, (initial())#{name := next_name(Name), forked_from := Name});
 forked(_, Timeline) ->

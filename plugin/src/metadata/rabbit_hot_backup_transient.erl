@@ -21,7 +21,7 @@
 
 -spec run(rabbit_hot_backup_compat:queue(), rabbit_hot_backup_stream:hand_over()) ->
           ok | {error, term()}.
-%% docs/internals/protocol.md, `transient_stream`.
+%% Streams a queue's transient messages: docs/internals/protocol.md, `transient_stream`.
 run(Name, HandOver) ->
     Empty = rabbit_hot_backup_metadata:sink(HandOver),
     try

@@ -20,13 +20,13 @@
 -type assessment() :: rabbit_hot_backup_assessment:assessment().
 
 -spec note_copies(assessment()) -> ok.
-%% The repository may have been lost together with the data.
+%% Records the assessment of the off-site copies: the repository may have been lost with the data.
 note_copies(Assessment) ->
     application:set_env(rabbitmq_hot_backup, assessment_of_copies,
                         maps:with([<<"other_identities">>, <<"other_timelines">>], Assessment)).
 
 -spec pending(assessment()) -> changes().
-%% A restore is deliberate, so it acknowledges the identities that it has replaced.
+%% The unacknowledged changes. A restore is deliberate, and acknowledges the identities it replaced.
 pending(Assessment) ->
     Both = [Assessment, application:get_env(rabbitmq_hot_backup, assessment_of_copies, #{})],
     Identities = others(<<"other_identities">>, identity, Both),
@@ -50,7 +50,7 @@ unacknowledged(#{identity := Identities, timeline := Timelines}) ->
                             not is_settled(Other, Timeline)]}.
 
 -spec describe(identity | timeline, [other(), ...]) -> binary().
-%% For the log, the status and the health check.
+%% Describes a change for the log, the status and the health check.
 describe(identity, Others) ->
     #{identity := Identity, newest := Newest} = lists:last(Others),
     text("the identity of this node's data has changed: it is ~ts, but backup ~ts of this "
@@ -73,7 +73,7 @@ describe(timeline, Others) ->
           [[" --timeline ", Timeline] || IsConcurrent]]).
 
 -spec failure(changes()) -> binary() | none.
-%% A restore is deliberate, so it does not fail the health check.
+%% The health check's failure message, or `none`. A restore is deliberate, so it is not a failure.
 failure(#{identity := [_ | _] = Others}) ->
     describe(identity, Others);
 failure(#{timeline := Others}) ->
@@ -83,7 +83,7 @@ failure(#{timeline := Others}) ->
     end.
 
 -spec acknowledge(rabbit_hot_backup_jobs:actor()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
-%% For the whole cluster. It deletes nothing, and brings no backup under retention.
+%% Acknowledges the changes cluster-wide. Deletes nothing, and brings no backup under retention.
 acknowledge(Actor) ->
     ok = rabbit_hot_backup_catalogue:view(fun(_) -> ok end),
     Results = [rabbit_hot_backup_audit:record(

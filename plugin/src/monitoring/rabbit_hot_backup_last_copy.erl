@@ -16,7 +16,7 @@
 -type entry() :: {copied, Backup :: binary()} | {left_to, node()} | none.
 
 -spec read() -> state().
-%% A record for another destination does not count, and neither does one that cannot be read.
+%% Reads the record. It is ignored if it is unreadable or for another destination.
 read() ->
     case rabbit_hot_backup_settings:copy_to() of
         none -> off;

@@ -43,7 +43,7 @@ ended(_, _, _) ->
     ok.
 
 -spec failure() -> failure() | none.
-%% Of the last request. `check` calls it.
+%% The failure of the last request, if any. Called by `check`.
 failure() ->
     gen_server:call(?MODULE, failure).
 

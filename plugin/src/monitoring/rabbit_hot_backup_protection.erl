@@ -12,7 +12,7 @@
 -define(PEER_TIMEOUT, 500).
 
 -spec report() -> map().
-%% Runs in the caller's process.
+%% Creates the protection report, in the caller's process.
 report() ->
     Error = rabbit_hot_backup_catalogue:view(fun({_, Problem}) -> Problem end),
     Space = case rabbit_hot_backup_catalogue:space() of

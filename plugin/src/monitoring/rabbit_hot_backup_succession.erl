@@ -7,7 +7,7 @@
 
 -export([review/1, confirm/2]).
 
-%% For other members.
+%% Called by other members.
 -export([survey/0, deletions/1]).
 
 -type error() :: {error, rabbit_hot_backup_protocol:error()}.
@@ -22,7 +22,7 @@
 -define(ANSWER, 180000).
 
 -spec review(rabbit_hot_backup_timeline:name() | earlier) -> {ok, review()} | error().
-%% A timeline that ran concurrently may belong to a live broker, so it has to be named.
+%% Previews a succession. A concurrent timeline may belong to a live broker, so it must be named.
 review(Wanted) ->
     then(on_members(survey, []),
          fun(Survey) ->
@@ -33,7 +33,7 @@ review(Wanted) ->
          end).
 
 -spec confirm(Token :: binary(), rabbit_hot_backup_jobs:actor()) -> ok | error().
-%% For the whole cluster. The next run of the retention deletes the backups.
+%% Confirms a succession cluster-wide. The next retention run deletes the backups.
 confirm(Token, Actor) ->
     then(on_members(survey, []),
          fun(Survey) ->

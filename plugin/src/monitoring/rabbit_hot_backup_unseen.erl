@@ -1,19 +1,19 @@
-%% The last failure that nobody has seen yet: also when later backups went well. It is in a table
-%% that outlives the plugin's processes, and is kept when the plugin is disabled.
+%% The last unacknowledged failure, which is kept even if later backups succeed. Its table outlives
+%% the plugin's processes, and the failure is preserved while the plugin is disabled.
 -module(rabbit_hot_backup_unseen).
 
 -export([new/0, keep/0]).
 -export([failed/1, last/0, seen/2]).
 
 -spec new() -> ok.
-%% The table is the caller's.
+%% Creates the table, which the caller owns.
 new() ->
     ?MODULE = ets:new(?MODULE, [named_table, public]),
     true = ets:insert(?MODULE, {failure, persistent_term:get(?MODULE, none)}),
     ok.
 
 -spec keep() -> ok.
-%% For as long as the node runs.
+%% Preserves the failure in a persistent term, until the node stops.
 keep() ->
     persistent_term:put(?MODULE, last()).
 
@@ -27,8 +27,7 @@ last() ->
     ets:lookup_element(?MODULE, failure, 2).
 
 -spec seen(Until :: integer() | infinity, rabbit_hot_backup_jobs:actor()) -> ok.
-%% One that came after the failure that was seen, by its time, stays unseen. An atom is greater than
-%% any number.
+%% Acknowledges the failure unless it is newer than `Until`. An atom sorts after any timestamp.
 seen(Until, Actor) ->
     case last() of
         #{time := Time, error := #{message := Message}} = Failure when Time =< Until ->

@@ -1,5 +1,4 @@
-%% Whether the plugin's processes run, and how often they have failed: in a table that outlives
-%% them.
+%% Tracks whether the plugin's processes run and how often they fail, in a table that outlives them.
 -module(rabbit_hot_backup_uptime).
 
 -export([new/0, up/0, failed/0, read/0]).
@@ -7,10 +6,10 @@
 -export_type([uptime/0]).
 
 -type uptime() :: #{up := boolean(), failures := non_neg_integer()}.
-%% `failures`: how often they have ended, or could not be started, since the plugin was enabled.
+%% `failures`: how often the processes have exited or failed to start since the plugin was enabled.
 
 -spec new() -> ok.
-%% The table is the caller's.
+%% Creates the table, which the caller owns.
 new() ->
     ?MODULE = ets:new(?MODULE, [named_table, public, {read_concurrency, true}]),
     true = ets:insert(?MODULE, [{up, false}, {failures, 0}]),
@@ -28,7 +27,7 @@ failed() ->
     ok.
 
 -spec read() -> {ok, uptime()} | none.
-%% Waits for nobody. `none`: the application does not run.
+%% Reads the state without blocking. `none`: the application is not running.
 read() ->
     try
         {ok, maps:from_list(ets:tab2list(?MODULE))}

@@ -1,6 +1,6 @@
-%% Supervises what is started when somebody wants it: sessions, tasks, deliveries, the conductors of
-%% cluster backups. Each kind has a supervisor of its own, known by a name. Nothing restarts a child:
-%% whoever wanted it hears that it has ended.
+%% Supervises on-demand processes: sessions, tasks, deliveries and the conductors of cluster
+%% backups. Each kind has its own registered supervisor. Children are never restarted; the requester
+%% is notified when one exits.
 -module(rabbit_hot_backup_child_sup).
 
 -behaviour(supervisor).
@@ -11,8 +11,8 @@
 -export_type([kind/0]).
 
 -type kind() :: {module(), Arguments :: [term()]} | mixed.
-%% A module whose start_link gets these arguments, and then those of the child; or each child comes
-%% with a specification.
+%% Either a module whose start_link receives these arguments followed by the child's, or a separate
+%% specification for each child.
 
 -spec start_link(Name :: atom(), kind()) -> {ok, pid()} | {error, term()}.
 start_link(Name, Kind) ->
@@ -23,7 +23,7 @@ start_link(Name, Kind) ->
 
 -spec start_child(Name :: atom(), Arguments :: [term()] | supervisor:child_spec()) ->
           {ok, pid()} | {error, rabbit_hot_backup_protocol:error()}.
-%% One that stops at once says why with `{shutdown, Error}`.
+%% Starts a child. A child that fails to start gives its reason as `{shutdown, Error}`.
 start_child(Name, Child) ->
     case supervisor:start_child(Name, Child) of
         {ok, Pid} when is_pid(Pid) -> {ok, Pid};

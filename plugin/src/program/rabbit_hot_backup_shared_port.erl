@@ -30,7 +30,7 @@ open(Executable, Settings, Mode) ->
     proc_lib:start_link(erlang, apply, [fun init/4, [self(), Executable, Settings, Mode]]).
 
 -spec close(Relay :: pid(), port()) -> ok.
-%% For the caller of open/3, which receives no further message of the port.
+%% Closes the port. Called by the caller of open/3, which then receives no more messages from it.
 close(Relay, Port) ->
     unlink(Relay),
     Monitor = erlang:monitor(process, Relay),
@@ -39,7 +39,7 @@ close(Relay, Port) ->
     rabbit_hot_backup_os_process:close_port(Port).
 
 -spec os_pids(Caller :: pid()) -> [non_neg_integer()].
-%% The process IDs of the programs that it has opened.
+%% The OS process IDs of the programs that `Caller` has opened.
 os_pids(Caller) ->
     [OsPid || Relay <- links(Caller), is_pid(Relay), node(Relay) =:= node(),
               Port <- links(Relay), is_port(Port),

@@ -10,7 +10,7 @@ write(File, Terms) ->
     replace(File, unicode:characters_to_binary([io_lib:format("~p.~n", [Term]) || Term <- Terms])).
 
 -spec replace(File :: binary(), binary()) -> ok | {error, file:posix() | badarg | terminated | system_limit}.
-%% The same for any contents. It bypasses OTP's file server, which the broker needs.
+%% Like write/2, for arbitrary bytes. Bypasses OTP's file server, which the broker needs.
 replace(File, Bytes) ->
     Temporary = <<File/binary, "~">>,
     Result = case file:write_file(Temporary, Bytes, [raw, sync]) of

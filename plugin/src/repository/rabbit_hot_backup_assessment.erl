@@ -21,7 +21,7 @@ basis(#{id := Id, timeline := Timeline}) -> {Id, maps:with([name, succeeds, join
 basis(none) -> none.
 
 -spec find([rabbit_hot_backup_program:object()]) -> assessment().
-%% In the output of `list`.
+%% Extracts the assessment from the output of `list`.
 find(Objects) ->
     InDoubt = [Id || #{<<"message_type">> := <<"in_doubt">>, <<"backup">> := Id} <- Objects],
     hd([Found#{<<"in_doubt">> => InDoubt} || #{<<"message_type">> := <<"assessment">>} = Found <- Objects]

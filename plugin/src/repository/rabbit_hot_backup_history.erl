@@ -24,17 +24,17 @@ start_link() ->
     gen_server:start_link({local, ?MODULE}, ?MODULE, [], [{hibernate_after, 1000}]).
 
 -spec of_queue(VHost :: binary(), Name :: binary(), Samples :: pos_integer() | all) -> answer().
-%% There is no `depth` if no backup has the queue.
+%% The history of one queue. It has no `depth` if no backup contains the queue.
 of_queue(VHost, Name, Samples) ->
     ask([["--vhost=", VHost], ["--queue=", Name] | [["--samples=", integer_to_list(Samples)] || Samples =/= all]]).
 
 -spec all_queues() -> answer().
-%% Each queue that any backup has, with the last one that does.
+%% Every queue in any backup, each with the last backup that contains it.
 all_queues() ->
     ask(["--deleted", "--all"]).
 
 -spec queues_and_backlogs() -> answer().
-%% The same from a sample of the backups, with the backlogs that queues may have lost.
+%% Like all_queues/0 for a sample of the backups, plus the backlogs that queues may have lost.
 queues_and_backlogs() ->
     ask(["--deleted", "--all", "--backlogs", "--samples=200"]).
 

@@ -19,14 +19,14 @@
 
 -type answer() :: {ok, Page :: rabbit_hot_backup_program:object()} | later
                 | {error, rabbit_hot_backup_protocol:error()}.
-%% `later`: it is being worked on, and the same question will get the answer.
+%% `later`: the page is not ready yet; repeat the same request to get it.
 
 -type place() :: {Repository :: binary(), Backup :: binary()}.
 -type wish() :: {place(), question()}.
 
-%% In milliseconds: how long a look waits, how long a reader stays without one, for how long after
-%% its last look it may finish an answer before another backup gets its turn, and how long it may
-%% clean up.
+%% In milliseconds: how long a request waits for its page; the reader's idle timeout; how long after
+%% its last request a busy reader is safe from preemption by another backup; and its shutdown
+%% timeout.
 -define(WAIT, 3000).
 -define(IDLE, 5 * 60000).
 -define(TURN, 10000).
@@ -37,14 +37,14 @@
 -record(reader, {program :: rabbit_hot_backup_program:program(),
                   place :: place(),
                   asked = none :: question() | none,
-                  %% Runs from the last look.
+                  %% The idle timer, restarted by each request.
                   idle :: reference(),
-                  %% Those that it was asked for.
+                  %% The queues requested from this reader.
                   queues = [] :: ordsets:ordset(binary())}).
 
 -record(state, {reader = none :: #reader{} | none,
                 waiting = [] :: [{Timer :: reference(), gen_server:from(), wish()}],
-                %% The last answer that came between two looks.
+                %% The last answer that arrived while no request was waiting.
                 unclaimed = none :: {wish(), answer()} | none}).
 
 -spec start_link() -> {ok, pid()} | ignore | {error, term()}.
@@ -79,7 +79,7 @@ run_once({{Repository, Backup}, Question}) ->
     end.
 
 -spec close() -> ok.
-%% Gives back the reader's memory now, and its sandbox if it needed one.
+%% Stops the reader now, which frees its memory and any sandbox.
 close() ->
     gen_server:call(?MODULE, close, infinity).
 
@@ -135,7 +135,7 @@ used(_, Reader) ->
     Reader.
 
 -spec advance(#state{}) -> #state{}.
-%% Takes the next step for the look that has waited longest.
+%% Takes the next step for the oldest waiting request.
 advance(#state{waiting = []} = State) ->
     State;
 advance(#state{reader = Reader, waiting = [{_, _, {Place, Question} = Wish} | _]} = State) ->

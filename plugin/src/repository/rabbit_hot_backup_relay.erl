@@ -9,7 +9,7 @@
 
 -export([start_link/0, plan/2]).
 
-%% For the other nodes.
+%% Called by other nodes.
 -export([location/0, serve/2]).
 
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).

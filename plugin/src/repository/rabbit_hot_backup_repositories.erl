@@ -1,10 +1,9 @@
-%% Which repository this node has at which path, over restarts: by its UUID, so that an empty
-%% directory in the place of a disk that is not mounted is noticed.
+%% Known repositories: persists the UUID of this node's repository at each path, to detect the empty
+%% directory that an unmounted disk leaves.
 %%
-%% It is of this node on this machine and no part of its metadata: a definition that appears with a
-%% backup would be one that nobody has declared, and a node that is restored elsewhere has no
-%% repository there yet. So it is a small file beside the data directory, where RabbitMQ keeps its
-%% feature flags, too.
+%% The record is local to this node and machine. It is not in the metadata, because a backup would
+%% then add a definition that nobody declared, and a node restored elsewhere has no repository there
+%% yet. It is a small file beside the data directory, like RabbitMQ's feature flags.
 -module(rabbit_hot_backup_repositories).
 
 -export([known/1, master_key/1, remember/3, remember_copies/2]).
@@ -14,11 +13,11 @@
 -type master_key() :: binary() | none.
 %% Identifies the newest master key of an encrypted repository. Not a secret.
 
-%% Paths that were not written to for the longest time are forgotten beyond this.
+%% The maximum number of paths. The least recently written ones are dropped.
 -define(KEPT, 100).
 
 -spec known(Path :: binary()) -> {ok, id()} | none.
-%% The path is absolute, as the program writes it. What cannot be read is not known.
+%% The UUID at an absolute path, as the program spells it; `none` if unrecorded or unreadable.
 known(Path) ->
     case lists:keyfind(Path, 1, read()) of
         {Path, Id, _} -> {ok, Id};
@@ -38,7 +37,7 @@ remember(Path, Id, MasterKey) ->
     write([{Path, Id, MasterKey} | lists:keydelete(Path, 1, read())]).
 
 -spec remember_copies(Path :: binary(), id()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
-%% The first entry stays first: `restore` takes it for the repository of the last backup.
+%% Records a copy destination after the first entry, which `restore` reads as the last backup's.
 remember_copies(Path, Id) ->
     Others = lists:keydelete(Path, 1, read()),
     {First, Rest} = lists:split(min(1, length(Others)), Others),
