@@ -28,10 +28,10 @@ public:
         });
     }
 
-    // Including the claimed ones.
+    // The number of elements, including claimed ones.
     std::size_t size() const noexcept { return elements_.size(); }
 
-    // The lowest unclaimed element from `first` to `last`, or null.
+    // Claims and returns the lowest unclaimed element in [first, last]; null if there is none.
     const Element* claim(const Element& first, const Element& last) {
         auto at = static_cast<std::size_t>(
             std::lower_bound(elements_.begin(), elements_.end(), first) - elements_.begin());

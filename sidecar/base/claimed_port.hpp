@@ -7,8 +7,8 @@
 
 namespace hot_backup {
 
-// A broker listens seconds after its ports are chosen. Meanwhile the kernel gives the port to
-// nobody, for it lies below the ephemeral range, and no other ClaimedPort on the machine takes it.
+// A broker listens seconds after its ports are chosen. Meanwhile the kernel does not assign the
+// port, which is below the ephemeral range, and no other ClaimedPort on the machine takes it.
 //
 // The claim is the name of an abstract socket: all users share these names, and a name is freed
 // with its process.

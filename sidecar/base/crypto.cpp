@@ -63,7 +63,7 @@ KeyPair key_pair(const Secret& own) {
     return pair;
 }
 
-// Gives a cipher what is not encrypted, but counts.
+// Passes the additional authenticated data (AAD) to a cipher.
 bool add_context(EVP_CIPHER_CTX* cipher, std::string_view context,
                  int (*update)(EVP_CIPHER_CTX*, unsigned char*, int*, const unsigned char*, int)) {
     int size = 0;

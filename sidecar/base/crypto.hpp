@@ -18,13 +18,13 @@ namespace hot_backup {
 // must not load. Code that uses TLS calls it first; the functions below do so themselves.
 void start_openssl();
 
-// 32 bytes that only those may know who may read the backups. Wiped from memory at its end.
+// A 32-byte secret, restricted to those who may read the backups. Wiped from memory on destruction.
 class Secret {
 public:
     static constexpr std::size_t size = 32;
 
     Secret() = default;
-    // Takes the first 32 bytes; there are that many.
+    // Copies the first 32 bytes. `bytes` must be at least that long.
     explicit Secret(std::string_view bytes);
     Secret(const Secret&) = default;
     Secret& operator=(const Secret&) = default;
@@ -47,8 +47,8 @@ std::string md5(std::string_view bytes);
 // HKDF-SHA256 (RFC 5869).
 Secret derive_key(std::string_view material, std::string_view salt, std::string_view purpose);
 
-// What scrypt (RFC 7914) costs: time and 128 * n * r bytes of memory. The defaults are those
-// of new passwords, as OWASP recommends.
+// Cost parameters of scrypt (RFC 7914), which set its time and its 128 * n * r bytes of memory. The
+// defaults apply to new passwords, and follow OWASP's recommendation.
 struct ScryptCost {
     std::uint64_t n = 131072;
     std::uint64_t r = 8;
@@ -56,11 +56,11 @@ struct ScryptCost {
 };
 Secret stretch_password(std::string_view password, std::string_view salt, const ScryptCost& cost);
 
-// X25519 (RFC 7748): two who know each other's public key, 32 bytes, get the same secret.
+// X25519 key agreement (RFC 7748): derives a shared secret from the peer's 32-byte public key.
 std::string public_key_of(const Secret& own);
 Secret agree(const Secret& own, std::string_view public_key);
 
-// AES-256-GCM with one key. One thread at a time uses it.
+// AES-256-GCM with one key. Not thread-safe.
 class AuthenticatedCipher {
 public:
     static constexpr std::size_t nonce_size = 12;
@@ -71,12 +71,12 @@ public:
     AuthenticatedCipher(AuthenticatedCipher&&) noexcept;
     AuthenticatedCipher& operator=(AuthenticatedCipher&&) noexcept;
 
-    // Writes the encrypted text and its tag to `sealed`, which has room for them. A nonce is never
-    // used twice. `context` is not encrypted, and must be the same when it is opened.
+    // Writes the ciphertext and its tag to `sealed`, which must be large enough. Never reuse a
+    // nonce. `context` is authenticated but not encrypted; open() needs the same value.
     void seal(std::string_view nonce, std::string_view context, std::string_view text,
               char* sealed);
-    // The other way round; the text is as long as `sealed` without its tag. False when it was not
-    // sealed with this key, nonce and context: what is in `text` then is nothing to be used.
+    // Decrypts into `text`, which has the size of `sealed` without its tag. Returns false if
+    // authentication with this key, nonce and context fails; `text` must not be used then.
     bool open(std::string_view nonce, std::string_view context, std::string_view sealed,
               char* text);
 

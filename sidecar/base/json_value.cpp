@@ -40,7 +40,7 @@ bool is_plain(std::string_view text) {
 
 class JsonValue::Line {
 public:
-    // In the order of the line: an object or an array is followed by what is in it.
+    // Values are stored in document order: an object or array precedes its contents.
     struct Value {
         std::string_view key;
         std::string_view source;
@@ -58,7 +58,7 @@ public:
 private:
     static constexpr unsigned deepest = 64;
 
-    // Whether something follows.
+    // Skips whitespace, and returns whether any input remains.
     bool skip_blanks() {
         while (!rest_.empty() &&
                (rest_[0] == ' ' || rest_[0] == '\n' || rest_[0] == '\t' || rest_[0] == '\r')) {
@@ -105,7 +105,7 @@ private:
         return take(end);
     }
 
-    // From behind its first quotation mark.
+    // Reads a string, starting after its opening quote.
     bool read_text(std::string_view& text) {
         std::size_t size = is_plain_ ? rest_.find('"') : 0;
         while (size < rest_.size() && rest_[size] != '"') {

@@ -13,13 +13,13 @@
 
 namespace hot_backup {
 
-// Keeps its line alive. Each getter has nothing for a value of another type.
+// A JSON value, which keeps its line alive. Getters return nothing for a value of another type.
 class JsonValue {
 public:
-    // Nothing when it is no JSON, or nested more than 64 deep.
+    // Returns nothing for invalid JSON, or for more than 64 levels of nesting.
     static std::optional<JsonValue> parse(std::string_view line);
 
-    // As it is written.
+    // The value's raw JSON text.
     std::string_view source() const;
     bool is_object() const { return source().front() == '{'; }
     bool is_array() const { return source().front() == '['; }
@@ -28,7 +28,7 @@ public:
     std::optional<std::uint64_t> number() const;
     std::optional<std::int64_t> signed_number() const;
     std::vector<JsonValue> items() const;
-    // The last one, where an object has several of that name.
+    // Looks up an object member. If the key is duplicated, the last one wins.
     std::optional<JsonValue> member(std::string_view key) const;
 
 private:

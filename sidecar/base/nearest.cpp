@@ -8,7 +8,7 @@
 namespace hot_backup {
 namespace {
 
-// How many letters have to be left out, put in, replaced or swapped with their neighbour.
+// Edit distance: counts deletions, insertions, substitutions and adjacent transpositions.
 std::size_t distance(std::string_view from, std::string_view to) {
     std::vector<std::size_t> before(to.size() + 1);
     std::vector<std::size_t> last(to.size() + 1);

@@ -7,7 +7,7 @@
 
 namespace hot_backup {
 
-// The word that was most likely meant; empty when none is like it.
+// The known word that is closest to `word`; empty if none is similar.
 std::string nearest(std::string_view word, const std::vector<std::string>& known);
 
 }  // namespace hot_backup

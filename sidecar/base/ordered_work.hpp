@@ -21,7 +21,7 @@ public:
     unsigned threads() const noexcept { return wanted_threads_; }
     // What the task uses must outlive this object.
     void push(std::function<void()> task);
-    // Waits for the oldest task. False: it has thrown, and the caller has to do without its result.
+    // Waits for the oldest task. Returns false if it threw, in which case it has no result.
     bool pop();
 
 private:

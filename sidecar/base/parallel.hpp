@@ -12,9 +12,8 @@
 
 namespace hot_backup {
 
-// Calls `work(index)` for each index below `count`, in any order and in several threads when there
-// are many. `at_once` is what FileSystem::reads_at_once() says. What one of them throws is thrown
-// when all threads have ended.
+// Calls `work(index)` for each index below `count`, in any order, and in parallel if there are
+// many. `at_once` is FileSystem::reads_at_once(). An exception is rethrown after all threads end.
 template <class Work>
 void for_each_index(std::size_t count, unsigned at_once, const Work& work) {
     constexpr std::size_t worth_a_thread = 128;

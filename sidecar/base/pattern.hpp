@@ -11,27 +11,26 @@
 
 namespace hot_backup {
 
-// Compiled once, and found anywhere in a text. Belongs to one thread.
+// A compiled pattern, which matches anywhere in a string. Not thread-safe.
 class Pattern {
 public:
     struct Options {
-        bool literal = false;   // the text itself, not an expression
-        bool any_case = false;  // whether upper and lower case are the same
-        bool unicode = false;   // letters of UTF-8; else bytes
+        bool literal = false;   // match a literal string, not an expression
+        bool any_case = false;  // case-insensitive
+        bool unicode = false;   // match UTF-8 characters instead of bytes
         std::uint32_t most_steps = 10'000'000;
         // `most_steps` starts again at each position of the text, so it allows quadratic time. This
         // limits a whole search, and makes it slower.
         bool limit_total_work = false;
     };
 
-    // Error usage: it is none. The message says what is wrong, and where.
+    // Throws Error (usage) for an invalid expression, with the cause and its position.
     Pattern(std::string_view expression, const Options& options);
     ~Pattern();
     Pattern(Pattern&&) noexcept;
     Pattern& operator=(Pattern&&) noexcept;
 
-    // Error usage: it needs more steps for this text than are allowed, or the text is not UTF-8
-    // where it has to be.
+    // Throws Error (usage) if the step limit is exceeded, or if required UTF-8 is invalid.
     bool matches(std::string_view text) const;
     // The first match, as a view into the text. Throws like matches().
     std::optional<std::string_view> find(std::string_view text) const;

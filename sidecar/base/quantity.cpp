@@ -10,7 +10,7 @@
 namespace hot_backup {
 namespace {
 
-// A number and what comes behind it, in lower case.
+// A number and its unit suffix, in lower case.
 struct Quantity {
     std::uint64_t whole = 0;
     // The fraction is `part` of `parts`.

@@ -7,7 +7,7 @@
 
 namespace hot_backup {
 
-// Nothing unless `private_key` is an unencrypted RSA key in PEM format.
+// Signs `text`. Returns nothing unless `private_key` is an unencrypted RSA key in PEM format.
 std::optional<std::string> rsa_sha256_signature(const std::string& private_key,
                                                 std::string_view text);
 

@@ -5,7 +5,7 @@ namespace hot_backup {
 
 // One less than the cores that this process may run on, and at most seven.
 unsigned spare_cores();
-// Makes that 0 from now on. For commands that the plugin starts: they share the broker's cores.
+// Sets spare_cores() to 0. For commands that the plugin starts: they share the broker's cores.
 void leave_spare_cores();
 
 }  // namespace hot_backup

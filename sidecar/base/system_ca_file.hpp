@@ -9,7 +9,7 @@
 
 namespace hot_backup {
 
-// OpenSSL's own default is that of the system on which the static program was built.
+// Finds the CA bundle. OpenSSL's default path is that of the system that built the static program.
 inline std::optional<std::string> system_ca_file() {
     if (auto named = environment_value("SSL_CERT_FILE")) {
         return named;

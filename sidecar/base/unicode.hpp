@@ -11,13 +11,13 @@ inline constexpr std::string_view utf8_byte_order_mark = "\xEF\xBB\xBF";
 inline constexpr std::string_view utf16le_byte_order_mark = "\xFF\xFE";
 inline constexpr std::string_view utf16be_byte_order_mark = "\xFE\xFF";
 
-// Nothing unless it is well-formed.
+// Returns nothing if `bytes` is not well-formed UTF-16.
 std::optional<std::string> utf16_to_utf8(std::string_view bytes, bool big_endian);
 
 // The text of a file, without a leading byte order mark. Well-formed UTF-16 that begins with one
 // is converted to UTF-8; any other bytes stay as they are.
 std::string decode_text_file(std::string_view bytes);
-// Well-formed UTF-8 as Windows PowerShell writes it: UTF-16LE, with a byte order mark.
+// Encodes valid UTF-8 text as Windows PowerShell does: in UTF-16LE, with a byte order mark.
 std::string to_utf16_file(std::string_view text);
 
 enum class NormalForm { nfc, nfd, nfkc, nfkd };
