@@ -9,7 +9,7 @@
 
 namespace hot_backup {
 
-// `wait` spends each pause between two attempts. Error locked: the request's patience has run out.
+// Calls `wait` to sleep between attempts. Throws Error (locked) after `request.lock_patience`.
 std::unique_ptr<Lock> take_backup_lock(const Repository& repository, const BackupRequest& request,
                                        CreationLog& log,
                                        const std::function<void(std::chrono::milliseconds)>& wait);

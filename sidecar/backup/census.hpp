@@ -1,4 +1,4 @@
-// Census: what the queues of a node count themselves. docs/internals/protocol.md, `census_stream`.
+// Census: the message counts that queues report. docs/internals/protocol.md, `census_stream`.
 #pragma once
 
 #include "sidecar/broker/broker.hpp"

@@ -14,9 +14,9 @@ namespace hot_backup {
 // further configuration files.
 enum class NamedFiles { none, definitions, all };
 
-// Stores the files that the node has read, and what they name. One that cannot be read is a
-// warning, not a failure: the backup of everything else is worth having. `node` adds the paths
-// that only the running node knows.
+// Stores the node's configuration files and the files that they reference. An unreadable file is
+// only a warning, because the rest of the backup is still useful. `node` adds the paths that only
+// the running node knows.
 void write_configuration(BackupWriter& writer, const std::vector<ConfigurationFile>& files,
                          NamedFiles wanted, std::vector<std::string>& warnings,
                          const NodeDescription& node = {});

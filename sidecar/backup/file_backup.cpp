@@ -74,7 +74,7 @@ private:
                             " is not in the backup: " + reason);
     }
 
-    // With its parents.
+    // Adds a directory and its parents.
     void add_directory(const Path& path) {
         if (!directories_.insert(path).second) {
             return;

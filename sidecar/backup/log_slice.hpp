@@ -12,7 +12,7 @@ namespace hot_backup {
 
 class LogSlice {
 public:
-    // Both outlive it.
+    // Both arguments must outlive this object.
     LogSlice(Broker& broker, std::vector<std::string>& warnings)
         : broker_(broker), warnings_(warnings) {}
 
@@ -20,7 +20,7 @@ public:
     // read since its last call, and may throw.
     void write(BackupWriter& writer, const std::vector<FileEntry>& image, Summary& summary,
                const std::function<void(std::uint64_t)>& on_read);
-    // After the publication: lets the node delete what was written. A failure is a warning.
+    // Lets the node delete the stored slice, once the backup is published. A failure is a warning.
     void release();
 
 private:

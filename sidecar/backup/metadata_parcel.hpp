@@ -16,7 +16,7 @@ public:
     explicit MetadataParcel(std::size_t limit = max_parcel_size) : limit_(limit) {}
 
     void append(std::string_view bytes);
-    // Empty if it exceeds the limit, although it is compressed.
+    // Returns the finished parcel; empty if its compressed size exceeds the limit.
     std::string seal() &&;
 
 private:
@@ -25,7 +25,7 @@ private:
 };
 
 bool is_complete_parcel(std::string_view parcel);
-// Passes on what was appended to a complete parcel.
+// Passes the original contents of a complete parcel to `consume`.
 void unpack_parcel(std::string_view parcel, const std::function<void(std::string_view)>& consume);
 
 }  // namespace hot_backup

@@ -21,8 +21,8 @@ bool names_definitions(const std::string& setting) {
     return setting.ends_with("load_definitions") || setting == "definitions.local.path";
 }
 
-// By the names that RabbitMQ and its plugins give such settings. What is written by the node, or is
-// a program, is none of them.
+// Whether a setting names an input file, by the naming conventions of RabbitMQ and its plugins.
+// Executables and files that the node writes are excluded.
 bool names_file(const std::string& setting) {
     return !setting.starts_with("log.") && !setting.starts_with("hot_backup.") &&
            setting != "feature_flags_file" &&

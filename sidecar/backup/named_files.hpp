@@ -16,17 +16,17 @@ namespace hot_backup {
 inline constexpr std::string_view named_files_root = "configuration/named";
 
 struct NamedFile {
-    std::filesystem::path path;  // absolute; of definitions also a directory
-    std::string setting;         // that names it, such as "ssl_options.keyfile"
+    std::filesystem::path path;  // absolute; may be a directory of definitions
+    std::string setting;         // the referring setting, such as "ssl_options.keyfile"
     bool definitions = false;
     bool operator==(const NamedFile&) const = default;
 };
 
-// Those in the text of one configuration file, by its name in a backup: "rabbitmq.conf",
-// "conf.d/20-tls.conf", "advanced.config", "rabbitmq-env.conf". In their order.
+// The files that one configuration file references, in order. `name` is its name in a backup:
+// "rabbitmq.conf", "conf.d/20-tls.conf", "advanced.config", "rabbitmq-env.conf".
 std::vector<NamedFile> named_files(std::string_view name, const std::string& text);
 
-// The same for a file that is named itself, such as an ssl_dist_optfile. Reads that file.
+// Reads a referenced file, such as an ssl_dist_optfile, and returns the files that it references.
 std::vector<NamedFile> named_files_within(const NamedFile& named);
 
 // The files of `key = $(<FILE)` in the text of a rabbitmq.conf that is in `directory`.
@@ -37,7 +37,7 @@ NamedFile flag_file(const std::string& flag, const std::string& argument);
 
 bool may_be_secret(const NamedFile& named);
 
-// The files themselves: that one, or those of a directory of definitions.
+// Expands a reference to its file, or to the files in a directory of definitions.
 std::vector<std::filesystem::path> files_of(const NamedFile& named);
 
 }  // namespace hot_backup

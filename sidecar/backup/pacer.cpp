@@ -8,7 +8,7 @@ namespace {
 constexpr std::uint64_t fewest_paced_bytes = std::uint64_t{4} << 20;
 // A small backup is not drawn out: that would delay its instant, and gain nothing.
 constexpr double lowest_paced_rate = 32 << 20;
-// Beyond it hardly a gap is left between two blocks.
+// Above this rate, pacing leaves hardly any gap between blocks.
 constexpr double highest_paced_rate = 256 << 20;
 
 }  // namespace

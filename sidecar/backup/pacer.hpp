@@ -21,7 +21,7 @@ public:
 
     bool has_expired() const { return Clock::now() >= deadline_; }
 
-    // The bytes a second at which a pass over so many new bytes takes half of the remaining time;
+    // The rate, in bytes per second, at which a pass over `bytes` takes half of the remaining time;
     // the other half is for what the broker writes meanwhile. None: the pass is too small or too
     // large for pacing to help, or the time is up.
     std::optional<std::uint64_t> rate_for(std::uint64_t bytes, Clock::time_point at) const;
@@ -30,7 +30,7 @@ public:
     void begin_pass(std::uint64_t rate) { limiter_.emplace(rate); }
     void end_pass() { limiter_.reset(); }
 
-    // Waits until so many bytes may be stored. Called from several threads at once.
+    // Waits until `bytes` more bytes may be stored. Called from several threads at once.
     void wait(std::size_t bytes);
 
 private:

@@ -16,11 +16,10 @@ using std::chrono::hours;
 
 constexpr hours day{24};
 constexpr hours oldest_extent = 30 * day;
-// A pack is given so much time before it is looked at: most of what a busy node writes is gone
-// soon.
+// A pack's utilization is checked only from this age: most data of a busy node is short-lived.
 constexpr hours youngest_pack{1};
-// Of its length, so much must be needed for a pack to be built upon.
-constexpr std::uint64_t least_use = 10;  // one in so many bytes
+// The minimum utilization for a pack to be reused.
+constexpr std::uint64_t least_use = 10;  // as a divisor of its size
 
 // How much of each pack the backup needs.
 std::unordered_map<std::string, std::uint64_t> uses_of(const ParentFiles& backup) {
@@ -33,7 +32,7 @@ std::unordered_map<std::string, std::uint64_t> uses_of(const ParentFiles& backup
     return uses;
 }
 
-// The packs that are not worth to be kept for what the backup needs of them.
+// Finds the packs of which the backup uses too little to justify keeping them.
 std::unordered_map<std::string, bool> find_left_packs(const Repository& repository,
                                                       const ParentFiles& backup,
                                                       Timestamp started) {
@@ -48,7 +47,7 @@ std::unordered_map<std::string, bool> find_left_packs(const Repository& reposito
     return left;
 }
 
-// Null when it cannot be read.
+// Reads the parent's file list, keeping only reusable extents. Null if it is unreadable.
 std::shared_ptr<const ParentFiles> read_what_is_of_use(const Repository& repository,
                                                        ManifestReader manifest, Timestamp started,
                                                        ScrubSchedule scrub,

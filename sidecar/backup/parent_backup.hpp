@@ -15,11 +15,11 @@
 
 namespace hot_backup {
 
-// Which files have their turn between two backups to be read although they look unchanged. The path
-// of a file names a moment of the day, so each has one turn a day, however often backups are made.
+// Scrub schedule: selects the files that a backup rereads although they appear unchanged. Each path
+// maps to a time of day, so a file is reread once a day, however often backups run.
 class ScrubSchedule {
 public:
-    // After `from`, up to `to`.
+    // Covers the interval (from, to].
     ScrubSchedule(Timestamp from, Timestamp to) : from_(from), to_(to) {}
     bool includes(std::string_view path) const;
 
@@ -30,23 +30,23 @@ private:
 
 class ParentBackup {
 public:
-    // `started`: when the new backup began, by which it has its ID. To be called by who holds the
-    // lock. Packs that the earlier backup hardly needs any more, and extents that are very old, are
-    // left out: stored anew they do not keep a pack from being removed, and nothing is so old that
-    // nobody remembers how it was written. So are packs that are missing, short, damaged or in cold
-    // storage. A backup that was found damaged is no parent, and a `full` backup has none.
+    // The caller must hold the lock. `started` is the new backup's start time, the basis of its ID.
+    // Sparsely used packs and very old extents are not reused: storing the data again lets those
+    // packs be removed, and limits the age of stored data. Nor are packs that are missing,
+    // truncated, corrupt or in cold storage. A backup that was found corrupt is never a parent, and
+    // a `full` backup has none.
     ParentBackup(const Repository& repository, const GcResult& collected, std::string_view node,
                  Timestamp started, bool full = false);
 
-    // Null: there is none. Waits for the thread that reads its list of files.
+    // The parent's files, or null without a parent. Waits for the thread that reads the list.
     std::shared_ptr<const ParentFiles> backup() const;
-    // Valid as long as the backup. Its states count only where the node knows that backup: a node
-    // that was set back or copied, with its disk, may show the same states with other bytes.
+    // A file lookup, valid as long as the backup. File states are trusted only if the node knows
+    // that backup: a rolled-back or cloned disk may have the same states with other contents.
     EarlierFiles files(const std::vector<KnownBackup>& known) const;
 
-    // Empty: the node has no backup here.
+    // The ID of the node's newest backup; empty if the repository has none.
     const std::string& id() const noexcept { return identity_.id; }
-    // The packs of that backup that are missing, short or damaged: the new one may repair them.
+    // That backup's missing, truncated or corrupt packs, which the new backup may repair.
     std::set<std::string> damaged_packs() const;
 
 private:

@@ -15,10 +15,10 @@ public:
 
     void spend(Clock::duration time, Clock::time_point end);
     Clock::duration left(Clock::time_point now) const;
-    // How long it takes until `wanted` is left, or everything if that is less.
+    // The time until `wanted` is available, or the whole budget if that is smaller.
     Clock::duration wait_for(Clock::duration wanted, Clock::time_point now) const;
-    // `wanted`, or what is left of a budget in use. An unused one grants any duration, because the
-    // operator may have allowed a single pause that is longer.
+    // Returns `wanted`, capped at the remaining budget. An unused budget grants any duration,
+    // because the operator may have allowed a single pause that exceeds it.
     Clock::duration grant(Clock::duration wanted, Clock::time_point now) const;
 
 private:

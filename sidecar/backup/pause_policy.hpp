@@ -17,7 +17,7 @@ public:
 
     std::chrono::milliseconds max_pause() const noexcept { return max_pause_; }
 
-    // Before the next attempt.
+    // The delay before the next attempt.
     std::chrono::milliseconds backoff(Clock::time_point now) const;
     // The next attempt's max_pause.
     std::chrono::milliseconds limit(Clock::time_point now) const;
@@ -29,7 +29,7 @@ private:
     std::chrono::milliseconds max_pause_;
     PauseBudget* budget_;
     bool was_late_ = false;
-    // Of the attempts that were discarded for dead letters.
+    // Totals for the attempts that were discarded because of dead letters.
     unsigned unsettled_attempts_ = 0;
     Clock::duration unsettled_time_{};
     Clock::duration unsettled_pauses_{};

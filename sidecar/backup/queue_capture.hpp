@@ -33,7 +33,7 @@ private:
     bool with_transient_;
     std::optional<Census> flushed_;
     Census after_;
-    // Only if a queue that dead-letters had transient messages, which no flush writes.
+    // Set only if a queue that dead-letters had transient messages, which no flush writes.
     std::optional<std::uint64_t> dead_lettered_at_export_;
     std::map<QueueName, OwnCount> transient_stored_;
     std::map<QueueName, std::string> transient_failed_;  // with the reason

@@ -13,18 +13,18 @@ namespace hot_backup {
 
 class QueueStatisticsFile {
 public:
-    // The time of the count is that of the construction.
+    // Records the current time as the time of the count.
     QueueStatisticsFile() { totals_.counted = now(); }
 
     void add(const QueueStatistics& queue);
-    // For fields that are not part of the totals. Adds the queue if it is new.
+    // A queue's entry, added if it is new. Only for fields that are not part of the totals.
     QueueStatistics& of(const QueueName& name);
     const MessageTotals& totals() const noexcept { return totals_; }
     // Also sets `summary.messages`, for which `summary.counts` must be known.
     void write(BackupWriter& writer, Summary& summary) const;
 
 private:
-    // In the same order each time, so that what has not changed is stored once.
+    // Sorted, so that unchanged parts of the file are deduplicated.
     std::map<QueueName, QueueStatistics> queues_;
     MessageTotals totals_;
 };

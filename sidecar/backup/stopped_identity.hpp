@@ -9,7 +9,7 @@
 
 namespace hot_backup {
 
-// `data` holds the files of `directory`. Empty if they do not tell it.
+// Returns the identity, or an empty string if it is unknown. `data` holds the files of `directory`.
 std::string find_identity(const NodeDirectory& directory, DataDirectory& data);
 
 // Sets the timeline and the stamp of an offline backup, from the files in and beside its

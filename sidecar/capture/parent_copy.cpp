@@ -15,7 +15,7 @@ constexpr std::uint64_t xfs_magic = 0x58465342;
 constexpr std::array<std::uint64_t, 5> known_file_systems{
     EXT4_SUPER_MAGIC, xfs_magic, BTRFS_SUPER_MAGIC, TMPFS_MAGIC, OVERLAYFS_SUPER_MAGIC};
 
-// So many bytes of a log are those of no other one: an entry has a time, a number or a random ID.
+// This many bytes identify a log, because an entry has a timestamp, a number or a random ID.
 constexpr std::uint64_t least_proof = 64;
 
 // The state that a file with this status has; nothing where a clock was set to before 1970.
@@ -33,7 +33,7 @@ bool is_same_file(const FileState& state, const NodeFileStatus& status) {
            state.birth_ns == static_cast<std::uint64_t>(status.birth_ns);
 }
 
-// Of a log that was allocated ahead, a backup has the part with entries.
+// Whether the sizes match. A backup stores only the used part of a preallocated log.
 bool has_size(const FileEntry& earlier, const FileNow& now) {
     return now.rule == CopyRule::raft_log ? earlier.size <= now.status.size
                                           : earlier.size == now.status.size;
@@ -53,7 +53,7 @@ bool only_grows(const CopyTask& task) {
     }
 }
 
-// The length of what changes in place at the front.
+// The length of the file's prefix that is modified in place.
 std::uint64_t front_of(const Descriptor& file, const NodeFileStatus& status, const CopyTask& task) {
     if (task.rule != CopyRule::raft_segment) {
         return 0;
@@ -62,7 +62,7 @@ std::uint64_t front_of(const Descriptor& file, const NodeFileStatus& status, con
     return std::min(end.value_or(status.size), status.size);
 }
 
-// The number of extents that have just the front; nothing where none ends there.
+// The number of extents that cover exactly the first `front` bytes; nothing if none ends there.
 std::optional<std::size_t> extents_within(const std::vector<Extent>& extents, std::uint64_t front) {
     std::size_t count = 0;
     for (std::uint64_t size = 0; size < front; ++count) {

@@ -11,8 +11,7 @@
 
 namespace hot_backup {
 
-// Which file systems are on a disk of this machine and write down each change of a file: those that
-// are known for it. Used by one thread.
+// Detects local file systems of the types known to record every file change. Not thread-safe.
 class LocalFileSystems {
 public:
     bool has(const NodeFileStatus& status, const std::string& path);
@@ -21,28 +20,28 @@ private:
     std::map<std::uint64_t, bool> by_device_;
 };
 
-// How a file is looked at now.
+// A file's current status and copy rule.
 struct FileNow {
     CopyRule rule = CopyRule::in_place;
     NodeFileStatus status;
-    std::int64_t read_at_ns = 0;  // the wall clock before that was asked for
-    bool trusted = false;  // states mean something: the backup, the file system, the kind of file
+    std::int64_t read_at_ns = 0;  // wall clock time just before `status` was read
+    bool trusted = false;  // file states are reliable for this parent, file system and file kind
 };
-// The copy that a file begins with; `up_to_date` if the file is not to be read.
+// Creates a file's initial copy from the parent's entry; `up_to_date` if it need not be read.
 std::shared_ptr<FileCopy> parent_copy(const FileEntry& earlier, const FileNow& now);
 
-// By what the file is to be known again. Without its times where it was written to so shortly
-// before it was read that the next write may have left them as they were: `settled`.
+// The state by which the next backup recognizes the file. Omits the timestamps if the file changed
+// less than `settled` before it was read, because another write might leave them unchanged.
 std::optional<FileState> state_of(const FileCopy& copy, std::chrono::nanoseconds settled);
 
-// What an earlier backup has of a file that only grows can be added to when the file still begins
-// with it: that is looked up here, by its last extents. Those that are short are left to be stored
-// anew, together with what follows. Any other copy is returned as it is.
-// `block_size`: of a large file.
+// Checks, by its last extents, that the parent's copy of an append-only file is still a prefix of
+// the file and can be extended. Short trailing extents are dropped, to be stored again with the new
+// data. Any other copy from the parent is marked as not extendable; the rest are returned as is.
+// `block_size` is the block size for large files.
 FileCopyPtr confirmed(const Descriptor& file, const NodeFileStatus& status, const CopyTask& task,
                       std::size_t block_size);
 
-// Whether two copies of a file have other bytes at the same places.
+// Whether two copies of a file have different bytes at the same offsets.
 bool is_other_content(const FileCopy& earlier, const FileCopy& now);
 
 }  // namespace hot_backup
