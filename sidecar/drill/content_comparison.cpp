@@ -114,7 +114,7 @@ void ContentComparison::keep_alive() const {
     source_.keep_alive();
 }
 
-// One whose files end where the stream does now: the boot has neither cut nor refilled it.
+// A replica whose files end where the stream does now: the boot neither truncated nor refilled it.
 const SourceNode& ContentComparison::replica_to_read(const Contents& stream) const {
     for (std::size_t number = 0; number < nodes_.size(); ++number) {
         const auto files = nodes_[number].streams.find(stream.directory);

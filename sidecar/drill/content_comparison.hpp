@@ -19,7 +19,7 @@ namespace hot_backup {
 using ComparisonProgress = std::function<void(std::uint64_t bytes)>;
 
 struct ContentVerdict {
-    std::uint64_t messages = 0;  // that matched
+    std::uint64_t messages = 0;  // the number that matched
     std::optional<MessageMismatch> mismatch = {};
     std::string obstacle = {};  // why one side cannot be read; empty: it was compared
 };
@@ -35,9 +35,9 @@ public:
                       ComparisonProgress progress);
 
     std::vector<QueueName> running_queues() const;
-    // Against the count of the original queue. The booted one stands in for unreadable files.
+    // Checks the files against the recorded count; uses the booted queue if they are unreadable.
     std::optional<Shortfall> shortfall(const QueueName& queue);
-    // Once for each of them, since it empties the queue. Error: a broker has ended.
+    // Compares a running queue. Call it once, as it drains the queue. Throws if a broker exited.
     ContentVerdict compare(const QueueName& queue);
 
 private:

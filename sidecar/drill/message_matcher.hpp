@@ -17,9 +17,9 @@
 
 namespace hot_backup {
 
-// The first message at which the two differ. Each side is null, or has its `number` (from 1), and
-// the `bytes` and `digest` of its body. Where the bodies are equal, each also has `properties`, a
-// digest of those with exchange and routing key.
+// The first message at which files and broker differ. Each side is null, or has its `number` (from
+// 1), and the `bytes` and `digest` of its body. Where the bodies are equal, each also has
+// `properties`, a digest of those with exchange and routing key.
 struct MessageMismatch {
     Json expected;
     Json found;
@@ -34,9 +34,9 @@ public:
     // broker serves without a conversion.
     MessageMatcher(ReadMessage read, std::uint64_t count, bool with_properties);
 
-    // The next message of the broker. Returns whether all have matched so far.
+    // Checks the broker's next message. Returns whether all have matched so far.
     bool accept(const Message& message);
-    // After the broker's last message. With `open_end`, either side may have more at its end.
+    // Call after the broker's last message. `open_end` allows trailing messages on either side.
     std::optional<MessageMismatch> finish(bool open_end) const;
 
 private:

@@ -18,7 +18,7 @@ public:
     ClusterView(const Path& directory, std::optional<Repository> own,
                 const std::vector<Repository>& members);
 
-    // Valid while the view exists. Its ID is empty if the node has no repository.
+    // The merged repository, valid while the view exists. Its ID is empty if the node has none.
     const Repository& repository() const noexcept { return view_; }
     bool has_borrowed() const noexcept { return !lenders_.empty(); }
 

@@ -10,7 +10,7 @@ namespace hot_backup {
 
 // The path under which a member's repository appears, such as /rabbit@b:/var/backups/rabbitmq.
 Path member_directory(const std::string& node, const std::string& location);
-// The node of such a path. Nothing for any other path.
+// The node of a member_directory() path. Nothing for any other path.
 std::optional<std::string> member_of_directory(const Path& directory);
 
 class MemberFileSystem final : public FileSystem {

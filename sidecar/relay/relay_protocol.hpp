@@ -22,7 +22,7 @@ RelayReply decode_relay_reply(std::string_view encoded, const std::string& node)
 
 Json encode_file_status(const FileStatus& status);
 FileStatus decode_file_status(const Json& fields);
-// A string, because not every JSON library keeps 64 bits.
+// Encodes the identity as a string, because not every JSON library preserves 64-bit integers.
 std::string encode_file_identity(const FileIdentity& identity);
 
 }  // namespace hot_backup

@@ -16,7 +16,7 @@ namespace hot_backup {
 struct MemberLocation {
     std::string node;
     std::string location = {};        // of its configured repository
-    std::optional<Error> error = {};  // why it did not tell
+    std::optional<Error> error = {};  // why the location is unknown
 };
 
 class RelaySession {
@@ -26,7 +26,7 @@ public:
 
     // The node of the session.
     const MemberLocation& gateway() const noexcept { return gateway_; }
-    // Takes a few seconds if one of them does not answer.
+    // Locates the other members' repositories. Takes a few seconds if one does not respond.
     std::vector<MemberLocation> other_members();
     // Valid while the session exists. Its calls throw Error unreachable if the member is lost.
     std::unique_ptr<MemberFileSystem> file_system_of(const MemberLocation& member);

@@ -17,7 +17,7 @@ public:
     // `rate_limit`: bytes per second; 0 is unlimited.
     RepositoryServer(FileSystem& storage, const Path& directory, std::uint64_t rate_limit);
 
-    // The encoded reply, also to a request that is invalid or fails.
+    // Returns the encoded reply, even if the request is invalid or fails.
     std::string answer(std::string_view request);
 
 private:

@@ -1,5 +1,4 @@
-// How much more memory this process and its children can use: on the machine, and in their
-// container.
+// Available memory: what this process and its children can still use, on the host and in a cgroup.
 #pragma once
 
 #include "sidecar/storage/file_system.hpp"
@@ -9,7 +8,7 @@
 namespace hot_backup {
 
 // The least of the kernel's MemAvailable and of what each enclosing cgroup (v1 or v2) has left. The
-// page cache counts as available. What cannot be read is no limit. `root` has proc/ and sys/.
+// page cache counts as available. Unreadable limits are ignored. `root` has proc/ and sys/.
 std::uint64_t available_memory(const Path& root = "/");
 
 }  // namespace hot_backup

@@ -18,8 +18,8 @@ namespace hot_backup {
 
 class ResourceGuard {
 public:
-    // For a sandbox of so many `brokers`, which will write `bytes` into the directory `scratch`.
-    // Error failed: there is not enough memory. ScratchDirectory has checked the disk.
+    // Guards a sandbox with `brokers` brokers, which will write `bytes` into `scratch`. Throws
+    // Error (failed) if there is not enough memory. ScratchDirectory has checked the disk.
     ResourceGuard(Path scratch, std::uint64_t bytes, std::size_t brokers);
 
     // Error failed: disk space or memory has run short, now or earlier. Cheap enough for any loop.

@@ -20,7 +20,7 @@ using Clock = std::chrono::steady_clock;
 // Beyond the data: what the broker writes while it recovers.
 constexpr std::uint64_t recovery_space = std::uint64_t{256} << 20U;
 
-// How long the node's own counts may take to say what its queues say.
+// How long the node's statistics may take to match the queues' own counts.
 constexpr auto counting_time = 15s;
 
 std::uint64_t space_to_revive(const NodeDirectory& directory) {
@@ -40,7 +40,7 @@ std::set<QueueName> queue_names(const erlang::Term& list) {
     return queues;
 }
 
-// For rabbit_hot_backup_salvage, whose type found() it is.
+// Writes the queues for rabbit_hot_backup_salvage, as its type found().
 void write_found_queues(const Path& place, const std::vector<FoundQueue>& queues) {
     using namespace erlang;
     std::vector<Term> found;

@@ -1,11 +1,11 @@
-// A node that does not run any more, started in a sandbox from a copy of its directory, so that it
-// can be backed up: `create --from-directory`.
+// Revived node: boots a copy of a stopped node's directory in a sandbox, so that it can be backed
+// up: `create --from-directory`.
 //
 //     copy     into a scratch directory, with the repairs (directory_copy.hpp)
-//     boot     as of a backup (sandbox.hpp): nothing expires, is delivered or forwarded
+//     boot     as for a backup (sandbox.hpp): nothing expires, is delivered or forwarded
 //     wait     until its queues serve, and have counted their messages
 //
-// The broker and the copy are gone with the object.
+// The destructor stops the broker and deletes the copy.
 #pragma once
 
 #include "sidecar/contents/node/checked_node.hpp"
@@ -23,26 +23,26 @@ namespace hot_backup {
 
 struct RevivedQueue {
     ServedQueue served;
-    // It needs nodes of its cluster that are not here.
+    // The queue needs cluster nodes that are not in the sandbox.
     bool out_of_reach = false;
-    // A quorum queue that had members on other nodes, too, and is read from this one's.
+    // A quorum queue that also had members on other nodes, and is read from this node's member.
     bool alone = false;
 };
 
 class RevivedNode {
 public:
     // `rabbitmq_version` is the node's. With `salvage`, queues that the metadata lacks are declared
-    // from their files. Error damaged: RabbitMQ does not start on the copy. Others as of
+    // from their files. Error damaged: RabbitMQ does not start on the copy. Also throws like
     // copy_node_directory().
     RevivedNode(const NodeDirectory& directory, CheckedNode& checked,
                 const std::string& rabbitmq_version, bool salvage, const SandboxOptions& options,
                 const BootCallbacks& callbacks);
 
-    // In no order.
+    // The node's queues, in no particular order.
     const std::vector<RevivedQueue>& queues() const noexcept { return queues_; }
-    // Those that have files, and were not in the metadata.
+    // The queues that have files but were missing from the metadata.
     const std::set<QueueName>& undeclared() const noexcept { return undeclared_; }
-    // Runs `use` with a session with the broker; keeps the broker's log when that fails.
+    // Calls `use` with a broker session, and keeps the broker's log if it fails.
     void use(const std::function<void(Broker&)>& use);
 
 private:
