@@ -9,13 +9,13 @@
 
 namespace hot_backup {
 
-// Concerns one queue, whatever its code, which is that of the part's reason.
+// Too few members are available. Affects one queue only; the code is that of the part's error.
 class MembersNeeded : public Error {
 public:
     using Error::Error;
 };
 
-// Stands for --allow-minority, and receives its warnings. Empty: a minority is refused.
+// Enables --allow-minority and receives its warnings. If empty, a minority is rejected.
 using MinorityWarning = std::function<void(const std::string&)>;
 
 class AbsentMembers {

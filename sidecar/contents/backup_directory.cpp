@@ -76,7 +76,7 @@ std::string next_numbered_path(std::string_view path) {
     return std::string(path).replace(name, width, digits);
 }
 
-// Whether it has only the index at the start of a Raft segment, or belongs to an index file.
+// Whether the extent is only the index at the start of a Raft segment, or is in an index file.
 bool is_index_extent(FileExtent part) {
     return is_in_queue_index(part.file->path,
                              part.number == 0 ? part.extent().size - 1 : UINT64_MAX);

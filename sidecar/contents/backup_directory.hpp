@@ -29,7 +29,7 @@ public:
     ScanCache* scan_cache() override { return node_ != nullptr ? &node_->scans : nullptr; }
     ScanCache* shared_scans() override { return node_ != nullptr ? &node_->scans : &own_scans_; }
 
-    // All files of the backup, also those that are not the node's.
+    // All files of the backup, including those that are not the node's.
     const FileTable& table() const noexcept { return table_; }
 
     // Whether the files that queues share have been read more often than one queue needs.
@@ -43,7 +43,7 @@ private:
         std::string_view path;
         const FileEntry* entry = nullptr;
         bool is_directory = false;
-        mutable std::vector<FileBlock> blocks = {};  // its extents, from the first use on
+        mutable std::vector<FileBlock> blocks = {};  // its extents; filled on first use
     };
     // The extent that was read last.
     struct Window {
@@ -71,9 +71,9 @@ private:
     std::vector<File> files_;  // ordered by path; directories too
     ExtentCache extents_;
     Window window_;
-    std::string joined_;  // of a read that spans extents
+    std::string joined_;  // buffer for a read that spans extents
 
-    // For the files that queues share.
+    // Caches and read counters for the files that queues share.
     ScanCache own_scans_;
     ExtentExcerpts excerpts_;
     std::map<const Extent*, int> times_read_;

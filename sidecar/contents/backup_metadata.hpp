@@ -21,7 +21,7 @@ public:
         std::optional<std::int64_t> max_priority;
     };
     using Definitions = std::map<QueueName, Definition>;
-    // What successive backups share while their metadata stays the same.
+    // Parsed metadata, shared by successive backups while it is unchanged.
     struct Parsed {
         std::vector<Extent> extents;
         SnapshotIndex index;
@@ -29,7 +29,7 @@ public:
         std::shared_ptr<const Definitions> definitions = {};
     };
 
-    // `carried`, if any, has what an earlier backup left, and receives this backup's.
+    // `carried`, if set, supplies an earlier backup's parsed metadata and receives this backup's.
     BackupMetadata(const Repository& repository, const std::string& backup_id,
                    const FileTable& files, std::shared_ptr<Parsed>* carried);
 

@@ -71,7 +71,7 @@ bool BackupQueue::rules_out(std::uint64_t position, const MakeMessageTest& make_
     return screen_->rules_out(position);
 }
 
-// Only so many that the caller can poll in between.
+// Skips a limited number of messages per call, so that the caller can poll in between.
 std::uint64_t BackupQueue::skip_rejected(const MakeMessageTest& make_test) {
     constexpr std::uint64_t max_skipped = 1024;
     const auto first = position_;
@@ -133,7 +133,7 @@ std::unique_ptr<BackupQueue> BackupQueues::open_member(const QueueName& queue,
     return messages_of(queue, open_contents(queue, definition));
 }
 
-// A member votes for no log that is behind its own, and one without a log for any.
+// A member never votes for a log that is behind its own. A member without a log votes for any.
 std::vector<std::string> BackupQueues::electable_members(const QueueName& queue) {
     const auto& members = definition_of(queue).placement.members;
     std::map<std::pair<std::uint64_t, std::uint64_t>, std::vector<std::string>> by_last_entry;

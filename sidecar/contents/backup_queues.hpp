@@ -22,7 +22,7 @@
 
 namespace hot_backup {
 
-// Its BackupQueues outlives it.
+// The messages of one queue in a backup. Its BackupQueues must outlive it.
 class BackupQueue final : public MessageSource {
 public:
     // `stream`: the queue's name if it is a stream.
@@ -37,7 +37,7 @@ public:
     StreamTracking tracking(std::uint64_t from_offset = 0) {
         return contents_->tracking(from_offset);
     }
-    // `position` counts from 0. Nothing behind the end. Error damaged: names the file.
+    // `position` counts from 0. Returns nothing past the end. Error damaged: names the file.
     std::optional<Message> read(std::uint64_t position);
     // `position` is below counts().messages.
     MessageLocation locate(std::uint64_t position) { return contents_->locate(position); }
@@ -86,16 +86,16 @@ public:
     // Opens a queue that will be read later, and keeps it for that open() while all kept queues
     // fit into about 32 MiB. Throws like open().
     QueueCounts open_ahead(const QueueName& queue);
-    // A quorum queue or stream as one node has it, whatever the other members have. Errors as
-    // above.
+    // Opens one node's replica of a quorum queue or stream, ignoring the other members. Throws like
+    // open().
     std::unique_ptr<BackupQueue> open_member(const QueueName& queue, const std::string& node);
-    // Of a quorum queue: a node for each different log that can win an election, longest first.
+    // Returns one node per distinct log that can win the quorum queue's election, longest first.
     std::vector<std::string> electable_members(const QueueName& queue);
     // The UIDs of a quorum queue's members; none for any other name. Errors as above.
     std::set<std::string> member_uids(const QueueName& queue);
-    // What the nodes still have of the logs with these UIDs, even if their queue was deleted.
+    // Opens the remaining Raft logs with these UIDs, even if their queue was deleted.
     std::vector<RaLog> open_logs(const std::set<std::string>& uids);
-    // As newest_log(); nothing for any other type.
+    // Returns newest_log() of a quorum queue; nothing for any other type.
     std::optional<RaLog> open_newest_log(const QueueName& queue);
     // The node of a classic queue.
     const std::string& home_of(const QueueName& queue) {
@@ -105,9 +105,9 @@ public:
     // The data directories of all nodes, in the order of their names. This object outlives them.
     std::vector<DataDirectory*> directories();
 
-    // `present` for a classic queue, and wherever the files prove nothing else.
+    // Returns `present` for a classic queue, and whenever the files do not prove another state.
     Lifecycle lifecycle(const QueueName& queue);
-    // Of all queues that are not `present`.
+    // The states of all queues that are not `present`.
     std::map<QueueName, Lifecycle> irregular_lifecycles();
 
     bool has_queue(const QueueName& queue) { return definitions().contains(queue); }
@@ -150,7 +150,7 @@ private:
     std::set<QueueName> read_from_minority_;
     BackupDirectory::BeforeRead before_read_;
     NodeCaches* caches_;
-    std::map<std::string, Node> nodes_;  // those that were needed so far
+    std::map<std::string, Node> nodes_;  // opened on demand
     BackupMetadata metadata_;
     std::optional<std::pair<QueueName, QueueName>> batch_;  // its first and last queue
     std::pair<QueueName, std::shared_ptr<QueueContents>> last_;

@@ -51,7 +51,7 @@ void ExtentCache::follow(FileExtent wanted) {
     }
 }
 
-// At most as much as the run has read, which bounds the waste if it ends.
+// Reads ahead no more than the run has read so far, which bounds the waste if the run ends.
 void ExtentCache::read_ahead() {
     constexpr std::uint64_t max_lead = std::uint64_t{64} << 20;
     if (ahead_end_ <= run_bytes_) {

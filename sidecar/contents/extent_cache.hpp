@@ -33,7 +33,7 @@ public:
           before_read_(std::move(before_read)),
           successor_(std::move(successor)) {}
 
-    // Valid until the next call. Errors as of ExtentReader, but only about this extent.
+    // The result is valid until the next call. Throws like ExtentReader, but only for this extent.
     std::string_view content_of(FileExtent wanted);
 
 private:
@@ -50,14 +50,14 @@ private:
     ExtentReader reader_;
     BeforeRead before_read_;
     Successor successor_;
-    std::list<Cached> cached_;  // the last used one first
+    std::list<Cached> cached_;  // most recently used first
     std::uint64_t cached_bytes_ = 0;
 
     // The current run of sequential reads.
     FileExtent expected_;
     std::uint64_t run_bytes_ = 0;
     FileExtent next_ahead_;
-    std::uint64_t ahead_end_ = 0;   // as run_bytes_, at next_ahead_
+    std::uint64_t ahead_end_ = 0;   // the value of run_bytes_ on reaching next_ahead_
     std::deque<FileExtent> ahead_;  // in the decompressor
     // Decompression is at most a third of a reader's work, and each thread costs up to 9 MB.
     Decompressor decompressor_{std::min(spare_cores(), 3U)};

@@ -15,7 +15,7 @@ public:
     bool expect(const Extent& extent, std::uint64_t offset, std::uint64_t size);
     // Keeps the announced parts of the extent's content.
     void fill(const Extent& extent, std::string_view content);
-    // Valid until the next fill().
+    // Returns the bytes if they were kept. They are valid until the next fill().
     std::optional<std::string_view> find(const Extent& extent, std::uint64_t offset,
                                          std::uint64_t size) const;
 

@@ -12,7 +12,7 @@
 
 namespace hot_backup {
 
-// What one call of count_messages() may spend on the files of queues.
+// Limits the bytes and time that one count_messages() call spends on queue files.
 struct ReadBudget {
     std::uint64_t bytes = 0;
     std::chrono::seconds time{};

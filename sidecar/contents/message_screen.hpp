@@ -24,8 +24,8 @@ public:
           make_test_(std::move(make_test)),
           work_(threads) {}
 
-    // Positions must not descend. It starts to work after a long run of successive ones, and pauses
-    // while many messages pass.
+    // Whether the test rejects this message. Positions must not decrease. Screening starts after a
+    // long sequential run, and pauses while many messages match.
     bool rules_out(std::uint64_t position);
 
 private:
@@ -33,7 +33,7 @@ private:
         std::uint64_t first = 0;
         std::string bytes;
         std::vector<std::size_t> ends;  // in `bytes`
-        std::vector<bool> rejected;     // may end early
+        std::vector<bool> rejected;     // may be shorter than `ends`
         MessageTest test;
     };
 
@@ -44,9 +44,9 @@ private:
     QueueContents& contents_;
     Decode decode_;
     MakeMessageTest make_test_;
-    std::uint64_t asked_ = 0;      // the last position
-    std::uint64_t run_begin_ = 0;  // in the future during a pause
-    std::uint64_t submitted_ = 0;  // after the last batch
+    std::uint64_t asked_ = 0;      // the last position queried
+    std::uint64_t run_begin_ = 0;  // ahead of the reader while screening is paused
+    std::uint64_t submitted_ = 0;  // the position after the last batch
     Batch finished_;
     Batch spare_;
     std::deque<Batch> pending_;

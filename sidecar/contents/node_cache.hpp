@@ -1,4 +1,4 @@
-// Node cache: what one backup of a node leaves for the next, where many are read in order.
+// Node cache: data reused from one backup of a node to the next when they are read in order.
 #pragma once
 
 #include "sidecar/contents/backup_metadata.hpp"
@@ -15,8 +15,8 @@ struct NodeCache {
     FileTable files;
     std::shared_ptr<BackupMetadata::Parsed> metadata;
     ScanCache scans;
-    // What the next backup would read again: extents of indexes, and the ends of large extents at
-    // which a file goes on. At most 256 MiB, and 8 MiB of the first backup: most queues never
+    // Data that the next backup would read again: extents of indexes, and the ends of large extents
+    // at which a file continues. At most 256 MiB, and 8 MiB for the first backup: most queues never
     // change.
     Extents kept;
     std::uint64_t kept_bytes = 0;

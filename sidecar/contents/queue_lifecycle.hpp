@@ -21,7 +21,7 @@ enum class Lifecycle {
     deleting,
 };
 
-// The members on one node. Both functions throw like RaSystem::open().
+// The states of the queue members on one node. Both functions throw like RaSystem::open().
 class MemberLifecycles {
 public:
     // `data` and `quorum_queues` outlive it.
@@ -44,7 +44,7 @@ private:
     std::optional<std::set<std::string>> deleted_streams_;
 };
 
-// No messages, and counts that say why.
+// Returns an empty queue whose counts state why it is empty.
 std::unique_ptr<QueueContents> unfinished_queue();
 
 }  // namespace hot_backup

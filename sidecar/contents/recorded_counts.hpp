@@ -1,4 +1,4 @@
-// Recorded counts: what the queues of a backup counted themselves, from all of its nodes.
+// Recorded counts: the message counts that a backup's queues reported, from all of its nodes.
 #pragma once
 
 #include "sidecar/definitions/queue_statistics.hpp"
@@ -12,10 +12,10 @@ namespace hot_backup {
 class RecordedCounts {
 public:
     RecordedCounts() = default;
-    // Errors as of read_statistics().
+    // Throws like read_statistics().
     explicit RecordedCounts(const BackupSet& backup);
 
-    // Without any number if the backup records none.
+    // Returns empty statistics if the backup records none for the queue.
     const QueueStatistics& of(const QueueName& queue) const;
 
 private:

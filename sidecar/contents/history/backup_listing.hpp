@@ -7,7 +7,7 @@
 
 namespace hot_backup {
 
-// Names and types, which most backups share with their neighbours.
+// Queue names and types. Most backups share them with their neighbours.
 class QueueCatalogue {
 public:
     struct Entry {
@@ -15,9 +15,9 @@ public:
         AnyQueueType type;
     };
 
-    // Sorted by name, in UTF-8. Several queues may have the same name: see list_queues().
+    // `entries` are sorted by name, in UTF-8. Names may repeat: see list_queues().
     explicit QueueCatalogue(std::vector<Entry> entries);
-    // Nothing if it is not a text().
+    // Parses the output of text(). Returns nothing if it is invalid.
     static std::optional<QueueCatalogue> parse(std::string_view text);
 
     const std::vector<Entry>& entries() const noexcept { return entries_; }
@@ -34,7 +34,7 @@ private:
 };
 
 struct RecordedDepth {
-    // From the least to the most reliable.
+    // The source of the count, from the least to the most reliable.
     enum class Basis : std::uint8_t {
         unknown,
         statistics,  // they lag by seconds
@@ -46,12 +46,12 @@ struct RecordedDepth {
 
 struct BackupListing {
     std::shared_ptr<const QueueCatalogue> catalogue;
-    std::vector<RecordedDepth> depths;  // for each of its entries
+    std::vector<RecordedDepth> depths;  // one per catalogue entry
 
-    // With its name, its type and an estimate of its messages.
+    // Returns the queue's name, type and estimated message count.
     StoredQueue queue(std::size_t position) const;
 
-    // The catalogue's ID and the depths.
+    // Serializes the catalogue's ID and the depths.
     std::string encode() const;
     // Returns null for an unknown ID.
     using FindCatalogue =

@@ -32,8 +32,8 @@ std::vector<std::size_t> largest_drops(const std::vector<const BackupOrigin*>& b
     return indexes;
 }
 
-// Mostly the same backups after others were added or deleted, so that their listings are cached.
-// Half are spread over the series, and half are ever denser towards its end.
+// Selects mostly the same backups after others were added or deleted, so that their listings are
+// cached. Half are spread over the series, and half are ever denser towards its end.
 std::vector<std::size_t> stable_sample(const BackupSeries& series) {
     const std::size_t size = series.backups.size();
     const auto half = static_cast<double>(series.samples) / 2;

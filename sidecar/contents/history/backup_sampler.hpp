@@ -1,5 +1,5 @@
 // Backup sampler: lists the queues of as many of a broker's backups as a time budget allows, the
-// most telling ones first.
+// most informative ones first.
 //
 // Listing a backup that is not cached takes several reads, which is too much for thousands of
 // backups in object storage. The order is: the newest backups; those between which the manifests'
@@ -16,7 +16,7 @@
 
 namespace hot_backup {
 
-// What is to be read. The repositories and the origins outlive it and the results made from it.
+// The backups to read. The repositories and origins must outlive it and any derived result.
 struct BackupSeries {
     const std::vector<Repository>& repositories;  // the first has the backups, others have parts
     std::vector<const BackupOrigin*> backups;     // of one lineage, oldest first
@@ -24,7 +24,7 @@ struct BackupSeries {
     std::optional<Path> cache = {};               // the directory of the local cache
     // Called in any thread, but never concurrently.
     std::function<void(const char* task, const WorkDone&)> progress = {};
-    // For the page: about this many backups are read, and those that locate a loss. 0: all.
+    // Approximate sample size for the web UI, excluding backups read to locate a loss. 0: all.
     std::size_t samples = 0;
 
     // Whether a queue's own count at the flush is used without counting in its files.
@@ -34,7 +34,7 @@ struct BackupSeries {
 // The end of a time budget.
 class ReadDeadline {
 public:
-    // After half the budget's time: a history lists queues first, and then counts messages.
+    // Expires after half the budget's time: a history first lists queues, then counts messages.
     explicit ReadDeadline(const std::optional<ReadBudget>& budget);
     bool has_passed() const { return end_ && std::chrono::steady_clock::now() >= *end_; }
     const auto& end() const noexcept { return end_; }
@@ -43,7 +43,7 @@ private:
     std::optional<std::chrono::steady_clock::time_point> end_;
 };
 
-// Backups are known by their index in the series.
+// Reads the listings of a series. Backups are identified by their index in it.
 class BackupSampler {
 public:
     // Gets the queues of each backup that could be read, and whether its last verification had
@@ -54,7 +54,7 @@ public:
     BackupSampler(const BackupSeries& series, Consume consume);
     ~BackupSampler();
 
-    // Reads in order() until the deadline; the newest readable backup in any case.
+    // Reads backups in order() until the deadline. Always reads the newest readable one.
     void sample(const ReadDeadline& deadline);
     void read(std::size_t index);
     // Makes the counts of these queues of a backup exact, as count_messages() does. Returns whether
@@ -64,11 +64,11 @@ public:
     // Reports the progress of counting.
     void report_counted(std::size_t done, std::size_t total, const ReadDeadline& deadline) const;
 
-    // Every index once, or those of the sample.
+    // The backup indexes in read order: each one once, or only those of the sample.
     const std::vector<std::size_t>& order() const noexcept { return order_; }
-    // The middle one of the backups between these two that were not tried yet.
+    // Returns the middle one of the untried backups between these two.
     std::optional<std::size_t> unread_between(std::size_t older, std::size_t newer) const;
-    // Of order().
+    // The number of backups in order() that have not been tried.
     std::size_t unread() const;
     const std::vector<UnreadableBackup>& unreadable() const noexcept { return unreadable_; }
 
@@ -79,7 +79,7 @@ private:
     std::unique_ptr<Sources> sources_;
     Consume consume_;
     std::vector<std::size_t> order_;
-    std::mutex mutex_;  // of what follows, and of consume_
+    std::mutex mutex_;  // guards the following members and calls of consume_
     std::vector<bool> tried_;
     std::vector<UnreadableBackup> unreadable_;
 };

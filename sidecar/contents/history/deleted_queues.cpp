@@ -16,7 +16,7 @@ struct QueueSighting {
 };
 using Sightings = std::map<QueueName, QueueSighting>;
 
-// The next backup to read so that the most recent uncertain sighting becomes the last one.
+// The next backup to read when bisecting for a queue's last sighting, most recent sightings first.
 std::optional<std::size_t> next_to_bisect(const Sightings& sightings,
                                           const std::set<std::size_t>& read,
                                           const BackupSampler& sampler) {

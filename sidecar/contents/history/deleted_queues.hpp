@@ -7,7 +7,7 @@ namespace hot_backup {
 
 struct LastSeenQueue {
     StoredQueue queue;
-    const BackupOrigin* backup = nullptr;  // the last one that has it
+    const BackupOrigin* backup = nullptr;  // the last backup that contains the queue
 };
 
 struct DeletedQueues {

@@ -1,5 +1,5 @@
 // Listing cache: keeps each backup's queue listing on the local disk, so that `history` reads only
-// new backups. docs/internals/format.md, "The history cache". Safe in any thread.
+// new backups. docs/internals/format.md, "The history cache". Thread-safe.
 #pragma once
 
 #include "sidecar/contents/history/listing_reader.hpp"
@@ -14,7 +14,7 @@ public:
     ListingCache(const std::vector<Repository>& repositories, ListingReader& reader,
                  const Path& directory);
 
-    // Errors as of find_backup_set() and the reader.
+    // Throws like find_backup_set() and the reader.
     BackupListing read(const BackupOrigin& backup);
 
 private:
@@ -23,7 +23,7 @@ private:
     const std::vector<Repository>& repositories_;
     ListingReader& reader_;
     DerivedCache entries_;
-    Memo<QueueCatalogue> catalogues_{8};  // that are on the disk
+    Memo<QueueCatalogue> catalogues_{8};  // catalogues already stored on disk
 };
 
 }  // namespace hot_backup

@@ -9,7 +9,7 @@
 namespace hot_backup {
 namespace {
 
-// By its place, not its digest: an intact copy must not hide a corrupt one.
+// Identifies an extent by location, not digest: an intact copy must not hide a corrupt one.
 std::string extent_address(const BackedUpNode& node, const Extent& extent) {
     return node.repository->directory().native() + '\n' + extent.pack.text() + ' ' +
            std::to_string(extent.offset) + '\n';
@@ -81,7 +81,7 @@ QueueCatalogue read_catalogue(const BackupSet& backup, const FileEntry& metadata
     return QueueCatalogue(std::move(entries));
 }
 
-// Nothing where two names have become one by U+FFFD: the statistics may be those of either.
+// Returns nothing if U+FFFD replacement made two names equal: the statistics may belong to either.
 std::optional<std::size_t> sole_position(const QueueCatalogue& catalogue, const QueueName& name) {
     const auto position = catalogue.find(name);
     const auto& entries = catalogue.entries();
@@ -122,8 +122,8 @@ RecordedDepth recorded_depth(const StoredQueue& queue, const Summary& summary) {
     return {is_current ? Basis::flush : Basis::statistics, *messages};
 }
 
-// Of two nodes' numbers. A former leader may still have statistics of the queue, so a zero does not
-// replace another number.
+// Compares two nodes' counts. A former leader may still have statistics of the queue, so a zero
+// does not replace another number.
 bool is_better_depth(const RecordedDepth& depth, const RecordedDepth& other) {
     return std::pair(depth.messages > 0, depth.basis) >= std::pair(other.messages > 0, other.basis);
 }

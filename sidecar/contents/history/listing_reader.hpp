@@ -1,7 +1,7 @@
 // Listing reader: lists the queues of many backups, and parses only what differs between them.
 //
 // Backups share most of their file lists, often their metadata, and the statistics of idle queues.
-// Safe in any thread.
+// Thread-safe.
 #pragma once
 
 #include "sidecar/base/memo.hpp"
@@ -12,11 +12,11 @@ namespace hot_backup {
 
 class ListingReader {
 public:
-    // Errors as of read_statistics(), StoredSnapshot and list_queues().
+    // Throws like read_statistics(), StoredSnapshot and list_queues().
     BackupListing read(const BackupSet& backup);
 
 private:
-    // The metadata and the statistics, by path. Nothing: a list says that the file is gone.
+    // The metadata and statistics files, by path. An empty value: a list marks the file as deleted.
     using Files = std::map<std::string_view, std::optional<FileEntry>>;
 
     struct Statistics {

@@ -10,13 +10,13 @@ namespace hot_backup {
 
 struct QueueBacklog {
     StoredQueue queue;
-    const BackupOrigin* backup = nullptr;  // the last one that has it
+    const BackupOrigin* backup = nullptr;  // the last backup that contains the backlog
     std::uint64_t lost_below = 0;          // it is lost if the live queue has fewer messages
     bool is_standing = false;              // too large and too old to be messages in transit
 };
 
 // For each queue of the newest backup: the last backlog that vanished within a day before it, then
-// the one that it has. Throws only Error interrupted.
+// its current backlog. Throws only Error interrupted.
 std::vector<QueueBacklog> find_queue_backlogs(const BackupSeries& series);
 
 }  // namespace hot_backup

@@ -17,8 +17,8 @@ struct QueueDepth {
     bool damaged = false;                   // by its last verification, or in the queue's files
 };
 
-// The queue was deleted, or lost at least half of its messages; and those were ten or more, or a
-// tenth of its highest depth. The numbers are indexes of depths.
+// A drop in depth: the queue was deleted, or lost at least half of its messages, amounting to at
+// least ten or a tenth of its peak depth. The fields index QueueHistory::depths.
 struct QueueFall {
     std::size_t before = 0;
     std::size_t after = 0;
@@ -27,14 +27,14 @@ struct QueueFall {
 
 struct QueueHistory {
     std::optional<QueueName> queue;  // none: no backup that was read has it
-    std::string similar;             // then: a name that may have been meant, or empty
+    std::string similar;             // if not found: a suggested name, or empty
     std::vector<QueueDepth> depths;  // oldest first, from the first backup that has the queue
     std::vector<QueueFall> falls;    // oldest first
     std::vector<UnreadableBackup> unreadable;
     std::size_t unread = 0;  // backups that the budget did not reach
 };
 
-// Of the first of `names` that any backup has. Throws only Error interrupted.
+// Reads the history of the first of `names` found in any backup. Throws only Error interrupted.
 QueueHistory read_queue_history(const BackupSeries& series, const std::vector<QueueName>& names);
 
 }  // namespace hot_backup

@@ -12,7 +12,7 @@ namespace hot_backup {
 
 class CheckedNode {
 public:
-    // Reads every file. `interrupt` is called often, and may throw. Error failed: as of
+    // Reads every file. `interrupt` is called often, and may throw. Error failed: as for
     // StoppedDirectory.
     CheckedNode(const std::filesystem::path& directory, std::string node,
                 std::function<void()> interrupt);
@@ -22,7 +22,7 @@ public:
 
     // This object outlives the result. Throws UnsupportedQueue, and Error damaged.
     std::unique_ptr<QueueContents> open(const FoundQueue& queue);
-    // Nothing where open() throws one of these.
+    // Returns nothing if open() would throw either error.
     std::optional<QueueCounts> counts(const FoundQueue& queue);
     // For use without a broker: rebuilds the quorum queues that the reader declines from the
     // messages in their logs, and updates their `loss`.

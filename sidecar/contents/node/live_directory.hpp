@@ -30,7 +30,7 @@ public:
     explicit LiveDirectory(Roots roots, Hidden hidden = {}, ScanCache* scans = nullptr)
         : roots_(std::move(roots)), hidden_(std::move(hidden)), scans_(scans) {}
 
-    // A file that exists only in memory.
+    // Adds a file that exists only in memory.
     void add_file(const std::string& path, const std::string& content) {
         files_.insert_or_assign(path, File{Descriptor(), content.size(), content});
     }
@@ -40,7 +40,7 @@ public:
     bool has_directory(std::string_view directory) const override;
     // Error failed: the message store has rewritten the file since its first read.
     std::string_view read(const DataFile& file, std::uint64_t offset, std::uint64_t size) override;
-    // Only for a file of the message store that has not changed lately: one block, by its status.
+    // One block, derived from the file's status; only for message store files not changed recently.
     std::span<const FileBlock> blocks(const DataFile& file) override;
     ScanCache* shared_scans() override { return scans_; }
 
@@ -49,8 +49,8 @@ private:
     struct File {
         Descriptor descriptor;
         std::uint64_t size = 0;
-        std::optional<std::string> content = {};  // of one that is about to be overwritten
-        std::optional<Stamp> first_read = {};     // of a file of the message store
+        std::optional<std::string> content = {};  // a copy, if the file is about to be overwritten
+        std::optional<Stamp> first_read = {};     // message store files only
         FileBlock block = {};
     };
     struct Window {

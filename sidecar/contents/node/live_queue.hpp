@@ -13,7 +13,7 @@
 
 namespace hot_backup {
 
-// What the node of the queue's leader says of it.
+// A live queue, as described by its leader's node.
 struct LiveQueue {
     QueueName name;
     AnyQueueType type;
@@ -25,7 +25,7 @@ struct LiveQueue {
     std::string transient_export = {};         // of a classic queue
 };
 
-// What decides how a stored message appears to an AMQP 0-9-1 consumer.
+// The parameters that determine how a stored message appears to an AMQP 0-9-1 consumer.
 struct MessageView {
     RabbitmqVersion version;
     std::string stream;  // the routing key of a stream's records that have none

@@ -8,7 +8,7 @@
 
 namespace hot_backup {
 
-// That in the queue's own files and, if the queue is affected, in those that it shares with others.
+// Returns the damage in the queue's own files and, if the queue is affected, in shared files.
 std::vector<FileDamage> damage_of_queue(CheckedNode& checked, const std::string& node,
                                         const FoundQueue& queue);
 

@@ -1,5 +1,5 @@
-// Stopped directory: the files of a node that does not run, read in place. Nothing changes, not
-// even their access times (noatime_read.hpp).
+// Stopped directory: the files of a stopped node, read in place. Nothing changes, not even their
+// access times (noatime_read.hpp).
 #pragma once
 
 #include "sidecar/base/descriptor.hpp"

@@ -20,7 +20,7 @@ ReplayedMessage decode_tapped(const TappedMessage& tapped, RabbitmqVersion versi
                                                          : std::nullopt};
 }
 
-// Until `consume` returns false. Skips corrupt entries, which the replay itself reports.
+// Scans until `consume` returns false. Skips corrupt entries, which the replay itself reports.
 void scan_run(const SliceReader& run, const std::function<bool(const TappedMessage&)>& consume) {
     for (auto index = run.index_after(0); index != UINT64_MAX; index = run.index_after(index)) {
         try {
@@ -49,7 +49,7 @@ void ClassicReplay::note_residence(const std::string& node, Timestamp from, Time
     residences_.back().last_seen = std::max(residences_.back().last_seen, to);
 }
 
-// Reports the queue's own gaps. Returns whether the slices have all since the previous backup.
+// Reports the queue's own gaps. Returns whether the slices are complete since the previous backup.
 bool ClassicReplay::check_slices() {
     auto& backup = context_.backup();
     const auto* previous = context_.previous();

@@ -12,19 +12,19 @@
 
 namespace hot_backup {
 
-// Equal for a message in a slice, in an image, and after a restore.
+// A message's identity, which is the same in a slice, in an image, and after a restore.
 std::uint64_t replay_identity(const Message& message);
 
 class ClassicReplay {
 public:
-    // All outlive it. The filter only saves work: messages that it rejects may still be given.
+    // The arguments must outlive it. The filter is a hint: rejected messages may still be returned.
     ClassicReplay(const ReplayContext& context, ReplayGaps& gaps, const MessageFilter& filter)
         : context_(context), gaps_(gaps), filter_(filter) {}
 
     // Whether the next backup matters even if it has no such queue.
     bool is_following() const noexcept { return exists_; }
 
-    // Turns to the context's backup.
+    // Starts reading the context's current backup.
     void begin();
     // After an Error, the next call continues after the message that caused it.
     std::optional<ReplayedMessage> next();
@@ -32,7 +32,7 @@ public:
     void check_nodes();
 
 private:
-    // A time in which the queue was on one node. It lasts until the next one begins.
+    // A period in which the queue was on one node. It lasts until the next one begins.
     struct Residence {
         std::string node;
         Timestamp first_seen;
@@ -44,7 +44,7 @@ private:
         std::vector<bool> is_missing;                                // by position
         std::unordered_map<std::uint64_t, std::uint64_t> positions;  // the first, by identity
         std::uint64_t next = 0;
-        std::uint64_t due = 0;  // those before this position precede the held message
+        std::uint64_t due = 0;  // messages before this position precede held_
     };
 
     void note_residence(const std::string& node, Timestamp from, Timestamp to);
@@ -74,10 +74,10 @@ private:
     bool exists_ = false;
     bool has_warned_ = false;
 
-    // Of the current backup.
+    // State for the current backup.
     RabbitmqVersion version_;
     std::unique_ptr<BackupQueue> before_;  // in the previous backup, at the start of the period
-    std::unique_ptr<BackupQueue> image_;   // that `unlogged_` reads
+    std::unique_ptr<BackupQueue> image_;   // read by `unlogged_`
     std::vector<LoggedBackup::Log> runs_;
     std::size_t next_run_ = 0;
     Supplement supplement_;

@@ -133,8 +133,8 @@ std::optional<Message> DistinctMessages::visit_stored(const MessageLocation& loc
     return message;
 }
 
-// Counts or adds the message. Returns the first of those that are equal to it, and whether it is
-// new.
+// Counts or adds the message. Returns the index of the first message with its identity, and whether
+// it is new.
 std::pair<std::uint32_t, bool> DistinctMessages::identify(const Message& message) {
     const auto stable = stable_identity_of(message, rules_);
     const Key identity{stable.high ^ stable.route, stable.low ^ stable.sender ^ stable.received};
@@ -152,7 +152,7 @@ std::pair<std::uint32_t, bool> DistinctMessages::identify(const Message& message
     return {first, is_new};
 }
 
-// A stream that was declared anew, or cut back, uses offsets again, but at later times.
+// A recreated or truncated stream reuses offsets, but with later timestamps.
 std::optional<Message> DistinctMessages::visit_in_stream(const StreamPlace& place) {
     if (place.time < filter_.earliest || place.time > filter_.latest) {
         return std::nullopt;
@@ -244,7 +244,7 @@ DistinctMessages::Key DistinctMessages::key_of(const MessageLocation& location) 
     return key;
 }
 
-// Most messages follow the one that they followed before.
+// Most messages are in the same order as in the previous backup.
 const DistinctMessages::Stored* DistinctMessages::find_previous(const Key& key) {
     if (expected_ < previous_.size() && previous_[expected_].key == key) {
         return &previous_[expected_++];
@@ -263,7 +263,7 @@ const DistinctMessages::Stored* DistinctMessages::find_previous(const Key& key) 
     return &previous_[place];
 }
 
-// Returns the first of those that are equal to it.
+// Adds a message and returns the index of the first one with this identity.
 std::uint32_t DistinctMessages::add(const Key& identity) {
     if (distinct_.size() == none) {
         throw Error(ErrorCode::usage, "a queue has more than 4 billion messages in the period",
@@ -283,8 +283,8 @@ std::uint32_t DistinctMessages::add(const Key& identity) {
     return first;
 }
 
-// Takes the message at hand for the next of the equal ones that this pass has not seen. False:
-// there is none left.
+// Matches the current message to the next duplicate that this pass has not seen. Returns false if
+// none is left.
 bool DistinctMessages::count_equal(std::uint32_t first) {
     auto& head = distinct_[first];
     const auto number = head.pass + std::size_t{1} == passes_.size()

@@ -1,8 +1,8 @@
-// Distinct messages: follows one queue through successive backups and gives each message once.
+// Distinct messages: follows one queue through successive backups and returns each message once.
 //
 // A message that is stored in the same bytes as in the previous backup is not read again. Any other
-// is recognized by its stable identity; equal ones are counted, and there are as many of them as
-// the backup with the most has. A stream's message is recognized by its offset and time, and in a
+// is recognized by its stable identity; identical messages are returned as often as their highest
+// count in any one backup. A stream's message is recognized by its offset and time, and in a
 // recreated stream by StreamCopies.
 //
 // Memory: about 50 bytes for each distinct message that is wanted, and 24 for each such message
@@ -20,9 +20,9 @@
 namespace hot_backup {
 
 struct MessageFilter {
-    MakeMessageTest make_test = {};  // none: all
+    MakeMessageTest make_test = {};  // empty: accepts all messages
     MessageTest accepts = make_test ? make_test() : MessageTest();
-    // Of a stream's messages, in milliseconds since 1970; both included.
+    // Inclusive time range for stream messages, in milliseconds since 1970.
     std::uint64_t earliest = 0;
     std::uint64_t latest = std::numeric_limits<std::uint64_t>::max();
     std::optional<MessageKey> key = {};
@@ -43,17 +43,17 @@ public:
 
     // `queue` is used until next() returns nothing, or until the next begin().
     void begin(BackupQueue& queue, std::size_t backup);
-    // The next wanted message that no earlier backup had. After an Error, the next call goes on
-    // behind the message that caused it.
+    // The next wanted message that no earlier backup had. After an Error, the next call continues
+    // after the message that caused it.
     std::optional<Message> next();
-    // In the queue of the present pass.
+    // The current message's position in the queue being read.
     std::uint64_t position() const noexcept { return position_; }
-    // In this backup the queue is as in the last one, which was read to its end.
+    // Records that the queue is unchanged since the previous backup, which was read to its end.
     void repeat(std::size_t backup) { passes_.back() = backup; }
 
-    // Of the message that next() gave as its `number`th, counted from 0.
+    // The last sighting of the `number`th message (from 0) that next() returned.
     Sighting last_seen(std::size_t number) const;
-    // About the matches so far that may be wrong. `subject` names the queue.
+    // Warnings about the matches so far that may be wrong. `subject` names the queue.
     std::vector<std::string> warnings(const std::string& subject) const;
 
 private:
@@ -67,21 +67,21 @@ private:
     struct Distinct {
         Key key;  // its identity
         std::uint64_t position = 0;
-        std::uint32_t pass = 0;           // the last that saw it
-        std::uint32_t next_equal = none;  // in distinct_
-        std::uint32_t last_equal = none;  // of the first of equal ones: the last that `pass` saw
+        std::uint32_t pass = 0;           // the last pass that saw it
+        std::uint32_t next_equal = none;  // index into distinct_
+        std::uint32_t last_equal = none;  // in the first duplicate: the last one seen in `pass`
         std::uint32_t body = 0;           // as in StableIdentity
     };
     struct Stored {
         Key key;                     // its location
-        std::uint32_t first = none;  // in distinct_, of equal ones; none: it is not wanted
+        std::uint32_t first = none;  // its first duplicate in distinct_; none: filtered out
     };
     // The messages of a node's last backup.
     struct Known {
         RejectedRanges rejected;
         std::vector<Stored> stored;  // the wanted ones, and those that span blocks
     };
-    // A hash table of places in a sequence of elements that have a `key`.
+    // A hash table of indexes into a sequence of elements that have a `key`.
     class KeyIndex {
     public:
         template <class Elements>
@@ -113,26 +113,26 @@ private:
     const MessageFilter& filter_;
     IdentityRules rules_;
     KeyDoubts doubts_;
-    std::vector<std::size_t> passes_;  // the last backup that each stands for
-    std::deque<Distinct> distinct_;    // in the order in which next() gave them
-    KeyIndex identities_;              // of the first of equal ones
+    std::vector<std::size_t> passes_;  // the last backup that each pass covers
+    std::deque<Distinct> distinct_;    // in the order in which next() returned them
+    KeyIndex identities_;              // finds the first message with an identity
 
     // By node, since each backup of a cluster may be read from another member.
     std::map<const ScanCache*, Known> known_;
-    StreamPlace newest_;  // the last offset, and the latest time, that were read of a stream
+    StreamPlace newest_;  // the last offset and latest timestamp read from a stream
     StreamCopies stream_copies_;
     std::uint64_t copies_by_content_ = 0;
 
-    // Of the present pass.
+    // State of the current pass.
     BackupQueue* queue_ = nullptr;
-    std::uint64_t position_ = 0;  // of the message at hand
+    std::uint64_t position_ = 0;  // of the current message
     std::uint64_t next_position_ = 0;
     StreamPlace newest_before_;
     bool may_be_recreated_ = false;  // nothing of the stream has been seen yet
     Known* current_ = nullptr;
     std::vector<Stored> previous_;
-    std::size_t expected_ = 0;  // in previous_: behind the last one that was found
-    KeyIndex previous_index_;   // made when it is first needed
+    std::size_t expected_ = 0;  // index into previous_, just after the last match
+    KeyIndex previous_index_;   // built on first use
     const DataFile* file_ = nullptr;
     std::span<const FileBlock> blocks_;  // of file_
     std::size_t block_ = 0;              // in blocks_: where the current message begins

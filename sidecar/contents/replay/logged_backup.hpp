@@ -25,7 +25,7 @@ public:
         BackupDirectory::BeforeRead before_read;
         NodeCaches* caches = nullptr;
         MinorityWarning minority = {};
-        // A slice's table cannot be read. The backup then counts as lacking that slice.
+        // Called if a slice's table is unreadable. The backup then counts as lacking that slice.
         std::function<void(const Error&)> unreadable = {};
     };
 
@@ -38,7 +38,7 @@ public:
     // The queues that have messages or gaps of this period in its slices.
     std::set<QueueName> active_queues(Timestamp from = {}, Timestamp to = Timestamp::max());
     bool has_log(const QueueName& queue);
-    // Ordered by the time when they were opened.
+    // The queue's logs, ordered by the time when they were opened.
     std::vector<Log> logs_of(const QueueName& queue, bool of_quorum_queue);
     // Whether the slice begins where this backup's slice of the same node ends.
     bool is_continued_by(const Slice& slice) const;

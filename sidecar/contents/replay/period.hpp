@@ -1,4 +1,4 @@
-// Period: the backups of one broker that --since and --until stand for.
+// Period: the backups of one broker that --since and --until select.
 #pragma once
 
 #include "sidecar/base/timestamp.hpp"
@@ -12,28 +12,28 @@
 
 namespace hot_backup {
 
-// As streams and Raft logs record it: in milliseconds since 1970.
+// Converts to milliseconds since 1970, as recorded by streams and Raft logs.
 inline std::uint64_t message_time_of(Timestamp time) {
     const auto since_1970 = std::chrono::floor<std::chrono::milliseconds>(time.time_since_epoch());
     return static_cast<std::uint64_t>(std::max<std::int64_t>(since_1970.count(), 0));
 }
 
 struct Period {
-    std::optional<Timestamp> since = {};  // both included; none: no limit
+    std::optional<Timestamp> since = {};  // both inclusive; none: no limit
     std::optional<Timestamp> until = {};
-    std::vector<std::string> backups = {};  // those with an instant in it, oldest first
-    // Those after it, oldest first. A stream may still have messages of the period there.
+    std::vector<std::string> backups = {};  // backups taken in the period, oldest first
+    // Later backups, oldest first. Their streams may still contain messages from the period.
     std::vector<std::string> later = {};
     // Quorum queues are read from their logs, which also have consumed messages.
     bool consumed = false;
     // If logs are read, the last backup before the period, if any: they continue from there.
     std::vector<std::string> earlier = {};
-    // Of the message log in these backups. Queues that match one are read from it.
+    // The message log patterns of these backups. Matching queues are read from the log.
     std::set<std::string> patterns = {};
     bool has_restores = false;  // as in SliceSummary
-    // Only what quorum queues held at `since`, which equals `until`.
+    // Selects only the messages that quorum queues held at `since`, which equals `until`.
     bool as_of = false;
-    // What the log promises at the period's last backup. None: it is turned off.
+    // The message log's promised coverage at the period's last backup. None: the log is disabled.
     struct KeptLog {
         std::string pattern;
         Timestamp since;
@@ -45,7 +45,7 @@ struct Period {
     Timestamp last_time() const;
     // Whether the message log has the queue, in any of the backups.
     bool logs(const QueueName& queue) const;
-    // Earlier gaps are not reported. Without `since`, only those in the kept log are.
+    // Earlier gaps are not reported. Without `since` or `consumed`, only the retained log counts.
     Timestamp gaps_since(const QueueName& queue) const;
     bool reads_logs() const noexcept { return consumed || as_of || !patterns.empty(); }
 

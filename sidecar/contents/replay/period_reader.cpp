@@ -6,7 +6,7 @@
 namespace hot_backup {
 namespace {
 
-// A backup this long after the period has every stream message of it that later ones have.
+// A backup this long after the period has all of the period's stream messages that later ones have.
 constexpr std::chrono::minutes stream_settling_time{1};
 
 }  // namespace
@@ -62,7 +62,7 @@ WorkDone PeriodReader::work_done() const {
                              queues.fraction());
 }
 
-// False: there is no other.
+// Returns false if no backup is left.
 bool PeriodReader::open_next_backup() {
     const bool is_earlier = next_backup_ < period_.earlier.size();
     const bool is_later = next_backup_ >= ids_.size() - period_.later.size();

@@ -2,8 +2,8 @@
 // by queue, then by position. A stream's messages are chosen by their own time, and so are those
 // that are replayed from a log.
 //
-// It costs about what the backups store: a queue whose files have not changed is not opened, the
-// readers scan only what has changed (NodeCache), and so does DistinctMessages.
+// The cost is about that of the stored data: a queue whose files have not changed is not opened,
+// the readers scan only what has changed (NodeCache), and so does DistinctMessages.
 #pragma once
 
 #include "sidecar/contents/replay/distinct_messages.hpp"
@@ -21,12 +21,12 @@ public:
                                              const std::set<QueueName>& in_slices)>
             choose;
         MakeMessageTest make_test;  // none: all messages
-        // A backup, a queue of it or some of its messages cannot be read. The error names them.
+        // Called if a backup, a queue or some messages cannot be read. The error names them.
         std::function<void(const Error&)> left_out;
         // As in BackupDirectory; also called with 0 for each queue.
         BackupDirectory::BeforeRead before_read;
-        // Told at the end about matches that may be wrong. Without it, the copies in a recreated
-        // stream count as messages of their own.
+        // Called at the end for matches that may be wrong. Without it, the copies in a recreated
+        // stream count as distinct messages.
         std::function<void(const std::string&)> warning = {};
         MinorityWarning minority = {};
         // Required if the period reads logs.
@@ -45,13 +45,13 @@ public:
 
     std::optional<Message> next() override;
     WorkDone work_done() const override;
-    // Of the message that next() gave.
+    // The queue of the message that next() returned.
     const QueueName& queue() const { return chosen_.at(next_queue_ - 1).queue; }
     bool is_from_log() const { return chosen_.at(next_queue_ - 1).from_log; }
-    // Those that were opened so far. The last has the message that next() gave.
+    // The backups opened so far. The last one contains the message that next() returned.
     const std::vector<Backup>& backups() const noexcept { return backups_; }
-    // Of the `number`th message, counted from 0, that next() gave of the queue. Those from its log
-    // are counted separately, and have no position.
+    // The last sighting of the queue's `number`th message (from 0) returned by next(). Messages
+    // from its log are numbered separately and have no position.
     Sighting last_seen(const QueueName& name, std::size_t number, bool from_log = false) const {
         return from_log ? logged_.at(name).last_seen(number)
                         : followed_.at(name).messages.last_seen(number);
@@ -96,19 +96,19 @@ private:
     std::vector<Backup> backups_;
     std::size_t next_backup_ = 0;
     std::pair<Digest, std::vector<QueueName>> last_choice_;  // with BackupQueues::queues_digest()
-    std::set<QueueName> in_slices_;                          // that it was chosen from
+    std::set<QueueName> in_slices_;                          // the input to last_choice_
     bool is_finished_ = false;
     std::set<std::string> warnings_;  // already reported
 
-    // Of the backup at hand.
+    // State for the current backup.
     std::vector<Chosen> chosen_;
     std::size_t next_queue_ = 0;
     bool complete_ = false;
 
-    // Of the queue at hand.
+    // State for the current queue.
     std::unique_ptr<BackupQueue> open_;
     Followed* following_ = nullptr;
-    QueueReplay* log_ = nullptr;  // instead of these two
+    QueueReplay* log_ = nullptr;  // used instead of open_ and following_
     bool damaged_ = false;
 };
 

@@ -21,13 +21,13 @@ public:
     // Whether the next backup matters even if it has no such queue.
     bool is_following() const noexcept { return quorum_.is_following() || classic_.is_following(); }
 
-    // Turns to the context's backup, whose number this is. Throws like BackupQueues::open().
+    // Starts reading the context's backup, numbered `backup`. Throws like BackupQueues::open().
     void begin(std::size_t backup);
     // As in DistinctMessages.
     std::optional<Message> next();
     // The last backup in which the `number`th message was read.
     Sighting last_seen(std::size_t number) const { return {last_backups_.at(number), 0}; }
-    // After the last backup: reports what is still unaccounted for.
+    // Call after the last backup: reports anything still unaccounted for.
     void finish();
 
 private:
@@ -46,11 +46,11 @@ private:
     std::deque<std::size_t> last_backups_;
 
     std::deque<std::uint64_t> identities_;
-    std::ptrdiff_t sorted_ = 0;  // those from before the latest restore began
+    std::ptrdiff_t sorted_ = 0;  // sorted prefix of identities_: seen before the latest restore
     std::set<fifo::Pid> restorers_;
     std::uint64_t repeats_ = 0;
 
-    // Of the current backup.
+    // State for the current backup.
     std::size_t backup_ = 0;
     bool reads_quorum_ = false;
     int types_left_ = 0;

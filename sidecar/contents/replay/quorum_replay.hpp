@@ -1,5 +1,5 @@
-// Quorum replay: follows the quorum queues of one name through successive backups. It gives what
-// was waiting at the start of the period, and then what entered.
+// Quorum replay: follows the quorum queues of one name through successive backups. It returns the
+// backlog at the start of the period, then the messages enqueued during it.
 //
 // It reads the slices of the message log, and the Raft logs in a backup's image only where those do
 // not suffice. A queue that is deleted and declared again has a new log, with other UIDs.
@@ -21,16 +21,16 @@ public:
     // Whether the next backup matters even if it has no such queue.
     bool is_following() const noexcept { return !logs_.empty(); }
 
-    // Turns to the context's backup.
+    // Starts reading the context's current backup.
     void begin();
     // After an Error, the next call continues after the entry that caused it.
     std::optional<ReplayedMessage> next();
-    // Keeps `*last_backup` at the last backup whose image has the message that next() gave.
+    // Keeps `*last_backup` at the last backup whose image has the message that next() returned.
     void track(std::size_t* last_backup) {
         reading_->tracked.emplace_back(last_index_, last_backup);
     }
     void update_tracked(std::size_t backup) const;
-    // After the last backup.
+    // Call after the last backup: reports a gap if members are still missing.
     void finish() const;
 
 private:
@@ -41,7 +41,7 @@ private:
         bool is_started = false;
         std::vector<std::pair<std::uint64_t, std::size_t*>> tracked = {};
 
-        // In the current backup.
+        // State in the current backup.
         bool exists = false;
         bool is_gone = false;
         std::vector<LoggedBackup::Log> slices = {};
@@ -67,7 +67,7 @@ private:
     const QueueName& queue_ = gaps_.queue();
     std::list<Log> logs_;            // the oldest first
     std::set<std::string> retired_;  // the UIDs of logs that have ended
-    std::optional<std::pair<Timestamp, std::string>> lacks_members_;  // since when, and which
+    std::optional<std::pair<Timestamp, std::string>> lacks_members_;  // start time and error text
     bool has_existed_ = false;                                        // at the start of the period
 
     std::list<Log>::iterator reading_;

@@ -1,7 +1,7 @@
 // Rejected ranges: the parts of stored blocks that hold only messages which a filter has rejected.
 //
-// A search rejects nearly all messages, and neighbors merge, so this needs far less than a key for
-// each.
+// A search rejects nearly all messages and adjacent ranges merge, so this needs far less memory
+// than a key per message.
 #pragma once
 
 #include "sidecar/base/checksum.hpp"

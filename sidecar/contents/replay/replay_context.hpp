@@ -1,4 +1,4 @@
-// Replay context: what the replays of all queues share while a period's backups are read in order.
+// Replay context: state shared by all queue replays while a period's backups are read in order.
 #pragma once
 
 #include "sidecar/contents/replay/logged_backup.hpp"
@@ -17,7 +17,7 @@ public:
     struct Reports {
         std::function<void(const Error&)> gap;
         std::function<void(const std::string&)> warning;
-        // A part of a queue cannot be read; its replay continues. Throws if the error is fatal.
+        // Called if part of a queue is unreadable; the replay continues. Throws on a fatal error.
         std::function<void(const QueueName&, const Error&)> unreadable;
     };
 
@@ -33,7 +33,7 @@ public:
     const Reports& reports() const noexcept { return reports_; }
 
     LoggedBackup& backup() const { return *backup_; }
-    // Null for the first.
+    // The previous backup; null while the first one is read.
     LoggedBackup* previous() const noexcept { return previous_.get(); }
     // The last backup before this one that includes the node; null if none was read.
     std::shared_ptr<LoggedBackup> last_backup_of(const std::string& node) const;

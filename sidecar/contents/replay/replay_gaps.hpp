@@ -19,9 +19,9 @@ public:
     const QueueName& queue() const noexcept { return queue_; }
 
     void add(Timestamp from, Timestamp to, const std::string& cause);
-    // Messages that were waiting at --since may be missing.
+    // Records that messages that were waiting at --since may be missing.
     void add_unknown_start();
-    // Reports those added since the last call.
+    // Reports the gaps added since the last call.
     void flush();
 
 private:
