@@ -22,7 +22,7 @@ struct LockHolder {
     std::string since;
     std::string group;    // the cluster backup whose parts are written; else empty
     std::string backup;   // the ID of the part; empty until it is chosen, and in `lock`
-    bool moment = false;  // it holds the file for a short step only: who needs it too waits
+    bool moment = false;  // held only for a short step, so contenders wait
     std::optional<LockShare> share = {};  // not stored: its token is in the name of the claim
 };
 

@@ -15,7 +15,7 @@ ObjectFileSystem* storage_with_object_lock(const Repository& repository) {
     return objects != nullptr && objects->object_lock().count() > 0 ? objects : nullptr;
 }
 
-// At midnight: a pack is renewed once a day, however many backups need it.
+// Rounds up to midnight, so a pack's lock is renewed once a day, however many backups need it.
 std::chrono::sys_seconds end_of_lock(const ObjectFileSystem& file_system) {
     return std::chrono::ceil<std::chrono::days>(now()) + file_system.object_lock();
 }

@@ -1,6 +1,6 @@
-// Backups that nobody can destroy for some days: docs/internals/format.md, "Object lock".
+// Object lock: makes backups immutable for some days. docs/internals/format.md, "Object lock".
 //
-// A manifest is retained last. So all that its backup needs is retained at least as long as it is.
+// The manifest is locked last, so all data that it references is retained at least as long.
 #pragma once
 
 #include "sidecar/repository/repository.hpp"
@@ -11,7 +11,7 @@
 
 namespace hot_backup {
 
-// Applies object lock, where the operator wants it, to all that the backup needs and to `file`, its
+// Applies object lock, if configured, to all files that the backup needs and to `file`, its
 // manifest, which is committed next. `parent`: a backup that it shares packs with, or empty. `poll`
 // is called between requests.
 void retain_backup(const Repository& repository, NewFile& file, ManifestReader& manifest,
@@ -20,7 +20,7 @@ void retain_backup(const Repository& repository, NewFile& file, ManifestReader& 
 // The same for the manifest of a cluster backup.
 void retain_cluster(const Repository& repository, NewFile& file);
 
-// Until when the store keeps a backup; nothing when it may be deleted.
+// When the backup's object lock expires; nothing if it may be deleted.
 std::optional<Timestamp> locked_until(const Repository& repository, std::string_view backup_id);
 
 // For planning a prune: asks the storage about each backup at most once, and not at all while the

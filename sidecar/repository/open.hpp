@@ -7,20 +7,19 @@
 
 namespace hot_backup {
 
-// The file system for a repository at this place: a store for its address, else the disk.
-// It lives as long as the program does. Error usage: no store can be at such a place.
+// The file system for a repository location: object storage for a storage URL, otherwise the disk.
+// It lives until the process exits. Error usage: invalid storage location.
 FileSystem& storage_of(const Path& place);
 
-// Repository::open() there.
+// Calls Repository::open() on storage_of(place).
 Repository open_repository(const Path& place);
 
-// Lets object storage keep manifests and annotations on the local disk. For the beginning of the
-// program. `is_routine`: it may run each minute, so it looks for abandoned uploads only once a day.
+// Enables the local disk cache for manifests and annotations in object storage. Call at startup.
+// `is_routine`: the command may run every minute, so it checks for abandoned uploads only daily.
 void enable_object_cache(bool is_routine);
 
-// What is asked while a store keeps us waiting, and throws when the program is interrupted. A call
-// goes on for some seconds yet, since what was begun has to be cleaned up in the store, too. For
-// the beginning of the program.
+// Sets the interrupt check that is polled while waiting for object storage. Requests continue for a
+// few seconds after an interrupt, so that unfinished work can be cleaned up. Call at startup.
 void interrupt_storage_by(std::function<void()> throw_if_interrupted);
 
 }  // namespace hot_backup

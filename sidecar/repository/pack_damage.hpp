@@ -18,7 +18,7 @@ bool has_damage_record(const Repository& repository, std::string_view pack);
 // suspect, but no extent is known to be, or the record cannot be read.
 std::optional<std::vector<Piece>> read_damage_record(const Repository& repository,
                                                      std::string_view pack);
-// Both are durable when they return. Errors as of protect().
+// Both are durable when they return. Throws like protect().
 void write_damage_record(const Repository& repository, std::string_view pack,
                          const std::vector<Piece>& corrupt);
 void remove_damage_record(const Repository& repository, std::string_view pack);
@@ -27,7 +27,7 @@ void remove_damage_record(const Repository& repository, std::string_view pack);
 // that nothing builds on it before it is checked. `backup_ids`: AnnotationIndex::once_damaged().
 void adopt_old_findings(const Repository& repository, const std::vector<std::string>& backup_ids);
 
-// Tells which packs may be relied on, without reading their contents. It asks once for each pack.
+// Determines which packs are reliable, without reading their contents. Checks each pack once.
 class UsablePacks {
 public:
     explicit UsablePacks(const Repository& repository) : repository_(repository) {}
@@ -45,7 +45,7 @@ private:
         std::uint64_t length = 0;
         bool archived = false;
         bool recorded = false;
-        bool opened = false;  // `length` allows for a pack that was cut down
+        bool opened = false;  // `length` accounts for a trimmed pack
     };
     Known& look_up(const std::string& pack);
 

@@ -20,7 +20,7 @@ inline constexpr std::chrono::seconds persistent_pin_lifetime = std::chrono::day
 inline constexpr std::string_view restore_pin_command = "restore";
 inline constexpr std::string_view pin_prefix = "pin_";
 
-// Renewed in the background while the object exists.
+// A pin that is renewed in the background while the object exists.
 class BackupPin {
 public:
     // `backup_ids`: at least one, of nodes or clusters. `command` describes the reader. A backup
@@ -76,7 +76,7 @@ struct LivePin {
 // The pins that have not expired at `time` of the storage's clock, longest-lived first. The default
 // is the timestamp of the repository's lock; if it is not locked, the local time.
 std::vector<LivePin> live_pins(const Repository& repository, std::optional<Timestamp> time = {});
-// Null: none of them holds the backup.
+// Returns a pin that holds the backup, or null.
 const LivePin* find_pin(const std::vector<LivePin>& pins, std::string_view backup_id);
 
 // Removes the expired pins among the files `names` of marks/. One that cannot be removed is

@@ -6,7 +6,7 @@
 
 namespace hot_backup {
 
-// Takes a pass over the metadata. Errors as of StoredSnapshot.
+// Takes a pass over the metadata. Throws like StoredSnapshot.
 std::optional<erlang::Term> read_global_parameter(const Repository& repository,
                                                   const std::string& manifest_id,
                                                   std::string_view name);

@@ -21,11 +21,11 @@ std::string tag_problem(const std::string& text);
 // Error usage: one is invalid, or there are too many.
 void validate_tags(const std::vector<std::string>& tags);
 
-// Sorted. Errors as of read_annotation(), or BadField.
+// Sorted. Throws like read_annotation(), or BadField.
 std::vector<std::string> read_tags(const Repository& repository, std::string_view backup_id);
 
 // Removes and adds in one atomic step, and returns the resulting tags. A corrupt annotation is
-// replaced. Errors as of validate_tags() and write_annotation().
+// replaced. Throws like validate_tags() and write_annotation().
 std::vector<std::string> change_tags(const Repository& repository, std::string_view backup_id,
                                      const std::vector<std::string>& add,
                                      const std::vector<std::string>& remove = {});

@@ -27,7 +27,7 @@ struct Sealed {
     bool operator==(const Sealed&) const = default;
 };
 
-// By which two sealed texts are known to be the same. Nothing where there is none.
+// The size and seal of a sealed file, which suffice to compare two. Nothing if it is missing.
 std::optional<Sealed> sealed_at(const Repository& repository, const Path& path) {
     const auto status = repository.file_system().status(path);
     if (!status) {
@@ -56,7 +56,7 @@ bool has_damaged_manifest(const Repository& repository, const std::string& manif
     }
 }
 
-// What fails here is the source's: it is read, and nothing else is done.
+// Runs `read`, which must only read the source, and converts its errors to NotCopied.
 template <class Read>
 auto from_source(Read&& read) {
     try {
@@ -80,8 +80,8 @@ void forget(std::vector<Piece>& pieces) {
     }
 }
 
-// Marks the pieces that another backup names, too. Returns whether that one names more of what is
-// not younger than the manifest with this ID.
+// Marks the pieces that `other` also references. Returns whether `other` references additional
+// extents in packs that are not newer than manifest `id`.
 bool mark_named(ManifestReader& other, std::string_view id, PiecesByPack& packs) {
     bool names_more = false;
     PackName name;
@@ -312,7 +312,7 @@ std::uint64_t BackupCopy::add(const std::string& backup_id) {
     }
 }
 
-// A disk that is full is of no use to anybody: what is half there goes, as far as it can.
+// Removes partially copied data, best effort, so that the target's disk is not left full.
 void BackupCopy::give_up() const noexcept {
     try {
         collect_garbage(target_, lock_);
@@ -340,7 +340,7 @@ std::vector<std::string> BackupCopy::choose_manifest(const std::string& manifest
     return {manifest_id};
 }
 
-// Those that the source has and the target lacks.
+// Returns the parts that the source has and the target lacks.
 std::vector<std::string> BackupCopy::choose_parts(const std::string& cluster_id,
                                                   const std::string& text) const {
     const auto cluster = from_source(
@@ -421,10 +421,10 @@ std::uint64_t BackupCopy::copy_packs(const std::string& manifest_id, ManifestRea
     return total;
 }
 
-// Returns whether the backups of the node still have one history: all of them between the one that
-// made an extent and one that names it name it, too. Backups that were built upon each other are
-// like that, whichever of them are copied. It is another history when the node has made backups in
-// both repositories, or after one was deleted here that had been copied.
+// Returns whether the node's backups still form one history: every backup between an extent's
+// creator and one that references it also references it. That holds for any subset of backups that
+// were built on each other. Histories diverge if the node created backups in both repositories, or
+// created them after a copied backup was deleted here.
 bool BackupCopy::mark_what_is_there(const std::string& manifest_id, const std::string& node,
                                     PiecesByPack& packs) const {
     const auto known = known_.find(node);
@@ -493,7 +493,7 @@ std::unique_ptr<NewFile> BackupCopy::stage(const ManifestReader& manifest) const
     return file;
 }
 
-// Before the backup is published: nobody may find it there without its protection.
+// Runs before publication, so that the backup is never visible without its protection.
 void BackupCopy::copy_annotations(const std::string& backup_id) const {
     auto& file_system = target_.file_system();
     for (const std::string& name : list_annotations(source_, backup_id)) {

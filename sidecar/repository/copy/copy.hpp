@@ -25,46 +25,46 @@
 namespace hot_backup {
 
 struct CopyCallbacks {
-    // Of the backup that is copied, in stored bytes that the target lacks.
+    // Progress of the current backup, in stored bytes that the target lacks.
     std::function<void(std::uint64_t done, std::uint64_t total)> progress;
-    // Called as often; throws to end the copy.
+    // Called as often as `progress`; throws to cancel the copy.
     std::function<void()> interrupt;
 };
 
-// One backup cannot be copied, for a reason of its own; others can. Code damaged: it is not what
-// was written; not_found: it was deleted meanwhile; failed: another backup there has its ID, or
-// that of a pack which it needs.
+// One backup cannot be copied; others are unaffected. Code damaged: it is corrupt; not_found: it
+// was deleted meanwhile; failed: another backup in the target has its ID, or the ID of a pack that
+// it needs.
 class NotCopied : public Error {
 public:
     using Error::Error;
 };
 
-// Whether the target has all of a backup that the source has of it. Of a cluster backup the target
-// may have more.
+// Whether the target has every part of the backup that the source has. The target may have
+// additional parts of a cluster backup.
 bool has_copy(const Repository& source, const Repository& target, const std::string& backup_id);
 
 class PackEditor;
 
 class BackupCopy {
 public:
-    // All outlive it. The lock is that of the target.
+    // The repositories and the lock must outlive it. `lock` is the target's lock.
     BackupCopy(const Repository& source, const Repository& target, const Lock& lock,
                CopyCallbacks callbacks = {});
 
     // Repairs the packs of the target that have a damage record, as far as the source has their
     // bytes.
     void repair();
-    // The same for packs that are missing or short, of a backup that the target has.
+    // Like repair(), for the missing or truncated packs of a backup in the target.
     void repair_missing(const std::string& backup_id);
-    // By pack: what this object has repaired, or found and could not.
+    // The damage that this object has repaired or failed to repair, by pack.
     const std::map<std::string, RepairResult>& repairs() const noexcept { return repairs_; }
 
-    // Copies a backup of a node or of a cluster, with what protects it and its log. Returns the
-    // bytes that the target lacked. It is published there when this returns, and nothing of it
-    // before. Error NotCopied, see there; any other one concerns the target or the way to it.
+    // Copies a node or cluster backup with its protection and log. Returns the bytes that the
+    // target lacked. The backup is published on return, and no part of it earlier. Throws
+    // NotCopied; any other error concerns the target or the connection to it.
     std::uint64_t add(const std::string& backup_id);
 
-    // Removes what nobody needs, such as the packs of a backup that turned out to be damaged.
+    // Removes unreferenced data, such as the packs of a backup that turned out to be damaged.
     void finish();
     // Describes the cleanup that failed in the target; complete after finish().
     std::optional<std::string> cleanup_warning() const { return housekeeping_.warning(); }
@@ -78,17 +78,17 @@ private:
                             PiecesByPack& packs) const;
     void repair_from_source(const std::string& pack);
     void repair_revealed();
-    // Takes `done` from pieces that the target names, but does not have intact.
+    // Clears `done` on pieces that the target references but does not have intact.
     void distrust_damaged(PiecesByPack& packs);
     void copy_pack(PackEditor& editor, const std::string& pack, std::vector<Piece> pieces,
                    const std::function<void(std::uint64_t)>& advance);
     void give_up() const noexcept;
     std::unique_ptr<NewFile> stage(const ManifestReader& manifest) const;
     void copy_annotations(const std::string& backup_id) const;
-    // `cluster`: the text of its manifest, of a cluster backup.
+    // `cluster`: the manifest text, for a cluster backup.
     void publish(const std::string& backup_id, const std::vector<std::string>& manifests,
                  const std::optional<std::string>& cluster);
-    // The name of a file of the backup that needs the bytes there; empty: none.
+    // The name of a backup file that references this pack offset; empty if there is none.
     std::string file_at(const std::string& manifest_id, const std::string& pack,
                         std::uint64_t offset) const;
 
@@ -99,7 +99,7 @@ private:
     Housekeeping housekeeping_;
     std::map<std::string, RepairResult> repairs_;
     bool has_repaired_ = false;                           // another pack, since repair_revealed()
-    std::set<std::string> inspected_;                     // packs, by repair_missing()
+    std::set<std::string> inspected_;                     // packs checked by repair_missing()
     std::map<std::string, std::set<std::string>> known_;  // manifests in the target, by node
 };
 

@@ -15,7 +15,7 @@ class DamagedPack : public Error {
 public:
     DamagedPack(const Path& path, std::uint64_t offset, const std::string& reason);
 
-    // Of the extent that is damaged; 0: it is the pack as a whole.
+    // The offset of the corrupt extent; 0 if the entire pack is affected.
     std::uint64_t offset() const noexcept { return offset_; }
 
 private:
@@ -28,7 +28,7 @@ public:
     SourcePack(const Repository& repository, const std::string& name);
 
     std::uint64_t size() const noexcept { return reader_.size(); }
-    // Of adjacent pieces; valid until the next call.
+    // Reads adjacent pieces. The result is valid until the next call.
     std::string_view read(std::span<const Piece> pieces);
 
 private:

@@ -18,7 +18,7 @@ constexpr std::size_t flags_offset = 12;
 constexpr std::size_t master_offset = 16;
 constexpr std::size_t salt_offset = 20;
 constexpr std::size_t salt_size = 16;
-// What is before it is authenticated, together with the number of the block.
+// The bytes before the nonce are authenticated together with the block number.
 constexpr std::size_t nonce_offset = salt_offset + salt_size;
 constexpr std::size_t content_offset = nonce_offset + AuthenticatedCipher::nonce_size;
 constexpr std::size_t block_digest_size = 16;

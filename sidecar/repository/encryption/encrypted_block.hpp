@@ -17,16 +17,16 @@
 
 namespace hot_backup {
 
-// All blocks of a file but the last one have this size, and hold so much of its content.
+// The stored size, overhead and payload size of every block except a file's last.
 inline constexpr std::size_t block_size = 65536;
 inline constexpr std::size_t block_overhead = 80;
 inline constexpr std::size_t block_content = block_size - block_overhead;
 
-// How much a file holds that takes so many bytes, and the other way round.
+// Convert between a file's encrypted size and its plaintext size.
 std::uint64_t content_size(std::uint64_t stored_size);
 std::uint64_t stored_size(std::uint64_t content_size);
 
-// Which key a file is encrypted with: it is derived from a master key and the file's own salt.
+// Identifies a file's encryption key, which is derived from a master key and the file's salt.
 struct FileKey {
     std::uint32_t master = 0;
     std::string salt;
@@ -39,16 +39,15 @@ public:
     using Error::Error;
 };
 
-// What a block says without a key.
+// The block header, which is readable without a key.
 struct BlockHead {
     FileKey key;
-    bool last = false;  // of its file
+    bool last = false;  // the last block of its file
 };
 
-// Nothing when the bytes of the block are not what was written. Error failed: a newer version wrote
-// them.
+// Returns nothing if the block is corrupt. Error failed: a newer version wrote it.
 std::optional<BlockHead> read_block_head(std::string_view stored);
-// Whether the block is all zeros: it was given back, or never written.
+// Whether the block is all zeros: it was deallocated or never written.
 bool is_hole(std::string_view stored);
 
 // Encrypts and decrypts the blocks of one file. One thread at a time uses it.
@@ -56,14 +55,14 @@ class BlockCipher {
 public:
     // For a new file, with the newest master key.
     explicit BlockCipher(const MasterKeys& masters);
-    // For one that is there. Error failed: this master key is not among them.
+    // For an existing file. Error failed: its master key is not in `masters`.
     BlockCipher(const MasterKeys& masters, FileKey key);
 
     const FileKey& key() const noexcept { return key_; }
 
-    // `stored` gets the block with this number, counted from 0.
+    // Encrypts `content` into `stored` as block `number`, counted from 0.
     void seal(std::uint64_t number, bool last, std::string_view content, std::string& stored);
-    // `content` has room for all that the block holds. False: it is not this block of this file.
+    // Decrypts into `content`, which must fit the payload. False: not block `number` of this file.
     bool open(std::uint64_t number, std::string_view stored, char* content);
 
 private:
@@ -76,11 +75,11 @@ class BlockStream {
 public:
     using Sink = std::function<void(std::string_view)>;
 
-    // Hands out the blocks.
+    // `sink` receives the encrypted blocks.
     BlockStream(const MasterKeys& masters, std::uint64_t size, Sink sink)
         : cipher_(masters), left_(size), sink_(std::move(sink)) {}
 
-    // All pieces together have the size.
+    // Appends plaintext. All calls together must supply exactly `size` bytes.
     void take(std::string_view bytes);
 
 private:

@@ -5,7 +5,7 @@
 namespace hot_backup {
 namespace {
 
-// How many blocks are read at once at the most.
+// The maximum number of blocks per read.
 constexpr std::uint64_t most_fetched = 17;
 
 std::uint64_t blocks_of(std::uint64_t stored_bytes) {

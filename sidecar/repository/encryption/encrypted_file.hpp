@@ -1,8 +1,7 @@
-// One encrypted file, open: its content goes in and comes out as if it were plain.
+// Encrypted file: an open file that transparently encrypts writes and decrypts reads.
 //
-// It is written in order as long as it is appended to, each block once: the last one is held back
-// until sync(), for only then is it known to be the last. Blocks that are not there, or all zeros,
-// read as zeros.
+// Appends write each block once, in order. The final block is buffered until sync(), because only
+// then is it known to be the last. Missing and all-zero blocks read as zeros.
 #pragma once
 
 #include "sidecar/repository/encryption/encrypted_block.hpp"
@@ -18,10 +17,10 @@ class EncryptedFile final : public OpenFile {
 public:
     enum class Mode {
         read,
-        // The same, of a file that will take the place of this one: what cannot be decrypted reads
-        // as zeros.
+        // Like `read`, for copying into a replacement file: blocks that cannot be decrypted read as
+        // zeros.
         salvage,
-        // It is empty, and nobody else writes to it.
+        // The file must be empty and have no other writer.
         write,
     };
 
@@ -44,29 +43,29 @@ public:
     bool try_lock() override { return below_->try_lock(); }
 
 private:
-    // Decrypted.
+    // A decrypted block.
     struct Block {
         std::uint64_t number = 0;
         std::string content;
     };
-    // As they are stored, of one call of read_at().
+    // Encrypted blocks fetched during one read_at() call.
     struct Fetched {
         std::uint64_t first = 0;
         std::string bytes;
-        std::uint64_t file_size = 0;  // stored
+        std::uint64_t file_size = 0;  // encrypted size
     };
 
     std::uint64_t last_block() const noexcept { return (size_ - 1) / block_content; }
-    // Makes the block with this number the one that is written.
+    // Makes block `number` the current write block.
     void turn_to(std::uint64_t number);
     void write_out();
-    // The stored bytes of a block, with those up to `last` where it has to be read.
+    // Returns a block's stored bytes. If they are not in `fetched`, reads ahead up to `last`.
     std::string_view fetch(Fetched& fetched, std::uint64_t number, std::uint64_t last);
     void decrypt(Fetched& fetched, std::uint64_t number, std::string_view stored, char* content);
-    // What is wrong with the block; empty when nothing is.
+    // Returns why the block cannot be decrypted; empty on success.
     std::string try_to_decrypt(Fetched& fetched, std::uint64_t number, std::string_view stored,
                                char* content);
-    // Of the file, by its first block, or else by this one.
+    // The file's cipher, keyed by its first block's header, or by `head` if that is unreadable.
     BlockCipher& cipher_for(Fetched& fetched, const BlockHead& head);
 
     std::unique_ptr<OpenFile> below_;
@@ -74,15 +73,15 @@ private:
     std::shared_ptr<const MasterKeys> masters_;
     Mode mode_;
     std::optional<BlockCipher> cipher_;
-    std::optional<Block> looked_at_;  // the last one of which a part was read
+    std::optional<Block> looked_at_;  // the last partially read block
 
-    // Of a file that is written.
+    // Write state.
     std::uint64_t size_ = 0;
     std::optional<Block> written_;
-    bool dirty_ = false;                // written_ is not stored as it is
+    bool dirty_ = false;                // written_ has unwritten changes
     std::optional<std::uint64_t> end_;  // the block that is stored as the last one
     std::uint64_t stored_end_ = 0;
-    bool in_order_ = true;  // it was only appended to below
+    bool in_order_ = true;  // all writes to below_ were appends
     std::string stored_;
 };
 

@@ -1,8 +1,8 @@
-// The file system of an encrypted repository: it lies over any other, and what is in the
-// directories of backups is encrypted on its way there and decrypted on its way back.
+// Encrypted file system: wraps another file system, encrypting the files in a repository's backup
+// directories on write and decrypting them on read.
 //
-// So nothing above it knows of encryption. The lock, repository.json and the keys are in other
-// places of the repository and pass as they are, and so does all that is outside of it.
+// Higher layers are unaware of encryption. The lock, repository.json, the keys and all paths
+// outside the repository pass through unchanged.
 #pragma once
 
 #include "sidecar/repository/encryption/master_keys.hpp"
@@ -26,7 +26,7 @@ public:
     std::vector<std::string> list(const Path& directory) override { return below_.list(directory); }
     Space space(const Path& path) override { return below_.space(path); }
     void make_directory(const Path& path) override { below_.make_directory(path); }
-    // Of the ranges the blocks that lie in them as a whole.
+    // Deallocates only the blocks that are entirely within the ranges.
     bool punch_holes(const Path& path, const std::vector<ByteRange>& ranges) override;
     void remove(const Path& path) override { below_.remove(path); }
     void inherit_owner(const Path& path) override { below_.inherit_owner(path); }

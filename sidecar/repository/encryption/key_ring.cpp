@@ -19,7 +19,7 @@ constexpr unsigned ring_version = 1;
 constexpr std::array<const char*, 2> ring_files{"ring", "ring.copy"};
 constexpr std::size_t name_bytes = 4;
 constexpr std::size_t password_salt_size = 16;
-// What a ring that somebody else has written may cost at the most: a gigabyte for some seconds.
+// The highest scrypt cost accepted from an untrusted ring: a gigabyte for a few seconds.
 constexpr ScryptCost most_cost{std::uint64_t{1} << 20, 8, 16};
 
 std::string bytes_field(const Fields& fields, const char* key, std::size_t size) {

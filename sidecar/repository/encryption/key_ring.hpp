@@ -1,13 +1,13 @@
 // The keys that open an encrypted repository: docs/internals/format.md, "keys/ring".
 //
-// The files are encrypted with master keys. Each key that opens the repository, a key file's or a
-// password, has them here in a form that only it can read. What is written here is no secret.
+// Files are encrypted with master keys. The ring stores them wrapped separately for each key (key
+// file or password) that opens the repository. The ring itself is not secret.
 //
-// A new master key reaches all of them although only one is at hand: each has a public key. It is
-// tied to the master key before it, so that nobody can slip in one of their own who had none.
+// Each key has a public key, so one key suffices to wrap a new master key for all. The wrapping is
+// bound to the previous master key, so nobody can inject a master key without holding that one.
 //
-// The ring is in two files, which are the same. Each is replaced as a whole, one after the other:
-// whatever happens, one of them is whole, and opens.
+// The ring is stored in two identical files, replaced atomically one after the other, so one of
+// them is always intact and usable.
 #pragma once
 
 #include "sidecar/base/timestamp.hpp"
@@ -21,19 +21,19 @@
 
 namespace hot_backup {
 
-// How a password becomes a key.
+// Key derivation parameters for a password.
 struct PasswordRecipe {
     std::string salt;
     ScryptCost cost;
 };
 
-// What opens a repository, once it is at hand.
+// A secret that opens a repository.
 struct OpeningKey {
     Secret secret;
-    std::optional<PasswordRecipe> password;  // none: it is that of a key file
+    std::optional<PasswordRecipe> password;  // none: the secret is from a key file
 };
 
-// Of the canonical form of a password (password.hpp), with a salt of its own.
+// Derives a key from a canonical password (password.hpp) and a fresh salt.
 OpeningKey new_password_key(std::string_view password);
 // The name that this key has in every ring.
 std::string key_name(const Secret& secret);
@@ -46,11 +46,11 @@ struct RingKey {
 
     struct Wrapped {
         std::uint32_t master = 0;
-        std::string from;  // a public key; empty: it was wrapped by who had the key itself
+        std::string from;  // a public key; empty: wrapped with the secret key itself
         std::string nonce;
         std::string sealed;
     };
-    std::vector<Wrapped> masters;  // by their numbers
+    std::vector<Wrapped> masters;  // ordered by master key number
 };
 
 class KeyRing {
@@ -60,25 +60,25 @@ public:
         MasterKeys masters;
     };
 
-    // Of a new repository: with a master key, and this key that opens it.
+    // Creates the ring of a new repository, with one master key wrapped for `first`.
     explicit KeyRing(const OpeningKey& first);
-    // Error damaged: neither file can be read. `keys` is the repository's directory of that name.
+    // Loads the ring from the repository's keys/ directory. Error damaged: both files unreadable.
     KeyRing(FileSystem& file_system, const Path& keys);
 
     const std::vector<RingKey>& keys() const noexcept { return keys_; }
-    // What is wrong with one of the two files; empty when both are the same.
+    // Describes a problem with one of the two ring files; empty if they are identical.
     const std::string& problem() const noexcept { return problem_; }
 
-    // Nothing when the key is none of this ring.
+    // Unwraps the master keys. Returns nothing if the key is not in this ring.
     std::optional<Opened> open(const Secret& secret) const;
     std::optional<Opened> open_with_password(std::string_view password) const;
     bool has_password() const;
 
-    // Returns its name. Error failed: it is there.
+    // Adds a key and returns its name. Error failed: it is already in the ring.
     std::string add(const OpeningKey& key, const MasterKeys& masters);
-    // The key is there, and is not the last one.
+    // Removes a key, which must exist and must not be the only one.
     void remove(std::string_view name);
-    // Makes a new master key, for all keys.
+    // Creates a new master key and wraps it for every key.
     void rotate(MasterKeys& masters);
 
     // Durable when this returns.
@@ -91,7 +91,7 @@ private:
     std::string text() const;
 
     std::vector<RingKey> keys_;
-    std::uint64_t change_ = 0;  // counts them: of two files the one with more is the newer
+    std::uint64_t change_ = 0;  // revision counter: the file with the higher value is newer
     std::string problem_;
 };
 

@@ -1,7 +1,7 @@
-// Where a key comes from: a key file, a password, or somebody who may be asked for one.
+// Key source: a key file, a password, or an interactive password prompt.
 //
-// A process is told once, when it starts, and opens all repositories with that: keys_at_hand().
-// Whoever needs another key for another repository names its source.
+// A process configures keys_at_hand() once at startup and opens all repositories with it. A caller
+// that needs a different key for a repository passes its own source.
 #pragma once
 
 #include "sidecar/repository/encryption/key_ring.hpp"
@@ -16,21 +16,21 @@ namespace hot_backup {
 struct KeySource {
     std::string key_file;                   // empty: none
     std::function<std::string()> password;  // null: none. Its input: password.hpp
-    // Asks somebody for the password of the repository at this path. Nothing: nobody knows it.
+    // Prompts for the repository's password. Returns nothing if none is provided.
     std::function<std::optional<std::string>(const Path& repository)> ask;
     // Whether an unencrypted repository may be read although a key is given.
     bool allow_unencrypted = false;
-    // Is told of a weak new password. Null: nobody is.
+    // Receives the warning about a weak new password. May be null.
     std::function<void(const std::string& text)> warn = {};
 
-    // Whether it was told what to encrypt with: then nothing is written that is not.
+    // Whether a key is configured. If so, nothing is written unencrypted.
     bool is_given() const { return !key_file.empty() || password; }
 };
 
-// Of this process. Set before the first repository is opened, and not changed any more then.
+// The process-wide key source. Set before the first repository is opened; constant afterwards.
 KeySource& keys_at_hand();
 
-// A repository is encrypted, and there is no key to look into it.
+// A repository is encrypted and no key is available.
 class NoKey : public Error {
 public:
     explicit NoKey(const Path& repository);
@@ -41,17 +41,16 @@ private:
     Path repository_;
 };
 
-// The key in a file. Error failed: there is none, or it cannot be read; each with its own message.
+// Reads a key file. Error failed: it is invalid or cannot be read, each with its own message.
 Secret read_key_file(const Path& path);
-// Makes a key file that only its owner may read. Error failed: it is there.
+// Creates a key file that only its owner may read. Error failed: it already exists.
 void make_key_file(const Path& path, const Secret& key);
-// What such a file contains.
+// The content of a key file for this key.
 std::string key_file_text(const Secret& key);
 
-// The key that a new repository, or one more for an old one, is to have. The source is given.
+// The key for a new repository, or to add to an existing one. Requires source.is_given().
 OpeningKey new_key_from(const KeySource& source);
-// Opens the ring of the repository at this path. Error NoKey: the source has none; failed: it has
-// one that does not fit.
+// Opens the repository's ring. Throws NoKey if the source has no key; Error failed: wrong key.
 KeyRing::Opened open_ring(const KeyRing& ring, const Path& repository, const KeySource& source);
 
 }  // namespace hot_backup

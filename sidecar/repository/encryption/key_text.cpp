@@ -18,7 +18,7 @@ constexpr std::size_t group_length = 4;
 // Five bits each. Without letters that look like digits, and without U.
 constexpr std::string_view key_letters = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 
-// Of a line, counted from 1: a line in the place of another is wrong, too.
+// A line's checksum. It covers the line number (from 1), so swapped lines are detected.
 std::string check_of_line(std::size_t number, std::string_view bytes) {
     return sha256(static_cast<char>(number) + std::string(bytes)).substr(0, check_size);
 }
@@ -53,7 +53,7 @@ std::string decode_line(std::string_view text) {
     return bytes;
 }
 
-// The letters of a line, as they are meant. Nothing when there is something else in it.
+// Normalizes the characters of a line. Returns nothing if one is invalid.
 std::optional<std::string> letters_of(std::string_view line) {
     std::string letters;
     for (const char typed : line) {

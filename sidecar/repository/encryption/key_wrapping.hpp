@@ -1,11 +1,11 @@
-// How a key has the master keys in the ring: docs/internals/format.md, "keys/ring".
+// Key wrapping: encrypts master keys for a key in the ring. docs/internals/format.md, "keys/ring".
 #pragma once
 
 #include "sidecar/repository/encryption/key_ring.hpp"
 
 namespace hot_backup {
 
-// The pair of keys that belongs to a key: its public one is in the ring.
+// The key pair derived from a secret. Its public key is stored in the ring.
 class KeyPairOfKey {
 public:
     explicit KeyPairOfKey(const Secret& secret);
@@ -20,12 +20,12 @@ private:
     std::string public_;
 };
 
-// For who has the key itself.
+// Wraps a master key with the secret key itself.
 RingKey::Wrapped wrap_master(const KeyPairOfKey& key, std::uint32_t number, const Secret& master);
-// For who only has its public one, and the master key before this one.
+// Wraps a master key using only the recipient's public key and the previous master key.
 RingKey::Wrapped wrap_master(const std::string& public_key, std::uint32_t number,
                              const Secret& master, const Secret& before);
-// All that the key has in the ring. Error damaged: one of them was not wrapped by who may.
+// Unwraps all master keys of `key`. Error damaged: one was not wrapped by a key holder.
 MasterKeys unwrap_masters(const RingKey& key, const KeyPairOfKey& pair);
 
 }  // namespace hot_backup

@@ -1,5 +1,5 @@
-// The keys that the files of a repository are encrypted with, by their numbers, from 1 on. A new
-// one is made by `key rotate`, and counts for all files that are made from then on.
+// Master keys: encrypt the files of a repository, and are numbered from 1. `key rotate` creates a
+// new one, which applies to all files created afterwards.
 #pragma once
 
 #include "sidecar/base/crypto.hpp"
@@ -13,8 +13,8 @@ namespace hot_backup {
 
 using MasterKeys = std::map<std::uint32_t, Secret>;
 
-// "NUMBER:FINGERPRINT" of the newest one; not a secret. A ring that was rolled back and rotated
-// again has the number, but not the fingerprint.
+// "NUMBER:FINGERPRINT" of the newest master key; not a secret. A ring that was rolled back and
+// rotated again has the number, but not the fingerprint.
 std::string newest_master_id(const MasterKeys& masters);
 bool has_master(const MasterKeys& masters, std::string_view id);
 

@@ -15,7 +15,7 @@ inline constexpr std::size_t minimum_password_length = 12;
 
 // The first line, decoded but not normalized.
 std::string password_line(std::string_view input);
-// What a new key is derived from: the same for every encoding and normal form of a password.
+// The input for deriving a new key: the same for every encoding and normal form of a password.
 std::string canonical_password(std::string_view input);
 // Each byte string that an existing key may be derived from, the likeliest first. Earlier versions
 // stretched the first line as it was, with its byte order mark.

@@ -1,9 +1,9 @@
-// An encrypted file that is there and is written to: a copy takes its place at sync().
+// Rewritten file: copy-on-write for an existing encrypted file. The copy replaces it at sync().
 //
-// A block is only whole as a whole. Written anew in its place it would be lost when the power goes,
-// with what other backups have in it, and a reader could meet half of it. So what stays is carried
-// over into a new file, in order, and that gets the name. Who has the old one open goes on reading
-// that.
+// A partially written block is unreadable. Overwriting one in place could lose it on power failure,
+// including other backups' data in it, and expose a torn write to readers. So unchanged data is
+// copied sequentially to a new file, which takes over the name. Readers that have the old file open
+// keep reading it.
 #pragma once
 
 #include "sidecar/repository/encryption/encrypted_file.hpp"
@@ -15,7 +15,7 @@ namespace hot_backup {
 
 class RewrittenFile final : public OpenFile {
 public:
-    // `file` is that at `path`, and holds something. `below` outlives this.
+    // `file` is the non-empty file at `path`. `below` must outlive this object.
     RewrittenFile(FileSystem& below, std::unique_ptr<OpenFile> file, Path path,
                   std::shared_ptr<const MasterKeys> masters);
 
@@ -31,15 +31,15 @@ public:
 
 private:
     std::uint64_t size();
-    // Brings what was there over, up to this offset.
+    // Copies the old content to the new file, up to offset `end`.
     void carry_over(std::uint64_t end);
 
     FileSystem& below_;
     Path path_;
     std::shared_ptr<const MasterKeys> masters_;
     std::unique_ptr<EncryptedFile> old_;
-    std::unique_ptr<NewFile> new_;  // from the first write on
-    std::uint64_t carried_ = 0;     // up to here new_ has all
+    std::unique_ptr<NewFile> new_;  // created by the first write
+    std::uint64_t carried_ = 0;     // new_ is complete up to this offset
     std::string buffer_;
 };
 

@@ -74,7 +74,7 @@ Descriptor open_secret(const Path& path) {
     return input;
 }
 
-// The file is no part of a repository: no backup is missing or damaged because of it.
+// The file is not part of a repository: no backup is missing or damaged because of it.
 Error unreadable_secret(const char* what, const SystemError& error) {
     return {ErrorCode::failed, std::string("cannot use the ") + what + ": " + error.what(),
             error.code() == ErrorCode::not_found

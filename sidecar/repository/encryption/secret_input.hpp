@@ -8,10 +8,10 @@
 
 namespace hot_backup {
 
-// "-" or /dev/stdin.
+// Whether the path is "-" or /dev/stdin.
 bool is_standard_input(const Path& path);
 
-// Up to the end of the input, or 64 KiB. Throws SystemError, which names `name`.
+// Reads to the end of the input, at most 64 KiB. Throws SystemError, which names `name`.
 std::string read_secret(int descriptor, const Path& name);
 
 // The text of a key file. A regular file is read on every call, since it may have been replaced; a

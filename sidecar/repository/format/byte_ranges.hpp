@@ -9,10 +9,10 @@ namespace hot_backup {
 
 using RangesByPack = std::map<std::string, std::vector<ByteRange>>;
 
-// In order, and those that touch as one.
+// Sorts the ranges and merges those that touch.
 std::vector<ByteRange> joined(std::vector<ByteRange> ranges);
 
-// What joined() ranges leave out, from `begin` up to `end`.
+// The gaps in [begin, end) between `ranges`, which must come from joined().
 std::vector<ByteRange> gaps_between(const std::vector<ByteRange>& ranges, std::uint64_t begin,
                                     std::uint64_t end);
 

@@ -10,21 +10,21 @@
 
 namespace hot_backup {
 
-// What is done to the extents of a backup that is written.
+// The compression applied to the extents of a new backup.
 enum class Compression { none, zstd };
 
-// "none" or "zstd", as options and settings have it; of any other name it is zstd.
+// Convert to and from "none" and "zstd", as in options and settings. Other names mean zstd.
 std::string_view name_of(Compression compression);
 Compression compression_of(std::string_view name);
 
 inline constexpr std::string_view zstd_codec = "zstd";
 
-// The bytes (1 to max_extent_size of them) compressed; valid until the next call in this thread.
-// Empty when that gains less than it costs to read them again.
+// Compresses 1 to max_extent_size bytes. The result is valid until the next call in this thread,
+// and empty if the saving does not justify the cost of reading it back.
 std::string_view compress(std::string_view content);
 
-// Makes `content`, of `size` bytes, out of what compress() returned. False when that is not what it
-// is; then `content` has no meaning. Whatever `stored` says, no more than `size` bytes are written.
+// Decompresses the output of compress() into `size` bytes of `content`. Returns false for invalid
+// input, leaving `content` unspecified. Never writes more than `size` bytes.
 bool decompress(std::string_view stored, std::uint64_t size, std::string& content);
 
 }  // namespace hot_backup

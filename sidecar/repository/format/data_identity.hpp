@@ -30,7 +30,7 @@ struct DataIdentity {
     bool operator==(const DataIdentity&) const = default;
 };
 
-// What a node issues for each of its backups.
+// The stamp that a node issues for each of its backups.
 struct BackupStamp {
     std::string instance = {};   // differs for a new node under an old name; empty: no stamp
     std::uint64_t sequence = 0;  // increases with each backup, whatever the clock does

@@ -11,7 +11,7 @@
 
 namespace hot_backup {
 
-// Lets all extents that are read share the names of their packs.
+// Interns pack names, so that all parsed extents share them.
 class PackNames {
 public:
     const PackName& share(const std::string& text);
@@ -22,10 +22,10 @@ private:
 };
 
 OrderedJson to_json(const Extent& extent);
-// Throws BadField, and so does the next.
+// Throws BadField, as does parse_file_line().
 Extent parse_extent(const Fields& fields, PackNames& names);
 
-// Without a line feed.
+// Encodes the entry, without a trailing line feed.
 std::string file_line(const FileEntry& entry);
 FileEntry parse_file_line(const Fields& fields, std::string_view backup_id, PackNames& names);
 

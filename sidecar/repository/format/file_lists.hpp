@@ -19,36 +19,36 @@ namespace hot_backup {
 struct FileList {
     std::uint64_t lines = 0;
     std::vector<Extent> extents;  // each has whole lines
-    std::vector<Extent> copy;     // the same in another pack: many backups need a list
+    std::vector<Extent> copy;     // a duplicate in another pack: many backups depend on a list
     bool operator==(const FileList&) const = default;
 };
 
 struct ListedFile {
     FileEntry entry;
-    bool gone = false;     // earlier lists had it; of the entry only the path counts
-    std::size_t list = 0;  // which of the lists says so
+    bool gone = false;     // deleted since an earlier list; only entry.path is meaningful
+    std::size_t list = 0;  // index of the list that contains this line
 };
 
 using OpenPack = std::function<PackReader(const std::string& name)>;
 
-// Memory: 1 MiB a list.
+// Merges the file lists of a backup. Memory: 1 MiB per list.
 class FileListsReader {
 public:
-    // `backup_id`: whose lists they are.
+    // `backup_id`: the backup that the lists belong to.
     FileListsReader(OpenPack open_pack, std::vector<FileList> lists, std::string backup_id);
     ~FileListsReader();
     FileListsReader(FileListsReader&&) noexcept;
     FileListsReader& operator=(FileListsReader&&) noexcept;
 
-    // In order of path. Throws BadField, and Error as PackReader where neither a list nor its copy
-    // can be read.
+    // Returns the next file in path order. Throws BadField, or like PackReader if neither a list
+    // nor its copy can be read.
     std::optional<ListedFile> next();
     // Why a copy was read in the place of a list; empty when none was.
     const std::string& damage() const noexcept { return *damage_; }
 
 private:
     class Cursor;
-    std::unique_ptr<std::string> damage_;  // each cursor has its address
+    std::unique_ptr<std::string> damage_;  // on the heap because the cursors point to it
     std::vector<std::unique_ptr<Cursor>> cursors_;
 };
 

@@ -13,14 +13,14 @@ class Fields;
 
 struct LogEvent {
     Timestamp when;
-    std::string event;  // a word that says of what sort it is: docs/internals/format.md, "The log"
+    std::string event;  // the event type, one word: docs/internals/format.md, "The log"
     std::string text;
     bool operator==(const LogEvent&) const = default;
 };
 
-// Of a manifest or a mark: the rest belongs to a backup that goes round in circles.
+// The limit per manifest or annotation. Only a backup stuck in a loop produces more events.
 inline constexpr std::size_t most_log_events = 200;
-// In bytes. A longer one is cut.
+// The maximum length of an event's text, in bytes. Longer text is truncated.
 inline constexpr std::size_t longest_log_text = 1000;
 
 OrderedJson to_json(const LogEvent& event);

@@ -10,14 +10,14 @@
 
 namespace hot_backup {
 
-// Reads the manifest to its end. Errors as of ManifestReader::next_file().
+// Reads the manifest to its end. Throws like ManifestReader::next_file().
 void read_extents(ManifestReader& manifest, const std::function<void(const Extent&)>& take);
 
 // Stored bytes of a pack. An Extent would take twice the memory.
 struct Piece {
     std::uint64_t offset = 0;
     std::uint32_t size = 0;
-    bool done = false;  // for who works through them
+    bool done = false;  // progress flag for the caller's use
     Digest digest;
 
     std::uint64_t end() const noexcept { return offset + size; }
@@ -25,13 +25,13 @@ struct Piece {
 };
 
 Piece piece_of(const Extent& extent);
-// Whether `pieces`, in order of their offsets, has one of the same place and digest.
+// Whether `pieces`, sorted by offset, contains one with the same location and digest.
 bool contains(const std::vector<Piece>& pieces, const Piece& piece);
 
-// In order of their offsets, each once.
+// The pieces of each pack, sorted by offset, without duplicates.
 using PiecesByPack = std::map<std::string, std::vector<Piece>>;
 
-// Adds what the manifest names to what others did.
+// Merges the pieces that the manifest references into `packs`.
 void add_pieces(ManifestReader& manifest, PiecesByPack& packs);
 
 }  // namespace hot_backup

@@ -23,7 +23,7 @@ struct NodeState {
     std::vector<std::string> acknowledged = {};  // other timelines
 };
 
-// Nothing for an empty text. Error usage: it is invalid.
+// Returns nothing for an empty string. Error usage: the JSON is invalid.
 std::optional<NodeState> parse_node_state(std::string_view json);
 
 }  // namespace hot_backup

@@ -17,24 +17,24 @@ namespace hot_backup {
 
 class PackTable {
 public:
-    // `ranges` in order, none next to another; `original_size` is that of the pack before.
+    // `ranges` must be sorted and not adjacent. `original_size` is the pack's size before trimming.
     PackTable(std::vector<ByteRange> ranges, std::uint64_t original_size);
-    // What comes behind the header of such a pack. Nothing when it is not what was written.
+    // Reads the table that follows a trimmed pack's header. Returns nothing if it is corrupt.
     static std::optional<PackTable> read(OpenFile& file, std::uint64_t offset,
                                          std::uint32_t ranges);
 
-    // As it is written, with its digest. The bytes of the ranges follow, back to back.
+    // The serialized table with its digest. In the pack, the ranges' bytes follow contiguously.
     std::string text() const;
     static std::uint64_t text_size(std::size_t ranges);
 
     const std::vector<ByteRange>& ranges() const noexcept { return ranges_; }
     std::uint64_t original_size() const noexcept { return original_size_; }
-    // Where these original bytes are, counted from the first range; nothing where one is left out.
+    // Maps original bytes to their offset from the first range; nothing if any byte was trimmed.
     std::optional<std::uint64_t> find(std::uint64_t offset, std::uint64_t size) const;
 
 private:
     std::vector<ByteRange> ranges_;
-    std::vector<std::uint64_t> places_;  // of each range
+    std::vector<std::uint64_t> places_;  // each range's offset after trimming
     std::uint64_t original_size_ = 0;
 };
 

@@ -26,8 +26,8 @@ struct SliceSummary {
 
     std::string pattern;
     std::chrono::seconds keep{0};
-    // The instant of the previous slice's backup, or the start of the log. It ends at the instant
-    // of its own backup.
+    // The start of the slice: the timestamp of the previous slice's backup, or the start of the
+    // log. The slice ends at the timestamp of its own backup.
     Timestamp from;
     std::uint64_t queues = 0;
     std::uint64_t bytes = 0;    // before compression

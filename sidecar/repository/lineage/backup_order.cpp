@@ -17,7 +17,7 @@ bool precedes_offline(const BackupOrigin& live, const BackupOrigin& offline) {
     return live.sequence <= last.sequence || live.instant <= offline.instant;
 }
 
-// Its time, moved between its live neighbours. `live` is in order.
+// The offline backup's timestamp, clamped between its live neighbours. `live` must be sorted.
 std::uint64_t offline_sequence(const BackupOrigin& offline, const std::vector<BackupOrigin>& live) {
     const auto lowest = offline.nodes.at(offline.name).sequence;
     auto sequence = std::max(lowest, sequence_at(offline.instant));

@@ -15,9 +15,9 @@ enum class IdentityBasis {
     unread,     // the manifest has none, and the metadata was not read yet
     certain,    // from the manifest, or from the metadata
     sampled,    // the nearest older and newer backups that were read agree on it
-    absent,     // the metadata has none: it is that of a neighbouring backup, or empty
-    elsewhere,  // the same, because the metadata is in another repository
-    damaged,    // the metadata cannot be read: it is empty
+    absent,     // not in the metadata: taken from a neighbouring backup, or empty
+    elsewhere,  // like `absent`, but the metadata is in another repository
+    damaged,    // the metadata cannot be read: the identity is empty
 };
 
 struct BackupOrigin {
@@ -38,7 +38,7 @@ struct BackupOrigin {
     std::uint64_t sequence = 0;  // backup_order.hpp
     std::uint64_t queues = 0;
     std::optional<std::uint64_t> messages;
-    bool lacks_messages = false;  // that it was meant to contain
+    bool lacks_messages = false;  // omits messages that it was meant to contain
     bool bootable = true;
     std::optional<SliceSummary> message_log = {};
 
@@ -52,9 +52,9 @@ struct BackupOrigin {
 
     // Whether this is the name of its node, of its cluster, or of a member.
     bool is_of(std::string_view node) const;
-    // The same, or its identity or timeline. An empty source matches every backup.
+    // Like is_of(), but also matches the identity or timeline. An empty source matches all.
     bool matches(std::string_view source) const;
-    // Whether it is known to have none, as opposed to one that cannot be found out.
+    // Whether the backup is known to have no identity, as opposed to an undetermined one.
     bool lacks_identity() const;
     std::vector<std::string> missing_nodes() const;
 };
@@ -65,9 +65,9 @@ std::uint64_t sequence_at(Timestamp time);
 BackupOrigin origin_of(const std::string& backup_id, const Summary& summary);
 BackupOrigin origin_of(const std::string& backup_id, const ClusterManifest& manifest);
 
-// Errors as of reading its manifest.
+// Reads the origin from the manifest alone. Throws if the manifest cannot be read.
 BackupOrigin origin_in_manifest(const Repository& repository, const std::string& backup_id);
-// The same, followed by derive_identity().
+// origin_in_manifest(), followed by derive_identity().
 BackupOrigin read_origin(const Repository& repository, const std::string& backup_id);
 
 // Takes the identity from the backup's metadata, unless it is certain already.

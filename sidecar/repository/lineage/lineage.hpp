@@ -1,9 +1,9 @@
 // Lineage: which data each backup came from. docs/identity.md.
 //
-// A node's name does not say it: a node that lost its data directory comes back under the same
-// name. Its identity does. A lineage is the backups of one identity that are connected by a node or
-// cluster name, so a clone that was restored under another name begins a lineage of its own.
-// Within a lineage, each restore begins a timeline (timeline.hpp).
+// A node's name does not identify its data: a node that lost its data directory comes back under
+// the same name. Its identity does. A lineage is the backups of one identity that are connected by
+// a node or cluster name, so a clone that was restored under another name begins a lineage of its
+// own. Within a lineage, each restore begins a timeline (timeline.hpp).
 //
 // Older manifests record no identity. Theirs is RabbitMQ's internal_cluster_id, which takes a pass
 // over the backup's metadata to find; among many such backups only samples are read.
@@ -63,7 +63,7 @@ struct Lineage {
     bool shares_name_with(const Lineage& other) const;
 };
 
-// By their numbers.
+// Groups the backups into lineages, ordered by lineage number.
 std::vector<Lineage> lineages_of(const std::vector<BackupOrigin>& origins);
 // The same for the wanted backups, with each unsucceeded timeline as a lineage of its own.
 std::vector<Lineage> branches_of(const std::vector<BackupOrigin>& origins,
@@ -77,7 +77,7 @@ enum class BackupRelation {
     other_timeline,
 };
 
-// As it is written in JSON.
+// The name used in JSON.
 std::string_view name_of(BackupRelation relation);
 
 BackupRelation relation_of(const BackupOrigin& origin, const Lineage& lineage,

@@ -51,7 +51,7 @@ bool is_live_on_timeline(const BackupOrigin& origin, const NodeState& node) {
            origin.timeline == node.data.timeline;
 }
 
-// Among its nodes; 0 if one has no stamp.
+// The lowest sequence number among the backup's nodes; 0 if one has no stamp.
 std::uint64_t lowest_sequence(const BackupOrigin& origin) {
     std::uint64_t lowest = origin.sequence;
     for (const auto& [name, stamp] : origin.nodes) {

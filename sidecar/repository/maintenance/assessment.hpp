@@ -26,7 +26,7 @@ struct Assessment {
     std::map<std::string_view, std::vector<std::string>> relations;
     std::optional<JudgedBackup> last_good;       // the node's newest backup that is not bad
     std::optional<JudgedBackup> last_checked;    // the same among the checked ones
-    std::vector<std::string> newer_bad;          // than `last_good`, newest first
+    std::vector<std::string> newer_bad;          // bad backups after `last_good`, newest first
     std::string failure;                         // what is wrong with the first of them
     std::vector<OtherHistory> other_identities;  // oldest first
     std::vector<OtherHistory> other_timelines;   // oldest first

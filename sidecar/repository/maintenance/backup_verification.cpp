@@ -13,8 +13,8 @@
 namespace hot_backup {
 namespace {
 
-// Bytes that are what was written may still make no sense, should a fault of ours have written
-// them: what we understand is read through from the first item to the last.
+// A bug in the writer can produce invalid data with valid checksums, so files in known formats are
+// parsed completely.
 void read_through(std::string_view path, VerifyReport& report, const std::function<void()>& read) {
     try {
         read();

@@ -26,11 +26,11 @@ struct BackupVerdict {
 // `node`: whose part is verified next; empty for the backup of a single node.
 using CallbacksOfNode = std::function<VerifyCallbacks(const std::string& node)>;
 
-// What other nodes have found in their own parts.
+// The verification reports of other nodes for their own parts.
 using ReportsByNode = std::map<std::string, VerifyReport>;
 
 // The first of the repositories has the backup. With several, each part of a cluster backup has to
-// be in one of them; with one, parts that were made elsewhere are not checked. Errors as of
+// be in one of them; with one, parts that were made elsewhere are not checked. Throws like
 // verify_backup().
 BackupVerdict verify_and_record(const std::vector<Repository>& repositories, const std::string& id,
                                 TrustedExtents trusted = {}, const CallbacksOfNode& callbacks = {},
@@ -42,7 +42,7 @@ void locate_damage(const std::vector<Repository>& repositories, const std::strin
 
 // "manifest", "pack" or "file".
 const char* name_of(Finding::What what);
-// As `--json` prints it and the annotation stores it.
+// Serializes a finding for `--json` and for the annotation.
 OrderedJson to_json(const std::string& backup_id, const Finding& finding);
 Finding finding_from_json(const Json& json);
 

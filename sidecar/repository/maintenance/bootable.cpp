@@ -8,7 +8,7 @@
 namespace hot_backup {
 namespace {
 
-// Of the same data as the given backup. Empty if there is none.
+// The newest bootable backup of the same data as the given one. Empty if there is none.
 std::string newest_bootable(const Repository& repository, const std::string& backup_id) {
     const auto origins = read_origins(repository).readable;
     const auto own = std::ranges::find(origins, backup_id, &BackupOrigin::id);

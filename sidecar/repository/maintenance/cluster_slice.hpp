@@ -5,7 +5,7 @@
 
 namespace hot_backup {
 
-// Each part has its own instant, so consecutive slices of a cluster meet only this closely.
+// Each part has its own timestamp, so consecutive cluster slices align only within this tolerance.
 inline constexpr std::chrono::milliseconds cluster_slice_tolerance{500};
 
 struct PartSlice {

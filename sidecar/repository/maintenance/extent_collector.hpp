@@ -16,12 +16,12 @@ class ExtentCollector {
 public:
     ExtentCollector(const Repository& repository, const std::vector<std::string>& packs);
 
-    // Fastest with the oldest first. Errors as of ManifestReader; some extents may be added then.
+    // Adds a backup; fastest oldest first. Throws like ManifestReader, maybe after a partial add.
     void add(const std::string& manifest_id);
-    // By offset, each once.
+    // Returns the pack's extents, sorted by offset, without duplicates.
     std::vector<Extent> take(const std::string& pack);
-    // Whether the backup names a wanted extent of the packs. Order and errors as of add(), which is
-    // not called on the same collector.
+    // Whether the backup references a wanted extent of the packs. Order and errors are as for
+    // add(), which must not be called on the same collector.
     bool names_any(const std::string& manifest_id,
                    const std::function<bool(const Extent&)>& is_wanted);
 
@@ -32,16 +32,16 @@ private:
     };
     struct ParsedList {
         FileList list;
-        std::vector<Digest> paths;  // sorted; none of a first list, which supersedes nothing
-        std::vector<File> pending;  // that no backup was seen to have yet
+        std::vector<Digest> paths;  // sorted; empty for a first list, which supersedes nothing
+        std::vector<File> pending;  // files not yet seen in any backup
     };
     struct Collected {
         std::vector<Extent> extents;
-        std::size_t distinct = 0;  // when duplicates were last removed
+        std::size_t distinct = 0;  // the count after the last deduplication
     };
 
     ParsedList parse(const FileList& list, bool is_first, const std::string& manifest_id) const;
-    // Parses those that the node's last backup did not have.
+    // Returns the manifest's lists, parsing only those that the node's last backup lacked.
     std::vector<ParsedList>& lists_of(ManifestReader& manifest);
     static bool is_superseded(const File& file, std::span<const ParsedList> later);
     void collect(const Extent& extent);

@@ -1,4 +1,4 @@
-// Garbage collection: removes packs that no manifest names, and what interrupted writers left.
+// Garbage collection: removes unreferenced packs and the leftovers of interrupted writers.
 #pragma once
 
 #include "sidecar/repository/maintenance/housekeeping.hpp"
@@ -14,16 +14,16 @@ namespace hot_backup {
 struct GcResult {
     std::uint64_t packs = 0;   // removed
     std::uint64_t bytes = 0;   // the space that they took
-    std::uint64_t kept = 0;    // only because a manifest that cannot be read may name them
-    std::string last_id = {};  // the highest of a backup, a part, a kept pack, or a deleted backup
-    // What it saw, oldest first: a backup need not list ten thousand names again.
+    std::uint64_t kept = 0;    // packs kept only because an unreadable manifest may need them
+    std::string last_id = {};  // highest ID of any backup, part, kept pack or deleted backup
+    // The manifests found, oldest first, so that a backup need not list thousands of names again.
     std::vector<std::string> manifests = {};
     Housekeeping housekeeping = {};  // what could not be removed or shrunk
 };
 
-// Removes temporary files, and packs and annotations of no backup. Parts in doubt stay, and what
-// others of the lock's group write. `released`: as for PackEditor::free_unused(). Error locked: the
-// lock was lost; failed: the storage contradicts its own listing. What is left stays then.
+// Removes temporary files and orphaned packs and annotations. Keeps parts in doubt and the files of
+// other writers in the lock's group. `released`: as for PackEditor::free_unused(). Stops with Error
+// locked if the lock was lost, or Error failed if the storage contradicts its own listing.
 GcResult collect_garbage(const Repository& repository, const Lock& lock,
                          const std::map<std::string, std::uint64_t>& released = {});
 

@@ -1,8 +1,8 @@
-// Live packs: which packs, and which extents in them, the manifests of a repository name.
+// Live packs: which packs, and which extents in them, the manifests of a repository reference.
 //
 // A shortcut may answer "needed", never "free". Before a pack counts as unused, every manifest that
-// can name it is asked: all from the pack's own ID on. Nothing is assumed about which backup was
-// built on which, because a mirror or a copy can mix histories.
+// can reference it is checked: all from the pack's own ID on. Nothing is assumed about which backup
+// was built on which, because a mirror or a copy can mix histories.
 #pragma once
 
 #include "sidecar/repository/repository.hpp"
@@ -22,18 +22,18 @@ class LivePacks {
 public:
     enum class Answer { no, yes, unknown };  // unknown: a manifest that cannot be read may need it
 
-    // `manifests`: all that there are, the oldest first. They are read when they are first needed.
+    // `manifests`: all manifests of the repository, oldest first. They are read on demand.
     LivePacks(const Repository& repository, std::vector<std::string> manifests);
 
     const std::vector<std::string>& manifests() const noexcept { return manifests_; }
     // Whether the backup that made the pack exists.
     bool has_owner(const std::string& pack) const;
     Answer ask(const std::string& pack);
-    // The most that one backup needs of the pack. It stops asking at `enough`.
+    // The most bytes that any one backup references in the pack. Stops searching at `enough`.
     std::uint64_t bytes_of(const std::string& pack, std::uint64_t enough = UINT64_MAX);
     // The manifests that name extents of the pack, the oldest first.
     std::vector<std::string> users_of(const std::string& pack);
-    // Reads the file lists of all their users.
+    // Returns the referenced extents of each pack. Reads the file lists of all their users.
     std::map<std::string, NamedExtents> extents_of(const std::vector<std::string>& packs);
 
 private:
@@ -43,7 +43,7 @@ private:
     };
 
     std::size_t first_user(const std::string& pack) const;
-    // Those of [begin, end) that were not read before.
+    // Reads the manifests in [begin, end) that have not been read yet.
     void read(std::size_t begin, std::size_t end);
     bool has_unreadable_user(const std::string& pack) const;
 

@@ -23,8 +23,8 @@ struct LoggedPeriodFilter {
     bool is_classic = false;
 };
 
-// Of the history of the last of `backups`, which are oldest first. Nothing if they
-// have no slice. Retention thins the backups beyond `keep`, so the period starts after any gap
+// The logged period in the history of the last of `backups`, which are oldest first. Nothing if
+// they have no slice. Retention thins the backups beyond `keep`, so the period starts after any gap
 // there.
 std::optional<LoggedPeriod> find_logged_period(
     std::vector<const BackupOrigin*> backups, Timestamp time,

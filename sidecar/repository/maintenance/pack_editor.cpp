@@ -25,7 +25,7 @@ bool supports_sparse_files(const Repository& repository) {
     return object_storage_of(repository.file_system()) == nullptr;
 }
 
-// Whether the pack takes more than 1.3 times what it would if it were cut down.
+// Whether the pack takes more than 1.3 times what it would if it were trimmed.
 bool is_worth_repacking(const Repository& repository, const FileStatus& status,
                         std::uint64_t needed, std::size_t ranges) {
     // In object storage the requests cost more than keeping so few bytes for a year.

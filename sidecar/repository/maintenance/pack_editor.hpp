@@ -1,4 +1,4 @@
-// Pack editor: the only code that changes or removes a published pack. It holds two rules:
+// Pack editor: the only code that changes or removes a published pack. It enforces two rules:
 //
 //  - Nothing overwrites bytes that a manifest names, except with the bytes that it names.
 //  - Nothing is freed before all manifests were asked.
@@ -26,7 +26,7 @@ public:
 struct PieceSource {
     // The bytes of adjacent pieces, checked against their digests; valid until the next call.
     std::function<std::string_view(std::span<const Piece>)> read;
-    // Is told the size of the pieces that are done, or 0; what it throws ends the work.
+    // Receives the size of the completed pieces, or 0. May throw to cancel.
     std::function<void(std::uint64_t bytes)> advance;
 };
 
@@ -60,16 +60,16 @@ public:
     // took; nothing when it is kept or was not there.
     std::optional<std::uint64_t> remove_if_unused(const std::string& pack);
 
-    // Frees what no manifest names in packs whose own backup is deleted: by punching holes, or by
-    // repacking where that saves enough. `released`: the most that a deleted backup needed of each
-    // pack. Returns the bytes freed.
+    // Frees unreferenced ranges in packs whose own backup is deleted: by punching holes, or by
+    // repacking where that saves enough. `released`: the most bytes that a deleted backup needed of
+    // each pack. Returns the bytes freed.
     std::uint64_t free_unused(const std::map<std::string, std::uint64_t>& released,
                               Housekeeping& housekeeping);
 
-    // Makes the pack, `length` bytes long, hold these pieces, which are in order. Those that it has
-    // are not written again, and all else that manifests name is kept. The content is durable when
-    // this returns, the name of a new pack when packs() is synced. PackConflict: nothing was
-    // written. Error damaged: the pack is unchanged, because it has damage that is not recorded.
+    // Writes the sorted `pieces` into the pack, which is `length` bytes long. Skips pieces already
+    // present and keeps all other referenced data. The content is durable on return; a new pack's
+    // name is durable once packs() is synced. PackConflict: nothing was written. Error damaged: the
+    // pack has unrecorded corruption and is left unchanged.
     void fill(const std::string& pack, std::uint64_t length, std::vector<Piece> pieces,
               const PieceSource& source);
 

@@ -8,21 +8,21 @@ namespace hot_backup {
 
 struct PackRewrite {
     std::string name;
-    std::uint64_t length = 0;  // as the pack was first written
-    bool compact = false;      // cut down, with a table; otherwise sparse
+    std::uint64_t length = 0;  // the pack's original length
+    bool compact = false;      // trimmed, with a table; otherwise sparse
     PackReader* old = nullptr;
     std::vector<Piece> kept = {};  // carried over from `old`, each checked against its digest
-    std::vector<Piece> lost = {};  // of these, known to be corrupt: carried over as they are
-    bool keep_unnamed = false;     // so is all else that `old` holds
+    std::vector<Piece> lost = {};  // the known corrupt pieces of `kept`: copied unchecked
+    bool keep_unnamed = false;     // also copy the rest of `old`, unchecked
     std::vector<Piece> added = {};
-    const PieceSource* source = nullptr;  // of `added`
+    const PieceSource* source = nullptr;  // supplies `added`
 };
 
 // Error damaged: a piece to keep is corrupt and not among `lost`. The pack is unchanged then: one
 // wrong read must not become permanent.
 void rewrite_pack(const Repository& repository, const Lock& lock, const PackRewrite& rewrite);
 
-// joined().
+// The byte ranges of the pieces, merged by joined().
 std::vector<ByteRange> ranges_of(const std::vector<Piece>& pieces);
 // The parts of `range` that the pack stores, without digests. They are split at the blocks of
 // encryption, so that a corrupt block affects no other one.

@@ -23,11 +23,11 @@ struct PruneRequest {
     RetentionRules rules = {};
     bool utc = false;        // days begin in UTC; otherwise in local time
     Timestamp time = now();  // what `rules.within` counts back from
-    // Only backups of this node, or of the cluster that it is a member of. Empty: of all.
+    // Only backups of this node, or of the cluster that it is a member of. Empty: all backups.
     std::string source = {};
-    // Only backups of this identity. Empty: of each, separately.
+    // Only backups of this identity. Empty: each identity separately.
     std::string identity = {};
-    // Only backups of this timeline and of those that it has succeeded. Empty: of each, separately.
+    // Only backups of this timeline and its predecessors. Empty: each timeline separately.
     std::string timeline = {};
     // Only the backups that this node manages. It replaces the three fields above.
     std::optional<NodeState> node = {};
@@ -38,7 +38,7 @@ struct PruneDecision {
     RetentionBackup backup;
     std::string identity;  // empty: not known
     std::string timeline;
-    bool in_scope = false;               // of the request
+    bool in_scope = false;               // selected by the request
     std::uint64_t pack_bytes = 0;        // what it added to the repository
     std::vector<std::string> manifests;  // its own, or those of its parts in this repository
     std::string problem;                 // why its manifest cannot be read

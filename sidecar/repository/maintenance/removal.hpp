@@ -1,4 +1,4 @@
-// Removal: deletes backups, and frees what no other backup needs, also inside packs that stay.
+// Removal: deletes backups and frees unreferenced data, including ranges in packs that are kept.
 //
 //     Removal removal(repository, lock);
 //     deleted = removal.delete_manifests(ids);
@@ -24,7 +24,7 @@ namespace hot_backup {
 // since other readers lose nothing but the backup that the operator wants to delete.
 enum class HonoredPins { all, of_restores, none };
 
-// From a current listing.
+// Returns the pins to honor, from a fresh listing.
 std::vector<LivePin> honored_pins(const Repository& repository, HonoredPins honored);
 
 // Error failed: it is a part of a cluster backup that exists.
@@ -35,15 +35,15 @@ public:
     // Both outlive it.
     Removal(const Repository& repository, const Lock& lock, HonoredPins honored = HonoredPins::all);
 
-    // Deletes the manifests of backups, readable or not; of a cluster backup also those of its
-    // parts here, in doubt or not. Returns their IDs: a backup with a reason_to_keep()
-    // stays. Error not_found: there is no such backup; failed: it is a part of a cluster
-    // backup that exists. `before_each` may throw to end it. A backup that the storage
-    // refuses to delete does not stop the others: its error is thrown after their space is freed.
+    // Deletes the manifests of backups, readable or not, including the local parts of a cluster
+    // backup, in doubt or not. Returns the deleted IDs; a backup with a reason_to_keep() is kept.
+    // Error not_found: no such backup; failed: it is a part of an existing cluster backup.
+    // `before_each` may throw to cancel. If the storage refuses to delete a backup, the others are
+    // still deleted, and the error is thrown after their space is freed.
     std::vector<std::string> delete_manifests(
         const std::vector<std::string>& backup_ids,
         const std::function<void()>& before_each = [] {});
-    // As collect_garbage(). `bytes` counts what was given back of packs that stay, too.
+    // Like collect_garbage(). `bytes` includes the space freed inside packs that are kept.
     GcResult finish();
 
 private:
@@ -55,7 +55,7 @@ private:
     HonoredPins honored_;
     std::optional<PartsByCluster> parts_;
     std::string highest_deleted_;  // if no backup with a higher ID is left
-    // Of each pack, the most that a deleted backup needed.
+    // By pack: the most bytes that any one deleted backup referenced.
     std::map<std::string, std::uint64_t> used_;
 };
 
@@ -66,12 +66,12 @@ std::optional<Error> reason_to_keep(const Repository& repository, std::string_vi
 GcResult delete_backup(const Repository& repository, const Lock& lock, std::string_view backup_id,
                        HonoredPins honored = HonoredPins::of_restores);
 // Removes the parts in doubt of a cluster backup that is known to have failed. Error failed: its
-// manifest is here, so it has not.
+// manifest exists, so it did not fail.
 GcResult discard_doubtful(const Repository& repository, const Lock& lock,
                           std::string_view cluster_id);
 
-// What no other backup needs of the bytes of these manifests. Where there are no holes, a Removal
-// gives a part of that back only later. Needs no lock.
+// The bytes that only these manifests reference. Without hole punching, a Removal frees some of
+// them only later. Needs no lock.
 std::uint64_t bytes_freed_without(const Repository& repository,
                                   const std::set<std::string>& manifests);
 

@@ -91,7 +91,7 @@ Files read_files(const Repository& repository, const std::string& id,
     return files;
 }
 
-// Nothing when the bytes are not what was written.
+// Reads the extent's content. Returns nothing if it is corrupt.
 std::optional<std::string> read_content(const Repository& repository, const Extent& extent) {
     try {
         return std::string(repository.open_pack(extent.pack.text()).read_content(extent));
@@ -103,7 +103,7 @@ std::optional<std::string> read_content(const Repository& repository, const Exte
     }
 }
 
-// What was stored for the extent, if this is its content.
+// Re-encodes `content` as the extent's stored bytes. Returns nothing if either digest differs.
 std::optional<std::string> stored_form(const Extent& extent, const std::string& content) {
     if (checksum(content) != extent.digest) {
         return std::nullopt;
@@ -113,15 +113,15 @@ std::optional<std::string> stored_form(const Extent& extent, const std::string& 
                                                       : std::nullopt;
 }
 
-// A damaged extent, and where in which file its content belongs.
+// A corrupt extent, with the file and offset that its content belongs to.
 struct DamagedExtent {
     Extent extent;
     std::string path;
     std::uint64_t position = 0;
 };
 
-// The bytes that were stored for it, if the file still has its content. A file that grew from
-// backup to backup has other extents than one that was read at once.
+// Rebuilds the extent's stored bytes from the file in `good`, if that still has the content. Extent
+// boundaries differ between a file that grew across backups and one that was read at once.
 std::optional<std::string> right_bytes(const Repository& repository, const DamagedExtent& damaged,
                                        const Files& good) {
     const auto file = good.find(damaged.path);

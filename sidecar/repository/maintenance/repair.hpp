@@ -1,5 +1,5 @@
-// Repair: finds out which extents of a pack are corrupt, keeps its damage record true, and writes
-// the right bytes back where another place still has them.
+// Repair: finds the corrupt extents of a pack, keeps its damage record accurate, and rewrites them
+// from an intact copy where one exists.
 #pragma once
 
 #include "sidecar/repository/repository.hpp"
@@ -11,7 +11,7 @@
 
 namespace hot_backup {
 
-using Poll = std::function<void()>;  // is called all the while; what it throws ends the work
+using Poll = std::function<void()>;  // called regularly; may throw to cancel
 
 // Reads every extent that a manifest names in the pack, then writes or removes its damage record.
 // Needs no lock.
@@ -23,14 +23,14 @@ std::set<std::string> backups_with_recorded_damage(const Repository& repository)
 
 struct RepairResult {
     std::uint64_t repaired = 0;  // extents
-    std::uint64_t left = 0;      // for which no right bytes were found
+    std::uint64_t left = 0;      // extents for which no intact copy was found
 };
 
-// The stored bytes of an extent, checked against its digest; nothing where they cannot be had.
+// Returns an extent's stored bytes, checked against its digest; nothing if unavailable.
 using ExtentSupply = std::function<std::optional<std::string>(const Extent&)>;
 
 // As check_pack(), and repairs what `supply` has. A pack that is missing is created again; one in
-// cold storage is replaced if all of it is supplied. Errors as of PackEditor::fill().
+// cold storage is replaced if all of it is supplied. Throws like PackEditor::fill().
 RepairResult repair_pack(const Repository& repository, const Lock& lock, const std::string& pack,
                          const ExtentSupply& supply, const Poll& poll);
 

@@ -7,17 +7,17 @@
 
 namespace hot_backup {
 
-// How many periods each rule keeps a backup of; 0: there is no such rule.
+// The number of periods for which each rule keeps a backup; 0 disables the rule.
 struct RetentionRules {
-    // Every backup whose instant is less than this before now.
+    // Keeps every backup that is newer than this duration.
     std::chrono::milliseconds within{0};
-    unsigned last = 0;  // backups, whenever they were made
+    unsigned last = 0;  // a number of backups, regardless of age
     unsigned hourly = 0;
     unsigned daily = 0;
     unsigned weekly = 0;  // weeks of ISO 8601, which begin on Monday
     unsigned monthly = 0;
     unsigned yearly = 0;
-    std::vector<std::string> tags = {};  // every backup that has one of them
+    std::vector<std::string> tags = {};  // keeps every backup with any of these tags
     bool operator==(const RetentionRules&) const = default;
 };
 

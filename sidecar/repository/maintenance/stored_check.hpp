@@ -18,13 +18,13 @@ struct StoredReport {
     };
     std::uint64_t files = 0;
     std::uint64_t bytes = 0;
-    // Of these, blocks of zeros. Without a key, freed space cannot be told from lost data.
+    // The part of `bytes` in all-zero blocks. Without a key, freed space and lost data look alike.
     std::uint64_t hole_bytes = 0;
     std::vector<Finding> findings;
 };
 
-// Reads all files of backups and keys. Packs that are newer than the newest backup are left out:
-// somebody writes them just now, or never came to their end, and nobody needs them.
+// Reads all backup and key files. Skips packs newer than the newest backup: they are still being
+// written or were abandoned, and no backup references them.
 StoredReport check_stored(FileSystem& file_system, const Path& repository,
                           const VerifyCallbacks& callbacks);
 

@@ -11,7 +11,7 @@ namespace hot_backup {
 
 enum class BackupProblem { corrupt, drill_failed, missing_nodes, missing_messages, not_bootable };
 
-// As it is written in JSON.
+// The name used in JSON.
 std::string_view name_of(BackupProblem problem);
 
 struct BackupCondition {
@@ -19,18 +19,18 @@ struct BackupCondition {
     bool checked = false;  // it has passed a verification or a drill, and is not bad
 
     bool has(BackupProblem problem) const;
-    // It cannot be relied on. A backup with any other problem is degraded.
+    // Whether the backup is unreliable. A backup with any other problem is degraded.
     bool is_bad() const { return has(BackupProblem::corrupt) || has(BackupProblem::drill_failed); }
     // "good", "degraded" or "bad".
     std::string_view verdict() const;
 };
 
-// Safe in any thread.
+// Thread-safe.
 class BackupJudge {
 public:
     // Reads the damage records: a backup is also corrupt if data that it shares was found corrupt.
     explicit BackupJudge(const Repository& repository);
-    // Does without the damage records if they cannot be read.
+    // Ignores the damage records if they cannot be read.
     static BackupJudge for_display(const Repository& repository);
 
     BackupCondition judge(const BackupOrigin& origin, const Annotations& annotations) const;
@@ -42,7 +42,7 @@ private:
     std::set<std::string> damaged_;
 };
 
-// To follow "the backup": "lacks rabbit@c", "is corrupt and failed its restore drill".
+// Text to follow "the backup": "lacks rabbit@c", "is corrupt and failed its restore drill".
 std::string describe_problems(const BackupOrigin& origin, const BackupCondition& condition);
 
 // Before this time the backup is dated in the future, so its age proves nothing.

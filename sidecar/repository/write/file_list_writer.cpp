@@ -9,7 +9,7 @@ namespace hot_backup {
 namespace {
 
 constexpr std::size_t piece_size = std::size_t{1} << 20;
-// A list is at least so many times as long as the next.
+// The minimum ratio of a list's length to that of the next list.
 constexpr std::uint64_t factor = 4;
 constexpr std::size_t day_size = 8;  // of an ID: YYYYMMDD
 
@@ -17,7 +17,7 @@ std::string_view day_of(const FileList& list) {
     return backup_of_pack(list.extents.front().pack.text()).substr(0, day_size);
 }
 
-// Calls `take(now, before)` for each file that is in one of the two; null where it is not.
+// Calls `take(now, before)` for each file in either set, with null for the side that lacks it.
 template <class Take>
 void compare(const FileSet& files, const std::vector<ListedFile>& earlier, Take take) {
     auto now = files.begin();

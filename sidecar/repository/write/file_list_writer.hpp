@@ -18,15 +18,15 @@ struct ByPath {
 };
 using FileSet = std::set<FileEntry, ByPath>;
 
-// Hands the lines of the one new list that is needed to `write`, in pieces of some MiB at most, and
-// says how many lines that are. Returns how many of the earlier lists stay before it. No lines: it
-// is all as before.
+// The result of write_next_list(): how many earlier lists are kept before the new list, and the new
+// list's line count. No lines means that nothing changed.
 struct NextList {
     std::size_t kept = 0;
     std::uint64_t lines = 0;
 };
-// `earlier`: null when there is none. A first list of another day is written anew, so that damage
-// to one harms the backups of a day at the most.
+// Passes the new list's lines to `write`, in chunks of at most a few MiB. `earlier` is null without
+// a parent. A first list from another day is rewritten, so that a corrupt list affects at most one
+// day's backups.
 NextList write_next_list(const FileSet& files, const ParentFiles* earlier,
                          std::string_view backup_id,
                          const std::function<void(std::string_view lines)>& write);

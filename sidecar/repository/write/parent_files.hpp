@@ -15,30 +15,30 @@
 
 namespace hot_backup {
 
-// Among all `manifests`, the newest backup of the node, or part of one. Nothing when there is none,
-// or one that may be newer cannot be read: to build on an older one would break the run.
+// The node's newest backup or part among all `manifests`. Nothing if there is none, or if a
+// possibly newer one is unreadable: using an older parent would break the rule above.
 std::optional<std::string> newest_of_node(const Repository& repository,
                                           const std::vector<std::string>& manifests,
                                           std::string_view node);
 
 class ParentFiles {
 public:
-    // Reads all of it; errors as of ManifestReader. Needs the lock, so that the backup stays.
-    // Memory: some 700 bytes a file.
+    // Reads the entire manifest; throws like ManifestReader. Needs the lock, so that the backup is
+    // not deleted. Memory: about 700 bytes per file.
     explicit ParentFiles(ManifestReader manifest);
-    // Extents that are not to be used any more get the digest of nothing, Digest{}, which no
-    // content has. To be called before the backup is shared.
+    // Excludes the selected extents from reuse by setting their digest to Digest{}, which matches
+    // no content. Call before the backup is shared.
     void leave(const std::function<bool(const FileEntry&, const Extent&)>& is_left);
 
-    // Leaves the extents in packs that are missing, short, damaged or in cold storage; and all
-    // lists, if one of them is in such a pack. Returns those packs, without the ones in cold
+    // Excludes the extents in packs that are missing, truncated, damaged or in cold storage; and
+    // all lists, if one of them is in such a pack. Returns those packs, without the ones in cold
     // storage.
     std::set<std::string> leave_unusable(const Repository& repository);
 
     const std::string& id() const noexcept { return id_; }
-    // Null when it does not have the file. Safe in any thread.
+    // Returns null if the parent lacks the file. Thread-safe.
     const FileEntry* find(std::string_view path) const;
-    // By path, with those that its lists say to be gone.
+    // The files in path order, including those that the lists mark as deleted.
     const std::vector<ListedFile>& listed() const noexcept { return listed_; }
     const std::vector<FileList>& lists() const noexcept { return lists_; }
 
