@@ -1,8 +1,8 @@
 // Classic queue recovery: computes what RabbitMQ's crash recovery finds in the files of version 2
 // queues and their shared store. It keeps the persistent messages that are both indexed and stored.
 //
-// Only what a running node can leave is accepted. Anything else throws Error damaged, because
-// RabbitMQ has to decide on it.
+// Only states that a running node can leave is accepted. Anything else throws Error damaged,
+// because RabbitMQ has to decide on it.
 #pragma once
 
 #include "sidecar/rabbitmq/queue/classic_format.hpp"
@@ -35,7 +35,7 @@ struct RecoveredSegment {
     std::uint64_t messages = 0;
     std::uint64_t body_bytes = 0;
     std::uint64_t incomplete = 0;  // persistent entries without a stored message
-    // The slots of these and of transient messages.
+    // The slots of incomplete entries and of transient messages.
     std::vector<std::uint16_t> dropped_slots = {};
 };
 

@@ -13,7 +13,7 @@
 namespace hot_backup {
 
 struct CleanStart {
-    // In the queues that need no crash recovery.
+    // The number of messages in queues that need no crash recovery.
     std::uint64_t messages = 0;
     std::uint64_t incomplete = 0;  // persistent index entries without a stored message
     // For each vhost that is left unchanged because of an irregular file: the file and the reason.

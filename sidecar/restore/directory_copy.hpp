@@ -1,9 +1,8 @@
-// A copy of a node's directory that RabbitMQ can be started on, made for that: the original stays
-// as it is.
+// Directory copy: creates a bootable copy of a node's directory, leaving the original unchanged.
 //
-// It is what a backup of the node at its end would restore. What RabbitMQ writes for its next start
-// only when it is stopped in order is left out, as that may be stale or half written, and it goes
-// by the data then.
+// The copy equals a restored backup of the node's final state. Files that RabbitMQ writes only at a
+// clean shutdown are omitted, because they may be stale or incomplete; RabbitMQ then recovers from
+// the data.
 #pragma once
 
 #include "sidecar/rabbitmq/salvage/repaired_directory.hpp"
@@ -15,10 +14,10 @@
 
 namespace hot_backup {
 
-// Makes `target`, a directory that does not exist, with the repairs of `repaired`; the
-// configuration stays where it is. Bytes are shared with the original where the file system can do
-// that. `rabbitmq_version` is the node's. Error failed: it could not be read or written, somebody
-// changed it meanwhile, or a link leads out of it.
+// Creates the directory `target`, which must not exist, with the repairs of `repaired`. The
+// configuration is not copied. Data is shared with the original if the file system supports it.
+// `rabbitmq_version` is the node's. Error failed: a read or write failed, the original changed
+// during the copy, or a link points outside it.
 RestoredNode copy_node_directory(const NodeDirectory& original, RepairedDirectory& repaired,
                                  const std::string& rabbitmq_version, const Path& target,
                                  const RestoreCallbacks& callbacks);

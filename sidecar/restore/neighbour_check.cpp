@@ -32,7 +32,7 @@ void add_members(Names& names, const ClusterManifest& manifest) {
     }
 }
 
-// As the node itself had written them down.
+// Adds the cluster members that the node itself had recorded in the backed-up files.
 void add_from_backup(Names& names, const Repository& repository, const std::string& backup) {
     const auto list = "data/" + std::string(cluster_file);
     const auto khepri = "data/" + std::string(khepri_directory) + "/";
@@ -78,7 +78,7 @@ void add_from_directory(Names& names, const Path& directory) {
     }
 }
 
-// The last cluster that the repository knows the node in.
+// Adds the members of the newest cluster backup that lists the node.
 void add_from_later_backups(Names& names, const Repository& repository, const std::string& node) {
     const auto clusters = repository.clusters();
     for (auto id = clusters.rbegin(); id != clusters.rend(); ++id) {

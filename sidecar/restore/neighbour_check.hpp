@@ -14,7 +14,7 @@ namespace hot_backup {
 
 struct NodeToRestore {
     std::string node;
-    std::string backup;  // its own, or its part
+    std::string backup;  // the ID of the node's backup or part
     Path target;
 };
 
@@ -23,9 +23,9 @@ struct NeighbourCheck {
     std::vector<Neighbour> blocking;  // those that prevent the restore; none with `beside_cluster`
 };
 
-// Asks the other nodes of the cluster that these were in when they were backed up, or have joined
-// since as far as the repository and the directory that is replaced know. `cluster_backup`: of
-// which they are parts; else empty.
+// Queries the other members of the cluster that `nodes` belonged to at backup time, or joined later
+// according to the repository and the directory being replaced. `cluster_backup`: the cluster
+// backup that their parts belong to, or empty.
 NeighbourCheck check_neighbours(const Repository& repository, const std::string& cluster_backup,
                                 const std::vector<NodeToRestore>& nodes,
                                 const NodeCredentials& credentials, const NeighbourRules& rules);

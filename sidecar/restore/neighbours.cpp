@@ -15,10 +15,10 @@ using State = Neighbour::State;
 using namespace std::chrono_literals;
 
 constexpr std::chrono::milliseconds neighbour_timeout = 5s;
-// For so long the nodes of a cluster are restored one after the other.
+// Node restores within this interval count as one restore of the cluster.
 constexpr std::chrono::seconds one_restore = 24h;
 
-// A running node, over the distribution.
+// A running node, queried over Erlang distribution.
 class RunningNode {
 public:
     RunningNode(const std::string& node, const NeighbourQuestion& question)
@@ -108,7 +108,8 @@ bool is_ongoing_restore(Timestamp restored, const NeighbourQuestion& question) {
            (!question.restored_before || restored - *question.restored_before > one_restore);
 }
 
-// Whether it only waits for the nodes that are restored now, or has done nothing without them yet.
+// Whether the neighbour runs from the same cluster backup, and is either still waiting for the
+// nodes being restored or part of an ongoing restore.
 bool is_of_the_same_restore(RunningNode& node, const NeighbourQuestion& question) {
     const auto origin = node.origin();
     if (question.cluster_backup.empty() || !origin || origin->backup != question.cluster_backup) {
@@ -130,7 +131,7 @@ State state_of(const std::string& name, const NeighbourQuestion& question) {
                                                                              : State::member;
 }
 
-// An interrupt is no answer: it is thrown again.
+// Reports the node's state as unknown because of `error`. An interrupt is rethrown.
 Neighbour unknown_because(const std::string& node, const Error& error) {
     if (error.code() == ErrorCode::interrupted) {
         throw error;

@@ -16,16 +16,16 @@ namespace hot_backup {
 
 struct Neighbour {
     enum class State {
-        down,      // it does not run
-        unknown,   // nobody can tell
-        apart,     // it runs alone, without any of the nodes that are restored
-        restored,  // it runs from the same backup of the cluster, and has not gone on without them
-        member,    // it runs, and the cluster is what it was or has gone on
+        down,      // not running
+        unknown,   // its state cannot be determined
+        apart,     // running alone, without any of the nodes being restored
+        restored,  // running from the same cluster backup; has not advanced without those nodes
+        member,    // running in the cluster, which is unchanged or has advanced
     };
     std::string node;
     State state = State::unknown;
-    std::string reason;       // of `unknown`
-    bool is_running = false;  // of `unknown`: its epmd lists it, but it cannot be asked
+    std::string reason;       // why the state is `unknown`
+    bool is_running = false;  // for `unknown`: epmd lists the node, but it cannot be queried
 };
 
 // "down", "unknown", "apart", "restored", "member".
@@ -33,19 +33,19 @@ std::string_view to_string(Neighbour::State state);
 
 struct NeighbourQuestion {
     std::vector<std::string> restored;  // the nodes that are being restored
-    std::string cluster_backup;         // of which they are parts; else empty
+    std::string cluster_backup;         // the backup that their parts belong to, or empty
     // When one of them was restored from that backup before.
     std::optional<Timestamp> restored_before;
     // When each node was last restored from it, by the repository's log.
     std::map<std::string, Timestamp> logged_restores;
-    std::string cookie;  // empty: there is none, because of `no_cookie`
+    std::string cookie;  // empty: unavailable; `no_cookie` has the reason
     std::string no_cookie;
-    std::optional<erlang::TlsOptions> tls;  // none: they talk plainly
+    std::optional<erlang::TlsOptions> tls;  // none: unencrypted distribution
     erlang::HostLookup lookup;
     std::function<void()> interrupt;  // called often, by several threads; throws to end the wait
 };
 
-// All at the same time, in some seconds; the result is in their order.
+// Queries all nodes concurrently, within a few seconds. Results are in the order of `nodes`.
 std::vector<Neighbour> ask_neighbours(const std::vector<std::string>& nodes,
                                       const NeighbourQuestion& question);
 
@@ -55,11 +55,11 @@ struct NeighbourRules {
     std::vector<std::string> assumed_down = {};  // applies only to nodes of unknown state
 };
 
-// Those that run, unless they are known to be apart or restored from the same backup.
+// The running neighbours, unless they are known to be apart or restored from the same backup.
 std::vector<Neighbour> blocking_neighbours(std::vector<Neighbour> neighbours,
                                            const NeighbourRules& rules);
 
-// The nodes that a file of RabbitMQ lists, `cluster_nodes.config` in a data directory.
+// Parses the node names in `cluster_nodes.config` of a RabbitMQ data directory.
 std::vector<std::string> nodes_in(std::string_view erlang_text);
 
 }  // namespace hot_backup

@@ -19,11 +19,11 @@ namespace fs = std::filesystem;
 constexpr const char* example =
     "Specify the node's data directory, such as /var/lib/rabbitmq/mnesia/rabbit@HOST.";
 
-// What RabbitMQ makes in a node's data directory. One of them is there whatever was lost.
+// Entries that RabbitMQ creates in a data directory. Even a damaged one has at least one of them.
 constexpr std::array remains_of_a_node{"schema.DAT", "msg_stores", "quorum", "coordination",
                                        "cluster_nodes.config"};
 
-// Where data directories are in a volume, by where it was mounted.
+// The usual locations of data directories in a volume, depending on its mount point.
 constexpr std::array usual_places{"", "mnesia", "rabbitmq/mnesia", "lib/rabbitmq/mnesia",
                                   "var/lib/rabbitmq/mnesia"};
 

@@ -1,6 +1,5 @@
-// What the files of a node need before RabbitMQ starts on them that did not stop in an orderly way,
-// or that come from another place: each of its recoveries has holes, and some files have paths in
-// them.
+// Node repairs: prepares a node's files for startup after an unclean shutdown or a relocation. Each
+// of RabbitMQ's recovery procedures misses some cases, and some files contain paths.
 #pragma once
 
 #include "sidecar/definitions/stray_binding.hpp"
@@ -15,15 +14,15 @@ namespace hot_backup {
 
 class NodeRepairs {
 public:
-    // Of the node that wrote the files. `interrupt` is called between them.
+    // The version is that of the node that wrote the files. `interrupt` is called between files.
     NodeRepairs(std::string rabbitmq_version, Relocation relocation,
                 std::function<void()> interrupt);
 
-    // Takes note of a file: its path within a backup says what it is, and it lies at `place`.
+    // Registers the file stored at `place`. Its `path` within a backup determines its type.
     void note(const std::string& path, const Path& place);
 
-    // `directory` is the data directory, which is called `later` when the node is started. What is
-    // not there any more is passed over. Returns what was taken out of the metadata.
+    // Repairs the data `directory`, whose path will be `later` when the node starts. Skips files
+    // that no longer exist. Returns the bindings removed from the metadata.
     std::vector<StrayBinding> run(const Path& directory, const Path& later,
                                   const std::string& node) const;
 

@@ -15,7 +15,7 @@
 namespace hot_backup {
 namespace {
 
-// How much of a segment stays.
+// The number of bytes of a segment to keep.
 std::size_t end_of_segment(std::string_view content) {
     std::string_view rest = content;
     while (!is_all_zeros(rest)) {
@@ -31,7 +31,7 @@ std::size_t end_of_segment(std::string_view content) {
     return content.size() - rest.size();
 }
 
-// What a journal has of one message.
+// The journal's entries for one message.
 struct Journaled {
     bool message = false;
     bool delivery = false;
@@ -41,8 +41,8 @@ struct Journaled {
     bool has_only_delivery() const { return !message && !acknowledgement; }
 };
 
-// Calls `visit(bytes, kind, number)` for each entry that RabbitMQ reads. It ends at one that is not
-// whole, and at one of zeros.
+// Calls `visit(bytes, kind, number)` for each entry that RabbitMQ reads. Stops at an incomplete or
+// all-zero entry.
 template <typename Visit>
 void for_each_entry(std::string_view journal, const Visit& visit) {
     for (std::size_t at = 0; !is_all_zeros(journal.substr(at, V1Entry::longest_header));) {

@@ -7,8 +7,8 @@
 namespace hot_backup {
 namespace {
 
-// Of classic queues, which take the longest: measured with RabbitMQ 3.10.8 on two busy cores,
-// killed and started again with 2,000 of them, and with 400,000 messages of 100 bytes.
+// Recovery times of classic queues, the slowest type: measured with RabbitMQ 3.10.8 on two busy
+// cores, killed and started again with 2,000 of them, and with 400,000 messages of 100 bytes.
 constexpr double seconds_to_boot = 10;
 constexpr double queues_a_second = 250;
 constexpr double messages_a_second = 20'000;

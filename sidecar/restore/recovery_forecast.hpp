@@ -13,9 +13,9 @@ struct RecoveryForecast {
     bool measured = false;  // by the last restore drill; else by numbers of queues and messages
 };
 
-// Of a node's backup, or of a part of the cluster's backup `cluster`. Nothing where nobody has
-// counted. `recovered_messages` need no crash recovery. `like_drill`: the node was restored as a
-// drill restores it.
+// The forecast for a node's backup, or for a part of the cluster backup `cluster`. Nothing if there
+// is neither a measurement nor a message count. `recovered_messages` need no crash recovery.
+// `like_drill`: the node was restored as a drill restores it.
 std::optional<RecoveryForecast> forecast_recovery(const Repository& repository,
                                                   const std::string& backup_id,
                                                   const std::string& cluster,

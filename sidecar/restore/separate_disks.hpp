@@ -25,14 +25,14 @@ public:
     SeparateDisks(const SeparateDisks&) = delete;
     SeparateDisks& operator=(const SeparateDisks&) = delete;
 
-    // Each has the same `from` and `to`.
+    // The parts on separate disks. In each, `from` equals `to`.
     const std::vector<MovedPart>& parts() const noexcept { return parts_; }
     bool has(const std::string& role) const;
     // The node's files that are on the disks now.
     std::vector<Path> occupied() const;
     // Throws if a directory is missing, is in use, or is occupied without `force`.
     void throw_unless_available(bool force) const;
-    // Covers the target's file system too.
+    // Checks the free space on the disks and on the target's file system.
     void throw_unless_fits() const;
 
     // Afterwards, what is written to `staged_data`/ROLE is staged on the role's disk.

@@ -13,7 +13,7 @@ namespace hot_backup {
 // By the name of the queue's directory. Each queue has at least one message.
 using RecoveredQueues = std::map<std::string, std::vector<RecoveredSegment>>;
 
-// Of the referenced records in a file of the shared store.
+// The space used by the referenced records in a file of the shared store.
 struct SharedFileUsage {
     std::uint64_t bytes = 0;
     std::uint64_t end = 0;

@@ -33,7 +33,7 @@ std::string this_host() {
     return name.data();
 }
 
-// Whether the name leads to this machine, so that the node can listen under it.
+// Whether the name resolves to this machine, so that the node can listen under it.
 bool leads_here(const std::string& host) {
     try {
         return std::ranges::any_of(erlang::resolve_host(host, host_lookup()),
@@ -43,8 +43,8 @@ bool leads_here(const std::string& host) {
     }
 }
 
-// The node that RabbitMQ's service starts on this machine, by the file that it reads first. What a
-// shell would have to work out in there is taken for something else.
+// The node that RabbitMQ's service starts on this machine, according to its environment file. Shell
+// expressions are not evaluated, so they count as different values.
 class Service {
 public:
     std::string setting(const std::string& name) const { return assigned(script_, name); }
@@ -79,7 +79,7 @@ std::string append(const std::string& line, const std::string& file) {
     return "echo " + shell_word(line) + " >> " + file;
 }
 
-// What the service has to be told, so that it starts this node.
+// Adds the steps that configure the service to start this node.
 void configure(const RestoredNode& node, const Service& service, std::vector<std::string>& steps) {
     const auto set = [&](const std::string& name, const std::string& value) {
         steps.push_back(append(name + "=" + shell_word(value), environment_file));
@@ -99,7 +99,7 @@ void configure(const RestoredNode& node, const Service& service, std::vector<std
     }
 }
 
-// Whether files can belong to the user here: a container without privileges may know a few only.
+// Whether the user can own files here: an unprivileged container may map only a few UIDs.
 bool is_mapped(uid_t user) {
     std::ifstream ranges("/proc/self/uid_map");
     std::uint64_t first = 0;

@@ -13,19 +13,19 @@ namespace hot_backup {
 
 struct StartSteps {
     std::vector<std::string> before;   // commands, to be run once, as root
-    std::vector<std::string> command;  // one, in lines
-    std::string environment;           // before a command of rabbitmqctl that is to find the node
+    std::vector<std::string> command;  // a single command, split into lines
+    std::string environment;           // prefix that lets rabbitmqctl find the node
 };
 
-// What leads a node to the restored directory, whatever it is configured for.
+// The environment that points a node at the restored directory, overriding its configuration.
 std::vector<std::pair<std::string, std::string>> environment_of(const RestoredNode& node);
 
-// Looks at this machine: its name, how it resolves the node's host, and for which node RabbitMQ's
+// Inspects this machine: its name, how it resolves the node's host, and for which node RabbitMQ's
 // service is configured.
 StartSteps start_steps(const RestoredNode& node);
 
-// Whom the files of a node shall belong to that is made in a directory of root's: the user of
-// RabbitMQ's packages, which run it as that one. Nothing where the place itself says more.
+// The owner for a new `target` that root creates in a root-owned directory: the service user of
+// RabbitMQ's packages. Nothing otherwise, such as when the target already exists.
 std::optional<std::string> service_owner(const Path& target);
 
 // The command that lets the started node continue without the `lost` members of its cluster. Only

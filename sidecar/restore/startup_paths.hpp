@@ -24,7 +24,7 @@ std::vector<StartupPath> parse_startup_paths(const std::string& text);
 // By role: "quorum", "quorum_wal", "stream" or "feature_flags".
 using StoragePaths = std::map<std::string, std::filesystem::path>;
 
-// What operators call the setting of a role. Empty if it is not a role.
+// The user-facing name of a role's setting. Empty for an unknown role.
 std::string_view storage_setting(std::string_view role);
 
 // The literal absolute paths that these texts set.
