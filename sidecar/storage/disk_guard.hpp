@@ -31,7 +31,7 @@ public:
     // Throws SystemError ENOSPC: "there is not enough space PURPOSE: SHORTAGE".
     void require(FileSystem& file_system, const Path& path, std::uint64_t bytes,
                  const std::string& purpose, const std::string& hint);
-    // Checks once in a few megabytes, so locks and deletions still work inside the reserve.
+    // Checks only every few megabytes, so locks and deletions still work inside the reserve.
     void before_write(const Path& file, std::uint64_t bytes);
 
 private:

@@ -16,8 +16,8 @@ struct FilePart {
     bool operator==(const FilePart&) const = default;
 };
 
-// Leaves of the file only these parts, which are in order, one behind the other. `content` is the
-// file as it is mapped. Returns the new size.
+// Compacts the file to the sorted `parts`, stored contiguously. `content` is the file's memory
+// mapping. Returns the new size.
 std::uint64_t keep_only(const Descriptor& file, std::string_view content,
                         const std::vector<FilePart>& parts, const Path& path);
 

@@ -1,5 +1,5 @@
-// What file systems and file servers do on their own: they add entries to directories, and some
-// refuse to change modes and owners.
+// File server quirks: file systems and file servers add entries to directories, and some refuse to
+// change modes and owners.
 #pragma once
 
 #include <string_view>

@@ -10,7 +10,7 @@ namespace hot_backup {
 
 class MappedFile {
 public:
-    // `file` may be closed afterwards. What is added to the file later is not in it.
+    // `file` may be closed afterwards. Data appended later is not mapped.
     MappedFile(const Descriptor& file, const Path& path);
     ~MappedFile();
     MappedFile(const MappedFile&) = delete;

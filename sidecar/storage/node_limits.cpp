@@ -34,7 +34,7 @@ bool shares_space(const Path& directory, const Path& path) {
     }
 }
 
-// 0 if this user may not see them, which reserves the most.
+// The size of the write-ahead logs; 0 if this user cannot see them, which maximizes the reserve.
 std::uint64_t size_of_logs(const Path& directory) {
     std::uint64_t bytes = 0;
     try {

@@ -26,7 +26,7 @@ inline constexpr std::uint64_t disk_margin = std::uint64_t{128} << 20U;
 
 struct DiskReserve {
     std::uint64_t bytes = 0;    // 0: the node does not use the disk
-    bool is_too_small = false;  // even if empty, for one full write-ahead log above the limit
+    bool is_too_small = false;  // even the empty disk fits no full write-ahead log above the limit
 };
 
 // What must stay free on a disk of `total` bytes. `log_size` is the rollover size of the

@@ -22,24 +22,24 @@
 
 namespace hot_backup {
 
-// By the clock of the store.
+// A timestamp from the storage's clock.
 using StoreTime = Timestamp;
 
-// Holds the short-lived objects on which a store tries its object lock.
+// Holds the short-lived objects used to test object lock support.
 inline constexpr std::string_view probe_directory = "probes";
 
 struct StoredObject {
     std::string key;
     std::uint64_t size = 0;
-    std::string tag;  // another one when the content is another one
+    std::string tag;  // changes whenever the content does
     StoreTime written{};
-    StoreTime retained_until{};  // by object lock; only find() knows
+    StoreTime retained_until{};  // end of the object lock; set only by find()
     bool archived = false;       // in cold storage: readable only while a restored copy exists
-    StoreTime observed{};        // when the storage responded; only find() knows
+    StoreTime observed{};        // when the storage responded; set only by find()
 };
 
-// An object that is written in parts. Without complete() there is none; its destructor lets the
-// store forget the parts, as far as it can be reached.
+// A multipart upload. The object exists only after complete(); otherwise the destructor discards
+// the parts, if the storage is reachable.
 class Upload {
 public:
     Upload() = default;
@@ -47,8 +47,8 @@ public:
     Upload& operator=(const Upload&) = delete;
     virtual ~Upload() = default;
 
-    // Each but the last one has the size that ObjectStore::part_size() says. They are counted from
-    // 0, and several threads may put one each.
+    // Uploads part `index`, counted from 0. All parts but the last have ObjectStore::part_size()
+    // bytes. Several threads may upload different parts concurrently.
     virtual void put_part(std::size_t index, std::string_view bytes) = 0;
     virtual void complete() = 0;
 };
@@ -60,33 +60,33 @@ public:
     ObjectStore& operator=(const ObjectStore&) = delete;
     virtual ~ObjectStore() = default;
 
-    // Nothing when there is none.
+    // Returns the object's metadata; nothing if it does not exist.
     virtual std::optional<StoredObject> find(const std::string& key) = 0;
     // Fills the buffer from `offset` on; returns less than its size only at the end of the object.
-    // Error not_found: there is none.
+    // Error not_found: the object does not exist.
     virtual std::size_t read(const std::string& key, std::uint64_t offset,
                              std::span<char> buffer) = 0;
-    // Replaces what is there.
+    // Creates or replaces the object.
     virtual void put(const std::string& key, std::string_view bytes) = 0;
     virtual std::uint64_t part_size() const noexcept = 0;
     virtual std::unique_ptr<Upload> begin_upload(const std::string& key) = 0;
-    // Does nothing for those that are not there.
+    // Deletes the objects. Missing keys are ignored.
     virtual void remove(const std::vector<std::string>& keys) = 0;
-    // Object lock: nobody can destroy what the object holds now before that time. It can be put
-    // off, never brought forward.
+    // Object lock: protects the object's current content from destruction until `until`. The
+    // retention can be extended but never shortened.
     virtual void retain(const std::string& key, StoreTime until) = 0;
-    // put() and retain(), both or neither.
+    // put() and retain() as one atomic operation.
     virtual void put_retained(const std::string& key, std::string_view bytes, StoreTime until) = 0;
 
     struct Listing {
         std::vector<StoredObject> objects;  // in byte order of their keys
-        std::vector<std::string> prefixes;  // that end at the delimiter, likewise
+        std::vector<std::string> prefixes;  // common prefixes up to the delimiter, in byte order
     };
-    // All whose key begins with `prefix`. With a delimiter those that have it after the prefix are
-    // only told as prefixes.
+    // Lists the objects whose keys begin with `prefix`. Keys that contain `delimiter` after the
+    // prefix are reported only as common prefixes.
     virtual Listing list(const std::string& prefix, std::string_view delimiter = {}) = 0;
     using KeyFilter = std::function<bool(const std::string& key)>;
-    // Lets the store forget the uploads below the prefix that nobody will complete.
+    // Aborts the abandoned multipart uploads below the prefix.
     virtual void abort_uploads(const std::string& prefix, const KeyFilter& is_spared = {}) = 0;
 
     virtual StoreTime now() = 0;

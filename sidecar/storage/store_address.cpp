@@ -64,7 +64,8 @@ std::string checked_prefix(const StoreScheme& scheme, std::string_view path) {
     return path.empty() ? std::string() : std::string(path) + '/';
 }
 
-// Or is to be made in one. A directory such as `s3:` is what a mistyped address leaves behind.
+// Also true for a path to be created in an existing directory, unless that is named like `s3:`,
+// which is the leftover of a mistyped URL.
 bool is_existing_directory(std::string_view location) {
     std::error_code error;
     const std::string_view first = location.substr(0, location.find('/'));

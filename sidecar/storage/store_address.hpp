@@ -1,4 +1,4 @@
-// Store addresses: SCHEME://BUCKET/PREFIX, and what tells one from a directory.
+// Storage URLs: parses SCHEME://BUCKET/PREFIX and distinguishes it from a directory path.
 #pragma once
 
 #include "sidecar/base/error.hpp"
@@ -16,7 +16,7 @@ enum class StoreKind { s3, azure, google };
 
 struct StoreAddress {
     std::string bucket;
-    std::string prefix;  // before all keys: empty, or with a slash at its end
+    std::string prefix;  // prepended to all keys; empty or ends with a slash
 };
 
 // Nothing unless the location begins with the scheme of a supported store.
@@ -34,11 +34,11 @@ bool has_scheme(std::string_view location);
 // it.
 void refuse_unknown_scheme(std::string_view location);
 
-// For a store that has neither object lock nor a view of the past. Throws Error (usage) when the
-// environment asks for that view. A lock that it asks for is returned as one day, for the store to
-// refuse when a backup is written: reading must stay possible.
+// For storage without object lock or point-in-time views. Throws Error (usage) if the environment
+// requests such a view. A requested lock is returned as one day, so that writing a backup fails
+// while reading remains possible.
 std::chrono::days unsupported_lock(std::string_view location, const StoreConfig& base);
-// What a store says to retain() when only S3's object lock is implemented.
+// The error that retain() throws outside S3, the only storage with object lock implemented.
 Error no_object_lock(std::string_view scheme);
 
 // For hints: how to get back what was deleted at the location, after a space. Empty except in S3.

@@ -23,7 +23,7 @@ enum class StoreRole { repository, copy };
 inline constexpr std::string_view copy_variable_prefix = "HOT_BACKUP_COPY_";
 inline constexpr const char* copy_destination_variable = "HOT_BACKUP_COPY_TO";
 
-// Slashes at the end make no difference.
+// Compares two locations, ignoring trailing slashes.
 bool is_same_location(std::string_view one, std::string_view other);
 
 struct StoreSetting {
@@ -31,7 +31,7 @@ struct StoreSetting {
     std::string value;
 };
 
-// What a variable of the repository is called for a role.
+// The name of a repository variable for the given role.
 std::string variable_for(StoreRole role, std::string_view name);
 
 // The variables of a store: the user's environment, then the values adopted from the node. It never

@@ -13,7 +13,7 @@
 namespace hot_backup {
 namespace {
 
-// The first with the access tier Cold.
+// The first API version with the Cold access tier.
 constexpr const char* api_version = "2021-12-02";
 
 constexpr const char* not_azure_hint =
@@ -71,7 +71,7 @@ std::string error_code_in(const AzureRequest& request, const HttpAnswer& answer)
     return is_word && code.size() <= longest ? code : std::string();
 }
 
-// An error code behind another status is not Azure's.
+// An error code with a mismatched HTTP status does not come from Azure.
 bool is_expected(const AzureRequest& request, const HttpAnswer& answer, const std::string& code) {
     return !code.empty() && code == request.expected && answer.status / 100 == 4;
 }

@@ -28,7 +28,7 @@ struct AzureRequest {
     std::map<std::string, std::string> headers = {};
     std::string_view body = {};
     std::span<char> into = {};
-    std::string_view expected = {};  // an error code that is an answer, too
+    std::string_view expected = {};  // an error code that is returned rather than thrown
     // Why an answer does not prove that the request was carried out; empty when it does. A doubtful
     // answer is retried a few times.
     std::function<std::string(const HttpAnswer&)> doubt = {};
@@ -40,9 +40,9 @@ public:
 
     const AzurePlace& place() const noexcept { return place_; }
 
-    // Returns an answer with the status 2xx or the expected code that leaves no doubt. The code of
-    // its Error is not_found only when Azure itself says that there is no such blob, or no such
-    // container from the first request on.
+    // Returns a validated response with status 2xx or the expected code. Throws Error not_found
+    // only if Azure itself reports that the blob is missing, or that the container has been missing
+    // since the first request.
     HttpAnswer call(const AzureRequest& request);
 
 private:

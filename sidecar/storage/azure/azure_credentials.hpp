@@ -14,12 +14,12 @@ namespace hot_backup {
 
 // Exactly one is set. Files are read at each call, so a secret can be rotated while a node runs.
 struct AzureCredentials {
-    std::function<std::string()> shared_key;  // its bytes
-    std::function<std::string()> sas;         // a query
+    std::function<std::string()> shared_key;  // returns the raw key bytes
+    std::function<std::string()> sas;         // returns a query string
     TokenSource token_source;
 };
 
-// Whose credentials count: a role that sets any of their variables inherits none of them.
+// The configuration that supplies credentials: a role that sets any such variable inherits none.
 StoreConfig azure_credentials_owner(const StoreConfig& config);
 
 // Throws Error (usage) for variables that are incomplete or malformed.

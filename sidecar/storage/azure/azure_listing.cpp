@@ -7,7 +7,7 @@
 namespace hot_backup {
 namespace {
 
-// With its full name. Nothing when the entry is malformed.
+// Parses a listing entry, keeping the blob's full name. Returns nothing if it is malformed.
 std::optional<StoredObject> listed_blob(const XmlElement& entry) {
     const XmlElement* properties = entry.find("Properties");
     if (properties == nullptr) {

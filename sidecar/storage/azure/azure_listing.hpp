@@ -12,7 +12,7 @@ namespace hot_backup {
 ObjectStore::Listing list_blobs(AzureClient& client, const std::string& prefix,
                                 std::string_view delimiter);
 
-// The request for the first page. `prefix` is without that of the place.
+// The request for the first page. `prefix` is relative to place.prefix.
 AzureRequest listing_request(const AzurePlace& place, const std::string& prefix);
 
 }  // namespace hot_backup

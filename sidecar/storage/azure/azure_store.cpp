@@ -125,7 +125,7 @@ void AzureStore::remove(const std::vector<std::string>& keys) {
     }
 }
 
-// From a listing, which every credential that can use a repository allows.
+// Takes the time from a listing, which every credential that can use a repository allows.
 StoreTime AzureStore::now() {
     std::optional<StoreTime> time;
     AzureRequest request = listing_request(client_.place(), "");

@@ -17,27 +17,26 @@ namespace hot_backup {
 struct AzurePlace {
     std::string account;
     std::string container;
-    std::string prefix;   // before all keys: empty, or with a slash at its end
+    std::string prefix;   // prepended to all keys; empty or ends with a slash
     HttpUrl endpoint;     // its target is the path before the container, and ends with a slash
-    std::string ca_file;  // empty: whom the system trusts
+    std::string ca_file;  // empty: the system trust store
     AzureCredentials credentials;
 
     // The object lock that is configured. The store refuses it, so that no backup is published.
     std::chrono::days lock{0};
 
-    // How long a request is tried again, and how long the store may keep silent in one attempt.
+    // The total retry time of a request, and the inactivity timeout of one attempt.
     std::chrono::milliseconds patience = std::chrono::minutes(5);
     std::chrono::milliseconds silence = std::chrono::seconds(30);
-    // Called several times a second while a call waits, by its thread; it may throw to end the
-    // call.
+    // Called several times a second by the thread of a waiting call. May throw to cancel it.
     std::function<void()> while_waiting;
 };
 
-// Of an address such as azure://CONTAINER/PREFIX, and of the environment. Throws Error (usage) for
-// what is wrong in them.
+// Builds the configuration from a URL such as azure://CONTAINER/PREFIX and the environment. Throws
+// Error (usage) if either is invalid.
 AzurePlace azure_place_from_environment(std::string_view url, const StoreConfig& base = {});
 
-// Does not speak to the store yet.
+// Creates the store without sending a request.
 std::unique_ptr<ObjectStore> open_azure_store(const AzurePlace& place);
 
 }  // namespace hot_backup

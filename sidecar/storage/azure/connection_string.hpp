@@ -7,7 +7,7 @@
 
 namespace hot_backup {
 
-// What the string does not say is empty.
+// A parsed connection string. Fields that it omits are empty.
 struct ConnectionString {
     std::string account;
     std::string endpoint;

@@ -49,7 +49,7 @@ AccessKey hmac_key_in(const std::string& path) {
                             path);
 }
 
-// Of a VM, or of a pod with Workload Identity Federation for GKE.
+// The token source of a VM, or of a pod with Workload Identity Federation for GKE.
 TokenSource metadata_server() {
     const auto host = environment_value("GCE_METADATA_HOST");
     const auto url = parse_http_url("http://" + host.value_or("169.254.169.254") +

@@ -10,8 +10,8 @@
 
 namespace hot_backup {
 
-// Of an address such as gs://BUCKET/PREFIX, and of the environment. Throws Error (usage) for what
-// is wrong in them.
+// Builds the configuration from a URL such as gs://BUCKET/PREFIX and the environment. Throws Error
+// (usage) if either is invalid.
 S3Place google_place_from_environment(std::string_view url, const StoreConfig& base = {});
 
 }  // namespace hot_backup

@@ -8,7 +8,7 @@
 
 namespace hot_backup {
 
-// Reads the file each time. Throws Error when it is not a service account's, or as a TokenSource.
+// Rereads the file on each call. Throws like a TokenSource, or Error for an invalid account file.
 IssuedToken service_account_token(const HttpOptions& options, const std::string& path);
 
 }  // namespace hot_backup

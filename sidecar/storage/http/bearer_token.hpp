@@ -28,7 +28,7 @@ public:
 
     // The value of the header Authorization. Throws what the source throws.
     std::string authorization();
-    // The store has refused that value. Whether there is another one now.
+    // Call when the storage has rejected `refused`. Returns whether a different token is available.
     bool replace(const std::string& refused);
 
 private:
@@ -38,7 +38,7 @@ private:
 
     const TokenSource source_;
     const HttpOptions options_;
-    std::mutex mutex_;  // of what follows
+    std::mutex mutex_;  // guards the following members
     std::string authorization_;
     Clock::time_point renewal_;
     Clock::time_point expiry_;

@@ -29,12 +29,12 @@ using boost::system::error_code;
 namespace hot_backup {
 namespace {
 
-// How often a call that waits asks whether it may go on.
+// How often a waiting call checks for cancellation.
 constexpr std::chrono::milliseconds breath{200};
 constexpr std::chrono::milliseconds longest_connect{10'000};
-// What is sent or read at once; without a reserve Beast reads 512 bytes at a time.
+// Bytes per write or read. Without reserved buffer space, Beast reads 512 bytes at a time.
 constexpr std::size_t piece = 256 << 10;
-// Answers that are not asked into memory of the caller are listings and errors.
+// The size limit for responses not read into the caller's buffer: listings and errors.
 constexpr std::size_t most_text = 64 << 20;
 
 // Adds the directories in SSL_CERT_DIR, whose files OpenSSL looks up by hash. Whether it names any.

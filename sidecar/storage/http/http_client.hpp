@@ -23,8 +23,8 @@
 namespace hot_backup {
 
 struct HttpOptions {
-    std::string ca_file;  // empty: whom the system trusts
-    // How long the server, or the way to it, may keep silent.
+    std::string ca_file;  // empty: the system trust store
+    // The inactivity timeout for the server and the network.
     std::chrono::milliseconds silence = std::chrono::seconds(30);
     // Called several times a second while a call waits; it may throw to end the call.
     std::function<void()> while_waiting;
@@ -37,22 +37,22 @@ struct HttpRequest {
     // Without Content-Length and Connection. Names in lower case.
     std::map<std::string, std::string> headers;
     std::string_view body;
-    // Where the body of an answer goes whose status is 2xx, if there is room for all of it.
+    // Receives the body of a 2xx response, if all of it fits.
     std::span<char> into;
-    bool is_direct = false;  // never by a proxy
+    bool is_direct = false;  // bypasses any proxy
 };
 
 struct HttpAnswer {
     unsigned status = 0;
     std::map<std::string, std::string> headers;  // names in lower case
-    std::string body;                            // unless it went where the request said
-    std::size_t received = 0;                    // bytes of the body, wherever they are
+    std::string body;                            // empty if written to HttpRequest::into
+    std::size_t received = 0;                    // body size, in either destination
 
-    // Empty when there is none.
+    // Returns the header's value; empty if it is absent.
     std::string header(const std::string& name) const;
 };
 
-// No answer came, or only a part of one.
+// A request got no response, or an incomplete one.
 class HttpFailure : public Error {
 public:
     HttpFailure(const std::string& message, bool may_pass, std::string hint = {})
@@ -63,7 +63,7 @@ public:
           may_pass_(true),
           duration_(duration) {}
 
-    // Whether it makes sense to ask again. Not so for a certificate by a stranger.
+    // Whether a retry may succeed. False for an untrusted certificate, for example.
     bool may_pass() const noexcept { return may_pass_; }
     std::optional<std::chrono::seconds> duration() const noexcept { return duration_; }
 
@@ -90,7 +90,7 @@ private:
     TlsContext& tls();
 
     const HttpOptions options_;
-    std::mutex mutex_;  // of what follows
+    std::mutex mutex_;  // guards the following members
     std::unique_ptr<TlsContext> tls_;
     std::vector<std::unique_ptr<HttpConnection>> idle_;
 };

@@ -49,7 +49,7 @@ bool read_authority(std::string_view text, HttpUrl& url) {
     return port.empty() || (port.starts_with(':') && read_port(port.substr(1), url.port));
 }
 
-// Its 4 or 16 bytes; empty when the text is no IP address.
+// The 4 or 16 bytes of an IP address; empty if the text is not one.
 std::string ip_address_bytes(const std::string& text) {
     std::array<char, 16> bytes{};
     if (::inet_pton(AF_INET, text.c_str(), bytes.data()) == 1) {
@@ -85,8 +85,8 @@ bool is_in_network(const std::string& host, std::string_view network) {
     return true;
 }
 
-// Whether an entry of NO_PROXY is about a server: all, its network, or its name or a domain above
-// it, with or without its port.
+// Whether a NO_PROXY entry matches the server: by wildcard, network, host name or parent domain,
+// with or without the port.
 bool covers(std::string_view entry, const HttpUrl& server) {
     if (entry == "*" || is_in_network(server.host, entry)) {
         return true;

@@ -15,26 +15,26 @@ struct HttpUrl {
     std::string target = "/";  // path and query, as they are sent
     std::string user_info;     // NAME:PASSWORD of a proxy, decoded; never to be shown
 
-    // As the header Host has it: without the port that the scheme has anyway.
+    // The value of the Host header, which omits the scheme's default port.
     std::string authority() const;
-    // Without target and user.
+    // The URL without target and user info.
     std::string origin() const;
 };
 
-// Nothing unless it is an address that begins with http:// or https://.
+// Returns nothing unless the text is an http:// or https:// URL.
 std::optional<HttpUrl> parse_http_url(std::string_view text);
 
 bool is_ip_address(const std::string& host);
 // Whether the host is localhost or a loopback address.
 bool is_loopback(const std::string& host);
 
-// The proxy on the way to a server, as HTTPS_PROXY, https_proxy, HTTP_PROXY, http_proxy and
-// NO_PROXY have it. Throws Error (usage) for one that cannot be used.
+// The proxy for a server according to HTTPS_PROXY, https_proxy, HTTP_PROXY, http_proxy and
+// NO_PROXY. Throws Error (usage) if the proxy is unusable.
 std::optional<HttpUrl> proxy_for(const HttpUrl& server);
 
-// All but letters, digits and -_.~ as %XX; slashes stay where `keep_slashes` says so.
+// Encodes everything except letters, digits and -_.~ as %XX. `keep_slashes` also exempts slashes.
 std::string percent_encode(std::string_view text, bool keep_slashes = false);
-// Leaves a % that no two hexadecimal digits follow.
+// Decodes %XX. A % that is not followed by two hexadecimal digits is kept.
 std::string percent_decode(std::string_view text);
 
 }  // namespace hot_backup

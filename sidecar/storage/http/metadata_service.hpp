@@ -8,7 +8,7 @@
 
 namespace hot_backup {
 
-// How long a failure is retried that is more likely a misconfiguration than an outage.
+// The retry time for a failure that is more likely a misconfiguration than an outage.
 inline constexpr std::chrono::seconds brief_outage{8};
 
 // The manufacturer that the firmware reports, such as "Google"; empty if it is unknown.

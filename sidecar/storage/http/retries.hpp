@@ -1,6 +1,6 @@
-// Retries: repeats one request to object storage, with growing pauses, until its time is over.
+// Retries: repeats one request to object storage, with increasing backoff, until its deadline.
 //
-// The client of a protocol judges each answer, and asks here whether it may try again.
+// The protocol client classifies each response and asks this class whether to retry.
 #pragma once
 
 #include "sidecar/storage/http/http_client.hpp"
@@ -14,7 +14,7 @@
 
 namespace hot_backup {
 
-// Whether a server that answers with this status may do better later.
+// Whether a request that got this HTTP status may succeed on retry.
 bool is_transient_status(unsigned status);
 
 // Tests replace it, so that they need not wait.
@@ -37,16 +37,16 @@ public:
           has_answered_(has_answered),
           while_waiting_(while_waiting) {}
 
-    // Calls `attempt` until it returns an answer. When it throws HttpFailure it is retried, or the
-    // failure is passed on behind `subject`.
+    // Calls `attempt` until it returns a response. An HttpFailure is retried, or rethrown with
+    // `subject` prefixed to its message.
     HttpAnswer run(const std::string& subject,
                    const std::function<std::optional<HttpAnswer>()>& attempt);
 
-    // Each says whether there is another attempt, and pauses before it if need be.
+    // Each after_*() function returns whether to retry, and waits first if necessary.
     bool after_transient_failure(std::optional<std::chrono::seconds> duration = {});
-    // For an answer that proves nothing: a few times only.
+    // For an inconclusive response: allows only a few retries.
     bool after_doubt();
-    // For a redirect or renewed credentials: a few times, at once.
+    // For a redirect or renewed credentials: allows a few immediate retries.
     bool after_detour();
 
 private:

@@ -1,4 +1,4 @@
-// Store answers: reads what the answers of all object storage protocols have in common.
+// Storage responses: parsing that is common to all object storage protocols.
 #pragma once
 
 #include "sidecar/storage/http/http_client.hpp"
@@ -17,16 +17,16 @@ std::optional<XmlElement> error_document_in(const HttpAnswer& answer);
 
 // Nothing when the text is not a number.
 std::optional<std::uint64_t> size_in(const std::string& text);
-// A tag without its quotes, which some stores leave out here or there.
+// Strips the quotes from an ETag, since some servers omit them inconsistently.
 std::string tag_in(std::string text);
 
-// Whether the body is all that the object has of the range. Content-Range: bytes FIRST-LAST/SIZE.
+// Whether the body is the range, clipped to the object's end. Content-Range: bytes FIRST-LAST/SIZE.
 bool is_requested_range(const HttpAnswer& answer, std::uint64_t offset, std::size_t size);
 
-// The error for a refusal that this machine's clock explains; `is_named`: the store says so itself.
+// The error for a rejection caused by local clock skew. `is_named`: the server reported the skew.
 std::optional<Error> clock_error(const HttpAnswer& answer, bool is_named);
 
-// A sentence of the store's as a part of ours: short, on one line, without its full stop.
+// Formats a server message for embedding in an error: short, on one line, without a full stop.
 std::string as_part(const std::string& text);
 
 }  // namespace hot_backup

@@ -24,7 +24,7 @@ std::string json_field(const Json& object, const char* name) {
                                         : std::string();
 }
 
-// What the service says, unless it repeats the secret or a part of it.
+// The service's error message, unless it repeats the secret or a part of it.
 std::string stated_reason(const HttpAnswer& answer, const std::string& secret) {
     static constexpr std::size_t telling_length = 12;
     const Json body = Json::parse(answer.body, nullptr, false);

@@ -13,7 +13,7 @@
 
 namespace hot_backup {
 
-// Of the JSON of RFC 6749, section 5.1. Nothing unless it has a token that fits into a header.
+// Parses a token response (RFC 6749, section 5.1). Nothing unless the token is valid in a header.
 std::optional<IssuedToken> parse_token_answer(std::string_view body);
 
 // Posts a form, one of whose fields is `secret`.
@@ -27,11 +27,11 @@ IssuedToken token_in(const HttpAnswer& answer, const std::string& service,
                      const std::string& secret, const std::string& hint,
                      std::optional<std::chrono::seconds> outage = {});
 
-// The address of a server that gets tokens or what they are exchanged for. Throws Error (usage),
-// which names `setting`, unless it is https or on this machine.
+// Parses the URL of a server that receives tokens or credentials. Throws Error (usage), which names
+// `setting`, unless it is https or on this machine.
 HttpUrl confidential_url(const std::string& address, const std::string& setting);
 
-// Without the white space around it. Throws Error when it is unreadable or empty.
+// Returns the content without surrounding whitespace. Throws Error if it is unreadable or empty.
 std::string read_credentials_file(const std::string& path);
 
 }  // namespace hot_backup

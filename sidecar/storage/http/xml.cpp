@@ -18,7 +18,7 @@ constexpr std::string_view blanks = " \t\r\n";
     throw Error(ErrorCode::damaged, std::string("the response is not valid XML: ") + what);
 }
 
-// Between & and ;.
+// Expands an entity or character reference. `name` is the text between & and ;.
 void append_reference(std::string& text, std::string_view name) {
     static constexpr std::array<std::pair<std::string_view, char>, 5> entities{
         {{"amp", '&'}, {"lt", '<'}, {"gt", '>'}, {"quot", '"'}, {"apos", '\''}}};

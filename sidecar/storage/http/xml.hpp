@@ -14,7 +14,7 @@ namespace hot_backup {
 
 struct XmlElement {
     std::string name;
-    std::string text;  // its own, without that of the elements in it
+    std::string text;  // excludes the text of child elements
     std::vector<XmlElement> children;
 
     // The text of the first child of that name; empty when there is none.
@@ -23,10 +23,10 @@ struct XmlElement {
     const XmlElement* find(std::string_view child) const;
 };
 
-// Throws Error (damaged) for what is no XML, or nested more than 32 times.
+// Throws Error (damaged) for invalid XML, or nesting deeper than 32 levels.
 XmlElement parse_xml(std::string_view document);
 
-// For text in an element.
+// Escapes text for use as element content.
 std::string xml_escape(std::string_view text);
 
 }  // namespace hot_backup

@@ -6,7 +6,7 @@ namespace hot_backup {
 namespace {
 
 constexpr std::uint64_t most_memory = std::uint64_t{64} << 20;
-// Of an entry, besides its bytes.
+// The memory overhead of a cache entry.
 constexpr std::uint64_t entry_memory = 500;
 
 }  // namespace

@@ -25,24 +25,24 @@ public:
 
     explicit BlockCache(ObjectStore& store) : store_(store) {}
 
-    // A block that is here, or on its way; not valid when it is neither.
+    // Returns a block that is cached or being fetched; otherwise an invalid future.
     std::shared_future<Block> find(const StoredObject& object, std::uint64_t number);
 
-    // Blocks that whoever has this will read.
+    // Reserved blocks, which the holder must fetch with read().
     struct Gap {
         StoredObject object;
         std::uint64_t first = 0;
         std::vector<std::promise<Block>> blocks;
         std::shared_future<Block> first_block;
     };
-    // Those from `first` on that are neither here nor on their way, at most `count`; none when the
-    // first one is.
+    // Reserves up to `count` blocks from `first` on that are neither cached nor being fetched.
+    // Reserves none if block `first` already is.
     Gap reserve(const StoredObject& object, std::uint64_t first, std::uint64_t count);
-    // In one request. What it throws, all get who wait for one of the blocks.
+    // Fetches the blocks in one request. An exception reaches every thread that waits for one.
     void read(Gap gap);
 
 private:
-    using Id = std::pair<std::string, std::uint64_t>;  // of the object's content, and the number
+    using Id = std::pair<std::string, std::uint64_t>;  // object content ID, block number
     struct Entry {
         Id id;
         std::shared_future<Block> block;
@@ -53,7 +53,7 @@ private:
 
     ObjectStore& store_;
     std::mutex mutex_;
-    std::list<Entry> entries_;  // the last used one first
+    std::list<Entry> entries_;  // most recently used first
     std::uint64_t memory_ = 0;
     std::map<Id, std::list<Entry>::iterator> places_;
 };

@@ -21,31 +21,31 @@ public:
 
     void append(std::string_view bytes);
     std::uint64_t size() const noexcept { return size_; }
-    // All of it; null when a part has left already.
+    // The entire content; null once a part has been sent.
     const std::string* content() const noexcept { return upload_ ? nullptr : &rest_; }
 
-    // Object lock, from publish() on.
+    // Sets an object lock retention, which takes effect at publish().
     void retain(StoreTime until) {
         retained_until_ = std::max(retained_until_.value_or(until), until);
     }
 
-    // The store has all of it when this returns.
+    // Completes the object. It is fully stored when this returns.
     void publish();
     const std::string& key() const noexcept { return key_; }
 
 private:
     void send(std::string part);
-    // Until no more than so many are on their way.
+    // Waits until at most `left` parts are in flight.
     void wait_for_parts(std::size_t left);
 
     ObjectStore& store_;
     const std::string key_;
-    std::string rest_;  // that has not left
+    std::string rest_;  // buffered bytes not yet sent
     std::uint64_t size_ = 0;
     std::optional<StoreTime> retained_until_;
     std::unique_ptr<Upload> upload_;
     std::size_t parts_ = 0;
-    std::deque<std::future<void>> sending_;  // goes before the upload does
+    std::deque<std::future<void>> sending_;  // must be destroyed before upload_
 };
 
 }  // namespace hot_backup

@@ -2,8 +2,8 @@
 //
 // It holds bytes, never the fact that an object exists. An entry is used only for an object that
 // the store has just described with the same key, size, tag and time, and only if the entry's
-// checksum over all of these and the bytes holds. It lies below the encryption, so it has what the
-// store has.
+// checksum over all of these and the bytes holds. The cache is below the encryption layer, so it
+// holds the bytes as stored.
 //
 // Nothing here fails: whatever is wrong with the directory or an entry is a miss. Each user has a
 // cache of its own, and uses no file that another one could have written. Safe in any thread, and
@@ -23,13 +23,13 @@ struct ObjectCacheLimits {
     std::uint64_t object_bytes = std::uint64_t{4} << 20;
     // Nothing is added while the file system has less free space: the broker may need it.
     std::uint64_t free_bytes = std::uint64_t{1} << 30;
-    // So that silent corruption in the store is not masked for ever.
+    // The maximum age of an entry, so that silent corruption in the storage is not masked forever.
     std::chrono::seconds age = std::chrono::days(30);
 };
 
 class ObjectCache {
 public:
-    // Creates `directory` if need be. `location` tells the repositories apart that share it.
+    // Creates `directory` if needed. `location` distinguishes the repositories that share it.
     ObjectCache(const std::filesystem::path& directory, std::string location,
                 const ObjectCacheLimits& limits = {});
 
@@ -47,12 +47,12 @@ public:
     void put_value(const std::string& key, std::string_view bytes);
 
 private:
-    // Of any size.
+    // Reads an entry without requiring its size to equal the object's.
     std::optional<std::string> read_entry(const StoredObject& object) const;
     std::string name_of(const std::string& key) const;
     std::string checksum_of(const StoredObject& object, std::string_view bytes) const;
     bool make_room(std::uint64_t bytes);
-    // Removes the oldest entries until at most `bytes` are used. Returns how many are.
+    // Removes the oldest entries until at most `bytes` are used. Returns the bytes still used.
     std::uint64_t evict_down_to(std::uint64_t bytes) const;
 
     const std::string location_;

@@ -7,7 +7,7 @@
 namespace hot_backup {
 namespace {
 
-// Eight megabytes: a request takes longer to carry them than to be answered.
+// Eight megabytes: at this size, transfer time exceeds request latency.
 constexpr std::uint64_t longest_run = 32;
 
 std::size_t copy_part(std::string_view bytes, std::uint64_t offset, std::span<char> buffer) {
@@ -101,7 +101,7 @@ BlockCache::Block ObjectReader::block(std::uint64_t number, std::uint64_t needed
     });
 }
 
-// Begins when the blocks that were asked for last are the ones that are read.
+// Starts the next fetch once the reader reaches the most recently requested blocks.
 void ObjectReader::read_ahead(std::uint64_t number) {
     const bool busy =
         ahead_.valid() && ahead_.wait_for(std::chrono::seconds(0)) != std::future_status::ready;

@@ -16,7 +16,7 @@
 
 namespace hot_backup {
 
-// Runs what asks a store. Its errors become those of a file system.
+// Runs an object storage call and translates its errors into file system errors.
 template <class Call>
 auto ask_store(const Path& path, std::string_view action, const Call& call) {
     try {
@@ -39,7 +39,7 @@ auto ask_store(const Path& path, std::string_view action, const Call& call) {
 FileIdentity identity_of(const StoredObject& object);
 FileStatus status_of(const StoredObject& object);
 
-// What no file in a store can do, or none of the sort that it is.
+// Base class that supplies defaults for the operations that a file in object storage lacks.
 class UnchangingFile : public OpenFile {
 public:
     explicit UnchangingFile(Path path) : path_(std::move(path)) {}
@@ -59,7 +59,7 @@ private:
     Path path_;
 };
 
-// An object that is read: in larger pieces, and ahead, while the reads follow each other.
+// Reads an object. Sequential reads trigger larger requests and read-ahead.
 class ObjectReader final : public UnchangingFile {
 public:
     // `on_missing` is called when there is no such object any more.
@@ -77,12 +77,12 @@ private:
     BlockCache& blocks_;
     std::function<void()> on_missing_;
     std::uint64_t next_ = 0;       // the block after the one that was read last
-    std::uint64_t run_ = 0;        // how many are asked for at once
-    std::uint64_t asked_for_ = 0;  // up to this one
+    std::uint64_t run_ = 0;        // blocks per request
+    std::uint64_t asked_for_ = 0;  // the end of the requested blocks
     std::future<void> ahead_;
 };
 
-// An object that is in memory as a whole.
+// An object held entirely in memory.
 class LoadedObject final : public UnchangingFile {
 public:
     LoadedObject(Path path, StoredObject object, std::string bytes);
@@ -95,7 +95,7 @@ private:
     const std::string bytes_;
 };
 
-// What the locks of one repository share.
+// State shared by the locks of one repository.
 struct LockContext {
     ObjectStore& store;
     ObjectIndex& index;
@@ -104,8 +104,8 @@ struct LockContext {
     AbandonedClaims abandoned{store};
 };
 
-// A small file that is locked, and may say by whom. Nothing of it is remembered: others write it,
-// too.
+// A small lock file that may name its holder. It is never cached, because other processes also
+// write it.
 class LockedObject : public UnchangingFile {
 public:
     // `keeps_held_listing`: the lock does not guard what a HeldListing is relied on for.
@@ -117,7 +117,7 @@ public:
     std::size_t read_at(std::uint64_t offset, std::span<char> buffer) override;
     FileStatus status() override;
     bool try_lock() override { return try_lock_for({}, {}); }
-    // Asks the store whether it has expired or was removed.
+    // Checks with the storage that the lock has neither expired nor been removed.
     virtual bool is_held() const;
 
 protected:
@@ -131,7 +131,7 @@ private:
     const bool keeps_held_listing_;
     std::unique_ptr<StoreLock> claim_;
     RivalClaims rivals_;
-    std::string content_;  // as we wrote it
+    std::string content_;  // as written by this process
 };
 
 // A lock that is nothing but its claim, which also names the holder. No key is written twice, so a

@@ -273,8 +273,8 @@ bool ObjectFileSystem::is_called(const Path& path, OpenFile& file) {
     return same;
 }
 
-// A store does not know. It is the second of the newest object, and within it the names decide: who
-// compares two of these times sees whether something came or went.
+// Object storage has no directory mtime. The seconds are those of the newest object and the
+// fraction is a hash of the names, so the value changes when a name is added or removed.
 std::chrono::nanoseconds ObjectFileSystem::names_changed(const Path& directory) {
     const auto key = key_below_root(directory).value_or("");
     const auto found = ask_store(directory, "list", [&] { return index_.list(key); });

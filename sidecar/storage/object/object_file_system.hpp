@@ -26,7 +26,7 @@ public:
     ObjectFileSystem(std::unique_ptr<ObjectStore> store, Path root,
                      const StoreLockTimes& times = {}, std::chrono::days object_lock = {});
 
-    // Before it is used. Without it nothing is cached across runs.
+    // Enables caching across runs. Call before any other use.
     void cache_in(const Path& directory, UploadCleanup cleanup,
                   const ObjectCacheLimits& limits = {});
 
@@ -60,7 +60,7 @@ public:
     std::chrono::days object_lock() const noexcept { return object_lock_; }
     // Protects the file, and any replacement, until that time. Never shortens a retention.
     void retain(const Path& path, std::chrono::sys_seconds until);
-    // In the past if the file is missing or not retained.
+    // The end of the file's retention; in the past if the file is missing or not retained.
     std::chrono::sys_seconds retained_until(const Path& path);
     // Whether the file is under object lock now. True may come from the cache, and is then stale if
     // a retention in governance mode was lifted. False always comes from the storage.
@@ -74,7 +74,7 @@ private:
     friend bool bypass_cache(FileSystem& file_system, const Path& path);
     friend std::string read_current(FileSystem& file_system, const Path& path);
 
-    // Nothing for what is not below the root.
+    // Returns nothing for a path outside the root.
     std::optional<std::string> key_below_root(const Path& path) const;
     std::string key_of(const Path& path) const;
     void publish(const Path& path, NewObject& object);

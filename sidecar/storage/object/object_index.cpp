@@ -6,7 +6,7 @@ namespace hot_backup {
 namespace {
 
 constexpr std::chrono::milliseconds fresh_for{500};
-// From so many questions on a list is cheaper than the answers.
+// Beyond this many lookups, one listing is cheaper than individual requests.
 constexpr unsigned worth_a_list = 4;
 
 struct Place {

@@ -23,30 +23,30 @@ class ObjectIndex {
 public:
     explicit ObjectIndex(ObjectStore& store) : store_(store) {}
 
-    // What is in a directory: keys without their beginning. "" is the directory of all.
+    // The entries of a directory, as keys without its prefix. "" is the root directory.
     struct Names {
-        std::map<std::string, std::optional<StoredObject>> files;  // nothing: ask for it
+        std::map<std::string, std::optional<StoredObject>> files;  // no value: not fetched yet
         std::set<std::string> directories;
     };
-    // As of now, unless the index is held.
+    // Returns a fresh listing, unless the index is held.
     Names list(const std::string& directory);
 
     std::optional<StoredObject> find(const std::string& key);
     // Asks the store itself, and corrects the index.
     std::optional<StoredObject> probe(const std::string& key);
-    // Of one that is in no other.
+    // Whether a top-level directory exists.
     bool has_directory(const std::string& name);
-    // The same, but false where it would take a request to know.
+    // Like has_directory(), but returns false if the answer would need a request.
     bool knows_directory(const std::string& name);
 
-    // Holds nest.
+    // Calls of hold() and release() may be nested.
     void hold();
     void release();
     bool is_held();
     // Replaces a held listing of the directory.
     void refresh(const std::string& directory);
 
-    // What this process did itself.
+    // Record this process's own changes in the index.
     void note_written(const std::string& key);
     void note_removed(const std::string& key);
     void forget();
@@ -59,7 +59,7 @@ private:
         unsigned questions = 0;
     };
     bool is_valid(const Directory& directory) const;
-    // The directory; while the index is held, all of them.
+    // Lists the directory, or all directories while the index is held.
     void read(const std::string& name);
     void read_directory(const std::string& name);
     void read_all();

@@ -24,8 +24,8 @@ std::string link_target(const char* path) {
     return std::filesystem::read_symlink(path, error).string();
 }
 
-// What process numbers mean the same in: this machine since it booted, and its container. Empty
-// where /proc is that of another one, or does not say.
+// Identifies the scope in which PIDs are comparable: the boot ID and the PID namespace. Empty if
+// /proc belongs to another namespace or lacks this information.
 std::string process_space(const ProcessIdentity& self) {
     const auto space = link_target("/proc/self/ns/pid");
     const bool own = link_target("/proc/self") == std::to_string(self.pid);
@@ -65,7 +65,7 @@ bool has_owner_ended(const std::string& content) {
     }
 }
 
-// Longer each time: every look costs requests.
+// The pause grows with each attempt, because every check costs requests.
 void pause_for_a_random_while(int looks) {
     std::random_device random;
     std::this_thread::sleep_for(std::chrono::milliseconds(

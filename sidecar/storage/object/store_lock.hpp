@@ -24,39 +24,39 @@ namespace hot_backup {
 
 struct StoreLockTimes {
     std::chrono::milliseconds renewed_every = lease_renewal_interval;
-    // After the last renewal. What was begun until then, a store tries for up to five minutes, and
-    // it must have ended before somebody else takes the lock.
+    // How long the lock counts as held after a renewal. A request started in that time is retried
+    // for up to five minutes, and must end before another process takes the lock.
     std::chrono::milliseconds held_for = std::chrono::minutes(4);
     std::chrono::milliseconds dead_after = lease_duration;
-    // How old a claim may be for its owner not to have decided yet.
+    // The age up to which a claim's owner may still be contending for the lock.
     std::chrono::milliseconds undecided_for = std::chrono::seconds(1);
     std::function<std::chrono::milliseconds()> clock = time_since_boot;
 };
 
 // What an attempt to lock has learned from the claims of others.
 struct RivalClaims {
-    std::string holder;       // of the first one that lives; empty if it names none
+    std::string holder;       // from the first live claim; empty if it names none
     bool found_dead = false;  // a process has died with the lock
 };
 
 class StoreLock {
 public:
-    // `prefix` is that of all claims to the same thing. Nothing when somebody else has it. Of some
-    // who come at once, one gets it. `holder` is stored in the claim, for those who come later.
-    // `abandoned` outlives the lock, and takes over its claim if that cannot be removed. Without a
-    // `token`, the lock is exclusive.
+    // Acquires the lock whose claims share `prefix`. Returns null if another process holds it. One
+    // of several simultaneous contenders wins. `holder` is stored in the claim for later
+    // contenders. `abandoned` must outlive the lock, and takes over a claim that cannot be removed.
+    // Without a `token`, the lock is exclusive.
     static std::unique_ptr<StoreLock> make(ObjectStore& store, const std::string& prefix,
                                            const StoreLockTimes& times,
                                            std::string_view holder = {},
                                            RivalClaims* rivals = nullptr,
                                            AbandonedClaims* abandoned = nullptr,
                                            std::string_view token = {});
-    // Takes it away, as far as the store can be reached.
+    // Removes the claim, if the storage is reachable.
     ~StoreLock();
     StoreLock(const StoreLock&) = delete;
     StoreLock& operator=(const StoreLock&) = delete;
 
-    // False when it could not be renewed in time: somebody else may have got it.
+    // False if the lease was not renewed in time: another process may hold the lock.
     bool is_held() const;
     // As is_held(), and proves that the claim exists and has never expired; usually one request.
     bool confirm();
@@ -74,12 +74,12 @@ private:
     bool may_have_expired(StoreTime written, StoreTime time) const;
     struct Others {
         std::string first;       // key; empty: there are none
-        bool undecided = false;  // all of them came just now
+        bool undecided = false;  // all are newer than `undecided_for`
         RivalClaims claims;
     };
-    // Those that live. The dead ones are removed. Keys that begin with `allies` are ignored.
+    // Lists the other live claims and removes stale ones. Ignores keys that begin with `allies`.
     Others look(const std::string& prefix, const std::string& allies);
-    // Nothing when it was given back meanwhile.
+    // Returns the claim's content; nothing if it has been released meanwhile.
     std::optional<std::string> read(const StoredObject& claim) const;
 
     ObjectStore& store_;

@@ -12,7 +12,7 @@ struct EndpointVariant {
     bool dual_stack = false;  // IPv6 too
 };
 
-// As AWS_USE_FIPS_ENDPOINT and AWS_USE_DUALSTACK_ENDPOINT, or the profile, have it.
+// Reads AWS_USE_FIPS_ENDPOINT and AWS_USE_DUALSTACK_ENDPOINT, or their profile settings.
 EndpointVariant endpoint_variant(const StoreConfig& config);
 
 std::string aws_s3_endpoint(const std::string& region, EndpointVariant variant);

@@ -21,7 +21,7 @@
 namespace hot_backup {
 namespace {
 
-// A token as a file has it, for a header or a form.
+// Reads a token from a file, for use in a header or a form.
 std::string read_token(const std::string& name) {
     std::ifstream file(name);
     std::string token{std::istreambuf_iterator<char>(file), {}};
@@ -33,7 +33,7 @@ std::string read_token(const std::string& name) {
     return token;
 }
 
-// Of a refusal only the code and the message are shown: the rest may have a secret in it.
+// For a rejected request, only the code and message are shown: the rest may contain a secret.
 HttpAnswer ask_service(HttpClient& http, const HttpRequest& request, const std::string& service) {
     HttpAnswer answer = http.exchange(request);
     if (answer.status == 200) {

@@ -15,7 +15,7 @@
 
 namespace hot_backup {
 
-// Of the store that the key is for.
+// The settings of the storage that the access key is for.
 struct CredentialContext {
     HttpOptions options;
     std::string region;
@@ -24,11 +24,11 @@ struct CredentialContext {
 
 struct IssuedKey {
     AccessKey key;
-    std::optional<std::chrono::sys_seconds> end;  // none: it does not end
+    std::optional<std::chrono::sys_seconds> end;  // expiry; none: never expires
     std::string source;                           // for messages
 };
 
-// All but the first may be empty.
+// The parameters for assuming a role. Only `arn` is required.
 struct RoleRequest {
     std::string arn;
     std::string session_name = {};
@@ -42,12 +42,12 @@ IssuedKey assume_role(const CredentialContext& context, const RoleRequest& role,
 IssuedKey assume_role_with_web_identity(const CredentialContext& context, const RoleRequest& role,
                                         const std::string& token_file);
 
-// Of a profile that has a credential_process.
+// Gets a key from the profile's credential_process, which must be set.
 IssuedKey key_of_process(const CredentialContext& context, const Profile& profile);
 
 // ECS, EKS. Nothing without AWS_CONTAINER_CREDENTIALS_RELATIVE_URI or _FULL_URI.
 std::optional<IssuedKey> key_of_container(const CredentialContext& context);
-// Where that key is asked for. A token goes there, so it has to be https or a neighbour.
+// The container credentials URL. It receives a token, so it must be https, loopback or ECS/EKS.
 std::optional<HttpUrl> container_service();
 
 struct InstanceService {

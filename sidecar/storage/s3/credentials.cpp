@@ -7,7 +7,7 @@
 namespace hot_backup {
 namespace {
 
-// How long before its end a key is renewed.
+// How long before its expiry a key is renewed.
 constexpr std::chrono::minutes reserve{5};
 
 std::optional<IssuedKey> key_of_environment(const StoreConfig& config) {
@@ -41,7 +41,7 @@ Error profile_error(const Profile& profile, const std::string& problem, const st
     return {ErrorCode::usage, "the AWS profile " + profile.name() + ' ' + problem, hint};
 }
 
-// Without regard to the profile's role.
+// The profile's own key, ignoring its role.
 std::optional<IssuedKey> key_in_profile(const CredentialContext& context, const Profile& profile) {
     if (!profile["aws_access_key_id"].empty() && !profile["aws_secret_access_key"].empty()) {
         return IssuedKey{

@@ -20,11 +20,11 @@ public:
                 std::chrono::seconds pause = std::chrono::seconds(30))
         : context_{std::move(options), std::move(region), std::move(config)}, pause_(pause) {}
 
-    // Throws Error when there is none; HttpFailure (may pass) when one cannot be renewed now.
+    // Throws Error if no key is found, or a transient HttpFailure if it cannot be renewed now.
     AccessKey key();
 
-    // The store says that this key has ended: looks for another one, as somebody may have written
-    // it into the profile. Whether there is one.
+    // Call when the storage reports `refused` as expired. Searches again, since the profile may
+    // have been updated, and returns whether a different key was found.
     bool replace(const AccessKey& refused);
 
     // Where the last key came from, for messages; empty when there was none.

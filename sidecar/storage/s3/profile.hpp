@@ -20,19 +20,19 @@ struct ProfileFile {
 
 class Profile {
 public:
-    // The one that AWS_PROFILE names for the role, or the default one.
+    // Loads the profile that AWS_PROFILE names for the role, or the default profile.
     explicit Profile(const StoreConfig& config);
-    // Another one in the same files.
+    // Loads the named profile from the same files.
     Profile(const StoreConfig& config, std::string name);
 
     const std::string& name() const noexcept { return name_; }
     // Throws Error (usage) if it was asked for by name and is in neither file.
     void require() const;
 
-    // Empty when it is not set. The credentials file overrides the other one. A nested setting, of
-    // the profile or of its `services` section, has a name such as s3.endpoint_url.
+    // Returns empty if `key` is unset. The credentials file overrides the config file. A nested
+    // setting, of the profile or of its `services` section, has a name such as s3.endpoint_url.
     std::string operator[](const std::string& key) const;
-    // Of a setting that is set.
+    // The file that defines `key`, which must be set.
     const ProfileFile& file_of(const std::string& key) const;
 
 private:
@@ -41,7 +41,7 @@ private:
     void read(const StoreConfig& config);
 
     std::string name_;
-    std::string named_by_;  // empty: nobody asked for it
+    std::string named_by_;  // empty: not requested by name
     ProfileFile credentials_file_;
     ProfileFile config_file_;
     Settings credentials_;
@@ -55,7 +55,7 @@ std::optional<StoreSetting> aws_setting(const StoreConfig& config,
                                         std::initializer_list<std::string_view> variables,
                                         std::initializer_list<const char*> keys);
 
-// Whose credential variables count for the role: the copy destination inherits all or none.
+// The configuration that supplies credentials: the copy destination inherits all variables or none.
 StoreConfig aws_credentials_owner(const StoreConfig& config);
 
 }  // namespace hot_backup

@@ -1,8 +1,8 @@
 // S3 client: sends signed requests to one bucket, retries transient failures and follows redirects
 // to the bucket's region. A rejected request becomes an Error with a hint.
 //
-// A status alone proves nothing: S3 may report an error behind a 200, and a proxy may answer in its
-// place. So each request says what its answer must contain.
+// A status alone proves nothing: S3 may report an error with status 200, and a proxy may answer in
+// its place. So each request says what its answer must contain.
 //
 // Thread-safe.
 #pragma once
@@ -32,7 +32,7 @@ struct S3Request {
     std::map<std::string, std::string> headers = {};
     std::string_view body = {};
     std::span<char> into = {};
-    unsigned expected = 0;  // a status of refusal that is an answer, too
+    unsigned expected = 0;  // an error status that is returned rather than thrown
     // Why an answer does not prove that the request was carried out; empty when it does. A doubtful
     // answer is retried a few times.
     std::function<std::string(const HttpAnswer&)> doubt = {};
@@ -64,7 +64,7 @@ private:
 // The code of the S3 error document in an answer; empty when there is none.
 std::string s3_code_in(const HttpAnswer& answer);
 
-// Where the bucket of a place is reached, when it is in that region.
+// The URL of the bucket's server in the given region.
 HttpUrl bucket_server(const S3Place& place, const std::string& region);
 
 class S3Client {
@@ -76,10 +76,10 @@ public:
     // Whether an answer has proven that the bucket exists.
     bool has_seen_bucket() const noexcept { return has_seen_bucket_; }
 
-    // Returns an answer with the status 2xx or the expected one that leaves no doubt. Throws
-    // S3Refusal for others, and HttpFailure when the time is over or retrying makes no sense.
+    // Returns a validated response with status 2xx or the expected status. Throws S3Refusal for
+    // other responses, and HttpFailure on timeout or a permanent failure.
     HttpAnswer call(const S3Request& request);
-    // The same with another patience than the place's.
+    // The same, overriding the retry time of place().
     HttpAnswer call(const S3Request& request, std::chrono::milliseconds patience);
     // For a request that is answered with XML; `doubt` judges the document.
     XmlElement call_for_xml(S3Request request,
@@ -89,7 +89,7 @@ public:
     S3Refusal missing_key(const S3Request& request) const;
 
 private:
-    // What a store says in the body of a refusal.
+    // The fields of an S3 error response.
     struct Complaint {
         std::string code;
         std::string message;

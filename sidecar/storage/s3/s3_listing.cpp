@@ -24,7 +24,7 @@ bool is_well_formed(const XmlElement& entry) {
            (entry.name == "DeleteMarker" || size_in(entry["Size"]));
 }
 
-// Of an entry that is well-formed.
+// Parses a listing entry, which must be well-formed.
 StoredObject listed_object(std::string key, const XmlElement& entry) {
     const std::uint64_t size = size_in(entry["Size"]).value_or(0);
     const StoreTime written = time_in(entry["LastModified"]).value();

@@ -2,7 +2,7 @@
 //
 // Garbage collection deletes what a listing does not name. So a listing is complete or an Error:
 // each page must be the right document, with well-formed entries, and the last must say that it is.
-// Keys and prefixes are without the prefix of the place.
+// Keys and prefixes are relative to S3Place::prefix.
 #pragma once
 
 #include "sidecar/storage/s3/s3_client.hpp"
@@ -20,7 +20,7 @@ struct ObjectVersion {
     std::string id;
     bool is_delete_marker = false;
 };
-// Of all objects; those of one key come newest first.
+// Lists the versions of all objects, newest first for each key.
 void list_versions(S3Client& client, const std::function<void(const ObjectVersion&)>& consume);
 
 struct UnfinishedUpload {

@@ -62,7 +62,7 @@ bool has_governance_retention(S3Client& client, const std::string& key) {
     return answer && answer->header("x-amz-object-lock-mode") == "GOVERNANCE";
 }
 
-// With the real time, because a bucket's policy may allow only certain periods.
+// Probes with the real retention time, because a bucket's policy may allow only certain periods.
 void try_object_lock(S3Client& client, const std::string& key, std::chrono::sys_seconds until) {
     StoredObject before;
     try {

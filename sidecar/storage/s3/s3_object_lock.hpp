@@ -15,7 +15,7 @@ class S3ObjectLock {
 public:
     explicit S3ObjectLock(S3Client& client) : client_(client) {}
 
-    // As those of ObjectStore.
+    // Implement ObjectStore::retain() and put_retained().
     void retain(const std::string& key, StoreTime until);
     void put_retained(const std::string& key, std::string_view bytes, StoreTime until);
 

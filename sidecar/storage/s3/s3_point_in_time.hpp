@@ -8,7 +8,7 @@
 
 namespace hot_backup {
 
-// As of `place.as_of`. Lists all versions at once. Whatever would change it is Error failed.
+// Opens a read-only view at `place.as_of`. Lists all versions at once. Writes throw Error failed.
 std::unique_ptr<ObjectStore> open_store_at_time(const S3Place& place);
 
 }  // namespace hot_backup

@@ -16,7 +16,7 @@ std::optional<HttpAnswer> head_object(S3Client& client, const std::string& key,
 
 // A time in a header or a listing; nothing when the text is not one.
 std::optional<StoreTime> time_in(std::string text);
-// StoredObject::tag. A gateway to storage without hashes has empty ETags: then size and time do.
+// Computes StoredObject::tag. Uses size and time if the ETag is empty (gateways without hashes).
 std::string object_tag(const std::string& etag, std::uint64_t size, StoreTime written);
 // Whether objects of this storage class must be restored before they are read.
 bool is_cold_storage(std::string_view storage_class);

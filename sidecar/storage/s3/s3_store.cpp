@@ -19,7 +19,7 @@
 namespace hot_backup {
 namespace {
 
-// XML has no way to write most of these, and a store answers with something else.
+// XML cannot represent most control characters, and servers return something else for them.
 bool fits_xml(const std::string& key) {
     return std::none_of(key.begin(), key.end(), [](char letter) {
         return letter >= 0 && letter < ' ' && letter != '\t' && letter != '\n' && letter != '\r';

@@ -26,7 +26,7 @@ struct S3Dialect {
     bool removes_together = true;
     bool encodes_listings = true;
     bool has_object_lock = true;
-    // At most one of these, in the place of the search for AWS credentials.
+    // At most one of these may be set. It replaces the search for AWS credentials.
     std::function<AccessKey()> key;
     TokenSource token_source;
 };
@@ -35,11 +35,11 @@ struct S3Place {
     S3Dialect dialect;
     StoreConfig config = {};
     std::string bucket;
-    std::string prefix;    // before all keys: empty, or with a slash at its end
+    std::string prefix;    // prepended to all keys; empty or ends with a slash
     std::string endpoint;  // such as https://s3.example.com:9000; empty: AWS's own for the region
     std::string region = "us-east-1";
     bool path_style = false;  // the bucket is in the path, not in the name of the host
-    std::string ca_file;      // empty: whom the system trusts
+    std::string ca_file;      // empty: the system trust store
     EndpointVariant variant;  // of AWS's own endpoint
 
     // Sent with each new object, unless empty; the storage class only with packs.
@@ -47,30 +47,29 @@ struct S3Place {
     std::string kms_key_id;
     std::string storage_class;
 
-    // For how long backups are to be kept by object lock; 0: they are not.
+    // The object lock retention period for backups; 0 disables it.
     std::chrono::days lock{0};
-    // The bucket, which keeps versions, is seen as it was then. Nothing can be written.
+    // If set, the versioned bucket is opened read-only as of this time.
     std::optional<StoreTime> as_of;
 
-    // How long a request is tried again. A store that has never answered gets half a minute at
-    // most: then the address is more likely to be wrong.
+    // The total retry time of a request. It is at most half a minute if the storage has never
+    // responded, because the endpoint is then more likely to be wrong.
     std::chrono::milliseconds patience = std::chrono::minutes(5);
-    // How long the store may keep silent before a try is given up.
+    // The inactivity timeout of one attempt.
     std::chrono::milliseconds silence = std::chrono::seconds(30);
-    // Called several times a second while a call waits, by its thread; it may throw to end the
-    // call.
+    // Called several times a second by the thread of a waiting call. May throw to cancel it.
     std::function<void()> while_waiting;
 };
 
-// Of an address such as s3://BUCKET/PREFIX, and of the environment and the AWS profile for the role
-// of that address (store_settings.hpp). docs/s3.md lists the variables.
-// Throws Error (usage) for what is wrong in them, or in the settings of a proxy.
+// Builds the configuration from a URL such as s3://BUCKET/PREFIX, and from the environment and AWS
+// profile for that URL's role (store_settings.hpp). docs/s3.md lists the variables. Throws Error
+// (usage) if any of these or the proxy settings are invalid.
 S3Place s3_place_from_environment(std::string_view url, const StoreConfig& base = {});
 
 // For hints: "hot_backup.s3.sse (HOT_BACKUP_S3_SSE)", or the copy destination's.
 std::string setting_name(StoreRole role, std::string_view setting);
 
-// Does not speak to the store yet.
+// Creates the store without sending a request.
 std::unique_ptr<ObjectStore> open_s3_store(const S3Place& place);
 
 }  // namespace hot_backup

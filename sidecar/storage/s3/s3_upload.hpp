@@ -22,7 +22,7 @@ public:
 
 private:
     void send(S3Request request, const std::function<void(const S3Request&)>& call);
-    // Whether the object is there as this upload makes it.
+    // Whether the object exists and matches this upload.
     bool is_complete();
 
     S3Client& client_;
@@ -30,20 +30,20 @@ private:
     std::string id_;
     std::optional<StoreTime> begun_;
     std::atomic<bool> repeats_encryption_{false};
-    std::mutex mutex_;  // of the next two
+    std::mutex mutex_;  // guards the next two members
     std::vector<std::string> tags_;
     std::uint64_t size_ = 0;
     bool is_open_ = true;
 };
 
-// Ends an upload that was begun. Nothing happens when the store does not know it.
+// Aborts a multipart upload. An unknown upload is ignored.
 void abort_upload(S3Client& client, const std::string& key, const std::string& id,
                   std::chrono::milliseconds patience);
 
 // As ObjectStore::put(), with additional headers.
 void put_object(S3Client& client, const std::string& key, std::string_view bytes,
                 std::map<std::string, std::string> headers = {});
-// Nothing happens when there is none.
+// Deletes the object. A missing object is ignored.
 void delete_object(S3Client& client, const std::string& key);
 
 }  // namespace hot_backup

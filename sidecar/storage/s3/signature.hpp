@@ -12,12 +12,12 @@ namespace hot_backup {
 struct AccessKey {
     std::string id;
     std::string secret;
-    std::string token;  // empty for keys that do not end
+    std::string token;  // empty for keys that do not expire
 
     bool operator==(const AccessKey&) const = default;
 };
 
-// What is signed of a request: all that it says, in the names and with the values that are sent.
+// The parts of a request to sign: all of its fields, with the names and values that are sent.
 struct SignedRequest {
     std::string method;
     std::string path;                            // encoded
