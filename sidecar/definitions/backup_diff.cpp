@@ -9,7 +9,7 @@
 namespace hot_backup {
 namespace {
 
-// Who compares backups learns that a password has changed, and nothing about it.
+// A diff shows that a password has changed, but reveals nothing else about it.
 void hide_password(Json& definition) {
     if (definition.is_object() && definition.contains("password_hash")) {
         definition["password_hash"] = "***";

@@ -20,7 +20,7 @@ struct QueuePair {
     std::optional<StoredQueue> after;
 
     const StoredQueue& known() const { return after ? *after : before.value(); }
-    // How many messages more or fewer there are.
+    // The absolute difference between the two message counts.
     std::uint64_t distance() const;
 };
 

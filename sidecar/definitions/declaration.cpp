@@ -14,13 +14,13 @@ using erlang::binary;
 using erlang::Term;
 using erlang::tuple;
 
-// Places in `{queue, VHost, Name, Type, AutoDelete, Arguments}`.
+// Positions in `{queue, VHost, Name, Type, AutoDelete, Arguments}`.
 constexpr std::size_t declared_vhost_at = 1;
 constexpr std::size_t declared_name_at = 2;
 constexpr std::size_t declared_type_at = 3;
 constexpr std::size_t declared_auto_delete_at = 4;
 constexpr std::size_t declared_arguments_at = 5;
-// And in `{parameter, VHost, Component, Name, Value}`.
+// Positions in `{parameter, VHost, Component, Name, Value}`.
 constexpr std::size_t declared_parameter_name_at = 3;
 constexpr std::size_t declared_value_at = 4;
 
@@ -28,7 +28,7 @@ Term boolean_atom(bool value) {
     return atom(value ? "true" : "false");
 }
 
-// An empty map is what some releases have for no arguments.
+// Some releases represent an empty argument table as an empty map.
 Term argument_table(const Term& arguments) {
     return arguments.as<erlang::List>() != nullptr ? arguments : erlang::list({});
 }

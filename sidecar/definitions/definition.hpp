@@ -45,7 +45,7 @@ DefinitionKey binding_source(const erlang::Term& binding);
 DefinitionKey binding_destination(const erlang::Term& binding);
 // Spells the vhost and the name as definitions JSON does: invalid UTF-8 becomes U+FFFD.
 DefinitionKey as_exported(DefinitionKey key);
-// "policy ttl in vhost /": for messages.
+// Describes the key for output: "policy ttl in vhost /".
 std::string describe(const DefinitionKey& key);
 
 // A broker's own comparison with the backup, for a definition that it cannot list.
@@ -55,8 +55,8 @@ struct DefinitionVerdict {
 };
 
 struct Definition {
-    Json text;                 // as definitions have it: to compare and to show
-    erlang::Term declaration;  // as a broker is asked to declare it
+    Json text;                 // definitions JSON, for comparison and display
+    erlang::Term declaration;  // the form that is sent to a broker
     std::optional<DefinitionVerdict> verdict = {};
     std::size_t position = 0;  // orders definitions as in their snapshot
 };

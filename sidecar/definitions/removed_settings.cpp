@@ -8,8 +8,8 @@
 namespace hot_backup {
 namespace {
 
-// Mirroring went with 4.0. The master locator is denied by default from 4.3 on, and version 1 of
-// classic queues is an error there.
+// Mirroring was removed in 4.0. From 4.3 on, the master locator is denied by default, and classic
+// queue version 1 is an error.
 bool is_removed_setting(Category category, const std::string& key, const OrderedJson& value) {
     if (category == Category::queues) {
         return key == "x-queue-master-locator" || (key == "x-queue-version" && value == 1);
@@ -17,7 +17,7 @@ bool is_removed_setting(Category category, const std::string& key, const Ordered
     return key.starts_with("ha-") || key == "queue-master-locator";
 }
 
-// Saves parsing nearly all definitions.
+// A quick test that avoids parsing nearly all definitions.
 bool may_have_removed_setting(std::string_view definition) {
     constexpr std::array traces{"\"ha-", "queue-master-locator\"", "\"x-queue-version\""};
     return std::ranges::any_of(

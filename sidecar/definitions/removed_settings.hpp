@@ -11,13 +11,13 @@
 
 namespace hot_backup {
 
-// Of one definition.
+// The settings that were removed from one definition.
 struct RemovedSettings {
     std::string kind;  // "policy", "operator policy" or "queue"
     std::string vhost;
     std::string name;
     std::vector<std::string> keys;
-    bool is_all = false;  // a policy that has no other key: it cannot be imported without them
+    bool is_all = false;  // the policy has no other keys, so it cannot be imported
 };
 
 struct CleanedDefinition {
@@ -25,7 +25,7 @@ struct CleanedDefinition {
     std::string text;  // the definition without them; empty if nothing is left of it
 };
 
-// `definition` is a JSON object of the definitions' section `category`. None: RabbitMQ 4 takes it.
+// `definition` is a JSON object from section `category`. Returns nothing if RabbitMQ 4 accepts it.
 std::optional<CleanedDefinition> without_removed_settings(Category category,
                                                           std::string_view definition);
 

@@ -7,12 +7,12 @@
 namespace hot_backup {
 
 struct Shortfall {
-    std::uint64_t expected = 0;  // at least
+    std::uint64_t expected = 0;  // a lower bound
     std::uint64_t found = 0;
 };
 
-// `messages` were found, `transient` of them transient. Without that number, they came from a
-// booted broker, and no transient ones are expected.
+// `messages` is the number found, including `transient` transient ones. If `transient` is unset,
+// the count came from a booted broker, and no transient messages are expected.
 std::optional<Shortfall> find_shortfall(const QueueStatistics& recorded, std::uint64_t messages,
                                         std::optional<std::uint64_t> transient);
 

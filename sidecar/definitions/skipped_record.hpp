@@ -1,6 +1,6 @@
-// Metadata records that this program cannot interpret, such as the binding of an MQTT 5
-// subscription in RabbitMQ 3.13. A backup holds them as they are. Whatever is derived from it skips
-// such a record alone, and names it.
+// Skipped records: metadata records that this program cannot interpret, such as the binding of an
+// MQTT 5 subscription in RabbitMQ 3.13. A backup stores them unchanged. Operations that read the
+// backup skip only the affected record, and report it.
 #pragma once
 
 #include "sidecar/definitions/records.hpp"
@@ -14,10 +14,10 @@ namespace hot_backup {
 
 struct SkippedRecord {
     Category category = Category::other;
-    // As far as the record's key tells. A binding is named "SOURCE -> queue NAME (ROUTING KEY)".
+    // Taken from the record's key. A binding is named "SOURCE -> queue NAME (ROUTING KEY)".
     std::string vhost;
     std::string name;
-    std::string queue;  // the queue that it is, or that it binds; else empty
+    std::string queue;  // the queue that the record defines or binds; otherwise empty
     std::string reason;
 
     auto operator<=>(const SkippedRecord&) const = default;
@@ -33,7 +33,7 @@ bool contains_record(const SkippedRecords& records, Category category, const std
 // `binding "amq.topic -> queue q (k)" in vhost "/" cannot be interpreted: REASON`.
 std::string describe(const SkippedRecord& record);
 
-// One warning for each of the first ten, and one for the rest. The former end with `consequence`.
+// One warning, ending in `consequence`, for each of the first ten records, and one for the rest.
 std::vector<std::string> warnings_of(const SkippedRecords& records, const std::string& consequence);
 
 }  // namespace hot_backup

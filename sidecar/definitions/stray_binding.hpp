@@ -9,7 +9,7 @@ namespace hot_backup {
 
 struct StrayBinding {
     std::string vhost;
-    std::string exchange;          // which is gone
+    std::string exchange;          // the missing exchange
     std::string destination_kind;  // "queue" or "exchange"
     std::string destination;
     std::string routing_key;

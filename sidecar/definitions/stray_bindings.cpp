@@ -16,7 +16,7 @@ std::pair<std::string, std::string> vhost_and_name(const Resource& resource) {
     return {std::string(resource.vhost), std::string(resource.name)};
 }
 
-// A binding itself, or the route that a table has it in.
+// Accepts a binding, or the route record that wraps it in a table.
 const erlang::Term& binding_in(const erlang::Term& record) {
     return record.element(0)->is_atom("binding") ? record : *record.element(1);
 }

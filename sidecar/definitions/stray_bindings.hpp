@@ -1,10 +1,10 @@
-// Durable bindings whose exchange is gone.
+// Stray bindings: durable bindings whose exchange no longer exists.
 //
-// A running node does not mind them: nothing is routed by them. But up to RabbitMQ 3.12 the
-// recovery of a virtual host looks up the exchange of each durable binding and stops when there is
-// none (rabbit_binding:recover_semi_durable_route/3), and with it all queues of the virtual host.
-// From 3.13 on it goes on with a warning, and Khepri has no such step. Nothing else in the metadata
-// stops the recovery of any release from 3.8 to 4.3 that the running node did not mind.
+// They are harmless on a running node, where they route nothing. But up to RabbitMQ 3.12, vhost
+// recovery looks up the exchange of each durable binding and fails if it is missing
+// (rabbit_binding:recover_semi_durable_route/3), which stops all queues of the vhost. From 3.13 on,
+// recovery continues with a warning, and Khepri has no such step. In releases 3.8 to 4.3, no other
+// metadata that a running node tolerates makes recovery fail.
 #pragma once
 
 #include "sidecar/definitions/records.hpp"
@@ -20,38 +20,38 @@
 
 namespace hot_backup {
 
-// Whether this release ("3.12.14") keeps a virtual host with such a binding down.
+// Whether a stray binding prevents its vhost from starting in this release, such as "3.12.14".
 bool stops_at_stray_bindings(std::string_view rabbitmq_version);
 
-// Finds them in tables that are replayed: the exchanges first, then the bindings. Memory: the names
-// of the durable exchanges, and what is found.
+// Finds stray bindings while tables are replayed: first the exchanges, then the bindings. Keeps the
+// names of the durable exchanges and the stray bindings in memory.
 class StrayBindings {
 public:
-    // The record of a durable exchange or binding; those of other categories do not matter.
+    // Adds the record of a durable exchange or binding. Ignores other categories.
     void write(Category category, const erlang::Term& record);
-    // A key of their tables.
+    // Removes the exchange or binding with this table key.
     void remove(Category category, const erlang::Term& key);
-    // What an item of a snapshot does, either of it. Decodes no binding whose exchange is known by
-    // the same bytes.
+    // Applies a snapshot item, which is a write or a deletion. Does not decode a written binding
+    // whose encoded exchange name is already known.
     void replay(const Item& item);
 
-    // In order of their virtual hosts and exchanges.
+    // The stray bindings, ordered by vhost and exchange.
     std::vector<StrayBinding> found() const;
 
 private:
     using Name = std::pair<std::string, std::string>;  // virtual host, exchange
 
     std::set<Name> exchanges_;
-    std::unordered_set<std::string> encoded_;                     // the same, of replayed items
+    std::unordered_set<std::string> encoded_;  // encoded names of replayed exchanges
     std::map<Name, std::map<std::string, StrayBinding>> strays_;  // by their encoded keys
 };
 
-// What `create` says of them, in few lines.
+// The short summary of stray bindings that `create` prints.
 std::vector<std::string> warnings_of(const std::vector<StrayBinding>& strays,
                                      std::string_view rabbitmq_version);
 
-// Those that keep a restored node of this release from serving a virtual host; none of a release
-// that does not mind.
+// Returns the stray bindings that would prevent a vhost from starting on a restored node. Empty if
+// this release tolerates them.
 std::vector<StrayBinding> find_stray_bindings(Snapshot& snapshot,
                                               std::string_view rabbitmq_version);
 
