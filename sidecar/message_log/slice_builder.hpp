@@ -24,7 +24,7 @@ public:
     void flush();
 
     SliceTable table;
-    // For monitoring: without the gaps that a change of the settings explains.
+    // The gaps to report to monitoring. Excludes those caused by a change of settings.
     std::vector<LogGap> faults;
 
 private:

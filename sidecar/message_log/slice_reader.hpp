@@ -35,7 +35,7 @@ private:
     DataFile file_;
     std::uint64_t stale_until_ = 0;
 
-    // Of the block that was read last.
+    // Cached state of the most recently read block.
     mutable const SliceBlock* block_ = nullptr;
     mutable std::vector<std::uint64_t> offsets_;
     mutable std::exception_ptr damage_;
@@ -47,7 +47,7 @@ struct TappedMessage {
     Timestamp empty_at;     // when the queue was empty before it; 0: it was not
     std::string_view term;  // {Sender, Message}
 };
-// Error failed: it is too short.
+// Error failed: the entry is too short.
 TappedMessage parse_tapped_message(std::string_view entry);
 
 }  // namespace hot_backup

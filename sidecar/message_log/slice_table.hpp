@@ -34,7 +34,7 @@ struct SlicedLog {
     bool is_open = false;         // it continues after this slice
     bool continues = false;       // a member without a hole between the previous slice and this one
     bool rejects = false;         // a run that also has the messages which its queue rejected
-    std::uint64_t members = 0;    // of an open quorum queue
+    std::uint64_t members = 0;    // member count of an open quorum queue
     std::uint64_t committed = 0;  // an index that the member had reached
     // Each is 0 if it is unknown.
     Timestamp opened = {};    // of a member, the time of entry 1

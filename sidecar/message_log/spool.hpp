@@ -15,7 +15,7 @@ struct SpoolCursor {
     struct Run {
         QueueName queue;
         std::uint64_t count = 0;
-        Timestamp proven = {};  // nothing is unaccounted for up to this time
+        Timestamp proven = {};  // all messages up to this time are accounted for
     };
 
     Timestamp instant = {};
@@ -24,12 +24,12 @@ struct SpoolCursor {
     std::string wal = {};  // the link that was being written
     std::uint64_t wal_offset = 0;
     std::map<std::uint64_t, std::string> writers = {};  // the UIDs, by their numbers in that file
-    std::map<std::string, std::uint64_t> indexes = {};  // the last of each member, by UID
+    std::map<std::string, std::uint64_t> indexes = {};  // each member's last index, by UID
 
     std::uint64_t audited_tap = 0;  // the last file whose counts were checked
     std::uint64_t stored_tap = 0;   // the last before any with messages after the instant
     std::map<std::uint64_t, Run> runs = {};
-    // Those that end after the instant. The next slice repeats them, since it may outlive this one.
+    // Gaps that end after `instant`. The next slice repeats them, since it may outlive this one.
     std::vector<LogGap> gaps = {};
 };
 
@@ -65,7 +65,7 @@ struct SealedSpool {
     std::function<void(std::uint64_t bytes)> on_read = [](std::uint64_t) {};
 };
 
-// What the node may forget once the slice is published.
+// The spool contents that the node may discard once the slice is published.
 struct SpoolRelease {
     std::vector<std::string> files;
     std::vector<std::string> deleted_members;

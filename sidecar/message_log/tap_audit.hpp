@@ -10,7 +10,7 @@ namespace hot_backup {
 
 class TapAudit {
 public:
-    // Both outlive it.
+    // Both arguments must outlive the audit.
     TapAudit(const SealedSpool& spool, SliceBuilder& slice) : spool_(spool), slice_(slice) {}
 
     // Takes the records in the order in which they were written.

@@ -13,16 +13,16 @@ struct TapRecord {
     enum class Type { message = 1, mark, start, stop, restorer };
 
     Type type = Type::message;
-    std::uint64_t end = 0;  // its offset in the file
+    std::uint64_t end = 0;  // the file offset after the record
     Timestamp time = {};
     std::uint64_t run = 0;
-    std::uint64_t count = 0;  // of the run's messages, including this one
+    std::uint64_t count = 0;  // the run's message count, including this one
     // A message as a slice stores it, or the restorer's process. Valid until the next read.
     std::string_view payload = {};
-    // Of a mark: the tap preceded the first delivery. Of a start: the node did not run without it.
+    // In a mark: the tap preceded the first delivery. In a start: the node never ran untapped.
     bool is_seamless = false;
 
-    // Of a mark.
+    // The remaining fields are set only in a mark.
     QueueName queue = {};
     Timestamp empty_at = {};
     Timestamp opened = {};
