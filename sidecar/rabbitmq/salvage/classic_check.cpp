@@ -12,7 +12,7 @@ namespace hot_backup {
 namespace classic_salvage {
 namespace {
 
-// Those that have files and a hash for a name.
+// Returns the subdirectories that contain files and are named by a hash.
 std::set<std::string> hashed_subdirectories(const DataDirectory& data, const std::string& parent) {
     std::set<std::string> names;
     for (const auto& file : data.list(parent)) {

@@ -1,4 +1,4 @@
-// Classic queue messages: tells a stored message from a damaged one where no checksum does.
+// Classic queue messages: distinguishes intact messages from corrupt ones without a checksum.
 #pragma once
 
 #include "sidecar/rabbitmq/queue/classic_format.hpp"
@@ -22,7 +22,7 @@ std::size_t size_of_term(std::string_view bytes);
 // How every stored message begins: the version byte, and the tag of a small tuple.
 inline constexpr std::string_view message_prefix = "\x83h";
 
-// An expiry time, in microseconds, that only damage explains. RabbitMQ would discard the message.
+// Whether an expiry time, in microseconds, must be corrupt. RabbitMQ would discard the message.
 inline bool is_impossible_expiry(std::uint64_t expiry) {
     constexpr std::uint64_t in_1978 = std::uint64_t{1} << 48U;
     return expiry != 0 && expiry < in_1978;

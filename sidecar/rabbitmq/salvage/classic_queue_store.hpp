@@ -18,7 +18,7 @@ struct QueueRecords {
     bool has_garbage = false;  // bytes that are neither a record nor zeros
 };
 
-// Whether the file `store` has an intact message there.
+// Whether the file content `store` has an intact message at `record`.
 bool has_queue_record(std::string_view store, QueueRecord record);
 
 // Reads past damage, in linear time.

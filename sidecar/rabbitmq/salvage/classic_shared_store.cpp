@@ -38,7 +38,7 @@ bool is_torn_v2_record(std::string_view rest) {
             size_of_term(rest.substr(SqsRecord::term_offset)) == 0);
 }
 
-// Of those at the beginning of `bytes`.
+// The total size of the holes at the beginning of `bytes`.
 std::size_t size_of_holes(std::string_view bytes) {
     std::size_t end = 0;
     while (end < bytes.size()) {
@@ -289,7 +289,7 @@ void SharedStore::find_damaged_records() {
     }
 }
 
-// RabbitMQ deletes a file when its last message goes. Only the newest may have had none yet.
+// RabbitMQ deletes a file with its last message, so only the newest file may be blank.
 void SharedStore::find_blank_files() {
     const bool is_combining = !files_.empty() && !files_.back().is_newest;
     for (StoreFile& blank : files_) {

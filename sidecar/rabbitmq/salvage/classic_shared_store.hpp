@@ -21,8 +21,7 @@ public:
     // Empty if the store does not have the message. Valid until the next read of the directory.
     std::string_view term_of(const ClassicMessageId& id);
 
-    // Takes the index entries of one queue after the other, in their order. `queue` outlives
-    // finish().
+    // Adds an index entry. Call it queue by queue, in index order. `queue` must outlive finish().
     void add_reference(QueueDirectory& queue, std::uint64_t position, const ClassicMessageId& id,
                        const std::string& index);
     // Reports and repairs the damage, and counts the queues' losses. Returns how many of the
@@ -49,7 +48,7 @@ private:
         std::vector<FileRange> messages = {};
 
         bool is_v2() const { return file.path.ends_with(".sqs"); }
-        // Within a record.
+        // The offset of the message id within a record.
         std::size_t id_offset() const;
         FileRange term_of(const Record& record) const;
     };
@@ -78,7 +77,7 @@ private:
     std::string directory_;
     std::vector<StoreFile> files_;
     std::vector<Record> records_;  // ordered by id
-    // The records whose term has another id than their header, by the former.
+    // The records whose term and header have different ids, keyed by the id in the term.
     std::map<ClassicMessageId, Record> by_inner_id_;
     std::vector<Missing> missing_;
     std::set<ClassicMessageId> damaged_ids_;  // of `missing_`, those whose remains were found

@@ -1,5 +1,5 @@
-// Shutdown state: what the classic queues of a vhost wrote to recovery.dets at a clean shutdown.
-// It is evidence only. What is damaged in it is ignored.
+// Shutdown state: the data that a vhost's classic queues wrote to recovery.dets at a clean
+// shutdown. It serves only as evidence, and corrupt parts are ignored.
 #pragma once
 
 #include "sidecar/rabbitmq/queue/data_directory.hpp"
@@ -22,7 +22,7 @@ struct ShutdownState {
     bool is_version_2 = false;
 };
 
-// By the name of the queue's directory. Empty unless the vhost was shut down cleanly.
+// The states by queue directory name. Empty unless the vhost was shut down cleanly.
 std::map<std::string, ShutdownState> read_shutdown_states(DataDirectory& data,
                                                           const std::string& vhost_directory);
 

@@ -1,6 +1,6 @@
-// Findings: the damage in a stopped node's files, and what it costs each queue.
+// Findings: the corruption in a stopped node's files, and the resulting loss for each queue.
 //
-// What an ordinary crash leaves, such as a half-written last record, is no damage.
+// The effects of an ordinary crash, such as a torn last record, do not count as corruption.
 #pragma once
 
 #include "sidecar/rabbitmq/queue/queue_name.hpp"

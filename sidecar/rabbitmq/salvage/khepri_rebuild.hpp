@@ -1,12 +1,12 @@
-// Gives Khepri a log without gaps: its newest intact snapshot, and every readable entry behind it.
-// No command of Khepri refers to the index of another, so the entries are numbered anew.
+// Khepri rebuild: writes a gapless log from the newest intact snapshot and every readable entry
+// after it. No Khepri command refers to the index of another, so the entries are renumbered.
 #pragma once
 
 #include "sidecar/rabbitmq/salvage/ra_remains.hpp"
 
 namespace hot_backup {
 
-// Also if no file has the server's name.
+// Recognizes Khepri's server even if no file contains its name.
 bool is_khepri_server(const RaRemains& remains, const RaServerRemains& server);
 
 // Returns the last index; nothing, with the files unchanged, if no metadata is left.

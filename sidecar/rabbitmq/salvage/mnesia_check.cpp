@@ -40,7 +40,7 @@ bool is_torn_mnesia_entry(DataDirectory& data, const DataFile& file, std::uint64
     return written < header->size + header->term_size;
 }
 
-// The first one. `may_be_new`: a crash may have come before its header was written.
+// Returns the first fault. `may_be_new`: a crash may have preceded the write of the log's header.
 std::optional<MnesiaFault> fault_in_mnesia_log(DataDirectory& data, const DataFile& file,
                                                bool may_be_new) {
     const std::string header(data.read(file, 0, mnesia_log_header));

@@ -1,8 +1,8 @@
-// Mnesia check: the files at the top of the data directory, which are Mnesia's and RabbitMQ's
-// notes on its cluster.
+// Mnesia check: checks the top-level files of the data directory, which are Mnesia's files and
+// RabbitMQ's cluster status files.
 //
 // Nothing is repaired here: a salvage imports the readable records into a new store
-// (rabbit_hot_backup_salvage). The files have no checksums, so only a broken structure shows.
+// (rabbit_hot_backup_salvage). Without checksums, only structural corruption is detectable.
 #pragma once
 
 #include "sidecar/rabbitmq/salvage/node_check.hpp"

@@ -9,8 +9,8 @@
 
 namespace hot_backup {
 
-// What the check of each file format works on. A check never fails because of a file's content,
-// changes nothing in an undamaged directory, and adds to `findings` every queue that has files.
+// The context shared by the checks of all file formats. A check never fails because of a file's
+// content, leaves an intact directory unchanged, and adds every queue with files to `findings`.
 struct NodeCheck {
     RepairedDirectory& data;
     std::string node;

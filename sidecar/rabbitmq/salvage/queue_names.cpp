@@ -8,7 +8,7 @@ namespace {
 using namespace std::string_view_literals;
 
 constexpr std::uint64_t name_scan_step = std::uint64_t{1} << 20U;
-// More than a term {resource, VHost, queue, Name} takes.
+// Exceeds the encoded size of any {resource, VHost, queue, Name} term.
 constexpr std::uint64_t name_scan_overlap = 1024;
 
 bool skip_prefix(std::string_view& bytes, std::string_view prefix) {

@@ -1,7 +1,7 @@
-// Gives a quorum queue a new log, which only enqueues the messages that may still be in it.
+// Quorum queue rebuild: writes a new log that only enqueues the messages that may still be queued.
 //
-// The old log is replayed up to its first missing entry. Behind that, a delivery ID may stand for
-// another message, so acknowledgements are ignored and every message is kept.
+// The old log is replayed up to its first missing entry. After that, a delivery ID may refer to a
+// different message, so acknowledgements are ignored and every message is kept.
 #pragma once
 
 #include "sidecar/rabbitmq/salvage/ra_remains.hpp"
@@ -14,7 +14,7 @@ struct QuorumBacklog {
     std::int64_t machine_version = 0;
     std::int64_t last_time = 0;
     std::string settings;        // an external term for `update_config`; may be empty
-    bool lacks_message = false;  // the replay has ended with one whose entry is missing
+    bool lacks_message = false;  // the log entry of a remaining message is missing
 };
 
 QuorumBacklog recover_backlog(const RaRemains& remains, const RaServerRemains& server);

@@ -10,7 +10,7 @@ namespace hot_backup {
 namespace {
 
 constexpr std::uint64_t longest_server_config = std::uint64_t{1} << 20U;
-// Each costs a pass over the servers.
+// Each unknown writer costs a pass over the servers.
 constexpr std::size_t most_unknown_writers = 1000;
 
 // UIDs end in twelve random characters.

@@ -1,4 +1,4 @@
-// Remains of a Ra system: all that can still be read of each of its servers.
+// Ra remains: the data that is still readable for each server of a Ra system.
 #pragma once
 
 #include "sidecar/rabbitmq/queue/ra_log.hpp"
@@ -19,9 +19,9 @@ struct RaServerRemains {
     RaProgress progress = {};
     RaEntries entries = {};  // those that match their checksums
 
-    std::optional<RaSnapshot> snapshot = {};     // Ra needs every entry behind it
+    std::optional<RaSnapshot> snapshot = {};     // Ra needs every entry after it
     std::optional<RaSnapshot> saved_state = {};  // the newest snapshot or checkpoint
-    // Snapshots, or an empty last segment. A crash leaves these too, with a log that is complete.
+    // Broken snapshots, or an empty last segment. A crash can leave these with a complete log.
     std::vector<DataFile> broken_files = {};
     std::vector<FileDamage> damage = {};  // in its segments; without `repair`
 
@@ -31,7 +31,7 @@ struct RaServerRemains {
 
     std::uint64_t last_index() const;  // of the entries and the saved state
     std::uint64_t last_term() const;
-    // No lower than any that it has seen.
+    // A Raft term at least as high as any that the server has seen.
     std::uint64_t current_term() const {
         return std::max({progress.term, last_term(), std::uint64_t{1}});
     }

@@ -12,7 +12,7 @@ namespace hot_backup {
 
 struct ScannedSegment {
     std::vector<RaSlot> readable;
-    // A crash can leave these too. Then the entries have been written again elsewhere.
+    // A crash can also leave unreadable slots. Their entries were then rewritten elsewhere.
     std::vector<RaSlot> unreadable;
     std::vector<FileDamage> damage;  // in the header and the slots; without `repair`
     bool unknown_format = false;

@@ -18,13 +18,13 @@ struct RaServerConfig {
     std::string server = {};
     std::vector<std::string> members = {};  // their nodes
     std::optional<QueueName> queue = {};
-    bool is_intact = false;  // otherwise the members above are what could be read
+    bool is_intact = false;  // false: the fields above hold only the readable parts
 };
 
 RaServerConfig check_ra_server_config(std::string_view text, const std::string& uid,
                                       const std::string& node);
 
-// Both are of a server that is its cluster's only member. The queue has no limits.
+// Both generate the config of a single-member cluster's server. The queue has no limits.
 std::string quorum_queue_config(const std::string& uid, const std::string& server,
                                 const std::string& node, const QueueName& queue,
                                 std::int64_t machine_version);

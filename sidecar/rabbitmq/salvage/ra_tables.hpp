@@ -14,7 +14,7 @@ template <class Row>
 struct RaTable {
     std::string path;
     std::map<std::string, Row> rows = {};  // by UID
-    bool usable = false;                   // it is there, and not damaged
+    bool usable = false;                   // the file exists and is intact
     bool damaged = false;
     bool closed = false;  // no change was pending, so the rows are current
 };
@@ -32,7 +32,7 @@ using RaMeta = RaTable<RaProgress>;
 RaNames read_ra_names(DataDirectory& data, const std::string& directory);
 RaMeta read_ra_meta(DataDirectory& data, const std::string& directory);
 
-// Tables that were not closed: Erlang builds their hash index when it opens them.
+// Both encode a table marked as unclosed, so Erlang builds its hash index when opening it.
 std::string ra_names_file(const std::map<std::string, std::string>& rows);
 std::string ra_meta_file(const std::map<std::string, RaProgress>& rows);
 

@@ -1,4 +1,4 @@
-// Reads one of Ra's write-ahead logs (wal_record.hpp) past any damage, and writes it anew.
+// Reads one of Ra's write-ahead logs (wal_record.hpp) past any corruption, and rewrites it.
 //
 // The checksum covers neither a record's writer nor its size.
 #pragma once
@@ -26,16 +26,16 @@ struct ScannedWal {
         std::string uid = {};          // empty: the record that names it is lost
         bool uid_is_restored = false;  // the file has none, or a wrong one
         std::deque<Record> records = {};
-        // Of the last unreadable record that is known to be its own.
+        // The offset of the last unreadable record that is known to belong to this writer.
         std::uint64_t last_damage = 0;
     };
 
     DataFile file;
     std::deque<Writer> writers = {};
     std::vector<FileDamage> damage = {};
-    // Of the last unreadable bytes that may have held records of any writer.
+    // The offset of the last unreadable bytes that may have held records of any writer.
     std::optional<std::uint64_t> last_damage = {};
-    std::optional<std::uint64_t> torn_at = {};  // a half-written last record, which is no damage
+    std::optional<std::uint64_t> torn_at = {};  // a torn last record, which is not corruption
     bool unknown_format = false;
 };
 

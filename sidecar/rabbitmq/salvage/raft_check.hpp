@@ -9,9 +9,9 @@ namespace hot_backup {
 // is neither a quorum queue nor Khepri.
 void check_raft_systems(NodeCheck& check);
 
-// Gives a queue that the strict reader declines a log that it accepts, with every message that may
-// still be in the queue. The result is for the readers only: RabbitMQ must not boot from it.
-// Throws UnsupportedQueue if the node has no member of the queue, or files of an unknown format.
+// Rebuilds a log that the strict reader rejects, keeping every message that may still be in the
+// queue. The result is for the readers only: RabbitMQ must not boot from it. Throws
+// UnsupportedQueue if the node has no member of the queue, or has files of an unknown format.
 QueueLoss rebuild_quorum_queue(RepairedDirectory& data, const std::string& node,
                                const QueueName& queue);
 

@@ -10,7 +10,7 @@
 
 namespace hot_backup {
 
-// Within a file of the original directory.
+// A byte range in a file of the original directory.
 struct FileRange {
     std::string path;
     std::uint64_t offset = 0;
@@ -26,9 +26,9 @@ public:
     explicit RepairedDirectory(DataDirectory& original) : original_(original) {}
 
     DataDirectory& original() noexcept { return original_; }
-    // Adds the file if there is none.
+    // Replaces a file's content, or creates the file.
     void replace(const std::string& path, std::vector<FilePiece> pieces);
-    // A file, or a directory with all that is in it now.
+    // Removes a file, or a directory with its current contents.
     void remove(const std::string& path);
     // Moves the files below a directory, with their repairs.
     void move_directory(const std::string& from, const std::string& to);
@@ -46,7 +46,7 @@ public:
 private:
     struct Replacement {
         std::vector<FilePiece> pieces;
-        std::vector<std::uint64_t> ends;  // of each piece
+        std::vector<std::uint64_t> ends;  // the end offset of each piece
         std::uint64_t size() const { return ends.empty() ? 0 : ends.back(); }
     };
 

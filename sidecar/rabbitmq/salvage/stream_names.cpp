@@ -77,7 +77,7 @@ void find_recorded_streams(DataDirectory& data, std::vector<StreamDirectory>& di
     });
 }
 
-// By the form in which they begin the name of a directory. Surer sources come first.
+// The vhosts, keyed by their prefix in directory names. More reliable sources take precedence.
 std::map<std::string, std::string> vhosts_by_stream_prefix(NodeCheck& check) {
     constexpr std::uint64_t longest_name = 255;
     std::map<std::string, std::string> vhosts;

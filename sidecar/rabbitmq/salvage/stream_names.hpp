@@ -8,7 +8,7 @@
 
 namespace hot_backup {
 
-// One queue for each of `directories`, named unlike any other and unlike those in the findings.
+// Returns one queue for each directory. Names are unique, also among the queues in the findings.
 std::vector<FoundQueue> name_streams(NodeCheck& check, const std::set<std::string>& directories);
 
 }  // namespace hot_backup

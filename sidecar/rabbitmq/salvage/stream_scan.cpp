@@ -102,7 +102,7 @@ SegmentScan::EntryWalk SegmentScan::walk_entries(std::uint64_t begin, std::uint6
     return walk;
 }
 
-// With the numbers of entries and records that its data has.
+// The result has the entry and record counts found in the chunk's data.
 std::optional<ScannedChunk> SegmentScan::intact_chunk_at(std::uint64_t place) {
     auto header = any_header_at(place);
     if (!header || header->data_size == 0) {
@@ -238,7 +238,7 @@ void SegmentScan::correct_header(ScannedChunk& chunk) {
         data_.read(segment_, chunk.place, StreamChunkHeader::size - reserved));
 }
 
-// Where the header and the index record differ, it is tracking if its data is.
+// If the header and the index record disagree, the data decides whether it is a tracking chunk.
 StreamChunkType SegmentScan::type_of(const ScannedChunk& chunk, const StreamIndexRecord* record) {
     using enum StreamChunkType;
     const StreamChunkHeader& header = chunk.header;

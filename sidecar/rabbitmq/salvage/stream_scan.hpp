@@ -17,30 +17,29 @@ struct ScannedChunk {
     StreamChunkHeader header;  // corrected
     std::uint64_t end = 0;     // in the damaged file
     bool bad_header = false;
-    bool bad_trailer = false;  // `header` has none then
+    bool bad_trailer = false;  // if set, `header` describes no trailer
 
     std::uint64_t end_offset() const { return header.first_offset + header.records; }
 };
 
-// More offsets than a chunk can span are never taken to be lost within a segment.
+// The most offsets that a chunk can span, and the largest gap assumed within a segment.
 inline constexpr std::uint64_t most_chunk_records = std::numeric_limits<std::uint32_t>::max();
 
 class SegmentScan {
 public:
-    // A missing file has the size 0. The segment has the offsets from `first_offset` to before
-    // `limit`.
+    // A missing file has size 0. The segment covers the offsets [first_offset, limit).
     SegmentScan(DataDirectory& data, DataFile segment, const DataFile& index,
                 std::uint64_t first_offset, std::uint64_t limit);
 
-    // The next intact chunk, which may be behind damaged bytes.
+    // Returns the next intact chunk, skipping corrupt bytes.
     std::optional<ScannedChunk> next();
 
-    // The consecutive index records from that of the chunk at `place` with `first_offset`, up to
-    // the place `end`.
+    // Returns consecutive index records, starting at the chunk with file position `place` and
+    // offset `first_offset`, and ending before file position `end`.
     std::span<const StreamIndexRecord> records_from(std::uint64_t place, std::uint64_t first_offset,
                                                     std::uint64_t end) const;
     const StreamIndexRecord* record_at(std::uint64_t place) const;
-    // None: the file ends in it, or it is not that of a chunk with this offset.
+    // Nothing if the header is truncated, or does not belong to a chunk with this offset.
     std::optional<StreamChunkHeader> header_at(std::uint64_t place, std::uint64_t first_offset);
 
 private:
