@@ -11,11 +11,11 @@
 
 namespace hot_backup {
 
-// Bytes, or a 32-bit integer, of a Dets or ETS table's file. Throw Error if out of range.
+// Read bytes or a 32-bit integer from a Dets or ETS file. Both throw Error if out of range.
 std::string_view table_bytes(std::string_view file, std::uint64_t offset, std::uint64_t size);
 std::uint64_t table_word(std::string_view file, std::uint64_t offset);
 
-// Both according to the header.
+// The state and the object count, as recorded in the file header.
 enum class DetsState { invalid, unclosed, closed };
 DetsState dets_state(std::string_view file);
 std::uint64_t dets_object_count(std::string_view file);

@@ -32,7 +32,7 @@ constexpr std::array flags_of_version_3{
 constexpr std::array<std::string_view, 4> flags_of_version_4{"rabbitmq_4.0.0", "rabbitmq_4.1.0",
                                                              "rabbitmq_4.2.0", "rabbitmq_4.3.0"};
 
-// Without its quotes.
+// Returns the atom's name without quotes.
 std::optional<std::string_view> flag_name_of(std::string_view atom) {
     const bool quoted = atom.size() > 2 && atom.front() == '\'' && atom.back() == '\'';
     const auto name = quoted ? atom.substr(1, atom.size() - 2) : atom;

@@ -12,7 +12,7 @@
 
 namespace hot_backup {
 
-// Holds these files, below a node's data directory.
+// The directory of Khepri's Raft files, relative to a node's data directory.
 inline constexpr std::string_view khepri_directory = "coordination";
 
 class KhepriMemberScanner {

@@ -19,7 +19,7 @@ namespace {
 // OTP's lib/kernel/src/disk_log.hrl and disk_log_1.erl.
 constexpr std::size_t record_length_size = 4;
 constexpr std::string_view mark{"\x62\x57\x4C\x41", 4};
-// Without a digest of the length, whatever the length.
+// Entries with this marker never have a digest of their length.
 constexpr std::string_view old_mark{"\x0C\x2C\x37\x42", 4};
 constexpr std::size_t shortest_with_digest = 65528;
 constexpr std::size_t digest_size = 16;

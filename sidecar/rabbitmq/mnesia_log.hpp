@@ -27,22 +27,22 @@ struct MnesiaEntryHeader {
     std::size_t size = 0;
     std::size_t term_size = 0;  // follows the header
 };
-// Reads the first `shortest` bytes. Nothing if they are fewer, or have no marker.
+// Parses the first `shortest` bytes. Nothing if the input is too short or lacks the marker.
 std::optional<MnesiaEntryHeader> parse_mnesia_entry_header(std::string_view bytes);
 // The format has no checksum: an entry counts if it is a well-formed term.
 bool is_mnesia_term(std::string_view message);
 // The term with its entry header.
 std::string mnesia_log_entry(const erlang::Term& term);
 
-// Whether there is one, with its header.
+// Whether the file exists and is long enough to contain a log header.
 bool is_mnesia_log(const Path& path);
 
-// Reads the terms of such a file in order, without those of which Mnesia would find only a part;
-// none where there is no file. Returns where the last one ends.
+// Reads the terms of a log in order, skipping incomplete ones as Mnesia does. Returns the offset
+// after the last term. A missing file has no terms.
 std::uint64_t read_mnesia_log(const Path& path,
                               const std::function<void(const erlang::Term&)>& consume);
 
-// Adds terms behind the last one.
+// Appends terms after the log's last complete term.
 void append_to_mnesia_log(const Path& path, const std::vector<erlang::Term>& terms);
 
 }  // namespace hot_backup

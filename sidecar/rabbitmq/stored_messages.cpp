@@ -29,8 +29,8 @@ std::size_t message_at(std::string_view content, std::size_t at) {
     return stored_length_size + length + 1;
 }
 
-// The next place from `at` on where the term of a message could begin behind a length and an
-// identifier; the end of the content when there is none.
+// The next position from `at` on where a length and an identifier could be followed by a term; the
+// end of the content if there is none.
 std::size_t next_candidate(std::string_view content, std::size_t at) {
     const auto term = content.find(erlang::version_byte, at + term_offset);
     return term == std::string_view::npos ? content.size() : term - term_offset;

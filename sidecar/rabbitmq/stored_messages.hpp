@@ -16,15 +16,15 @@ namespace hot_backup {
 // Whether `bytes` are exactly one term in the external format.
 bool is_whole_term(std::string_view bytes);
 
-// Eight bytes as the length of a message.
+// Decodes the eight-byte length field of a message.
 std::uint64_t stored_length(const char* bytes);
 
-// The messages of a file with this content in order, those that lie without a gap between them as
-// one. Of several with one identifier only the first counts, as for RabbitMQ.
+// Returns the byte ranges of a file's messages in order, merging adjacent ones. As in RabbitMQ,
+// only the first of several messages with the same identifier counts.
 //
-// Length and mark alone prove nothing: eight bytes that begin in a hole and end in the length of
-// the next message are a smaller length, and one byte in 256 is a mark. So a message is only what
-// has a whole term in it, and nothing behind the term.
+// A length and a marker alone prove nothing: eight bytes that begin in a hole and end in the next
+// message's length field decode as a smaller length, and one byte in 256 equals the marker. So a
+// message must contain exactly one complete term.
 std::vector<FilePart> stored_messages(std::string_view content);
 
 }  // namespace hot_backup

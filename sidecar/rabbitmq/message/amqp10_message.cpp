@@ -131,7 +131,7 @@ void append_annotation(BasicProperties& basic, std::string_view name, const Amqp
     }
 }
 
-// An identifier that is no short string becomes the header `name`.
+// An identifier that is not a short string becomes the header `name`.
 BasicProperties::Text convert_id(const Amqp10Value& id, std::string_view name,
                                  BasicProperties& basic) {
     if (id.type == ValueType::uuid) {

@@ -23,16 +23,16 @@ struct Amqp10Message {
     std::vector<std::string_view> data;  // the content of the data sections
     std::string_view encoded_body;       // all body sections
     std::string_view body_and_footer;
-    std::string_view bare;  // from the properties on: what no broker may change
+    std::string_view bare;  // the immutable part, from the properties on
     bool has_delivery_annotations = false;
 
-    // Error failed: the bytes are no message.
+    // Error failed: the bytes are not a valid message.
     static Amqp10Message read(std::string_view bytes);
 
     std::string body(RabbitmqVersion version) const;
-    // What the sections say. The annotations of a container are not applied.
+    // Derives the properties from the sections, without applying a container's annotations.
     BasicProperties basic_properties(RabbitmqVersion version) const;
-    // Whether it has only what a broker before 3.13 wrote for an AMQP 0-9-1 publisher.
+    // Whether the message has only fields that brokers before 3.13 wrote for AMQP 0-9-1 clients.
     bool is_legacy_basic() const;
 };
 

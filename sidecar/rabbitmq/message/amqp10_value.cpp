@@ -72,7 +72,7 @@ Amqp10Value value_of_type(const Amqp10Type& type) {
     return {type.type, type.code, type.width, 0, {}, {}};
 }
 
-// The upper half of a format code says how long a value is, or how long its length.
+// The high nibble of a format code gives the width of the value, or of its length field.
 std::size_t length_width(unsigned format) {
     return (format & 0x10U) == 0 ? 1 : 4;
 }

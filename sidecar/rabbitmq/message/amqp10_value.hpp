@@ -32,28 +32,28 @@ struct Amqp10Value {
     };
 
     Type type = Type::null;
-    char code = 0;       // of a number in AMQP 0-9-1, booleans included
-    unsigned width = 0;  // its bytes there
+    char code = 0;       // AMQP 0-9-1 type code of a number or boolean
+    unsigned width = 0;  // its size in AMQP 0-9-1, in bytes
     std::uint64_t bits = 0;
     std::string_view bytes;
-    std::vector<Amqp10Value> items;  // of a list or an array; of a map, keys and values in turn
+    std::vector<Amqp10Value> items;  // list or array elements; alternating map keys and values
 
-    // Error failed: the bytes are no value.
+    // Error failed: the bytes are not a valid value.
     static Amqp10Value read(FieldReader& reader);
     static void skip(FieldReader& reader);
-    // A map, from a list of pairs. Error failed: the term is none.
+    // Builds a map from a list of pairs. Error failed: the term is not such a list.
     static Amqp10Value of_pairs(erlang::TermView list);
 
     bool is_string() const noexcept { return type == Type::text || type == Type::symbol; }
-    // A null beyond the end of the list, and for a key that the map does not have.
+    // Both return a null value if the position or the key does not exist.
     const Amqp10Value& at(std::size_t position) const noexcept;
     const Amqp10Value& find(std::string_view key) const noexcept;
 
     std::optional<std::uint64_t> number() const;
-    std::optional<std::string> string() const;  // also of a binary
-    // Of a timestamp.
+    std::optional<std::string> string() const;  // also accepts a binary
+    // Converts a timestamp to seconds.
     std::uint64_t seconds() const noexcept;
-    // Of a UUID.
+    // Formats a UUID as a string.
     std::string uuid_text() const;
     // Nothing for the type `other`. `binary_code` is the type that a binary gets.
     std::optional<std::string> field(char binary_code) const;

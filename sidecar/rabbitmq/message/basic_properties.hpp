@@ -33,14 +33,14 @@ struct BasicProperties {
     Text app_id;
     Text cluster_id;
 
-    // Error failed: the bytes are no properties.
+    // Error failed: the bytes are not valid properties.
     static BasicProperties decode(std::string_view bytes);
-    // Leaves out texts and header names that are too long for AMQP 0-9-1.
+    // Omits strings and header names that are too long for AMQP 0-9-1.
     std::string encode() const;
 
     // Puts the header before all others.
     void prepend_header(std::string_view name, std::string value);
-    // Stable.
+    // The sort is stable.
     void sort_headers();
     // Sorts the headers and keeps the first of each name.
     void deduplicate_headers();

@@ -1,4 +1,4 @@
-// How AMQP 0-9-1 encodes numbers and strings in the properties of a message, both ways.
+// Field bytes: encodes and decodes the numbers and strings in AMQP 0-9-1 message properties.
 #pragma once
 
 #include <cstddef>
@@ -10,10 +10,10 @@ namespace hot_backup {
 
 inline constexpr std::size_t longest_short_string = 255;
 
-// Error failed: these bytes are no properties of a message.
+// Throws Error failed to report malformed message properties.
 [[noreturn]] void refuse_properties();
 
-// Walks encoded bytes, which outlive it; beyond their end refuse_properties().
+// Reads encoded fields from bytes that must outlive it. Calls refuse_properties() on an overrun.
 class FieldReader {
 public:
     explicit FieldReader(std::string_view bytes) : rest_(bytes) {}
@@ -33,7 +33,7 @@ private:
     std::string_view rest_;
 };
 
-// With its length before it, which is a number of four bytes.
+// Appends `bytes` with a four-byte length prefix.
 void append_long_string(std::string& out, std::string_view bytes);
 
 // Values of a table or an array, with their type codes.

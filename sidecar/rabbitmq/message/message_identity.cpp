@@ -6,8 +6,8 @@
 
 namespace hot_backup {
 
-// These hold what AMQP 0-9-1 has no field for. The rest of a term is left out: the order of a map's
-// keys may change when the node restarts, and queues add annotations of their own.
+// The sender's bytes hold data that AMQP 0-9-1 has no field for. The rest of a term is omitted: the
+// order of a map's keys may change when the node restarts, and queues add their own annotations.
 std::string_view bytes_of_sender(const StoredForm& stored) {
     if (stored.encoding == StoredForm::Encoding::record) {
         return stored.bytes;

@@ -13,7 +13,7 @@
 namespace hot_backup {
 
 struct MessageIdentity {
-    // Of the exchange, routing key, properties and body, and of an AMQP 1.0 sender's bytes.
+    // Digest of the exchange, routing key, properties, body and any AMQP 1.0 sender's bytes.
     decltype(Digest::bytes) content{};
     std::uint64_t received = 0;  // as in Message; 0: not recorded
 

@@ -14,7 +14,7 @@ struct MessageKey {
 
     // "message-id" or "header:NAME". Error usage: any other text.
     static MessageKey parse(std::string_view text);
-    // What parse() accepts.
+    // The key in the syntax that parse() accepts.
     std::string text() const;
 
     // The message's ID: the bytes of a string or a byte array, or an integer in decimal. Nothing if

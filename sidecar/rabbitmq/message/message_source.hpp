@@ -10,7 +10,7 @@
 
 namespace hot_backup {
 
-// False for a message that is certainly not wanted. Belongs to one thread.
+// A predicate that returns false for messages that are certainly unwanted. Not thread-safe.
 using MessageTest = std::function<bool(const Message&)>;
 using MakeMessageTest = std::function<MessageTest()>;
 
@@ -21,13 +21,13 @@ public:
     MessageSource& operator=(const MessageSource&) = delete;
     virtual ~MessageSource() = default;
 
-    // Nothing when there are no more.
+    // Returns the next message, or nothing at the end.
     virtual std::optional<Message> next() = 0;
-    // Passes over up to `count` messages if that is cheaper than reading them. Returns how many.
+    // Skips up to `count` messages if that is cheaper than reading them. Returns how many.
     virtual std::uint64_t skip(std::uint64_t /*count*/) { return 0; }
-    // The same for some of the next messages that fail a test, which is the same in each call.
+    // Like skip(), for upcoming messages that fail a test. Every call must pass the same test.
     virtual std::uint64_t skip_rejected(const MakeMessageTest& /*make_test*/) { return 0; }
-    // Of a source that omits messages: the number of the last one in the whole queue.
+    // If the source omits messages: the number of the last message within the entire queue.
     virtual std::optional<std::uint64_t> number_in_queue() const { return std::nullopt; }
     // How much has been read or skipped. Only for display.
     virtual WorkDone work_done() const { return {}; }

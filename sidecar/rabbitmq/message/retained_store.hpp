@@ -22,15 +22,15 @@ struct RetainedMessage {
     std::string topic;
     std::uint64_t qos = 0;
     std::string payload;
-    // Of MQTT 5, as `{Name, Value}` with the name as a binary. The values are not checked.
+    // MQTT 5 properties, as `{Name, Value}` with a binary name. The values are not validated.
     std::vector<erlang::Term> properties = {};
     std::optional<std::uint64_t> expires = {};  // in seconds since 1970
 };
 
-// Without the suffix.
+// The file name of the vhost's retained store, without the suffix.
 std::string retained_store_name(std::string_view vhost);
 
-// All throw Error (failed) for bytes that are no such file.
+// Both throw Error (failed) if the bytes are not a valid store file.
 std::vector<RetainedMessage> read_retained_dets(std::string_view file);
 std::vector<RetainedMessage> read_retained_ets(std::string_view file);
 

@@ -26,7 +26,7 @@ struct StableIdentity {
     std::uint64_t low = 0;
     // A restore may lose these three. They are 0 for a message with an ID.
     std::uint64_t route = 0;     // route_digest()
-    std::uint64_t sender = 0;    // of an AMQP 1.0 sender's bytes; 0: there are none
+    std::uint64_t sender = 0;    // digest of an AMQP 1.0 sender's bytes; 0: none
     std::uint64_t received = 0;  // as in Message; 0: not recorded
     // Set only for a message with an ID. Not part of the identity: it reveals a reused ID.
     std::optional<std::uint32_t> body = {};

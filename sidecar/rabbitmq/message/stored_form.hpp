@@ -15,20 +15,20 @@ namespace hot_backup {
 // that of the broker. Error failed: the form is unknown.
 Message message_of_term(std::string_view term, RabbitmqVersion version);
 
-// `record` is one message of the stream `queue`. Bytes that are no AMQP 1.0 message become the
+// `record` is one message of the stream `queue`. If it is not valid AMQP 1.0, its bytes become the
 // body.
 Message message_of_record(std::string_view record, std::string_view queue, RabbitmqVersion version);
 
 // The annotation x-stream-filter-value of a stream's message.
 std::optional<std::string> filter_value_of_record(std::string_view record);
 
-// "record", or the module that a container names; empty if the term is no container.
+// Returns "record", or a container's module name; empty if the term is not a container.
 std::string_view form_name(const StoredForm& stored);
 
 // Resets the headers that consumers have set through annotations to what the publisher sent.
 void undo_annotations(const StoredForm& stored, MessageHeaders& headers);
 
-// Where the stored form has `body` in one piece.
+// The offset of `body` in the stored form, if it is stored contiguously.
 std::optional<std::size_t> find_body(const StoredForm& stored, std::string_view body);
 
 }  // namespace hot_backup

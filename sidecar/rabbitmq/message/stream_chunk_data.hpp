@@ -1,4 +1,4 @@
-// Stream chunk data: the chunk that a message came in, with what it takes to write that again.
+// Stream chunk data: the chunk that contained a message, and the data needed to rewrite it.
 #pragma once
 
 #include <cstdint>

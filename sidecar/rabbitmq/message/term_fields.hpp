@@ -23,10 +23,10 @@ std::uint64_t float_bits(erlang::TermView number, unsigned bytes);
 
 void append_iodata(std::string& out, erlang::TermView iodata);
 
-// Of a list of `{Name, Type, Value}`: headers, or the arguments of a declaration.
+// Converts a list of `{Name, Type, Value}`: headers, or the arguments of a declaration.
 MessageHeaders table_of_term(erlang::TermView table);
 
-// Of the record 'P_basic'.
+// Converts a 'P_basic' record.
 BasicProperties properties_of_record(erlang::TermView record);
 
 }  // namespace hot_backup

@@ -66,7 +66,7 @@ struct V1Entry {
     static constexpr std::size_t longest_header = 40;
 
     Kind kind = Kind::invalid;
-    std::uint64_t sequence = 0;  // in a segment: from its first
+    std::uint64_t sequence = 0;  // in a segment: relative to its first entry
     std::size_t header_size = 0;
     bool is_persistent = false;
     ClassicMessageId id = {};
@@ -77,7 +77,7 @@ struct V1Entry {
 };
 
 V1Entry::Kind v1_kind_of(char first_byte, bool is_journal);
-// None: `bytes` end within the fixed part.
+// Returns nothing if `bytes` end within the entry's fixed part.
 std::optional<V1Entry> v1_entry_at(std::string_view bytes, bool is_journal);
 // The journal entry that marks a message as delivered.
 std::string v1_journal_delivery(std::uint64_t sequence);

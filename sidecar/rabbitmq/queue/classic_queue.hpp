@@ -15,11 +15,11 @@ std::unique_ptr<QueueContents> open_classic_queue(DataDirectory& data, std::stri
                                                   std::optional<std::int64_t> max_priority,
                                                   bool with_transient = false);
 
-// In the order of delivery: one for each priority.
+// The queue's directories, one for each priority, in delivery order.
 std::vector<std::string> classic_queue_directories(std::string_view vhost, std::string_view name,
                                                    std::optional<std::int64_t> max_priority);
 
-// Holds the large messages of all classic queues of the vhost.
+// The directory that stores the large messages of all classic queues of the vhost.
 std::string shared_store_directory(std::string_view vhost);
 std::string transient_store_directory(std::string_view vhost);
 

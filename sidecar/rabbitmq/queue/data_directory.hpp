@@ -26,7 +26,7 @@ struct FileBlock {
 
 class ScanCache;
 
-// Not thread-safe.
+// Read-only access to the files of one node. Not thread-safe.
 class DataDirectory {
 public:
     DataDirectory() = default;
@@ -45,11 +45,11 @@ public:
     virtual std::string_view read(const DataFile& file, std::uint64_t offset,
                                   std::uint64_t size) = 0;
 
-    // Only where successive backups of a node are read: the digests of a file, which are known
-    // without reading it, and what was found in the files of the earlier backups.
+    // A file's block digests, which are known without reading it, and the scan results of earlier
+    // backups. Both are available only when successive backups of a node are read.
     virtual std::span<const FileBlock> blocks(const DataFile& /*file*/) { return {}; }
     virtual ScanCache* scan_cache() { return nullptr; }
-    // Where several queues are read: what was found in the files that they share.
+    // Scan results for files that queues share. Available when several queues are read.
     virtual ScanCache* shared_scans() { return scan_cache(); }
 };
 

@@ -5,7 +5,7 @@
 
 namespace hot_backup::fifo {
 
-// The state of a new queue with this Ra `config`. Errors as of apply_entry().
+// The state of a new queue with this Ra `config`. Throws like apply_entry().
 State initial_state(TermView config);
 
 // Throws UnsupportedQueue for an unknown command or version, and where the log contradicts the
@@ -30,7 +30,7 @@ std::optional<Publication> publication_in(TermView command, TermView reply);
 // The stored message in an entry that enqueued one.
 TermView message_in(TermView entry);
 
-// The messages that a queue owes, in the order of delivery: first those that consumers hold.
+// A queue's outstanding messages in delivery order, starting with the unacknowledged ones.
 struct Backlog {
     std::vector<std::uint64_t> indexes;
     std::uint64_t ready_begin = 0;

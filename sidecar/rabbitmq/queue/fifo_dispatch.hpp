@@ -8,7 +8,7 @@ namespace hot_backup::fifo {
 
 std::int64_t ready_count(const State& state);
 void append_ready(State& state, const Entry& entry, int priority);
-// Removes the next ready message. There is one.
+// Removes the next ready message, which must exist.
 Entry take_ready(State& state);
 // Keeps a message that leaves the queue, if dead lettering is at-least-once.
 void dead_letter(State& state, const Entry& entry);
@@ -24,7 +24,7 @@ void retry(State& state, RetryKey key);
 std::optional<std::int64_t> deliver_one(State& state);
 // Delivers all messages that were deferred with these tokens, or none if the consumer lacks credit.
 void deliver_deferred(State& state, const ConsumerKey& key, const std::vector<std::string>& tokens);
-// Ends nearly every command: delivers what can be, then enforces the limits.
+// The last step of nearly every command: makes all possible deliveries, then enforces the limits.
 void deliver_all(State& state);
 
 void add_credit(const State& state, Consumer& consumer, std::int64_t amount);

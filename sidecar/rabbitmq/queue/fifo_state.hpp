@@ -25,7 +25,7 @@ inline constexpr int high_priority = 9;
 inline constexpr int highest_priority = 31;
 inline constexpr std::int64_t never = std::numeric_limits<std::int64_t>::max();
 inline constexpr std::int64_t default_consumer_timeout = 1'800'000;
-// The counts of a message stop here.
+// A message's return and failure counters saturate at this value.
 inline constexpr std::int64_t highest_count = std::numeric_limits<std::uint16_t>::max();
 
 struct Entry {
@@ -40,7 +40,7 @@ using Entries = std::deque<Entry>;
 // Annotations that consumers have added to a message: keys and values as external terms.
 using Annotations = std::map<std::string, std::string>;
 
-// In Erlang's order.
+// An Erlang process ID, which compares in Erlang's term order.
 struct Pid {
     std::uint64_t serial = 0;
     std::uint64_t number = 0;
@@ -108,7 +108,7 @@ struct Settings {
     DelayedRetry retry;
 };
 
-// With at-least-once dead lettering they stay until another queue has confirmed them.
+// At-least-once dead letters, which are kept until the target queue has confirmed them.
 struct DeadLetters {
     Entries waiting;
     std::map<std::int64_t, Entry> forwarded;
@@ -124,7 +124,7 @@ struct State {
     std::int64_t now = 0;     // its time
     Settings settings;
 
-    Entries returned;                              // before all others
+    Entries returned;                              // delivered before all others
     std::map<int, Entries, std::greater<>> ready;  // by priority; none is empty
     std::int64_t turn = 0;                         // versions 4 to 7 alternate two priorities
     std::int64_t ready_bytes = 0;                  // including delayed ones

@@ -17,13 +17,13 @@ Annotations decode_annotations(TermView map);
 std::optional<std::int64_t> optional_integer(std::optional<TermView> term);
 std::uint16_t capped_count(std::int64_t count);
 
-// Also takes note of the annotations in the header.
+// Also records the header's annotations in `state`.
 Entry decode_entry(std::uint64_t index, TermView header, State& state);
 
 // The state in a snapshot or a checkpoint.
 State decode_state(TermView saved, std::int64_t version, std::uint64_t index);
 
-// What the queue looks at in a stored message.
+// The fields of a stored message that affect the queue's state machine.
 struct MessageFacts {
     std::optional<std::int64_t> priority;
     std::optional<std::int64_t> ttl;

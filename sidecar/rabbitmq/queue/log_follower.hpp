@@ -24,7 +24,7 @@ public:
     struct View {
         MergedLog log;
         std::int64_t instant = 0;
-        // The sorted indexes of its messages, if older ones are wanted. None: it has been deleted.
+        // Sorted indexes of the backlog, if older messages are wanted. None: the queue was deleted.
         std::optional<std::vector<std::uint64_t>> waiting;
     };
     struct Logged {
@@ -37,8 +37,8 @@ public:
     LogFollower(Interval period, std::optional<std::int64_t> covered_until, ReportGap report)
         : period_(period), covered_until_(covered_until), report_(std::move(report)) {}
 
-    // Before the first view: continues after this state. `is_given`: the caller provides its
-    // messages.
+    // Resumes after `state`; call it before the first view. `is_given`: the caller provides the
+    // messages of that state.
     void start_at(const fifo::State& state, bool is_given);
     // The last index that was read or is in a gap.
     std::uint64_t position() const noexcept { return visited_; }
@@ -53,7 +53,7 @@ public:
 private:
     struct Publisher {
         IntervalSet accepted;
-        // As `holes_`, when its first message was accepted.
+        // The value of `holes_` when the publisher's first message was accepted.
         std::optional<std::uint64_t> known_since = {};
     };
 

@@ -1,4 +1,4 @@
-// Merged log: one Raft log from the parts that several members have of it.
+// Merged log: combines the partial logs of several members into one Raft log.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,7 @@ public:
     virtual bool is_contiguous_at(std::uint64_t index) const { return has(index - 1); }
     // The lowest index above this one; UINT64_MAX if there is none.
     virtual std::uint64_t index_after(std::uint64_t index) const = 0;
-    // Both need an entry that is there. Its bytes are valid until the next read. Error damaged.
+    // The entry must exist. Its bytes are valid until the next read. Throws Error damaged.
     virtual std::uint64_t term_of(std::uint64_t index) const = 0;
     virtual std::string_view read(std::uint64_t index) const = 0;
 

@@ -1,5 +1,5 @@
-// Queue contents: what a queue owed its consumers at the instant of its files. Nothing expires and
-// no limit applies.
+// Queue contents: a queue's outstanding messages at the time its files were captured. Expiry and
+// limits are not applied.
 #pragma once
 
 #include "sidecar/base/error.hpp"
@@ -30,19 +30,19 @@ inline Error corrupt_file(const DataFile& file, std::uint64_t offset, const std:
 
 struct QueueCounts {
     std::uint64_t messages = 0;
-    std::uint64_t dead_letters = 0;  // of `messages`
+    std::uint64_t dead_letters = 0;  // included in `messages`
     // Persistent messages that an index names, but that were not stored yet, or not any more. They
     // were never confirmed or already acknowledged, and are not among `messages`.
     std::uint64_t incomplete = 0;
-    // Of `messages` and `incomplete`, those of a classic queue that belong in the shared store.
+    // Classic queues: how many of `messages` and `incomplete` belong in the shared store.
     std::uint64_t in_shared_store = 0;
-    // Of `messages`, those that consumers held. A classic queue's files do not record that.
+    // How many of `messages` consumers held. A classic queue's files do not record this.
     std::optional<std::uint64_t> unacknowledged = {};
-    // Of the first and the last message of a stream that has any.
+    // The offsets of the first and the last message of a non-empty stream.
     std::optional<std::uint64_t> first_offset = {};
     std::optional<std::uint64_t> last_offset = {};
-    std::uint64_t end_offset = 0;  // of a stream: after its last chunk, of messages or of tracking
-    std::uint64_t transient = 0;   // of `messages`
+    std::uint64_t end_offset = 0;  // streams: the offset after the last message or tracking chunk
+    std::uint64_t transient = 0;   // included in `messages`
     // The queue was being declared or deleted, and has no usable files.
     bool unfinished = false;
 };
@@ -56,13 +56,13 @@ struct StoredMessage {
 // Where a message is stored. Valid as long as its QueueContents.
 struct MessageLocation {
     DataDirectory* data = nullptr;
-    const DataFile* file = nullptr;  // null: it is in a stream, or not in one piece
+    const DataFile* file = nullptr;  // null: in a stream, or not stored contiguously
     std::uint64_t offset = 0;
     std::uint64_t size = 0;
     std::optional<StreamPlace> in_stream = {};
 };
 
-// Its DataDirectory outlives it.
+// Random access to the messages of one queue. Its DataDirectory must outlive it.
 class QueueContents {
 public:
     QueueContents() = default;
@@ -77,14 +77,14 @@ public:
     // positions are fastest. The bytes are valid until the next call, or the next read of the
     // DataDirectory. Error damaged: names the file.
     virtual StoredMessage read(std::uint64_t position) = 0;
-    // Reads at most an index.
+    // Locates a message without reading it. May read an index.
     virtual MessageLocation locate(std::uint64_t position) = 0;
-    // Of a classic or quorum queue: stays the same while the message is in the queue, and ascends
-    // in the order of arrival. The top byte tells the priorities of a classic queue apart. A key
-    // may be used again after a restart or a change of leader. Reads nothing.
+    // The key of a message in a classic or quorum queue. It is stable while the message is queued,
+    // and ascends in order of arrival. The top byte distinguishes a classic queue's priorities. A
+    // key may be reused after a restart or a leader change. Performs no I/O.
     virtual std::uint64_t key(std::uint64_t position) const { return position; }
-    // Of a stream: at least the entries that were stored at `from_offset` or later. Reads its
-    // newest segment from there on. Error damaged: names the file.
+    // A stream's tracking, with at least the entries stored at or after `from_offset`. Reads the
+    // newest segment from that offset on. Error damaged: names the file.
     virtual StreamTracking tracking(std::uint64_t /*from_offset*/ = 0) { return {}; }
 };
 

@@ -10,7 +10,7 @@
 namespace hot_backup {
 namespace {
 
-// Bytes that were read intact and have an unknown shape are no damage.
+// Intact bytes with an unknown shape are unsupported, not corrupt.
 template <class Decode>
 auto decode_or_decline(const Decode& decode) {
     try {

@@ -12,11 +12,11 @@
 
 namespace hot_backup {
 
-// The log of the member that could win an election. Errors as of RaSystem::open().
+// The log of the member that could win an election. Throws like RaSystem::open().
 std::optional<RaLog> newest_log(std::span<RaSystem* const> nodes, const std::string& vhost,
                                 const std::string& name);
 
-// Reads that member, which has all that was confirmed if `nodes` have a
+// Reads the member that newest_log() selects. It has every confirmed message if `nodes` include a
 // majority of the members. Throws UnsupportedQueue, and Error damaged.
 std::unique_ptr<QueueContents> open_quorum_queue(std::span<RaSystem* const> nodes,
                                                  const std::string& vhost, const std::string& name);
@@ -42,7 +42,7 @@ public:
     const std::vector<std::uint64_t>& indexes() const noexcept { return backlog_.indexes; }
     QueueCounts counts() const;
     bool is_annotated(std::uint64_t index) const { return annotations_.contains(index); }
-    // `entry` is that of indexes()[position]. Valid until the next call.
+    // `entry` is the log entry at indexes()[position]. The result is valid until the next call.
     StoredMessage message(std::uint64_t position, std::string_view entry);
 
 private:

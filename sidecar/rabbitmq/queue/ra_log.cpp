@@ -162,7 +162,7 @@ MessageLocation RaLog::locate(std::uint64_t index) const {
     return {data_, &files_[entry.file], entry.offset, entry.size};
 }
 
-// An entry that is not whole was being written: the write-ahead log still has it.
+// An incomplete entry was still being written: the write-ahead log still has it.
 void RaLog::add_segment(const DataFile& file) {
     const auto bytes = data_->read(file, 0, ra_segment_header);
     if (bytes.size() < ra_segment_header) {
@@ -185,7 +185,7 @@ void RaLog::add_segment(const DataFile& file) {
     files_.push_back(file);
 }
 
-// One that is not whole was being written, and the log before it is still there.
+// An incomplete snapshot was still being written, so the log before it still exists.
 void RaLog::find_snapshot(const std::string& directory) {
     for (const auto& file : ra_snapshot_files(*data_, directory)) {
         snapshot_ = parse_ra_snapshot(file, data_->read(file, 0, file.size));

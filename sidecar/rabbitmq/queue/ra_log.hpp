@@ -19,7 +19,7 @@
 
 namespace hot_backup {
 
-// Where an entry is. Small, since a log has millions.
+// The location of a log entry. Kept small, since a log has millions of entries.
 struct RaEntry {
     std::uint64_t index = 0;
     std::uint64_t offset : 40 = 0;
@@ -37,7 +37,7 @@ public:
     // Takes entries in the order in which they were written.
     void add(const RaEntry& entry, std::uint64_t term);
     const RaEntry* find(std::uint64_t index) const;
-    // Of an entry that is there.
+    // The Raft term of an entry, which must exist.
     std::uint64_t term_of(std::uint64_t index) const;
     const std::vector<RaEntry>& all() const noexcept { return entries_; }
 
@@ -62,7 +62,7 @@ std::optional<RaSnapshot> parse_ra_snapshot(const DataFile& file, std::string_vi
 // The external term of the state, in content that parse_ra_snapshot() has accepted.
 std::string_view state_in_ra_snapshot(std::string_view content);
 
-// Of the Ra system in `directory`, such as "quorum/NODE", in the order in which they were written.
+// The write-ahead logs of the Ra system in `directory`, such as "quorum/NODE", oldest first.
 std::vector<DataFile> ra_write_ahead_logs(const DataDirectory& data, const std::string& directory);
 
 // The log of one member of a queue.
@@ -70,7 +70,7 @@ class RaLog final : public MemberLog {
 public:
     // The member's `config`, in the external term format.
     const std::string& config() const noexcept { return config_; }
-    // The one with the highest index.
+    // The snapshot or checkpoint with the highest index.
     const std::optional<RaSnapshot>& snapshot() const noexcept { return snapshot_; }
     std::pair<std::uint64_t, std::uint64_t> last() const override;
     std::uint64_t stale_until() const override { return snapshot_ ? snapshot_->index : 0; }
@@ -84,7 +84,7 @@ public:
     // UnsupportedQueue if the log lacks the entry.
     std::string_view read_snapshot() const;
     std::string_view read(std::uint64_t index) const override;
-    // Of an entry that is there.
+    // The location of an entry, which must exist.
     MessageLocation locate(std::uint64_t index) const;
 
     DataDirectory& data() const noexcept { return *data_; }
@@ -114,13 +114,13 @@ public:
 
     // Nothing if the node has no member of the queue. Throws UnsupportedQueue, and Error damaged.
     std::optional<RaLog> open(const std::string& vhost, const std::string& queue);
-    // Errors as of open().
+    // The UID of the queue's member on this node. Throws like open().
     std::optional<std::string> uid_of(const std::string& vhost, const std::string& queue);
-    // Whatever is left of any server's log, without its config. Errors as of open().
+    // Opens the remaining log of any server, without its config. Throws like open().
     RaLog open_server(const std::string& uid);
-    // Adds what changes whenever the member's log does. Errors as of open().
+    // Adds a fingerprint that changes whenever the member's log does. Throws like open().
     void add_fingerprint(Checksum& sum, const std::string& vhost, const std::string& queue);
-    // Where the member's entries are in the write-ahead logs. Errors as of open().
+    // Visits the locations of the member's entries in the write-ahead logs. Throws like open().
     void for_each_written_ahead(const std::string& vhost, const std::string& queue,
                                 const std::function<void(const MessageLocation&)>& consume);
 
@@ -132,7 +132,7 @@ private:
     };
     struct Members {
         std::multimap<std::pair<std::string, std::string>, Member> by_queue;
-        std::exception_ptr unreadable;  // may be any queue that is not among them
+        std::exception_ptr unreadable;  // may concern any queue missing from `by_queue`
         Digest configs;
     };
 
@@ -147,7 +147,7 @@ private:
     std::shared_ptr<const Members> members_;
     bool scanned_ = false;
     std::vector<DataFile> write_ahead_logs_;
-    std::vector<std::shared_ptr<WalScan>> scans_;  // of each of them
+    std::vector<std::shared_ptr<WalScan>> scans_;  // one for each write-ahead log
 };
 
 }  // namespace hot_backup

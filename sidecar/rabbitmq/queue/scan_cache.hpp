@@ -10,18 +10,18 @@
 
 namespace hot_backup {
 
-// A file or directory has a value of one type. References stay valid until forget_deleted().
+// Caches one value of a fixed type for each path. References stay valid until forget_deleted().
 class ScanCache {
 public:
-    // The caller has to find out whether the value still holds.
+    // The caller must check whether the cached value is still valid.
     template <class Value>
     Value& value_of(const std::string& path) {
         auto& value = files_[path].value;
         return value.has_value() ? std::any_cast<Value&>(value) : value.emplace<Value>();
     }
 
-    // A `Scan` has `records`, ordered by their `end()` in the file. Only those remain that lie in
-    // the file's unchanged beginning; the caller appends the others.
+    // A `Scan` has `records`, ordered by their `end()` in the file. Keeps only the records in the
+    // file's unchanged prefix; the caller appends the rest.
     template <class Scan>
     Scan& resume(DataDirectory& data, const DataFile& file) {
         auto& scan = value_of<Scan>(file.path);

@@ -18,7 +18,7 @@ struct WholeChunk {
     std::string_view entries;
 };
 
-// None: at `place` there is no whole chunk with this first offset and a correct checksum.
+// Nothing unless a complete chunk with this first offset and a valid checksum is at `place`.
 std::optional<WholeChunk> read_stream_chunk(DataDirectory& data, const DataFile& segment,
                                             std::uint64_t place, std::uint64_t first_offset);
 

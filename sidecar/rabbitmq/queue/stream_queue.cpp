@@ -72,7 +72,7 @@ struct StreamReplica {
     std::uint64_t end_offset = 0;
 };
 
-// Those whose index has a record. A missing segment file has the size 0.
+// Returns the segments whose index has a record. A missing segment file has size 0.
 std::vector<StreamSegment> indexed_segments(DataDirectory& data, const std::string& directory) {
     std::vector<StreamSegment> segments;
     for (const auto& [number, index] : numbered_files(data, directory, ".index")) {

@@ -22,8 +22,8 @@ struct TransientLane {
 
 std::string transient_export_path(std::string_view vhost, std::string_view name);
 
-// In the order of delivery. Empty if the export was interrupted: the backup then counts these
-// messages as omitted. Throws Error damaged.
+// Returns the lanes in delivery order. Empty if the export was interrupted: the backup then counts
+// these messages as omitted. Throws Error damaged.
 std::vector<TransientLane> read_transient_export(DataDirectory& data, const DataFile& file);
 
 }  // namespace hot_backup

@@ -53,7 +53,7 @@ public:
                                   const std::string& uid);
 
 private:
-    // From `offset` on, this writer number means that server.
+    // Maps a writer number to a server's UID, from `offset` on.
     struct Binding {
         std::uint64_t writer = 0;
         std::uint64_t offset = 0;
