@@ -19,7 +19,7 @@ struct Request {
 
 struct Listener {
     std::function<void(const std::string&)> note;
-    // Called before the change, so that an interrupted run has named it too.
+    // Called before each change, so that it is reported even if the run is interrupted.
     std::function<void(const std::string& subject, const std::string& action)> step;
 };
 

@@ -23,7 +23,7 @@ public:
     // Returns {badrpc, Reason} if the call fails. Error unreachable: the connection is lost.
     Term attempt(const std::string& node, const char* module, const char* function,
                  Terms arguments = {}, std::chrono::milliseconds limit = rpc_time_limit);
-    // The same, but {badrpc, _}, {error, _} and {timeout, _} are Error failed.
+    // Like attempt(), but throws Error failed for {badrpc, _}, {error, _} and {timeout, _}.
     Term call(const std::string& node, const char* module, const char* function,
               Terms arguments = {});
     Term local(const char* module, const char* function, Terms arguments = {}) {
@@ -45,9 +45,9 @@ Term value_at(const Term& term, std::string_view key);
 Terms elements_of(const Term& term);
 std::vector<std::pair<Term, Term>> pairs_of(const Term& term);
 std::uint64_t number_of(const Term& term);
-// Of an atom or a binary.
+// The text of an atom or a binary.
 std::string text_of(const Term& term);
-// Of a list of nodes or of Raft server IDs, or a map whose keys are nodes.
+// The nodes in a list of nodes or Raft server IDs, or in the keys of a map.
 Nodes nodes_of(const Term& term);
 
 }  // namespace hot_backup::cluster_recovery

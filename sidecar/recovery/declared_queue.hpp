@@ -1,4 +1,4 @@
-// Declared queues: the records of a running cluster's queues, whether or not they serve.
+// Declared queues: the records of a running cluster's queues, including unavailable ones.
 #pragma once
 
 #include "sidecar/rabbitmq/queue/queue_name.hpp"

@@ -16,15 +16,15 @@ public:
 
     // Needs no leader.
     Nodes members_known_to(const std::string& node);
-    // Of those nodes that run a server.
+    // Returns a view for each of `nodes` that runs a server.
     std::vector<ServerView> views(const Nodes& nodes);
-    // Those of the booted nodes whose server apply() has deleted in an interrupted run.
+    // Returns the booted nodes whose server was deleted by an interrupted apply().
     Nodes emptied(Nodes nodes);
     // `limit` applies to each step.
     void apply(const GroupPlan& plan, std::chrono::milliseconds limit);
-    // Through the server on `node`. Returns the leader's node.
+    // Commits a command through the server on `node`. Returns the leader's node.
     std::string commit(const std::string& node, const Term& command);
-    // The same without waiting. Commands stay in order while the leader does not change.
+    // Like commit(), but does not wait. Commands stay in order unless the leader changes.
     void send(const std::string& node, const Term& command);
 
 private:

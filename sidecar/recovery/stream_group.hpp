@@ -16,7 +16,7 @@ public:
     // Empty if the coordinator does not know the stream.
     Nodes members();
     void remove_lost();
-    // For a stream without a surviving replica.
+    // Unregisters a stream that has no surviving replica.
     void unregister();
     // The leader's pid. Throws Error unless it and all surviving replicas are running.
     Term running_writer();
