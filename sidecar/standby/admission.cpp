@@ -17,7 +17,7 @@ std::string promotion_log_text(const std::string& node) {
     return "the standby " + node;
 }
 
-// Those that have messages, or do not say.
+// Describes the queues that contain messages or do not report a count.
 std::vector<std::string> describe_filled_queues(Broker& broker,
                                                 const std::vector<QueueName>& queues) {
     const auto found = look_at_queues(broker, queues);

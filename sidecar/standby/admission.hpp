@@ -6,17 +6,17 @@
 
 namespace hot_backup {
 
-// The broker may have empty queues and other definitions that `source` has too, as after the import
-// of a definitions file. Error usage: it has anything else; names that.
+// Checks that the broker is empty. It may have empty queues and other definitions that are also in
+// `source`, as after a definitions import. Error usage: it has anything else, which is listed.
 OwnDefinitions survey_empty_broker(PluginTarget& target, const DefinitionSet& source = {});
 
-// Leaves the evidence for the next function in the backup's log, if the repository is writable.
+// Writes evidence for throw_if_formerly_promoted() to the backup's log, if that is writable.
 void record_promotion(const Repository& repository, const std::string& backup,
                       const NodeIdentity& promoted);
 
-// For a broker that is empty and configured as a standby: it may be a promoted one that has lost
-// its disk. `followed` has the source's backups, and `own` the locations of the node's own. Error
-// usage.
+// Throws Error usage if an empty broker that is configured as a standby is a promoted one that has
+// lost its disk. `followed` contains the source's backups, and `own` lists the locations of the
+// node's own backups.
 void throw_if_formerly_promoted(const NodeIdentity& broker, const BackupOrigin& source,
                                 const std::vector<Repository>& followed,
                                 const std::vector<std::string>& own);

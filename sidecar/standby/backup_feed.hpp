@@ -13,7 +13,7 @@ public:
     BackupFeed(const std::vector<Repository>& sources, LocalCopy& copy)
         : sources_(sources), copy_(copy), backups_(sources.front()) {}
 
-    // Fetches the backup that is due, and the applied one. Returns the choice of the former.
+    // Fetches the due backup and the last applied one. Returns how the due backup was chosen.
     SourceChoice fetch_due(const StandbyState& state);
     // After fetch_due(): deletes what is no longer needed. With a delay, it also fetches the newest
     // backup, which a promotion takes.

@@ -1,8 +1,8 @@
-// Definition plan: computes what makes the definitions of a standby equal to those of a backup.
+// Definition plan: computes the changes that make a standby's definitions equal to a backup's.
 //
-// A removal can take more with it: the bindings of a queue or an exchange, and auto-delete
-// exchanges that lose their last binding. So after the removals the standby is read and planned
-// again, and the declarations are those of that second plan.
+// A removal can cascade to the bindings of a queue or an exchange, and to auto-delete exchanges
+// that lose their last binding. So the standby is read and planned again after the removals, and
+// the declarations come from that second plan.
 #pragma once
 
 #include "sidecar/standby/wanted_definitions.hpp"
@@ -26,7 +26,7 @@ struct PlannedChange {
 };
 
 struct DefinitionPlan {
-    // What others need comes first. Removals go in reverse order.
+    // In dependency order. Removals are applied in reverse order.
     std::vector<PlannedChange> changes;
     // The rings that have the backup's members and weights in another order.
     std::vector<PlannedRing> rings;

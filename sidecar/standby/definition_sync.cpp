@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::chrono::seconds standby_rules_time{30};
 
-// By definition, the standby's reason.
+// The standby's reason for rejecting each definition.
 using RefusedChanges = std::map<DefinitionKey, std::string>;
 
 // The standby as it is now, and what is left to do there.
@@ -54,7 +54,7 @@ private:
     std::vector<erlang::Term> definitions_;
 };
 
-// Policies are removed after the declarations, so that no queue is between two of them.
+// Policies are removed after the declarations, so that no queue is briefly without one.
 ChangeBatch removals_of(const DefinitionPlan& plan, bool of_policies) {
     ChangeBatch batch;
     std::for_each(plan.changes.rbegin(), plan.changes.rend(), [&](const PlannedChange& change) {
@@ -140,7 +140,7 @@ void report_outcome(const std::vector<PlannedChange>& planned,
     }
 }
 
-// The state of a standby holds them, and has to stay small.
+// The lines are stored in the standby state, which must stay small.
 void cap_report(std::vector<std::string>& lines) {
     constexpr std::size_t most = 50;
     if (lines.size() > most) {

@@ -31,7 +31,7 @@ public:
         inspect,  // changes nothing, needs no lock, and assumes that the standby has everything
     };
 
-    // `target` outlives it, and has the standby's lock.
+    // `target` must outlive this object and hold the standby's lock.
     DefinitionSync(PluginTarget& target, OwnDefinitions own, bool quorum, Exclusion exclusion = {});
 
     // `before_change` is called before anything is changed. Can be repeated after any interruption.
@@ -41,7 +41,7 @@ public:
     const std::map<QueueName, StandbyQueue>& queues() const noexcept { return queues_; }
     // After apply(): deletes one of queues(), and declares it again with its bindings.
     void recreate_queue(const QueueName& queue);
-    // From the next apply() on.
+    // The exclusion takes effect with the next apply().
     void exclude(Exclusion exclusion) { wishes_.exclusion = std::move(exclusion); }
 
     enum class HeldBack { policies, links };
@@ -54,13 +54,13 @@ private:
     // Returns whether the standby has accepted everything.
     bool converge(const std::function<void()>& before_change, DefinitionChanges& changes);
 
-    // Against a standby without any definitions.
+    // Plans for a standby that has no definitions.
     DefinitionPlan plan_from_scratch(bool promoted) const;
 
     PluginTarget& target_;
     StandbyWishes wishes_;
     BrokerMetadata backup_;  // of the last call
-    // What the last call has reported, without its changes. None: it has to be repeated.
+    // The last call's report, without its changes. None: the comparison must be repeated.
     std::optional<DefinitionChanges> settled_;
     std::map<QueueName, StandbyQueue> queues_;
 };

@@ -8,7 +8,7 @@
 
 namespace hot_backup {
 
-// Following has stopped, and goes on only after resume_standby().
+// Thrown when following has stopped. Only resume_standby() restarts it.
 class StandbyStopped : public Error {
 public:
     explicit StandbyStopped(const StandbyState& state);
@@ -25,10 +25,10 @@ struct FollowOptions {
     bool quorum = false;
     std::optional<std::chrono::milliseconds> delay = {};  // none: as before
     std::chrono::milliseconds check_interval = std::chrono::hours(6);
-    // Asked only when the broker becomes a standby: a backup of the source to follow.
+    // Returns a backup of the source to follow. Called only when the broker becomes a standby.
     std::function<BackupOrigin()> choose_source = {};
     Exclusion exclusion = {};  // empty: as before
-    // Of the node, if the plugin starts the follower: see throw_if_formerly_promoted().
+    // The node's repositories, if the plugin starts the follower: see throw_if_formerly_promoted().
     std::vector<std::string> own_repositories = {};
     AlarmListener blocked = {};
 };
@@ -63,21 +63,21 @@ private:
     std::optional<std::chrono::steady_clock::time_point> last_round_;
 };
 
-// Error usage: the broker is no standby.
+// Error usage: the broker is not a standby.
 StandbyState state_of_standby(Broker& standby);
 
-// Error usage: it is no standby, or was promoted.
+// Error usage: the broker is not a standby, or was promoted.
 StandbyState state_of_unpromoted(Broker& standby);
 
-// What keeps it from following now: a stop, the follower's error, an alarm, or a node that is down.
+// Why the standby cannot follow now: a stop, a follower error, an alarm, or a node that is down.
 std::optional<Error> find_standby_fault(Broker& standby, const StandbyView& view);
 
-// Takes the lock from a follower, which gets some time to finish its round. Error usage: the broker
-// is no standby, or was promoted.
+// Takes the lock from a follower, after a grace period to finish its round. Error usage: the broker
+// is not a standby, or was promoted.
 StandbyState take_over_standby(Broker& standby);
 
-// After take_over_standby().
-// Lets following go on, which discards what clients have changed. `source`: follow this one.
+// Resumes following, which discards the changes of clients. Call take_over_standby() first.
+// `source`, if set, is the source to follow.
 void resume_standby(Broker& standby, StandbyState& state,
                     const std::optional<BackupOrigin>& source);
 

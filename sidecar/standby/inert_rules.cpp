@@ -13,7 +13,7 @@ constexpr std::string_view stand_in_prefix = "hot_backup.standby.";
 constexpr std::int64_t stand_in_demotion = 1'000'000'000'000;
 // The primary drops such a message first, and the next backup removes it from the standby.
 constexpr std::uint64_t long_ttl_ms = 600'000;
-// Of the 20 that RabbitMQ 4 allows by default.
+// The follower's share of the 20 returns that RabbitMQ 4 allows by default.
 constexpr unsigned spare_default_returns = 5;
 
 // The keys stay, because they decide to which queue types a policy applies.

@@ -19,7 +19,7 @@ struct StandbyQueue {
     bool has_dead_letter_argument = false;
     bool has_delivery_limit = false;
 
-    // `policies` are the standby's, and `rabbitmq_version` too.
+    // `policies` and `rabbitmq_version` are those of the standby.
     static StandbyQueue of(const QueueName& name, const Definition& queue,
                            const QueuePolicies& policies, const std::string& rabbitmq_version);
 

@@ -14,28 +14,28 @@ public:
     // A promotion also accepts another node's copy on this machine.
     enum class Use { follow, promote };
 
-    // `parent`: empty for the one in the state, else the node's own disk, else the user's temporary
-    // directory. Creates nothing. `standby` outlives the object.
+    // An empty `parent` defaults to the location in the state, then the node's own disk, then the
+    // user's temporary directory. Creates nothing. `standby` must outlive the object.
     LocalCopy(Broker& standby, const Path& parent, const std::optional<StandbyState>& state,
               Use use);
 
     const Path& directory() const noexcept { return directory_; }
     // One repository, or none if it does not exist or cannot be opened.
     const std::vector<Repository>& repositories() const noexcept { return repositories_; }
-    // Why it exists but cannot be opened.
+    // The error, if the local copy exists but cannot be opened.
     const std::optional<Error>& failure() const noexcept { return failure_; }
-    // With all of its parts.
+    // Whether the copy contains the backup with all of its parts.
     bool has(const std::string& backup) const;
 
-    // For a follower. Creates the repository. One that the source's key does not open is set aside
-    // until keep_only().
+    // Creates the repository for a follower. An existing one that the source's key does not open is
+    // set aside until keep_only().
     void prepare(const Repository& source);
     // Transfers what is missing. Throws NotCopied if the backup is corrupt or gone, and Error
     // failed before the copy could raise the node's disk alarm.
     void fetch(const std::vector<Repository>& sources, const std::string& backup);
     // Verifies the backup, and repairs it from the sources. Error damaged: that was not possible.
     void verify(const std::vector<Repository>& sources, const std::string& backup);
-    // Does nothing unless it has one of them.
+    // Deletes all other backups. Does nothing unless the copy contains one of `backups`.
     void keep_only(const std::set<std::string>& backups);
 
 private:

@@ -9,7 +9,7 @@
 namespace hot_backup {
 namespace {
 
-// Messages a second, on the slow side of docs/benchmarks.md.
+// Messages per second; a conservative figure from docs/benchmarks.md.
 constexpr std::uint64_t assumed_delivery_rate = 20'000;
 constexpr std::uint64_t assumed_comparison_rate = 50'000;
 constexpr std::chrono::seconds assumed_sandbox_boot{20};

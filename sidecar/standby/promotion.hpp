@@ -25,9 +25,9 @@ public:
 
     // Delivers the backup's delayed messages, or throws.
     using RestoreDelayed = std::function<void(const PromotionSource&)>;
-    // After take_over_standby(). What is missing afterwards is in the state's problems.
+    // Call take_over_standby() first. Anything left missing is listed in the state's problems.
     std::optional<Round> run(const RestoreDelayed& restore_delayed);
-    // Changes only this process's state, to what a promotion would leave.
+    // Simulates a promotion. Changes only this process's copy of the state.
     PromotionForecast rehearse();
 
 private:
@@ -37,7 +37,7 @@ private:
     void report_unavailable_backup();
     void release();
     std::vector<QueueName> queues_to_fill();
-    // Null if the local copy lacks it.
+    // Returns null if the local copy lacks the backup.
     BackupQueues* open_local(const std::string& backup);
     void fill(const QueueName& name);
     void restore_retained();

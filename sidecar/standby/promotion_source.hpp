@@ -16,15 +16,15 @@ struct PromotionRequest {
 
 struct PromotionSource {
     std::string backup;                    // empty only with `as_is`: it is not available
-    std::vector<Repository> repositories;  // that have it
+    std::vector<Repository> repositories;  // those that contain the backup
     SourceChoice choice;
     std::vector<std::string> problems;   // newer backups may exist
-    bool is_fallback = false;            // to the local copy, as the first problem says
+    bool is_fallback = false;            // the local copy is used; see the first problem
     std::optional<Repository> followed;  // if it is reachable
     std::unique_ptr<BackupPin> pin;
 };
 
-// Except in a dry run, it fetches the backup into `copy` if it can. Error not_found: there is none.
+// Tries to fetch the backup into `copy`, except in a dry run. Error not_found: no backup exists.
 PromotionSource choose_promotion_source(const PromotionRequest& request, const StandbyState& state,
                                         LocalCopy& copy);
 

@@ -1,4 +1,4 @@
-// What a round has done to one queue of the standby.
+// Queue change: the effect of one round on one queue of the standby.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +7,7 @@
 namespace hot_backup {
 
 struct QueueChange {
-    std::uint64_t messages = 0;  // that the backup has
+    std::uint64_t messages = 0;  // the count in the backup
     std::uint64_t appended = 0;
     std::uint64_t removed = 0;
     std::string rebuilt = {};       // why it was emptied and filled again; empty: it was not

@@ -27,8 +27,8 @@ using KeyOrder = std::vector<KeyedPosition>;  // ascending
 struct KeyDifference {
     std::vector<bool> removed;            // for each of the old messages
     std::vector<std::uint64_t> appended;  // positions in the new backup
-    // Positions in the old and the new backup of the first and last kept message of each lane. Only
-    // if these are equal messages do the keys mean the same in both.
+    // Positions in the old and the new backup of the first and last kept message of each lane. Keys
+    // are comparable between the backups only if these pairs are equal messages.
     std::vector<std::pair<std::uint64_t, std::uint64_t>> samples;
 };
 // Nothing if a new message belongs before one that is kept.
@@ -43,18 +43,18 @@ public:
     enum class Match {
         present,
         to_append,
-        out_of_order,  // it is there, but belongs behind one that is missing
+        out_of_order,  // present, but belongs after a missing message
     };
     // Only messages of the same `priority` have an order.
     Match find(const Fingerprint& wanted, unsigned priority);
 
     const std::deque<Fingerprint>& live() const noexcept { return live_; }
-    // For each of live(): whether no call has found it.
+    // For each message of live(): true unless find() has matched it.
     const std::vector<bool>& surplus() const noexcept { return surplus_; }
 
 private:
     struct Lane {
-        std::uint64_t next = 0;  // behind the last message that was found
+        std::uint64_t next = 0;  // the position after the last match
         bool has_missing = false;
     };
     std::optional<std::uint64_t> search(const Fingerprint& wanted, std::uint64_t from);
@@ -80,11 +80,11 @@ public:
     // `by_priority`: the queue delivers in order only within each priority.
     explicit HeadRemoval(bool by_priority) : by_priority_(by_priority) {}
 
-    // The queue's messages in order, up to the last one that is to be removed.
+    // Call it for each of the queue's messages in order, up to the last one to remove.
     void expect(unsigned priority, std::uint64_t received, bool remove);
 
     enum class Verdict { remove, keep, unexpected };
-    // In the order of delivery.
+    // Call it for each taken message, in delivery order.
     Verdict judge(const TakenMessage& message);
     std::uint64_t left_to_remove() const noexcept { return left_to_remove_; }
     std::uint64_t left_to_take() const noexcept { return left_to_take_; }

@@ -1,7 +1,7 @@
 // Queue sync: makes a classic or quorum queue of the standby equal to that of a backup.
 //
-// Consumed messages are taken from the head and acknowledged. One that stays although a later one
-// goes remains held by the plugin: returning it in each round would exhaust its delivery limit.
+// Consumed messages are taken from the head and acknowledged. The plugin keeps holding a message
+// that precedes a removed one: requeuing it in each round would exhaust its delivery limit.
 #pragma once
 
 #include "sidecar/contents/backup_queues.hpp"
@@ -22,7 +22,7 @@ public:
     struct Subject {
         QueueName name;
         StandbyQueue queue;
-        std::uint64_t count = 0;  // of the messages that the standby has now
+        std::uint64_t count = 0;  // the current message count on the standby
         std::string backup_version;
         std::function<void()> before_change;
         AlarmListener blocked;
@@ -32,12 +32,12 @@ public:
     QueueSync(Broker& standby, const Subject& subject, std::vector<TakenMessage>& held,
               BackupQueue& wanted);
 
-    // The standby's queue is believed to be equal to `previous`. Reads only the messages that come
-    // and go, unless that proves wrong.
+    // Assumes that the standby's queue equals `previous`. Reads only the added and removed
+    // messages, unless the assumption proves wrong.
     QueueChange apply_difference(BackupQueue& previous);
     // Nothing is known of the standby's queue: reads all messages on both sides.
     QueueChange apply_by_content();
-    // Both throw MustBeDeferred. The queue is then emptied with this.
+    // Empties the queue. Call it after either function above has thrown MustBeDeferred.
     QueueChange defer();
     // For a promotion: appends all messages, whatever the queue does with them.
     void fill();
@@ -45,7 +45,7 @@ public:
 private:
     bool try_difference(BackupQueue& previous);
     std::string try_by_content();
-    // False: not all could be removed.
+    // Returns false if some of the messages could not be removed.
     bool remove_from_head(HeadRemoval removal, std::uint64_t batch);
     bool take_and_acknowledge(HeadRemoval& removal, std::uint64_t batch);
     void purge();

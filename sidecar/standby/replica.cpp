@@ -115,7 +115,7 @@ Round Replica::apply(const std::string& backup, bool compare, const SourceChoice
     return round;
 }
 
-// While the state still names the previous backup.
+// Must run while the state still names the previous backup.
 void Replica::note_last_readable() {
     const auto earlier = std::exchange(state_.last_readable, {});
     for (const auto& name : state_.behind) {
@@ -262,8 +262,8 @@ bool Replica::is_as_applied() {
                                [](const auto& queue) { return queue && queue->is_stream; });
 }
 
-// After an interrupted promotion they have messages, and dead-letter them into each other. Returns
-// the lengths of all queues.
+// After an interrupted promotion, deferred queues contain messages and dead-letter them into each
+// other. Returns the lengths of all queues.
 std::vector<std::optional<std::uint64_t>> Replica::empty_deferred_queues(
     const std::string& backup) {
     constexpr int most_passes = 10;

@@ -31,8 +31,8 @@ public:
     Replica(PluginTarget& target, const std::vector<Repository>& repositories, StandbyState& state,
             AlarmListener blocked);
 
-    // The backup may be the one that was applied last, which checks each queue's length, or an
-    // earlier one. `compare`: by content, whatever is known. A queue that fails is left in
+    // Also accepts an earlier backup, or the last applied one, in which case it checks each queue's
+    // length. `compare` forces a comparison by content. A queue that fails is listed in
     // StandbyState::behind. `choice`: how a new backup was chosen.
     Round apply(const std::string& backup, bool compare, const SourceChoice& choice);
     // Changes nothing. Returns the problems and notices that the backup's definitions have on this
@@ -41,15 +41,15 @@ public:
     // Whether each queue has the length that the last round left. It inspects that round's backup.
     bool is_as_applied();
 
-    // After apply() or inspect().
+    // These are valid after apply() or inspect().
     BackupQueues& backup_queues() { return last_->queues; }
     DefinitionSync& definitions() noexcept { return definitions_; }
-    void describe_backup();  // in the state, which it does not write
-    // What the queue had after apply() or is_as_applied(); nothing if that is unknown.
+    void describe_backup();  // records the backup in the state, without saving it
+    // The queue's length after apply() or is_as_applied(); nothing if it is unknown.
     std::optional<std::uint64_t> known_length(const QueueName& name) const;
 
-    // What clients have done that following would discard. Queues that only the clients have
-    // declared become the state's probes instead. Error failed: a node is down.
+    // Describes the client activity that following would discard. Queues that only clients have
+    // declared are recorded as probes in the state instead. Error failed: a node is down.
     std::string client_activity();
 
 private:
@@ -58,7 +58,7 @@ private:
         BackupQueues queues;
         OpenBackup(BackupSet backup, Broker& standby, NodeCaches& caches);
     };
-    // Of a queue of the standby.
+    // The known state of one queue of the standby.
     struct Knowledge {
         std::shared_ptr<OpenBackup> equal_to;        // null: unknown
         std::optional<std::uint64_t> messages = {};  // in `equal_to`

@@ -17,7 +17,7 @@ public:
     SourceChoice choose(const StandbyState& state, std::optional<Timestamp> until);
 
 private:
-    // The ID of its cluster backup for a part, otherwise its own.
+    // The ID of the cluster backup if the manifest is a part of one, otherwise `manifest_id`.
     const std::string& whole_of(const std::string& manifest_id);
     const std::optional<BackupOrigin>& origin(const std::string& id);
 

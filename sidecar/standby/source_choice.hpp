@@ -20,11 +20,11 @@ struct SourceChoice {
     std::optional<BackupOrigin> clone;
     std::vector<std::string> damaged;  // later ones whose manifests cannot be read
 
-    // What is followed provisionally, and what is passed over.
+    // Notices about sources that are followed provisionally, and backups that are skipped.
     std::vector<std::string> notices() const;
 };
 
-// Among the backups whose instant is not after `until`. Backups of other brokers are ignored.
+// Chooses among the backups taken at or before `until`. Ignores backups of other brokers.
 SourceChoice choose_source_backup(std::vector<BackupOrigin> backups, const StandbyState& state,
                                   std::optional<Timestamp> until);
 

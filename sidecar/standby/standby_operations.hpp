@@ -1,4 +1,4 @@
-// Standby operations: the plugin's operations of docs/internals/protocol.md, "Standby", with types.
+// Standby operations: typed wrappers for the operations in docs/internals/protocol.md, "Standby".
 #pragma once
 
 #include "sidecar/broker/broker.hpp"
@@ -8,7 +8,7 @@
 namespace hot_backup {
 
 struct StandbyView {
-    std::optional<StandbyState> state;  // none: the broker is no standby
+    std::optional<StandbyState> state;  // none: the broker is not a standby
     std::string identity;               // of its own data
     bool locked = false;                // a follower is attached
     bool is_active = false;             // it is a standby now, or is configured to become one
@@ -16,23 +16,23 @@ struct StandbyView {
     std::vector<std::string> alarms = {};
 };
 StandbyView look_at_standby(Broker& standby);
-// For any broker. Nothing unless it is an active standby.
+// Accepts any broker. Returns nothing unless it is an active standby.
 std::optional<StandbyView> find_active_standby(Broker& broker);
 
 struct StandbyActivity {
-    std::string clients;                 // what they have done; empty: nothing
+    std::string clients;                 // describes client activity; empty: none
     std::string boots;                   // changes when one of its nodes restarts
     std::vector<QueueName> queues = {};  // that the clients have used; empty: unknown
 };
 // Error failed: one of the standby's nodes is down.
 StandbyActivity activity_on_standby(Broker& standby);
 
-// Until the session ends. Error locked: another session has it, and `preempt` is false.
+// Locks until the session ends. Error locked: another session has the lock and `preempt` is false.
 void lock_standby(Broker& standby, bool preempt);
 
-// The others need the lock.
+// The functions below require the lock.
 
-// `reset_activity`: what clients have done so far no longer counts.
+// `reset_activity` clears the client activity recorded so far.
 void write_standby_state(Broker& standby, const StandbyState& state, bool reset_activity = false);
 // Ready and unacknowledged messages, in the order of the queues; none where a queue does not
 // answer.

@@ -16,11 +16,11 @@
 
 namespace hot_backup {
 
-// What the broker had when it became a standby. Following never changes or removes it.
+// The broker's definitions when it became a standby. Following never changes or removes them.
 struct OwnDefinitions {
     std::set<std::string> users;
     std::set<std::string> global_parameters;
-    std::set<std::string> vhosts = {};  // they stay, but their contents follow the backup
+    std::set<std::string> vhosts = {};  // kept, but their contents follow the backup
 };
 
 struct FollowedTimeline {
@@ -29,9 +29,9 @@ struct FollowedTimeline {
     std::uint64_t last = 0;
 };
 
-// Of a promotion from the local copy, which a repeated `promote` may bring up to date.
+// A promotion from the local copy, which a repeated `promote` may bring up to date.
 struct ProvisionalPromotion {
-    std::string problem;         // the one that says so
+    std::string problem;         // the problem text that reports it
     std::uint64_t contents = 0;  // queues plus messages afterwards
 };
 
@@ -55,11 +55,11 @@ struct StandbyState {
     // Set before the first change of a round, and cleared after the last: until then no queue is
     // known to be equal to any backup.
     std::string applying = {};
-    std::string boots = {};  // StandbyView::boots when `backup` was applied
+    std::string boots = {};  // StandbyActivity::boots when `backup` was applied
     std::uint64_t queues = 0;
     std::uint64_t messages = 0;
     std::uint64_t held_back = 0;  // shovels and the like, which a promotion turns on
-    // What is not equal to `backup`, and why.
+    // The queues that differ from `backup`, and the reasons for any differences.
     std::set<QueueName> behind = {};
     std::vector<std::string> problems = {};
     std::vector<std::string> omissions = {};  // warnings about what `backup` itself lacks
@@ -71,13 +71,13 @@ struct StandbyState {
     std::string failure = {};               // the follower's current error
     std::vector<std::string> notices = {};  // nothing is lost, but the operator must know
     std::string counts = {};                // a digest of each queue's length on the standby
-    // These three have a queue_token() for each queue.
+    // The next three fields are keyed by queue_token().
     std::set<std::string> deferred = {};           // they stay empty until the promotion
     std::map<std::string, unsigned> returns = {};  // sessions that have held the same messages
-    // Of a deferred queue that is behind, as on a lost node: the last backup that has its messages.
+    // For each deferred queue that is behind, as on a lost node: the last backup with its messages.
     std::map<std::string, std::string> last_readable = {};
-    std::uint64_t deferred_messages = 0;  // of `messages`
-    std::uint64_t delivery_rate = 0;      // messages a second; 0: not measured
+    std::uint64_t deferred_messages = 0;  // included in `messages`
+    std::uint64_t delivery_rate = 0;      // messages per second; 0: not measured
     std::optional<ProvisionalPromotion> provisional = {};
 
     bool is_deferred(const QueueName& queue) const;
@@ -89,7 +89,7 @@ std::string queue_token(const QueueName& queue);
 
 std::string_view name_of(StandbyState::Phase phase);
 
-// The plugin reads some of its keys: docs/internals/protocol.md, "Standby".
+// Encodes the state. The plugin reads some of its keys: docs/internals/protocol.md, "Standby".
 std::string to_text(const StandbyState& state);
 // Error failed: somebody has changed the parameter, or a later version has written it.
 StandbyState standby_state_of(std::string_view text);

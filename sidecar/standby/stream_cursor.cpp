@@ -17,7 +17,7 @@ constexpr std::array<std::pair<const char*, std::uint64_t StreamCursor::*>, 5> c
     {"own_next", &StreamCursor::standby_next},
 }};
 
-// With the time at which the primary wrote it, a chunk stands for the whole log before it.
+// A chunk, together with its timestamp from the primary, identifies the entire log before it.
 std::uint64_t chunk_digest(const StreamPlace& place) {
     Checksum sum;
     sum.update(to_big_endian(place.time, 8) + to_big_endian(place.chunk->first_offset, 8));

@@ -1,8 +1,8 @@
-// Stream cursor: how much of the primary's stream a stream of the standby has, and the proof that
-// a backup continues it.
+// Stream cursor: records how much of the primary's stream has been copied to the standby, and
+// verifies that a backup continues it.
 //
-// The cursor is kept in the stream's own tracking, and advances in the trailer of each chunk. So
-// whatever a crash or a change of leader leaves of the stream, the cursor matches it.
+// The cursor is stored in the stream's own tracking, and advances in the trailer of each chunk. It
+// therefore matches the stream's contents after any crash or leader change.
 #pragma once
 
 #include "sidecar/contents/backup_queues.hpp"
@@ -15,7 +15,7 @@ namespace hot_backup {
 
 // Offsets are the primary's unless noted.
 struct StreamCursor {
-    // A message's offset on the standby is at least its own minus this.
+    // The offset shift. For every message, standby offset >= primary offset - base.
     std::uint64_t base = 0;
     std::uint64_t next = 0;     // after the last message that was copied; 0: none was
     std::uint64_t digest = 0;   // of that message's chunk
@@ -26,7 +26,7 @@ struct StreamCursor {
     static StreamCursor of(const LiveStream::Values& notes);
     // The notes that turn `earlier` into this cursor.
     std::vector<TrackingEntry> notes_since(const StreamCursor& earlier) const;
-    // `last` ends its chunk.
+    // Advances past `last`, which must be the last message of its chunk.
     void advance(const StreamPlace& last);
 };
 
@@ -35,7 +35,7 @@ std::uint64_t messages_up_to(BackupQueue& stream, std::uint64_t offset);
 
 // Why `source` does not continue the standby's stream; empty if it does. Reads one chunk.
 std::string find_divergence(const LiveStream::Tail& standby, BackupQueue& source);
-// The same by the fingerprints of all the standby's messages, once find_divergence() has passed.
+// Like find_divergence(), which must pass first, but compares all standby messages' fingerprints.
 std::string find_content_divergence(const LiveStream::Tail& standby,
                                     const std::deque<Fingerprint>& fingerprints,
                                     BackupQueue& source, const std::function<void()>& poll);

@@ -19,8 +19,8 @@ constexpr std::uint64_t longest_stream_gap = 1000;
 constexpr std::uint64_t highest_kept_start = 10'000;
 // More tracking entries do not fit into one request with a chunk.
 constexpr std::size_t most_trailer_entries = 500;
-// Of a full segment, so that retention cuts about where it does on the primary. The chunk headers
-// that this saves make room for the cursor.
+// Limits joining in a full segment, so that retention truncates about where it does on the primary.
+// The chunk headers that joining saves make room for the cursor.
 constexpr std::size_t most_joined_chunks = 4;
 
 // Extends a stream that is known to be a prefix of `source`.

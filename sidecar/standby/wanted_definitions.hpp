@@ -1,5 +1,5 @@
-// Wanted definitions: those of a backup as a standby is to have them. They are adapted to its
-// RabbitMQ, and lack what is its own and what is held back until a promotion.
+// Wanted definitions: a backup's definitions, adapted to the standby's RabbitMQ version. They
+// exclude the standby's own definitions and those held back until a promotion.
 #pragma once
 
 #include "sidecar/definitions/definition_set.hpp"
@@ -31,7 +31,7 @@ struct BrokerMetadata {
 // Throws Error as write_definitions() does.
 BrokerMetadata read_broker_metadata(Snapshot& snapshot, const std::string& rabbitmq_version);
 
-// What the standby accepts, and what it declares by itself.
+// The definitions that the standby accepts, and those that it declares automatically.
 struct StandbyRules : DefinitionRules {
     std::set<std::string> parameter_components = {};
     // The default users, limits and operator policies of the node's configuration.
@@ -49,10 +49,10 @@ struct WantedDefinitions {
     DefinitionSet definitions;
     std::set<DefinitionKey> held_back;
     std::vector<std::string> problems;  // something is lost
-    std::vector<std::string> notices;   // nothing is
+    std::vector<std::string> notices;   // nothing is lost
 };
 
-// Whether following neither changes nor removes it, whatever the backup has.
+// Whether following leaves this definition untouched, regardless of the backup.
 bool belongs_to_standby(const DefinitionKey& key, const StandbyRules& rules,
                         const OwnDefinitions& own);
 
