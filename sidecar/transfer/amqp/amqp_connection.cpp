@@ -24,9 +24,9 @@ constexpr timeval login_time{20, 0};
 constexpr auto wait_step = 100ms;
 constexpr auto stall_time = 5min;
 constexpr auto closing_time = 1s;
-// A socket that is writable takes so much without blocking.
+// A writable socket accepts this many bytes without blocking.
 constexpr std::size_t safe_write = 16 * 1024;
-// Of a content header frame beside its properties, and about that of a method frame.
+// The size of a content header frame without its properties, and roughly that of a method frame.
 constexpr std::size_t header_overhead = 20;
 
 std::string text_of_bytes(amqp_bytes_t bytes) {
@@ -40,7 +40,7 @@ AmqpRefusal refusal_of(const amqp_method_t& method) {
     return {close.reply_code, text_of_bytes(close.reply_text)};
 }
 
-// Of "low on disk & memory".
+// Parses a reason such as "low on disk & memory".
 std::vector<std::string> alarms_of(const std::string& reason) {
     std::vector<std::string> alarms;
     for (const char* alarm : {"disk", "memory"}) {

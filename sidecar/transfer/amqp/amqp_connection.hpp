@@ -20,12 +20,12 @@
 
 namespace hot_backup {
 
-// The library only reads them.
+// The const_cast is safe because librabbitmq only reads the bytes.
 inline amqp_bytes_t amqp_bytes_of(std::string_view text) {
     return {text.size(), const_cast<char*>(text.data())};
 }
 
-// Holds what the library decodes.
+// A memory pool for values that librabbitmq decodes.
 class AmqpPool {
 public:
     AmqpPool() { init_amqp_pool(&pool_, 4096); }
@@ -63,15 +63,15 @@ public:
     ~AmqpConnection();
 
     const std::string& vhost() const noexcept { return vhost_; }
-    // Empty when the broker does not tell it.
+    // Empty if the broker does not report the property.
     std::string server_property(std::string_view name) const;
-    // False: it is lost or closed, or a request or a message was abandoned halfway.
+    // False if the connection is lost or closed, or a request or message was abandoned halfway.
     bool usable() const noexcept { return !closed_ && !busy_; }
     // Why the channel is closed; none while it is open.
     const std::optional<AmqpRefusal>& refusal() const noexcept { return refusal_; }
-    // The alarms for which the broker reads nothing from this connection: "memory", "disk".
+    // The alarms for which the broker blocks this connection: "memory", "disk".
     const std::vector<std::string>& alarms() const noexcept { return alarms_; }
-    // Whether a message came back on this channel. No confirm is kept after that.
+    // Whether the broker returned a message on this channel. Later confirms are discarded.
     bool returned() const noexcept { return returned_; }
     std::vector<AmqpConfirm> take_confirms() { return std::exchange(confirms_, {}); }
     // Called during a wait when alarms() has changed.
@@ -85,7 +85,7 @@ public:
 
     // Whether one frame holds these properties, as the protocol demands.
     bool fits(std::string_view properties) const;
-    // To the default exchange. Does nothing once the channel is closed.
+    // Publishes to the default exchange. Does nothing once the channel is closed.
     void publish(std::string_view routing_key, std::string_view properties, std::string_view body,
                  bool mandatory);
     // While it is on, the kernel sends only full packets.
@@ -96,7 +96,7 @@ public:
     std::uint64_t receive_message(Message& message);
     void acknowledge_up_to(std::uint64_t tag);
 
-    // Handles what has arrived, or else the first that arrives in that time. Sends heartbeats.
+    // Handles pending frames, waiting up to `time` for the first one. Sends heartbeats.
     void receive(std::chrono::milliseconds time);
     // One step of a wait that began or last made progress at `since`, which an alarm resets.
     void wait(std::chrono::steady_clock::time_point& since, std::chrono::milliseconds time);

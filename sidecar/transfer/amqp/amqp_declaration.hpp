@@ -1,4 +1,4 @@
-// AMQP declarations: sends a declaration (declaration.hpp) as the method of AMQP 0-9-1 for it.
+// AMQP declarations: sends a declaration (declaration.hpp) as the matching AMQP 0-9-1 method.
 #pragma once
 
 #include "erlang_port/term.hpp"
@@ -9,11 +9,11 @@
 
 namespace hot_backup {
 
-// Of a queue, an exchange or a binding.
+// Accepts the declaration of a queue, an exchange or a binding.
 std::string vhost_of_declaration(const erlang::Term& declaration);
 
-// On the open channel. What exists is not changed: the broker refuses if it differs. A queue always
-// names its type, because the default of its vhost may be another one.
+// Declares on the open channel. An existing object is never changed: the broker rejects a mismatch.
+// A queue's type is always explicit, because the vhost's default may differ.
 std::optional<AmqpRefusal> send_declaration(AmqpConnection& connection,
                                             const erlang::Term& declaration);
 

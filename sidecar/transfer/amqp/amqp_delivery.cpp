@@ -16,7 +16,7 @@ constexpr std::size_t messages_in_batch = 1000;
 constexpr std::size_t bytes_in_batch = std::size_t{2} << 20U;
 // More would not be faster, and more messages would be in doubt after a crash.
 constexpr std::size_t unconfirmed_batches = 3;
-// A million bodies of random sizes set fewer records than this.
+// A million bodies of random sizes reach a new maximum size fewer times than this.
 constexpr std::size_t records_before_probing = 20;
 constexpr auto confirm_step = 100ms;
 constexpr auto settling_time = 5s;
@@ -57,7 +57,7 @@ void AmqpDelivery::add(Message message) {
     }
 }
 
-// Another user's is accepted from a user with the tag `impersonator`.
+// The broker accepts another user's ID from a user with the tag `impersonator`.
 bool AmqpDelivery::is_accepted_user(const std::string& user_id) {
     if (const auto known = accepted_.user_ids.find(user_id); known != accepted_.user_ids.end()) {
         return known->second;
@@ -107,7 +107,7 @@ void AmqpDelivery::add_alone(Message message) {
     }
 }
 
-// The message behind the confirmed ones.
+// Skips the first message after the confirmed ones.
 void AmqpDelivery::pass_over(const std::string& reason) {
     published_.clear();
     channel_start_.reset();
@@ -161,7 +161,7 @@ void AmqpDelivery::publish_batch() {
     connection_->cork(false);
 }
 
-// Returns early when they cannot come any more.
+// Returns early if the confirms can no longer arrive.
 void AmqpDelivery::await_confirms(std::uint64_t position) {
     note_confirms();
     for (auto since = std::chrono::steady_clock::now(); confirmed_ < position && !has_failed();) {

@@ -1,9 +1,9 @@
 // AMQP delivery: publishes into one queue through the default exchange, mandatory and with
 // pipelined confirms.
 //
-// A broker refuses a message by closing the channel, and the confirms that are due are lost with
-// it. So whatever may be refused is tried alone, when everything before it is confirmed: a body
-// that is larger than all before it, and a user_id that was not seen yet.
+// A broker rejects a message by closing the channel, which loses the outstanding confirms. So a
+// message that may be rejected is sent alone, after all earlier ones are confirmed. This applies to
+// the largest body so far, and to each new user_id.
 #pragma once
 
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
@@ -16,7 +16,7 @@
 
 namespace hot_backup {
 
-// What a broker is known to accept from this login.
+// The body sizes and user IDs that the broker is known to accept from this login.
 struct AcceptedMessages {
     std::size_t largest_body = 256;
     std::size_t records = 0;  // how often a body was larger than that
@@ -58,8 +58,8 @@ private:
     std::vector<Message> batch_;
     std::size_t batch_bytes_ = 0;
     std::deque<std::uint64_t> batch_ends_;  // of the last batches
-    std::uint64_t confirmed_ = 0;           // the queue has all before this
-    std::deque<Verdict> published_;         // from there on
+    std::uint64_t confirmed_ = 0;           // all earlier positions are confirmed
+    std::deque<Verdict> published_;         // from `confirmed_` on
     // The position of the channel's first message; none: a new channel is needed.
     std::optional<std::uint64_t> channel_start_;
     bool rejected_ = false;

@@ -19,7 +19,7 @@ struct AmqpEndpoint {
     std::string host;
     std::uint16_t port = 0;
     std::optional<std::string> vhost;
-    std::optional<std::string> user;  // none: the client certificate says it, or else it is guest
+    std::optional<std::string> user;  // none: from the client certificate, or else guest
     std::optional<std::string> password;
     AmqpTlsFiles files;
 
@@ -30,10 +30,10 @@ struct AmqpEndpoint {
 // Whether the text is meant as a URL, however malformed: no node has such a name.
 bool is_url(std::string_view text);
 
-// amqp[s]://[USER[:PASSWORD]@]HOST[:PORT][/VHOST]. Error usage, which quotes nothing of it.
+// Parses amqp[s]://[USER[:PASSWORD]@]HOST[:PORT][/VHOST]. Error usage, which never quotes the URL.
 AmqpEndpoint parse_amqp_url(const std::string& url);
 
-// `text` without the password that `word` has, if that has the form of a URL with one.
+// If `word` looks like a URL with a password, masks that password in `text`.
 std::string hide_password(std::string text, std::string_view word);
 
 }  // namespace hot_backup

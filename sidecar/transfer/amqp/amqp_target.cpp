@@ -16,8 +16,8 @@ using namespace std::chrono_literals;
 
 constexpr auto poll_interval = 100ms;
 
-// Of "inequivalent arg 'x-queue-type' ...: received 'classic' but current is 'quorum'", which
-// releases word differently. Empty when the refusal is about something else.
+// Parses "inequivalent arg 'x-queue-type' ...: received 'classic' but current is 'quorum'", which
+// releases word differently. Empty if the refusal has another cause.
 std::optional<QueueType> current_type_in(const std::string& refusal) {
     const auto current = refusal.rfind("but current is ");
     if (refusal.find("arg 'x-queue-type'") == std::string::npos || current == std::string::npos) {

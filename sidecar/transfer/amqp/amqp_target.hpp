@@ -9,8 +9,8 @@
 
 namespace hot_backup {
 
-// It connects to a vhost when that is first needed; the version in its identity is known from then
-// on. `interrupt` is called often during every wait, and throws to end it.
+// The target connects to each vhost on first use; its identity has a version only once connected.
+// `interrupt` is called often during every wait, and throws to end it.
 std::unique_ptr<TransferTarget> make_amqp_target(AmqpEndpoint endpoint,
                                                  std::function<void()> interrupt);
 

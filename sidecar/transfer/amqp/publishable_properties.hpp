@@ -1,4 +1,4 @@
-// Publishable properties: moves aside what a broker would act on when a message is published again.
+// Publishable properties: renames the fields that a broker would act on in a republished message.
 #pragma once
 
 #include <functional>

@@ -14,7 +14,7 @@ namespace hot_backup {
 std::string drop_settings(Definition& definition,
                           const std::function<bool(const std::string& key)>& condition);
 
-// Of a classic queue. Returns what it loses, separated by commas.
+// Converts a classic queue. Returns the settings that it loses, separated by commas.
 std::string convert_to_quorum(Definition& queue, const DefinitionRules& rules);
 
 }  // namespace hot_backup

@@ -9,7 +9,7 @@ namespace hot_backup {
 // Removes the arguments that drop or forward messages. Returns their names, separated by commas.
 std::string drop_lossy_arguments(Definition& queue);
 
-// No argument can lift a policy's limits, but only one policy applies to a queue.
+// Overrides a lossy policy: arguments cannot lift its limits, but only one policy applies.
 struct ShieldingPolicy {
     DefinitionKey key;
     Definition definition;

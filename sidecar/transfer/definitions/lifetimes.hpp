@@ -1,5 +1,5 @@
-// Queues that will not last, and those whose messages will not: what is restored may be gone again
-// before anybody looks.
+// Lifetimes: finds queues that are short-lived or whose messages are, so that restored data may
+// disappear before anyone inspects it.
 #pragma once
 
 #include "sidecar/transfer/definitions/queue_notice.hpp"

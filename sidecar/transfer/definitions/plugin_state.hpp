@@ -19,8 +19,8 @@ struct StateNotice {
     std::string text;  // a whole sentence
 };
 
-// What the declarations of `difference` leave behind. Parameters that were not requested are named
-// for `whole_vhosts` only. All vhosts have their names in the target.
+// Reports the plugin state that the declarations of `difference` do not restore. Unrequested
+// parameters are reported only for `whole_vhosts`. All vhost names are those in the target.
 std::vector<StateNotice> find_state_left_behind(const DefinitionDifference& difference,
                                                 const DefinitionSet& backup,
                                                 const DefinitionSet& target,

@@ -1,5 +1,4 @@
-// Something to be said of queues before they are restored: the same sentence, or more, of all of
-// them.
+// Queue notice: a text that is shown before a restore, and the queues that it applies to.
 #pragma once
 
 #include "sidecar/rabbitmq/queue/queue_name.hpp"

@@ -1,5 +1,5 @@
-// Bodies of messages as files of a directory, one each: what `messages --body-dir` makes and
-// `import --body-dir` reads.
+// Body directory: stores each message body in its own file. `messages --body-dir` writes it, and
+// `import --body-dir` reads it.
 #pragma once
 
 #include "sidecar/storage/file_system.hpp"
@@ -13,11 +13,11 @@ class BodyDirectory {
 public:
     explicit BodyDirectory(Path path) : path_(std::move(path)) {}
 
-    // Makes the directory where it is missing. Error failed: there are files in it already.
+    // Creates the directory if it is missing. Error failed: it already contains files.
     void make() const;
-    // A new file, which only its owner may read.
+    // Creates a file that only its owner can read.
     void write(const std::string& name, std::string_view body) const;
-    // Error failed: there is none, or the name leads elsewhere.
+    // Error failed: the file does not exist, or `name` is not a plain file name.
     std::string read(const std::string& name) const;
 
 private:

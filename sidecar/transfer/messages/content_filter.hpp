@@ -16,19 +16,19 @@ struct FilterVerdict {
 };
 
 struct MatchExcerpt {
-    std::string body;            // decoded: around the text, or else its beginning
-    std::size_t body_bytes = 0;  // of the decoded body that it was taken from
+    std::string body;            // decoded text around the match, or the start of the body
+    std::size_t body_bytes = 0;  // the size of the entire decoded body
     std::string field = {};      // "header id: 7", if the text is only outside the body
 };
 
-// Belongs to one thread. Matching may throw MatchLimitExceeded.
+// Not thread-safe. Matching may throw MatchLimitExceeded.
 class ContentFilter {
 public:
     // Error usage: a condition is invalid.
     explicit ContentFilter(MessageChoice choice);
 
     FilterVerdict test(const Message& message) const;
-    // For a message that matches.
+    // Returns an excerpt of a message, which must match the filter.
     MatchExcerpt excerpt(const Message& message) const;
     // For a message that matches: a caveat if version 1.0.0 would not have selected it.
     FilterVerdict compare_with_raw_match(const Message& message) const;

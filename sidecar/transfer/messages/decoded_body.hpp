@@ -12,14 +12,14 @@ inline constexpr std::size_t max_decoded_body_bytes = std::size_t{64} << 20U;
 // Publishers often mislabel bodies, so a format's signature takes precedence over the labels.
 class DecodedBody {
 public:
-    // The message outlives it. Error failed: the properties are malformed.
+    // The message must outlive this object. Error failed: the properties are malformed.
     explicit DecodedBody(const Message& message, std::size_t limit = max_decoded_body_bytes);
 
-    // Decompressed, if possible.
+    // The body, decompressed if possible.
     std::string_view bytes() const { return decompressed_ ? *decompressed_ : body_; }
     // The bytes as UTF-8, if they are or may be in another character set.
     const std::optional<std::string>& converted() const noexcept { return converted_; }
-    // Why it could not be decoded; empty if it was.
+    // Why the body could not be decoded; empty on success.
     const std::string& problem() const noexcept { return problem_; }
 
 private:

@@ -22,7 +22,7 @@ namespace {
 constexpr unsigned deepest = 100;
 constexpr std::size_t longest_name = 255;
 constexpr std::size_t longest_string = std::numeric_limits<std::uint32_t>::max();
-// Up to here a double is exact.
+// A double represents all integers up to this value exactly.
 constexpr std::uint64_t most_exact = std::uint64_t{1} << 53U;
 
 struct WholeType {
@@ -56,7 +56,7 @@ OrderedJson typed(const char* type, OrderedJson value) {
     return json;
 }
 
-// The name and the value of what has a type of its own; nothing for anything else.
+// The type name and value of an explicitly typed field; null for any other JSON.
 const OrderedJson::object_t::value_type* typed_value(const OrderedJson& json) {
     const auto* object = json.get_ptr<const OrderedJson::object_t*>();
     return object != nullptr && object->size() == 1 && object->front().first.starts_with('$')
@@ -91,7 +91,7 @@ OrderedJson real_json(double number, const char* type) {
     return is_plain ? OrderedJson(number) : typed(type == nullptr ? "$double" : type, number);
 }
 
-// So many digits are behind the point.
+// `places` is the number of digits after the decimal point.
 std::string decimal_text(std::size_t places, std::uint64_t value) {
     auto text = std::to_string(value);
     if (places > 0) {
@@ -101,7 +101,7 @@ std::string decimal_text(std::size_t places, std::uint64_t value) {
     return text;
 }
 
-// Whoever is deeper down could end in a stack that is too small.
+// Limits the nesting depth to prevent a stack overflow.
 void check_depth(unsigned depth) {
     if (depth > deepest) {
         throw Error(ErrorCode::failed, "a message has headers nested more than 100 levels deep",
@@ -152,7 +152,7 @@ OrderedJson value_json(FieldReader& reader, unsigned depth) {
     return whole_json(reader, *type);
 }
 
-// An object, where it can be one: it has each name once, and all names are text.
+// Converts a table to a JSON object where possible, which requires unique UTF-8 names.
 OrderedJson rows_json(std::string_view table, unsigned depth) {
     check_depth(depth);
     std::vector<std::pair<std::string_view, OrderedJson>> rows;

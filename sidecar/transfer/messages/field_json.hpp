@@ -1,7 +1,7 @@
-// Headers of messages as JSON, and exactly back: docs/messages.md, "Header types".
+// Lossless conversion of message headers to and from JSON: docs/messages.md, "Header types".
 //
-// AMQP 0-9-1 has more types than JSON. What each of JSON's own stands for is what clients mostly
-// send; a value of another type is an object with one key, which begins with "$": {"$uint8": 7}.
+// AMQP 0-9-1 has more types than JSON. Each JSON type maps to the AMQP type that clients usually
+// send. Any other type is an object with a single key that begins with "$": {"$uint8": 7}.
 #pragma once
 
 #include "sidecar/base/error.hpp"
@@ -32,19 +32,19 @@ auto in_field(const char* name, const Read& read) {
 
 // A string, or {"$base64": "..."} of bytes that are not UTF-8.
 OrderedJson text_json(std::string_view bytes);
-// Error failed: it is no text, or has more than `longest` bytes.
+// The inverse of text_json(). Error failed: the value is not a string, or exceeds `longest` bytes.
 std::string text_of(const OrderedJson& json, std::size_t longest);
 
-// Programs that have nothing but double for numbers, as jq, would round a large one: it is a
-// string.
+// Encodes a large integer as a string, because programs that use doubles for all numbers, such as
+// jq, would round it.
 OrderedJson whole_number_json(std::uint64_t number);
-// Error failed: it is none from 0 to `most`.
+// Error failed: the value is not an integer from 0 to `most`.
 std::uint64_t whole_number_of(const OrderedJson& json, std::uint64_t most);
 
-// A table, without its length. Error failed: it is none, or one that no client sends (nested a
-// hundred times).
+// Converts an encoded table without its length prefix. Error failed: the table is malformed, or
+// nested a hundred levels deep, which no client sends.
 OrderedJson table_json(std::string_view table);
-// Error failed: says what is wrong.
+// The inverse of table_json(). Error failed: describes the invalid value.
 std::string table_bytes(const OrderedJson& json);
 
 // An encoded value other than a table or an array: the bytes of a string or byte array, or else its

@@ -14,7 +14,7 @@ class FilterCaveats {
 public:
     // Records the verdict's caveat, if it has one, and returns whether the message matches.
     bool record(const FilterVerdict& verdict, std::uint64_t number);
-    // One for each reason. They contain unescaped names.
+    // Returns one warning for each reason. The warnings contain unescaped names.
     std::vector<std::string> warnings(const QueueName& queue, CaveatNumbers numbers) const;
 
 private:

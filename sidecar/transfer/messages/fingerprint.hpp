@@ -19,7 +19,7 @@ struct Fingerprint {
 
     std::uint64_t content_high = 0;  // 96 bits of the digest of the AMQP 0-9-1 view
     std::uint32_t content_low = 0;
-    std::uint32_t sender = 0;    // of an AMQP 1.0 sender's bytes; 0: there are none
+    std::uint32_t sender = 0;    // digest of an AMQP 1.0 sender's bytes; 0: none
     std::uint64_t received = 0;  // as in Message; 0: not recorded
 
     auto operator<=>(const Fingerprint&) const = default;
@@ -31,7 +31,7 @@ struct Fingerprint {
     }
 
     void append_to(std::string& bytes) const;
-    // `bytes` has at least encoded_size.
+    // `bytes` must be at least encoded_size long.
     static Fingerprint decode(std::string_view bytes);
 };
 
@@ -42,8 +42,8 @@ Fingerprint fingerprint_of(Message& message);
 // The rules as they are sent to the program on a queue's node, in base64.
 std::string encode_identity_rules(const IdentityRules& rules);
 IdentityRules decode_identity_rules(std::string_view text);
-// That program sends this first if it has applied the rules. Version 1.0.0 ignores them, and its
-// plugin relays nothing but fingerprints.
+// The program on the queue's node sends this marker first if it has applied the rules. Version
+// 1.0.0 ignores them, and its plugin relays nothing but fingerprints.
 inline constexpr Fingerprint rules_applied_marker{0, 0, 0, 1};
 
 }  // namespace hot_backup

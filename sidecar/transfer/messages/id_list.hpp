@@ -14,7 +14,7 @@ public:
     explicit IdList(std::vector<std::string> ids);
 
     bool contains(const std::string& id) const;
-    // Without duplicates.
+    // The IDs in order, without duplicates.
     const std::vector<std::string>& sorted() const noexcept { return *ids_; }
 
 private:

@@ -28,7 +28,7 @@ public:
 
     // The line on which the last object or the error begins, from 1.
     std::uint64_t line() const noexcept { return first_line_; }
-    // Whether that line identifies it: false in an array, and for an object of several lines.
+    // Whether line() identifies the object: false in an array, and for a multi-line object.
     bool is_own_line() const noexcept { return is_own_line_; }
 
 private:

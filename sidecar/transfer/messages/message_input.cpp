@@ -10,7 +10,7 @@
 namespace hot_backup {
 namespace {
 
-// The largest body has half of it, before it is encoded.
+// Twice the size of the largest body before encoding.
 constexpr std::size_t longest_json_message = std::size_t{1} << 30U;
 
 class JsonInput final : public MessageInput {

@@ -26,7 +26,7 @@ public:
     virtual std::string place(std::uint64_t number) const = 0;
     // Lets read() reject huge headers without parsing all of them.
     virtual void limit_properties(std::uint64_t /*frame_max*/) {}
-    // Of an input that knows how many messages it has.
+    // The progress, if the input knows its message count.
     virtual WorkDone work_done() const { return {}; }
 };
 

@@ -242,7 +242,7 @@ void append_stored_form(std::string& line, const Message& message) {
     line.append(R"(,"checksum":")").append(view_checksum(message)).append("\"}");
 }
 
-// Nothing if `message` is no longer what the stored form was printed with.
+// Returns nothing if `message` was edited after its stored form was printed.
 std::optional<StoredForm> stored_form_of(const OrderedJson& json, const Message& message) {
     const auto text = [&](const char* key) -> const std::string& {
         const auto found = json.find(key);

@@ -11,8 +11,8 @@
 
 namespace hot_backup {
 
-// `number`: its place in the queue, from 1 on. `bodies`: where its body goes, under that number;
-// none: it is in the object. Errors as of BodyDirectory, and when it has no such properties.
+// `number`: the position in the queue, from 1. The body is written to `bodies` under that number,
+// or inline if `bodies` is null. Throws like BodyDirectory, and for malformed properties.
 std::string message_line(std::uint64_t number, const Message& message, const BodyDirectory* bodies);
 
 // Reads one JSON object, in our format or the management API's. The defaults are the default

@@ -7,7 +7,7 @@
 namespace hot_backup {
 namespace {
 
-// In the file: the sizes of these, then their bytes.
+// A spooled message consists of the sizes of these fields, then their bytes.
 constexpr std::array message_parts{&Message::exchange, &Message::routing_key, &Message::properties,
                                    &Message::body};
 using PartSizes = std::array<std::uint64_t, message_parts.size()>;

@@ -1,7 +1,7 @@
 // Message spool: reads a queue of a sandbox in any order and any number of times.
 //
-// Consuming a queue empties it. So each message goes into a file on its way, and what was read
-// before comes from there. The queue is read no further than somebody has looked.
+// Consuming a queue empties it, so each message is also written to a file, which serves repeated
+// reads. The queue is consumed only up to the highest requested position.
 #pragma once
 
 #include "sidecar/rabbitmq/message/message_source.hpp"
@@ -15,7 +15,7 @@ public:
     MessageSpool(std::unique_ptr<MessageSource> source, std::unique_ptr<OpenFile> file)
         : source_(std::move(source)), file_(std::move(file)) {}
 
-    // `position` counts from 0. Nothing behind the last message.
+    // `position` counts from 0. Returns nothing past the last message.
     std::optional<Message> read(std::uint64_t position);
 
 private:

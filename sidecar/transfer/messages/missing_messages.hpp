@@ -1,5 +1,5 @@
-// Missing messages: those of a source that a live queue does not have. A live message stands for
-// at most one of the source, so equal messages are counted.
+// Missing messages: the messages of a source that a live queue lacks. Each live message matches at
+// most one source message, so duplicates are counted.
 #pragma once
 
 #include "sidecar/base/claim_set.hpp"
@@ -14,11 +14,11 @@ struct LiveMessages {
     std::optional<IdentityRules> rules;  // none: version 1.0.0 has computed exact fingerprints
 };
 
-// Of the messages that were left out because the live queue has them.
+// Counts of the messages that were skipped because the live queue has them.
 struct PresentCounts {
     std::uint64_t messages = 0;
-    std::uint64_t by_content = 0;  // of these: one side has no time of arrival
-    std::uint64_t rerouted = 0;    // of those: the live one has the route of a restore over AMQP
+    std::uint64_t by_content = 0;  // part of `messages`: one side has no arrival time
+    std::uint64_t rerouted = 0;    // part of `by_content`: the live route is from an AMQP restore
     KeyDoubts doubts = {};
     bool outdated_node = false;  // it cannot recognize retried messages
 };
@@ -26,14 +26,14 @@ struct PresentCounts {
 // Memory: 28 bytes for each live message.
 class MissingMessages final : public MessageSource {
 public:
-    // `poll` is called now and then while messages are passed over. `source` outlives the object.
+    // `poll` is called regularly while messages are skipped. `source` must outlive the object.
     MissingMessages(MessageSource& source, LiveMessages live, std::function<void()> poll);
 
     std::optional<Message> next() override;
     const PresentCounts& present() const noexcept { return present_; }
 
 private:
-    // Each returns whether a live message stands for this one from now on.
+    // Each claims a matching live message, and returns whether it found one.
     bool claim(Message& message);
     bool claim_by_id(const Fingerprint& wanted);
     bool claim_closest(const Fingerprint& wanted);

@@ -39,8 +39,8 @@ constexpr unsigned flag_of(std::size_t place) {
     return 1U << (15U - place);
 }
 
-// RabbitMQ closes the channel of whoever publishes such a message. Past the channel, nobody would
-// look.
+// RabbitMQ closes a channel that publishes an invalid expiration. Nothing validates it in a
+// delivery that bypasses the channel.
 std::string expiration_of(const OrderedJson& value) {
     constexpr std::uint64_t ten_years = 315'360'000'000;
     const auto text = value.is_number() ? to_line(value) : text_of(value, longest_short_string);

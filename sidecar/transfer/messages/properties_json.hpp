@@ -1,4 +1,4 @@
-// Message properties as JSON, and exactly back: docs/messages.md, "Message format".
+// Lossless conversion of message properties to and from JSON: docs/messages.md, "Message format".
 #pragma once
 
 #include "sidecar/base/json.hpp"
@@ -9,7 +9,7 @@
 
 namespace hot_backup {
 
-// In the order of their encoding.
+// The property names, in wire order.
 const std::vector<std::string>& basic_property_names();
 
 // An object with the properties that are set. Error failed: the bytes are malformed.

@@ -1,4 +1,4 @@
-// Queue pages: the messages of a backup's queue for the management UI, some at a time.
+// Queue pages: paginates the messages of a backup's queue for the management UI.
 #pragma once
 
 #include "sidecar/base/json.hpp"
@@ -15,12 +15,12 @@ struct PageWish {
     QueueName queue = {};
 };
 
-// Returns the message at a position, counted from 0; nothing behind the last one.
+// Returns the message at a position, counted from 0; nothing past the last one.
 using MessageAt = std::function<std::optional<Message>(std::uint64_t position)>;
 
-// `messages`, with the beginnings of their bodies, and `next`: where to go on, or null behind the
-// last one. A search ends early when `goes_on`, which is asked after each message, says no.
-// `warnings` names the messages that the filter could not decide on. Throws like ContentFilter.
+// Returns `messages`, with truncated bodies, and `next`, the start of the next page or null at the
+// end. A search stops early if `goes_on`, called after each message, returns false. `warnings`
+// names the messages that the filter could not decide on. Throws like ContentFilter.
 OrderedJson read_page(const MessageAt& message_at, const PageWish& wish,
                       const std::function<bool()>& goes_on);
 

@@ -10,13 +10,13 @@
 
 namespace hot_backup {
 
-// It ends a search, because every further message could take as long.
+// This error aborts a search, because every further message could take as long to match.
 class MatchLimitExceeded : public Error {
 public:
     using Error::Error;
 };
 
-// Belongs to one thread. Matching may throw MatchLimitExceeded.
+// Not thread-safe. Matching may throw MatchLimitExceeded.
 class TextMatcher {
 public:
     // Error usage: the expression is invalid, or an option is set and `wanted` is not UTF-8.

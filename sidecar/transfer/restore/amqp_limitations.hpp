@@ -1,11 +1,11 @@
-// AMQP limitations: what a restore over AMQP cannot keep, for its plan.
+// AMQP limitations: lists in the plan the data that a restore over AMQP cannot preserve.
 #pragma once
 
 #include "sidecar/transfer/restore/transfer.hpp"
 
 namespace hot_backup {
 
-// What no message keeps, whatever its source.
+// The limitations that apply to every message, regardless of its source.
 std::vector<TransferLimitation> amqp_message_limitations();
 
 // Fills the plan's limitations, and takes the delayed messages out of it.

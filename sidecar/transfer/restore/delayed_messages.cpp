@@ -42,8 +42,8 @@ std::string binary_in(const erlang::Term* term) {
     return binary == nullptr ? std::string() : binary->bytes;
 }
 
-// Of `{Table, {delay_key, Due, Exchange}, Message, Reference}`. The exchange is RabbitMQ's record,
-// which begins with its name: `{resource, VHost, exchange, Name}`.
+// Parses `{Table, {delay_key, Due, Exchange}, Message, Reference}`. The exchange is RabbitMQ's
+// record, which begins with its name: `{resource, VHost, exchange, Name}`.
 std::optional<QueueName> waits_in(const erlang::Term& record) {
     const auto* table = record.element(0);
     const auto* name = table == nullptr ? nullptr : table->as<erlang::Atom>();

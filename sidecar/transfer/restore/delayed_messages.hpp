@@ -1,8 +1,7 @@
-// Messages that wait in exchanges of the plugin rabbitmq_delayed_message_exchange until they are
-// due.
+// Delayed messages: messages that wait in an exchange of rabbitmq_delayed_message_exchange.
 //
-// They are in no queue, and in a broker that was booted from a backup that plugin does not run. So
-// they are copied into queues there, one for each exchange, and read like all others.
+// They are not in any queue, and that plugin does not run in a broker booted from a backup. So they
+// are copied into one queue for each exchange in that broker, and read like other messages.
 #pragma once
 
 #include "sidecar/transfer/restore/transfer.hpp"
@@ -13,20 +12,20 @@
 
 namespace hot_backup {
 
-// "exchange later in vhost /": for messages.
+// Describes an exchange for output: "exchange later in vhost /".
 inline std::string describe_exchange(const QueueName& exchange) {
     return "exchange " + exchange.name + " in vhost " + exchange.vhost;
 }
 
-// Those of the exchanges that the plan's difference speaks of; `backup` and `target` are what it
-// was made from.
+// Returns the delayed message exchanges in `difference`, which was computed from `backup` and
+// `target`.
 std::vector<DelayedMessages> find_delaying_exchanges(const DefinitionDifference& difference,
                                                      const DefinitionSet& backup,
                                                      const DefinitionSet& target,
                                                      const DefinitionRules& rules);
 
-// How many messages each has, by the metadata of the backup. Where that is in Khepri they are not
-// in it: then nothing is known.
+// Sets each exchange's message count from the backup's metadata. Khepri metadata does not contain
+// delayed messages, so the counts then stay unknown.
 void count_in_metadata(std::vector<DelayedMessages>& delayed, Snapshot& backup,
                        const std::string& rabbitmq_version);
 

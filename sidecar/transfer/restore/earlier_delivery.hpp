@@ -1,4 +1,4 @@
-// Earlier deliveries: what previous attempts gave a queue, and whether the queue still has it.
+// Earlier deliveries: the messages that previous attempts delivered, and whether they remain.
 //
 // RabbitMQ does not record a purge, so purged and consumed messages look alike. Absent messages are
 // therefore reported, and never delivered again automatically.
@@ -32,7 +32,7 @@ std::optional<std::string> check_earlier_delivery(const QueueName& queue,
                                                   std::optional<std::uint64_t> absent,
                                                   const WarningSink& warn);
 
-// What to do if a restore finds such an absence.
+// The hint for a restore that finds previously delivered messages missing.
 std::string absence_hint(TransferTarget& target, const Journal& journal);
 
 // The first messages of a source, which must outlive it.

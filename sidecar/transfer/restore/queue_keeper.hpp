@@ -1,4 +1,4 @@
-// Keeps queues that expire from doing so while they, and others, get their messages.
+// Queue keeper: prevents target queues from expiring while a restore delivers messages.
 #pragma once
 
 #include "sidecar/transfer/restore/transfer.hpp"
@@ -9,12 +9,12 @@
 
 namespace hot_backup {
 
-// RabbitMQ has no means for quorum queues, but to consume from them.
+// RabbitMQ offers no way to renew a quorum queue, other than consuming from it.
 class QueueKeeper {
 public:
     QueueKeeper(TransferTarget& target, const TransferPlan& plan);
 
-    // To be called often: asks for the queues a few times before the first would expire.
+    // Call it often. It renews the queues several times within the shortest expiry period.
     void keep();
 
 private:
@@ -22,7 +22,7 @@ private:
 
     TransferTarget& target_;
     std::vector<QueueName> queues_;
-    std::optional<std::chrono::milliseconds> pause_;  // none: there are no such queues
+    std::optional<std::chrono::milliseconds> pause_;  // none: no queue needs renewal
     Clock::time_point next_;
 };
 

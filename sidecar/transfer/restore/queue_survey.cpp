@@ -5,7 +5,7 @@
 namespace hot_backup {
 namespace {
 
-// Whether the journal has a part of the queue, read in this way.
+// Whether the journal records a partial delivery of the queue from this kind of source.
 bool was_begun(const Journal& journal, const PlannedQueue& queue, bool from_files) {
     const auto entry = journal.find(queue.move.to);
     return !queue.to_declare && entry.sent > 0 && !entry.done && entry.from_files == from_files;

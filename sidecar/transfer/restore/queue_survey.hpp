@@ -20,8 +20,8 @@ struct QueueSurvey {
     bool needs_boot(const TransferPlan& plan) const;
 };
 
-// `journal`, if there is one, keeps a queue that was begun from a booted broker with that.
-// `boot`: only unfinished and lost queues are surveyed, since a broker cannot tell them apart.
+// A queue that `journal` (optional) records as begun from a booted broker keeps that source. With
+// `boot`, only unfinished and lost queues are surveyed, since a broker cannot tell them apart.
 // Error usage: `boot` is set, but the journal has a queue that was begun from its files.
 QueueSurvey survey_queues(const TransferPlan& plan, BackupQueues& files, const Journal* journal,
                           bool boot);

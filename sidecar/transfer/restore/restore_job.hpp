@@ -51,7 +51,7 @@ public:
     virtual void plugin_state(const std::vector<StateNotice>&) {}
     virtual void finished(const TransferPlan&) {}
 
-    // At any time. The job continues.
+    // These may be called at any time. The job continues.
     virtual void warning(const std::string&) {}
     virtual void failed(const Failures&) {}
 };

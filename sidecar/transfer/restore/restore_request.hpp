@@ -15,7 +15,7 @@ enum class NonEmptyPolicy {
     only_missing,  // append the messages that the queue lacks
 };
 
-// As typed, because "2 hours ago" is a different time in each attempt.
+// The period as the user typed it, because "2 hours ago" is a different time in each attempt.
 struct RequestedPeriod {
     std::string text;
     std::string source;

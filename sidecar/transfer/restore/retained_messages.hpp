@@ -13,8 +13,8 @@ namespace hot_backup {
 
 enum class RetainedAction { leave_behind, announce, restore };
 
-// Returns a notice for each of the plan's MQTT vhosts that has retained messages. A topic that has
-// one in the target keeps it. What should have been restored and was not is added to `failures`.
+// Returns a notice for each of the plan's MQTT vhosts that has retained messages. Never overwrites
+// a retained message in the target. Adds failed restores to `failures`.
 std::vector<StateNotice> transfer_retained_messages(const TransferPlan& plan, BackupQueues& backup,
                                                     TransferTarget& target, RetainedAction action,
                                                     Failures& failures);

@@ -1,4 +1,4 @@
-// Stream delivery: brings a stream's messages in chunks, and then its tracking.
+// Stream delivery: restores a stream's messages in chunks, and then its tracking.
 // docs/restore-streams.md.
 #pragma once
 
@@ -16,7 +16,7 @@ public:
     // Whether the target takes chunks, and can serve the records of this backup as they are.
     static bool is_possible(const Broker& target, const Delivery& delivery,
                             const std::string& backup_version);
-    // Of a stream whose messages were published one by one.
+    // The outcome for a stream whose messages were published one by one.
     static StreamOutcome without_chunks(const std::string& reason);
 
     // All but `backup` outlive it. `journal` gets the marks that `delivery` reports.
@@ -52,7 +52,7 @@ private:
     StreamOutcome outcome_;
     Source source_;
     std::uint64_t last_offset_ = 0;
-    bool is_mixed_ = false;  // the messages are of several streams that had this name
+    bool is_mixed_ = false;  // the messages come from several streams with this name
     ChunkBuilder builder_;
 };
 

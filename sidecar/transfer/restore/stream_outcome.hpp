@@ -13,7 +13,7 @@ struct StreamOutcome {
     std::optional<std::int64_t> min_shift = {};
     std::optional<std::int64_t> max_shift = {};
     std::uint64_t offsets = 0;    // stored offsets of consumers that were restored
-    std::uint64_t sequences = 0;  // and sequences of publishers
+    std::uint64_t sequences = 0;  // publisher sequences that were restored
     std::vector<std::string> warnings = {};
 };
 

@@ -20,7 +20,7 @@ struct Exclusion {
     bool empty() const { return queues.empty() && vhosts.empty() && only_vhosts.empty(); }
     bool covers_vhost(const std::string& vhost) const;
     bool covers(const QueueName& queue) const;
-    // As options of a shell command.
+    // Formats the exclusion as shell command options.
     std::string options() const;
 
     bool operator==(const Exclusion&) const = default;

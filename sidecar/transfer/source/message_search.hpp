@@ -13,7 +13,7 @@ struct FoundMessage {
     QueueName queue;
     std::size_t first_backup = 0;
     Sighting last = {};
-    bool from_log = false;  // then it has no position
+    bool from_log = false;  // if set, the message has no position
     std::string exchange;
     std::string routing_key;
     std::uint64_t body_bytes = 0;
@@ -24,7 +24,7 @@ struct FoundMessage {
 
 struct SearchResult {
     std::deque<FoundMessage> messages;          // in the order of their first appearance
-    std::vector<PeriodReader::Backup> backups;  // that were read, as the messages count them
+    std::vector<PeriodReader::Backup> backups;  // those read; `messages` index into this
     std::map<QueueName, FilterCaveats> caveats;
     bool has_more = false;  // earlier matches were dropped
     bool timed_out = false;

@@ -10,7 +10,7 @@
 namespace hot_backup {
 namespace {
 
-// Whether it can mean no other queue in another backup.
+// Whether the selection denotes the same single queue in every backup.
 bool names_one_queue(const Selection& selection) {
     return !selection.all && selection.queues.size() == 1 && selection.vhosts.empty() &&
            selection.queues.front().find_first_of("*?[") == std::string::npos;

@@ -1,5 +1,5 @@
-// Period queues: which queues a selection means in the backups of a period, which need not all have
-// the same, and which backup gives their definitions.
+// Period queues: resolves a selection against the backups of a period, whose queues may differ, and
+// chooses the backup that provides the definitions.
 #pragma once
 
 #include "sidecar/contents/replay/period_reader.hpp"
@@ -15,7 +15,7 @@ class PeriodSelection {
 public:
     explicit PeriodSelection(Selection selection);
 
-    // By vhost and name; none if the backup has none.
+    // The selected queues of one backup, ordered by vhost and name. May be empty.
     std::vector<QueueName> choose(Snapshot& metadata, const std::set<QueueName>& in_slices = {});
     // Error usage: a part of the selection has matched nothing in any backup so far.
     void throw_if_unmatched() const;
@@ -29,17 +29,17 @@ private:
     std::vector<Part> parts_;
 };
 
-// The newest backup of the period that has all queues that the selection means in any of them; for
-// streams and logs, else the first later one or the earlier one. Error usage: there is
-// none. Backups that cannot be read are passed over, and their error is thrown if no other has the
-// queues.
+// Returns the newest backup of the period that has every queue selected in any of its backups. For
+// streams and logs, it falls back to the first suitable later backup, or the preceding one. Error
+// usage: no backup qualifies. Unreadable backups are skipped, and their error is thrown if no other
+// backup has the queues.
 std::string find_definitions(const std::vector<Repository>& repositories, const Period& period,
                              const Selection& selection, const Exclusion& exclusion = {});
 
 // The selected queues that have messages of the period in the message log, defined or not.
 std::set<QueueName> find_logged_queues(const std::vector<Repository>& repositories,
                                        const Period& period, const Selection& selection);
-// An error for each of those that a restore with these definitions has to omit.
+// Returns an error for each logged queue that a restore with these definitions has to omit.
 std::vector<Error> find_undefined_queues(const std::vector<Repository>& repositories,
                                          const Period& period, const Selection& selection,
                                          const Exclusion& exclusion,

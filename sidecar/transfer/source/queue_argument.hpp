@@ -17,7 +17,7 @@ std::optional<QueueName> split_at_marked_slash(const std::string& argument);
 // The argument that selects only this queue, in a backup that has it.
 std::string queue_argument(const QueueName& queue);
 
-// What the argument may mean if it is not a pattern, in order of preference.
+// The queue names that a literal argument may denote, in order of preference.
 std::vector<QueueName> possible_queue_names(const std::string& argument,
                                             const std::optional<std::string>& vhost);
 

@@ -1,4 +1,4 @@
-// Queue gaps: reports the messages that a queue held, but that its backup cannot give.
+// Queue gaps: reports the messages that a queue held, but that its backup cannot provide.
 #pragma once
 
 #include "sidecar/contents/recorded_counts.hpp"
@@ -13,12 +13,12 @@ public:
     // Corrupt statistics and unreadable parts cause a warning: they must not prevent a restore.
     QueueGaps(const BackupSet& backup, std::function<void(const std::string&)> warn);
 
-    // What was already known when the backup was created.
+    // Warns of the omissions that were already known when the backup was created.
     void warn_of_omissions(const QueueName& queue) const;
 
     // These add what they find to losses().
     void check_files(const QueueName& queue, const QueueCounts& counts);
-    // `messages`: all that a booted broker has of the queue, if that is known.
+    // `messages`: the queue's total message count in a booted broker, if known.
     void check_booted(const QueueName& queue, std::optional<std::uint64_t> messages);
     // `what` is stored by each node separately, outside of any queue.
     void check_node_local(const std::string& what);

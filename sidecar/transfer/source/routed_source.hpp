@@ -24,7 +24,7 @@ struct Rerouting {
 class RoutedSource final : public QueueSource {
 public:
     struct Share {
-        QueueType type = QueueType::classic;  // also if the target does not report it
+        QueueType type = QueueType::classic;  // the default if the target reports no type
         std::uint64_t count = 0;
         MessageChoice messages = {};  // by their numbers in the backup
 

@@ -21,39 +21,39 @@ namespace hot_backup {
 struct SourceNode {
     Broker& broker;
     std::uint16_t amqp_port = 0;
-    Path streams;  // the directory that has those of its streams
+    Path streams;  // the parent of its stream directories
 };
 
-// All that were: none, one, or those of a cluster. They are thrown away afterwards: a user is added
-// to them, their messages are taken off their queues.
+// The booted brokers: none, a single node, or the nodes of a cluster. They are discarded after use,
+// because reading adds a user to them and consumes their messages.
 using SourceNodes = std::vector<SourceNode>;
 
-// Both outlive the result.
+// Both arguments must outlive the result.
 SourceNodes source_of(BootedBackup& booted, SandboxBrokers& brokers);
 
-// What a queue of the source holds.
+// The contents of one queue in the booted brokers.
 struct Contents {
-    const SourceNode* node = nullptr;  // to be read from
+    const SourceNode* node = nullptr;  // the node to read from
     AnyQueueType type = {};
     std::optional<std::uint64_t> messages = {};  // none for a stream
     std::string directory = {};                  // of a stream
     std::optional<std::uint64_t> last_offset = {};
-    bool complete = true;  // of a stream: all replicas run that the source has
-    // Where it is, if it cannot run because the source lacks too many of these nodes.
+    bool complete = true;  // streams: all replicas in the source are running
+    // The queue's member nodes, if it cannot run because the source lacks too many of them.
     std::vector<std::string> out_of_reach = {};
     // At-least-once dead letters that wait for their target. They are not among `messages`, and no
     // consumer can get them.
     std::uint64_t dead_letters = 0;
 };
 
-// By the name in the source.
+// Keyed by the queue's name in the source.
 using AllContents = std::map<QueueName, Contents>;
 
 // Why the messages of a queue cannot be read, and what to do; nothing when they can.
 std::optional<Error> find_obstacle(const Contents& contents);
 
-// Creates a user, since the passwords of the source's own are unknown. On return every node accepts
-// it. The caller sets the port.
+// Creates a user, since the passwords of the source's users are unknown. On return, every node
+// accepts the login. The caller sets the port.
 AmqpAddress admit(const SourceNodes& source, const std::string& vhost);
 
 // Each queue can be opened only once. An open queue needs the brokers, but not this object.

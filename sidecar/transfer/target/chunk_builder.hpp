@@ -28,7 +28,7 @@ struct OutgoingChunk {
     std::string entries = {};
     std::uint64_t padding = 0;
     std::vector<std::uint32_t> gaps = {};
-    // Records whose new offset the target reports: the offset in the backup, the index here.
+    // Records whose new offset the target reports, as (offset in the backup, index in this chunk).
     std::vector<std::pair<std::uint64_t, std::uint64_t>> marks = {};
     // In place of `gaps`: tracking chunks come first until the stream has reached this offset.
     std::optional<std::uint64_t> least_offset = {};
@@ -51,7 +51,7 @@ public:
     std::optional<OutgoingChunk> add(const StreamPlace& place);
     std::optional<OutgoingChunk> finish();
 
-    // Messages that may have had a filter value, and go without.
+    // The number of messages that may have lost a filter value.
     std::uint64_t lost_filters() const noexcept { return lost_filters_; }
 
 private:
@@ -64,7 +64,7 @@ private:
 
     Options options_;
     OutgoingChunk chunk_;
-    bool joinable_ = false;  // chunk_
+    bool joinable_ = false;  // whether chunk_ may be joined
     std::shared_ptr<const StreamChunkData> source_;
     std::vector<std::uint64_t> chosen_;  // records of source_ that are not in chunk_ yet
     std::uint64_t previous_offset_ = 0;

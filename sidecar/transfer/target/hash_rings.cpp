@@ -38,7 +38,7 @@ HashRing ring_of_buckets(const erlang::Map& buckets) {
     return ring;
 }
 
-// Of `{binding, VHost, Source, Kind, Destination, Key, Arguments}`.
+// Returns an element of `{binding, VHost, Source, Kind, Destination, Key, Arguments}`.
 const std::string& binding_part(const MissingDefinition& binding, std::size_t number) {
     const auto* part = binding.declaration.element(number);
     const auto* atom = part->as<erlang::Atom>();

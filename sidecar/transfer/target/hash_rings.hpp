@@ -24,7 +24,7 @@ struct RingMember {
 };
 using HashRing = std::vector<RingMember>;  // in the order of the buckets
 
-// By exchange.
+// Returns the hash rings, keyed by exchange.
 std::map<QueueName, HashRing> read_hash_rings(Snapshot& metadata);
 
 struct PlannedRing {
@@ -33,8 +33,8 @@ struct PlannedRing {
     bool gets_bindings = false;    // from this restore
 };
 
-// The rings of the exchanges that `difference` is about. Puts their missing bindings into the order
-// of the ring. `moved_from`: the one vhost of the backup, if it gets another name.
+// Plans the rings of the exchanges in `difference`, and sorts their missing bindings into ring
+// order. `moved_from`: the backup's single vhost, if it is restored under another name.
 std::vector<PlannedRing> plan_hash_rings(DefinitionDifference& difference, Snapshot& metadata,
                                          const DefinitionSet& backup,
                                          const std::optional<std::string>& moved_from);

@@ -14,13 +14,13 @@ namespace hot_backup {
 // Error usage: the target is reached without the plugin, which the functions below need.
 void require_live_messages(TransferTarget& target);
 
-// Keeps other restores of missing messages away from the queue until the session ends, and waits
-// for what an interrupted restore had in flight. Error locked: another restore is at work on it.
+// Locks the queue against other restores of missing messages until the session ends, and waits for
+// an interrupted restore's in-flight messages. Error locked: another restore holds the lock.
 void lock_live_queue(Broker& target, const QueueName& queue);
 
-// The exact ones of all messages in the queue, ready or unacknowledged; none if it does not exist.
-// They are comparable with those of a backup of RabbitMQ `backup_version`. Error failed: names the
-// queue.
+// Returns the exact fingerprints of all ready and unacknowledged messages; empty if the queue does
+// not exist. They are comparable with those of a backup of RabbitMQ `backup_version`. Error failed:
+// names the queue.
 std::deque<Fingerprint> read_fingerprints(Broker& target, const QueueMove& queue,
                                           const AnyQueueType& type,
                                           const std::string& backup_version);

@@ -32,7 +32,7 @@ public:
 
     Info info();
     Tail tail();
-    // For each count, the offset of the message that has so many messages after it, if any has.
+    // For each count N, the offset of the message that is followed by N messages, if it exists.
     std::vector<std::optional<std::uint64_t>> offsets_from_end(
         std::span<const std::uint64_t> counts);
 

@@ -16,7 +16,7 @@ public:
     const NodeIdentity& identity() const override { return broker_.identity(); }
     Broker* plugin() override { return &broker_; }
 
-    // By a checkpoint of the broker's metadata, which is held in memory as a whole.
+    // Reads a checkpoint of the broker's metadata, which is held entirely in memory.
     DefinitionSet read_definitions(const DefinitionScope& scope, const DefinitionSet& backup,
                                    const std::vector<QueueMove>& queues) override;
     DefinitionRules definition_rules() override;

@@ -17,10 +17,10 @@ namespace hot_backup {
 // The message's own TTL, in milliseconds.
 std::optional<std::uint64_t> ttl_of_message(const Message& message);
 
-// What was delivered between the two counts.
+// Totals of the messages delivered between the two counts.
 struct DeliveredTotals {
     std::uint64_t messages = 0;
-    // Upper bounds of what counts against max-length-bytes: of all, and of one message.
+    // Upper bounds of the size counted against max-length-bytes: in total, and for one message.
     std::uint64_t bytes = 0;
     std::uint64_t largest = 0;
     std::optional<std::uint64_t> shortest_ttl = {};  // of a single message, in milliseconds
@@ -29,9 +29,9 @@ struct DeliveredTotals {
 
 struct AuditResult {
     std::optional<std::uint64_t> counted = {};  // afterwards; none: the queue was not counted
-    std::uint64_t shortfall = 0;                // against what it had plus what was delivered
-    std::uint64_t lost = 0;  // of the shortfall, what nothing but the queue's limits explains
-    // What to say after the queue's name: an error if any are lost, otherwise a warning or empty.
+    std::uint64_t shortfall = 0;                // relative to the initial count plus the deliveries
+    std::uint64_t lost = 0;  // the part of `shortfall` that only queue limits explain
+    // Text to follow the queue's name: an error if messages were lost, else a warning or empty.
     std::string finding = {};
     std::uint64_t evicted = 0;  // of the shortfall, older messages that a length limit pushed out
     std::string advice = {};  // why delivering the lost messages again would not help; may be empty
@@ -48,7 +48,7 @@ void throw_if_lost(const QueueName& queue, const AuditResult& result, const std:
 
 class QueueAudit {
 public:
-    // Does nothing for what cannot be counted: an exchange, and a stream without the plugin.
+    // The audit does nothing for an exchange, or a stream without the plugin: neither has a count.
     QueueAudit(TransferTarget& target, QueueName queue, const AnyQueueType& type,
                Destination destination = Destination::queue);
 

@@ -1,7 +1,7 @@
-// Queue delivery: brings messages into one queue of a live broker, in order.
+// Queue delivery: delivers messages to one queue of a live broker, in order.
 //
-// Messages are numbered from 0 on, over all attempts of a transfer. They are sent in batches; some
-// batches are unconfirmed at any time.
+// Messages are numbered from 0, across all attempts of a transfer. They are sent in batches,
+// several of which may be unconfirmed at a time.
 #pragma once
 
 #include "sidecar/rabbitmq/message/message.hpp"
@@ -16,16 +16,16 @@
 namespace hot_backup {
 
 struct DeliveryCallbacks {
-    // Before a batch goes out: the position behind its last message. Whoever keeps a journal writes
-    // it down.
+    // Called before a batch is sent, with the position after its last message, so that the caller
+    // can record it in a journal.
     std::function<void(std::uint64_t end)> sending;
     // The queue has all messages before this position.
     std::function<void(std::uint64_t position)> confirmed;
-    // The target blocks its publishers for these reasons ("memory", "disk"); none: no longer.
+    // Reports the alarms that block publishers ("memory", "disk"); empty once they have cleared.
     std::function<void(const std::vector<std::string>& alarms)> blocked;
-    // The offset that a marked record of a chunk got. Comes before its confirmation.
+    // Reports the offset assigned to a marked record of a chunk, before the record is confirmed.
     std::function<void(std::uint64_t key, std::uint64_t offset)> marked = {};
-    // During add(): the target will never take this message. The delivery goes on behind it.
+    // Called during add() if the target permanently rejects the message. The delivery continues.
     std::function<void(const std::string& reason)> refused = {};
 };
 
@@ -35,7 +35,7 @@ struct DeliveryExtent {
     std::uint64_t sent = 0;
 };
 
-// What the broker accepts from a publisher, in bytes. 0: unlimited or unknown.
+// The broker's size limits for publishers, in bytes. 0: unlimited or unknown.
 struct MessageSizeLimits {
     std::uint64_t frame_max = 0;
     std::uint64_t max_message_size = 0;
@@ -47,23 +47,23 @@ public:
 
     // Undetermined if the target does not report it; meaningless for an exchange.
     const AnyQueueType& type() const noexcept { return type_; }
-    // Tells the queue from another one that has its name later; empty when nothing does.
+    // Distinguishes the queue from a later one with the same name; empty if that is impossible.
     const std::string& identity() const noexcept { return identity_; }
     // Whether the queue that got the earlier messages was deleted.
     bool deleted() const noexcept { return deleted_; }
-    // The first message to be added. The queue has all before it.
+    // The position of the first message to add. The queue has all earlier messages.
     std::uint64_t position() const noexcept { return first_; }
     // Whether the target remembers the delivery; else the position is the one that was asked for.
     bool remembered() const noexcept { return remembered_; }
-    // So many messages from the position on the queue was given and has not confirmed.
+    // The number of messages from position() on that were sent to the queue but not confirmed.
     std::uint64_t uncertain() const noexcept { return uncertain_; }
     // Messages after the position that the queue has already. The target skips them.
     std::uint64_t ahead() const noexcept { return ahead_; }
     // The limits that this delivery bypasses.
     const MessageSizeLimits& size_limits() const noexcept { return size_limits_; }
-    // Messages whose stored form the target did not take: it got their AMQP 0-9-1 view.
+    // The number of messages delivered as AMQP 0-9-1 because the target declined their stored form.
     std::uint64_t converted() const noexcept { return converted_; }
-    // Messages of which a header or the user_id had to get another name.
+    // The number of messages in which a header or the user_id had to be renamed.
     std::uint64_t renamed() const noexcept { return renamed_; }
 
     // Adds the next message; sends a batch when it is full. Waits while the target blocks its
@@ -76,8 +76,8 @@ public:
     virtual void finish() = 0;
     // Ends the delivery: the target forgets it.
     virtual void end() = 0;
-    // After an Error: waits briefly for the confirms that are due, and says how far the delivery
-    // got. Nothing if the target remembers that itself.
+    // After an Error: waits briefly for outstanding confirms, and returns the delivery's progress.
+    // Returns nothing if the target tracks the progress itself.
     virtual std::optional<DeliveryExtent> settle() { return std::nullopt; }
 
 protected:

@@ -20,23 +20,23 @@ public:
     virtual ~TransferTarget() = default;
 
     virtual const NodeIdentity& identity() const = 0;
-    // The session with the plugin, for what only it can do. Null: the target is reached without it.
+    // The session for operations that need the plugin. Null if the target is reached without it.
     virtual Broker* plugin() = 0;
 
-    // What the target has in the scope. One that cannot list its definitions is asked for those
-    // that `queues` of `backup` need.
+    // Returns the target's definitions within `scope`. A target that cannot list its definitions is
+    // probed for those that `queues` of `backup` need.
     virtual DefinitionSet read_definitions(const DefinitionScope& scope,
                                            const DefinitionSet& backup,
                                            const std::vector<QueueMove>& queues) = 0;
-    // After read_definitions().
+    // Call read_definitions() first.
     virtual DefinitionRules definition_rules() = 0;
-    // Declares one after the other. One that is refused concerns no other, but for what needs it.
+    // Declares in order. A rejected declaration affects only those that depend on it.
     virtual std::vector<Refusal> declare(const std::vector<erlang::Term>& declarations) = 0;
 
-    // In the order of the queues. Nothing of one that does not say.
+    // Returns each queue's occupancy, in the order of `queues`; nothing if a queue reports none.
     virtual std::vector<std::optional<Occupancy>> look_at_queues(
         const std::vector<QueueName>& queues) = 0;
-    // Begins their time until they expire anew, where RabbitMQ lets it.
+    // Resets the queues' expiry timers, where RabbitMQ allows it.
     virtual void keep_queues(const std::vector<QueueName>& queues) = 0;
     // Deletes a classic queue that was just declared, if it is empty and unused.
     virtual void withdraw_queue(const QueueName& queue) = 0;
@@ -48,10 +48,10 @@ public:
                                                           std::uint64_t position,
                                                           DeliveryCallbacks callbacks) = 0;
 
-    // To be called now and then while nothing is asked of the target, which drops a silent
-    // connection. Throws on an interrupt.
+    // Call it regularly while the target is idle, because the target drops silent connections.
+    // Throws on an interrupt.
     virtual void poll() = 0;
-    // `chore` is called often while the target is waited for. It must not use the target.
+    // `chore` is called often while waiting for the target. It must not use the target.
     virtual void on_wait(std::function<void()> chore) = 0;
 };
 
