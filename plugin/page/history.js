@@ -81,7 +81,7 @@ function depth_in(history, backup) {
 }
 
 // The drops in queue depth, including any between the newest backup and now, which has no `after`.
-// The rule is that of sidecar/contents/queue_history.hpp.
+// The rule is that of sidecar/contents/history/queue_history.hpp.
 function falls_of(history) {
     var newest = history.depths[history.depths.length - 1];
     if (!newest || !newest.messages || !is_number(history.present_messages)) return history.falls;

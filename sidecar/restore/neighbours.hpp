@@ -19,7 +19,7 @@ struct Neighbour {
         down,      // not running
         unknown,   // its state cannot be determined
         apart,     // running alone, without any of the nodes being restored
-        restored,  // running from the same cluster backup; has not advanced without those nodes
+        restored,  // running from the same cluster backup, whose restore is still in progress
         member,    // running in the cluster, which is unchanged or has advanced
     };
     std::string node;

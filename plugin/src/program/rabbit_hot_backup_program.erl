@@ -94,7 +94,7 @@ run_all(Arguments, FirstLine, Milliseconds) ->
 
 -spec request(Command :: string(), map(), CopyVariables :: [{string(), string()}], Milliseconds :: pos_integer()) ->
           {ok, Summary :: object()} | {error, rabbit_hot_backup_protocol:error()} | timeout.
-%% Runs a command of sidecar/cli/plugin_requests.hpp.
+%% Runs a command of sidecar/cli/plugin_requests.cpp.
 request(Command, Request, CopyVariables, Milliseconds) ->
     case open([Command, "--json"], lines, CopyVariables) of
         {ok, Program} ->
