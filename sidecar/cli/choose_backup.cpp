@@ -379,10 +379,4 @@ std::string resolve_whole(const Repository& repository, const std::string& text)
     return id;
 }
 
-Timestamp instant_of(const Repository& repository, const std::string& backup_id) {
-    return repository.has_cluster(backup_id)
-               ? repository.read_cluster(backup_id).summary.instant
-               : repository.read_manifest(backup_id).summary().instant;
-}
-
 }  // namespace hot_backup

@@ -71,7 +71,4 @@ const Repository& repository_with_part(const std::vector<Repository>& repositori
 // As Repository::resolve(). Error usage: it is a part, which is nothing by itself.
 std::string resolve_whole(const Repository& repository, const std::string& text);
 
-// What a backup, of a node or of a cluster, shows. Errors as of reading its manifest.
-Timestamp instant_of(const Repository& repository, const std::string& backup_id);
-
 }  // namespace hot_backup

@@ -121,6 +121,8 @@ public:
     // Of a backup of a node, or of a part. The seal is checked. Errors as of ManifestReader;
     // not_found names the backup, usage says that it is a cluster's.
     ManifestReader read_manifest(std::string_view backup_id) const;
+    // The summary of a node backup, a cluster backup or a part. Errors as of reading its manifest.
+    BackupSummary read_summary(std::string_view backup_id) const;
     // One file of a backup. Error not_found when the backup does not have it.
     FileEntry find_file(std::string_view backup_id, std::string_view path) const;
     PackReader open_pack(std::string_view pack_name,

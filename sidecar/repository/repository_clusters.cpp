@@ -75,6 +75,13 @@ bool Repository::has_cluster(std::string_view cluster_id) const {
     return is_backup_id(cluster_id) && file_system_->status(cluster_path(cluster_id));
 }
 
+BackupSummary Repository::read_summary(std::string_view backup_id) const {
+    if (has_cluster(backup_id)) {
+        return read_cluster(backup_id).summary;
+    }
+    return read_manifest(backup_id).summary();
+}
+
 ClusterManifest Repository::read_cluster(std::string_view cluster_id) const {
     if (!has_cluster(cluster_id)) {
         throw no_such_backup(cluster_id);

@@ -65,7 +65,7 @@ struct Side {
 Side side_of(const std::vector<Repository>& repositories, const std::string& text, Output& output) {
     Side side;
     side.id = choose_backup(repositories.front(), text, output);
-    side.instant = instant_of(repositories.front(), side.id);
+    side.instant = repositories.front().read_summary(side.id).instant;
     side.repository = &repository_with_part(repositories, side.id, {});
     side.part = choose_part(*side.repository, side.id, {});
     side.rabbitmq_version = side.repository->read_manifest(side.part).summary().rabbitmq_version;
@@ -223,9 +223,7 @@ ExitCode diff_command(const DiffArguments& arguments, Output& output) {
     const auto to = side_of(repositories, arguments.backup.ids.at(1), output);
     print_sides(from, to, output);
     for (const auto& id : {from.id, to.id}) {
-        if (!repository.has_cluster(id)) {
-            warn_of_synthesized_metadata(id, repository.read_manifest(id).summary(), output);
-        }
+        warn_of_synthesized_metadata(id, repository.read_summary(id), output);
     }
 
     const auto definitions = diff_stored_definitions(from, to, output);

@@ -1,18 +1,12 @@
 #include "sidecar/cli/inspect/show_cluster.hpp"
 
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/inspect/message_log_output.hpp"
-#include "sidecar/cli/inspect/show_command.hpp"
 #include "sidecar/cli/inspect/show_list.hpp"
-#include "sidecar/cli/inspect/show_queues.hpp"
+#include "sidecar/cli/inspect/show_sections.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
-#include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/cluster_output.hpp"
 #include "sidecar/cli/output/cluster_parts_output.hpp"
-#include "sidecar/cli/output/coverage_output.hpp"
-#include "sidecar/cli/output/stray_bindings_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
-#include "sidecar/repository/format/summary_fields.hpp"
 #include "sidecar/repository/maintenance/backup_set.hpp"
 
 #include <algorithm>
@@ -26,14 +20,7 @@ void print_summary(const std::string& id, const ClusterManifest& manifest, Outpu
                 ")");
     output.line("cluster     " + printable(summary.cluster) + ", backed up through " +
                 printable(summary.coordinator));
-    output.line("time        " + to_text(summary.instant));
-    output.line("created     " + to_text(summary.started) + " to " + to_text(summary.finished) +
-                ", by version " + printable(summary.program));
-    output.line("versions    RabbitMQ " + printable(summary.rabbitmq_version) + ", plugin " +
-                printable(summary.plugin_version));
-    output.line("size        " + format_bytes(summary.bytes) + " in " +
-                std::to_string(summary.files) + " files; " +
-                describe_stored(summary.bytes, summary.stored_bytes, summary.new_bytes));
+    show_creation(summary, summary.new_bytes, {}, output);
     output.line("pause       " + describe_stop(manifest));
     output.line("metadata    " + printable(summary.metadata.store) + " of " +
                 printable(summary.metadata_node) + ": " + describe_counts(summary.counts));
@@ -50,20 +37,6 @@ void print_missing(const ClusterManifest& manifest, Output& output) {
                     std::to_string(queue.present) + " of " +
                     plural(queue.members.size(), "member", "members") + " in the backup");
     }
-}
-
-OrderedJson affected_json(const ClusterManifest& manifest) {
-    auto list = OrderedJson::array();
-    for (const auto& queue : manifest.affected) {
-        list.push_back({{"vhost", queue.vhost},
-                        {"name", queue.name},
-                        {"type", queue.type},
-                        {"leader", queue.leader},
-                        {"members", queue.members},
-                        {"present", queue.present},
-                        {"effect", queue.effect}});
-    }
-    return list;
 }
 
 // Nothing when no part in the repositories has the metadata.
@@ -109,54 +82,32 @@ void show_cluster(const std::vector<Repository>& repositories, const std::string
     }
     const Repository& repository = repositories.front();
     const auto manifest = repository.read_cluster(cluster_id);
-    const auto annotations = read_annotations(repository, cluster_id);
     const std::vector<Repository> at_hand{repository};
     const auto parts = place_parts(at_hand, cluster_id, manifest);
     print_summary(cluster_id, manifest, output);
-    const auto judged = show_verdict(repository, cluster_id, annotations, output);
-    show_encryption(repository, output);
-    show_annotations(annotations, output);
-    show_coverage(manifest.summary.coverage, output);
-    show_slice(manifest.summary.message_log, output);
+    auto json = to_json(cluster_id, manifest);
+    add_states(json, parts);
+    show_condition(repository, cluster_id, manifest.summary, json, output);
     output.line("parts");
     print_parts(parts, output);
     print_missing(manifest, output);
     const auto reachable = place_parts(repositories, cluster_id, manifest);
     const auto absent = absent_files_of_parts(reachable, output);
     print_absent_files(absent, output);
-
-    const bool with_queues = std::find(arguments.without.begin(), arguments.without.end(),
-                                       "queues") == arguments.without.end();
-    const auto vhosts = read_queues(repositories, cluster_id, reachable, arguments, output);
-    const auto& holder = repository_with_part(repositories, cluster_id, {});
-    const auto strays = vhosts ? read_stray_bindings(holder, choose_part(holder, cluster_id, {}))
-                               : std::vector<StrayBinding>{};
-    print_stray_bindings(strays, stray_label, output);
-    if (!vhosts) {
+    json["absent_files"] = to_json(absent);
+    json["affected_queues"] = OrderedJson::array();
+    for (const auto& queue : manifest.affected) {
+        json["affected_queues"].push_back(to_json(queue));
+    }
+    if (const auto vhosts = read_queues(repositories, cluster_id, reachable, arguments, output)) {
+        const auto& holder = repository_with_part(repositories, cluster_id, {});
+        show_vhosts(*vhosts, read_stray_bindings(holder, choose_part(holder, cluster_id, {})),
+                    arguments, json, output);
+    } else {
         output.line("queues      in the repository of " +
                     printable(manifest.summary.metadata_node));
-    } else if (with_queues) {
-        print_vhosts(*vhosts, arguments.all, output);
-    } else {
-        print_vhost_totals(*vhosts, output);
     }
-    if (output.json()) {
-        auto json = to_json(cluster_id, manifest);
-        add_identity(json, {.id = judged.origin.identity});
-        add_verdict(json, judged.condition);
-        add_states(json, parts);
-        add_annotations(json, annotations);
-        add_coverage(json, manifest.summary.coverage);
-        add_slice_summary(json, manifest.summary.message_log);
-        json["encrypted"] = repository.master_keys() != nullptr;
-        json["absent_files"] = to_json(absent);
-        json["affected_queues"] = affected_json(manifest);
-        if (vhosts) {
-            json["vhosts"] = to_json(*vhosts, with_queues ? QueueList::with : QueueList::without);
-            json["left_out"] = to_json(strays);
-        }
-        output.summary(std::move(json));
-    }
+    output.summary(std::move(json));
 }
 
 }  // namespace hot_backup

@@ -2,16 +2,11 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/commands.hpp"
-#include "sidecar/cli/inspect/message_log_output.hpp"
 #include "sidecar/cli/inspect/show_cluster.hpp"
 #include "sidecar/cli/inspect/show_list.hpp"
-#include "sidecar/cli/inspect/show_queues.hpp"
+#include "sidecar/cli/inspect/show_sections.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
-#include "sidecar/cli/output/annotations_output.hpp"
-#include "sidecar/cli/output/coverage_output.hpp"
-#include "sidecar/cli/output/stray_bindings_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
-#include "sidecar/diagnostics/backup_description.hpp"
 #include "sidecar/repository/format/summary_fields.hpp"
 
 #include <algorithm>
@@ -68,15 +63,7 @@ void show_summary(const std::string& id, const Summary& summary, Output& output)
     if (summary.part) {
         output.line("part of     cluster backup " + summary.part->cluster_backup);
     }
-    output.line("time        " + to_text(summary.instant));
-    output.line("created     " + to_text(summary.started) + " to " + to_text(summary.finished) +
-                ", by version " + printable(summary.program));
-    output.line("versions    RabbitMQ " + printable(summary.rabbitmq_version) + ", Erlang " +
-                printable(summary.erlang_version) + ", plugin " +
-                printable(summary.plugin_version));
-    output.line("size        " + format_bytes(summary.bytes) + " in " +
-                std::to_string(summary.files) + " files; " +
-                describe_stored(summary.bytes, summary.stored_bytes, new_bytes(summary)));
+    show_creation(summary, new_bytes(summary), summary.erlang_version, output);
     if (summary.not_bootable) {
         output.line("boot        not bootable: " + printable(*summary.not_bootable));
     } else {
@@ -106,49 +93,6 @@ void show_summary(const std::string& id, const Summary& summary, Output& output)
     }
     output.line("plugins     " + (plugins.empty() ? "none" : plugins));
 }
-
-}  // namespace
-
-JudgedBackup show_verdict(const Repository& repository, const std::string& id,
-                          const Annotations& annotations, Output& output) {
-    const auto origin = read_origin(repository, id);
-    if (!origin.identity.empty()) {
-        output.line("identity    " + printable(origin.identity));
-        output.line("timeline    " + printable(origin.timeline));
-    }
-    JudgedBackup backup{origin, BackupJudge::for_display(repository).judge(origin, annotations)};
-    output.line("verdict     " + printable(describe_verdict(backup)));
-    return backup;
-}
-
-void show_encryption(const Repository& repository, Output& output) {
-    if (repository.master_keys()) {
-        output.line("encrypted   " + std::string(encryption_name));
-    }
-}
-
-void show_annotations(const Annotations& annotations, Output& output) {
-    if (!annotations.tags.empty()) {
-        output.line("tags        " + printable(joined(annotations.tags, ", ")));
-    }
-    if (const auto& protection = annotations.protection) {
-        output.line("protected   " +
-                    (protection->when ? "since " + to_text(*protection->when)
-                                      : "yes; the details cannot be read") +
-                    (protection->reason.empty() ? "" : ": " + printable(protection->reason)));
-    }
-    if (!annotations.verified && !annotations.booted) {
-        output.line("verified    never");
-    }
-    if (annotations.verified) {
-        output.line("verified    " + describe_check(*annotations.verified, CheckKind::verified));
-    }
-    if (annotations.booted) {
-        output.line("verified    " + describe_check(*annotations.booted, CheckKind::booted));
-    }
-}
-
-namespace {
 
 // What there is of the node's own files, in numbers: they are too many to be listed.
 class DataFiles {
@@ -205,15 +149,8 @@ OrderedJson details_json(const Summary& summary) {
     OrderedJson json;
     json["program"] = summary.program;
     json["data_dir"] = summary.data_dir;
-    json["metadata"] = {{"store", summary.metadata.store},
-                        {"activation_us", summary.metadata.activation_us},
-                        {"items", summary.metadata.items},
-                        {"tables", summary.metadata.tables}};
-    json["metadata"]["skipped"] = OrderedJson::array();
-    for (const auto& skipped : summary.metadata.skipped) {
-        json["metadata"]["skipped"].push_back(
-            {{"table", skipped.table}, {"reason", skipped.reason}});
-    }
+    json["metadata"] = to_json(summary.metadata);
+    json["metadata"].erase("messages");
     json["plugins"] = OrderedJson::array();
     for (const auto& plugin : summary.plugins) {
         json["plugins"].push_back({{"name", plugin.name}, {"version", plugin.version}});
@@ -230,10 +167,6 @@ ReadScope scope_of_show(const ShowArguments& arguments) {
 }
 
 ExitCode show_command(const ShowArguments& arguments, Output& output) {
-    const auto is_left_out = [&](const char* part) {
-        return std::find(arguments.without.begin(), arguments.without.end(), part) !=
-               arguments.without.end();
-    };
     const auto repositories =
         open_cluster_repositories(arguments.repository, scope_of_show(arguments), output);
     auto id = choose_backup(repositories.front(), arguments.backup.id(), output);
@@ -250,17 +183,15 @@ ExitCode show_command(const ShowArguments& arguments, Output& output) {
     auto manifest = repository.read_manifest(id);
     const auto& summary = manifest.summary();
 
-    const auto annotations = read_annotations(repository, id);
+    auto json = to_json(id, summary);
+    json.update(details_json(summary));
     show_summary(id, summary, output);
-    const auto judged = show_verdict(repository, id, annotations, output);
-    show_encryption(repository, output);
-    show_annotations(annotations, output);
-    show_coverage(summary.coverage, output);
-    show_slice(summary.message_log, output);
+    show_condition(repository, id, summary, json, output);
     const auto absent = absent_files(repository, id);
     print_absent_files(absent, output);
+    json["absent_files"] = to_json(absent);
     std::optional<OrderedJson> files;
-    if (!is_left_out("files")) {
+    if (std::ranges::count(arguments.without, "files") == 0) {
         files = show_files(manifest, arguments.files, output);
     }
     // Queues are metadata, which one part has for all of them.
@@ -269,31 +200,11 @@ ExitCode show_command(const ShowArguments& arguments, Output& output) {
                             : std::vector<StoredVhost>{};
     const auto strays =
         has_metadata(summary) ? read_stray_bindings(repository, id) : std::vector<StrayBinding>{};
-    print_stray_bindings(strays, stray_label, output);
-    const auto queues = is_left_out("queues") ? QueueList::without : QueueList::with;
-    if (queues == QueueList::with) {
-        print_vhosts(vhosts, arguments.all, output);
-    } else {
-        print_vhost_totals(vhosts, output);
+    show_vhosts(vhosts, strays, arguments, json, output);
+    if (files) {
+        json["file_list"] = std::move(*files);
     }
-
-    if (output.json()) {
-        auto json = to_json(id, summary);
-        json.update(details_json(summary));
-        add_identity(json, {.id = judged.origin.identity});
-        add_verdict(json, judged.condition);
-        add_annotations(json, annotations);
-        add_coverage(json, summary.coverage);
-        add_slice_summary(json, summary.message_log);
-        json["encrypted"] = repository.master_keys() != nullptr;
-        json["absent_files"] = to_json(absent);
-        json["vhosts"] = to_json(vhosts, queues);
-        json["left_out"] = to_json(strays);
-        if (files) {
-            json["file_list"] = std::move(*files);
-        }
-        output.summary(std::move(json));
-    }
+    output.summary(std::move(json));
     return exit_done;
 }
 

@@ -208,10 +208,7 @@ constexpr std::array<Column<LogEvent>, 2> log_columns{{
 }};
 
 void list_log(const Backup& backup, Output& output) {
-    const auto& repository = backup.repository;
-    auto events = repository.has_cluster(backup.id)
-                      ? repository.read_cluster(backup.id).summary.log
-                      : repository.read_manifest(backup.id).summary().log;
+    auto events = backup.repository.read_summary(backup.id).log;
     auto later = read_later_log(backup.repository, backup.id);
     std::move(later.begin(), later.end(), std::back_inserter(events));
     // What is noted of the time before the backup, such as a hook, comes first.

@@ -1,8 +1,5 @@
 #include "sidecar/cli/output/cluster_output.hpp"
-
-#include "sidecar/cli/output/coverage_output.hpp"
-#include "sidecar/cli/output/output.hpp"
-#include "sidecar/repository/format/summary_fields.hpp"
+#include "sidecar/cli/output/summary_output.hpp"
 
 namespace hot_backup {
 namespace {
@@ -36,31 +33,11 @@ OrderedJson to_json(const MissingNode& missing) {
 
 OrderedJson to_json(const std::string& cluster_id, const ClusterManifest& manifest) {
     const auto& summary = manifest.summary;
-    const std::chrono::duration<double> seconds = summary.finished - summary.started;
     OrderedJson json{{"backup", cluster_id},
                      {"kind", "cluster"},
                      {"cluster", summary.cluster},
-                     {"coordinator", summary.coordinator},
-                     {"started", to_text(summary.started)},
-                     {"finished", to_text(summary.finished)},
-                     {"instant", to_text(summary.instant)},
-                     {"seconds", seconds.count()},
-                     {"rabbitmq_version", summary.rabbitmq_version},
-                     {"plugin_version", summary.plugin_version},
-                     {"files", summary.files},
-                     {"bytes", summary.bytes},
-                     {"stored_bytes", summary.stored_bytes},
-                     {"new_bytes", summary.new_bytes},
-                     {"compression_ratio", compression_ratio(summary.bytes, summary.stored_bytes)},
-                     {"counts", hot_backup::to_json(summary.counts)}};
-    add_identity(json, summary.identity);
-    if (const auto& messages = summary.messages) {
-        json["messages"] = {{"queues", messages->queues},
-                            {"ready", messages->ready},
-                            {"unacknowledged", messages->unacknowledged},
-                            {"bytes", messages->bytes}};
-    }
-    add_coverage_totals(json, summary.coverage);
+                     {"coordinator", summary.coordinator}};
+    add_summary(json, summary, summary.new_bytes);
     json["stop"] = {
         {"attempts", summary.stop.attempts},           {"pause_us", summary.stop.pause_us},
         {"overlap_us", summary.stop.overlap_us},       {"window_us", summary.stop.window_us},

@@ -21,7 +21,7 @@ std::string describe_cut(const CutSummary& cut) {
            ", " + plural(cut.passes, "pass", "passes");
 }
 
-void warn_of_synthesized_metadata(const std::string& backup_id, const Summary& summary,
+void warn_of_synthesized_metadata(const std::string& backup_id, const BackupSummary& summary,
                                   Output& output) {
     if (summary.not_bootable) {
         output.warning("backup " + backup_id +
@@ -30,52 +30,43 @@ void warn_of_synthesized_metadata(const std::string& backup_id, const Summary& s
     }
 }
 
-OrderedJson to_json(const std::string& backup_id, const Summary& summary) {
-    OrderedJson json{
-        {"backup", backup_id},
-        {"kind", summary.kind},
-        {"node", summary.node},
-        {"cluster", summary.cluster},
-        {"started", to_text(summary.started)},
-        {"finished", to_text(summary.finished)},
-        {"instant", to_text(summary.instant)},
-        {"seconds", std::chrono::duration<double>(summary.finished - summary.started).count()},
-        {"rabbitmq_version", summary.rabbitmq_version},
-        {"erlang_version", summary.erlang_version},
-        {"plugin_version", summary.plugin_version},
-        {"files", summary.files},
-        {"bytes", summary.bytes},
-        {"stored_bytes", summary.stored_bytes},
-        {"new_bytes", new_bytes(summary)},
-        {"compression_ratio", compression_ratio(summary.bytes, summary.stored_bytes)},
-        {"counts",
-         {{"vhosts", summary.counts.vhosts},
-          {"users", summary.counts.users},
-          {"queues", summary.counts.queues},
-          {"exchanges", summary.counts.exchanges},
-          {"bindings", summary.counts.bindings},
-          {"policies", summary.counts.policies}}}};
+void add_summary(OrderedJson& json, const BackupSummary& summary, std::uint64_t new_bytes,
+                 const std::optional<std::string>& erlang_version) {
+    json["started"] = to_text(summary.started);
+    json["finished"] = to_text(summary.finished);
+    json["instant"] = to_text(summary.instant);
+    json["seconds"] = std::chrono::duration<double>(summary.finished - summary.started).count();
+    json["rabbitmq_version"] = summary.rabbitmq_version;
+    if (erlang_version) {
+        json["erlang_version"] = *erlang_version;
+    }
+    json["plugin_version"] = summary.plugin_version;
+    json["files"] = summary.files;
+    json["bytes"] = summary.bytes;
+    json["stored_bytes"] = summary.stored_bytes;
+    json["new_bytes"] = new_bytes;
+    json["compression_ratio"] = compression_ratio(summary.bytes, summary.stored_bytes);
+    json["counts"] = to_json(summary.counts);
     add_identity(json, summary.identity);
     if (summary.not_bootable) {
         json["bootable"] = false;
         json["not_bootable_reason"] = *summary.not_bootable;
     }
-    if (const auto& messages = summary.messages) {
-        json["messages"] = {{"queues", messages->queues},
-                            {"ready", messages->ready},
-                            {"unacknowledged", messages->unacknowledged},
-                            {"bytes", messages->bytes}};
+    if (summary.messages) {
+        json["messages"] = to_json(*summary.messages);
+        json["messages"].erase("counted");
     }
     add_coverage_totals(json, summary.coverage);
-    if (const auto& cut = summary.cut) {
-        json["cut"] = {{"acquisition_us", cut->acquisition_us},
-                       {"hold_us", cut->hold_us},
-                       {"pause_us", cut->pause_us},
-                       {"attempts", cut->attempts},
-                       {"passes", cut->passes},
-                       {"files", cut->files},
-                       {"memory_bytes", cut->memory_bytes},
-                       {"tail_bytes", cut->tail_bytes}};
+}
+
+OrderedJson to_json(const std::string& backup_id, const Summary& summary) {
+    OrderedJson json{{"backup", backup_id},
+                     {"kind", summary.kind},
+                     {"node", summary.node},
+                     {"cluster", summary.cluster}};
+    add_summary(json, summary, new_bytes(summary), summary.erlang_version);
+    if (summary.cut) {
+        json["cut"] = to_json(*summary.cut);
     }
     return json;
 }

@@ -9,7 +9,10 @@
 
 namespace hot_backup {
 
-// What create, list and show say of a backup with --json.
+// Adds the JSON fields that node and cluster backups share.
+void add_summary(OrderedJson& json, const BackupSummary& summary, std::uint64_t new_bytes,
+                 const std::optional<std::string>& erlang_version = {});
+// The JSON summary of a node backup or a part.
 OrderedJson to_json(const std::string& backup_id, const Summary& summary);
 // "3 vhosts, 12 queues, ...": what it holds, for people.
 std::string describe_counts(const Counts& counts);
@@ -17,7 +20,7 @@ std::string describe_counts(const Counts& counts);
 std::string describe_cut(const CutSummary& cut);
 
 // Warns if the backup is not bootable, and therefore lacks most definitions.
-void warn_of_synthesized_metadata(const std::string& backup_id, const Summary& summary,
+void warn_of_synthesized_metadata(const std::string& backup_id, const BackupSummary& summary,
                                   Output& output);
 
 }  // namespace hot_backup

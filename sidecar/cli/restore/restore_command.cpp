@@ -112,10 +112,9 @@ void add_others(const Repository& repository, const std::string& cluster, const 
             others.names.push_back(neighbour.node);
         }
     }
-    const auto store = cluster.empty()
-                           ? repository.read_manifest(first.backup).summary().metadata.store
-                           : repository.read_cluster(cluster).summary.metadata.store;
-    others.khepri = store == "khepri";
+    others.khepri =
+        repository.read_summary(cluster.empty() ? first.backup : cluster).metadata.store ==
+        "khepri";
     print_start_alone(first, others, output);
     json["start_alone"] = start_alone_json(first, others);
 }

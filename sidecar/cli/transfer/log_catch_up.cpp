@@ -90,7 +90,7 @@ PeriodArguments store_log_backlog(const LogBacklog& backlog, PeriodArguments per
             });
         const auto& repository = backlog.repository;
         refresh_listing(repository.file_system(), repository.directory());
-        const auto instant = instant_of(repository, id);
+        const auto instant = repository.read_summary(id).instant;
         output.message(
             {{"message_type", "log_backup"}, {"backup", id}, {"instant", to_text(instant)}});
         period.until = period.until.value_or(std::max(instant, period.since.value_or(instant)));

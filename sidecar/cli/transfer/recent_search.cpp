@@ -65,7 +65,7 @@ private:
     }
 
     Timestamp instant_or_start(const std::string& backup) const try {
-        return instant_of(repositories_.front(), backup);
+        return repositories_.front().read_summary(backup).instant;
     } catch (const Error&) {
         return time_of_backup(backup);
     }

@@ -36,15 +36,7 @@ OrderedJson to_json(const ClusterSummary& summary) {
                      {"counts", hot_backup::to_json(summary.counts)}};
     json["metadata"]["node"] = summary.metadata_node;
     add_identity(json, summary.identity);
-    if (summary.messages) {
-        json["messages"] = hot_backup::to_json(*summary.messages);
-    }
-    if (summary.message_log) {
-        json["message_log"] = hot_backup::to_json(*summary.message_log);
-    }
-    if (summary.coverage) {
-        json["coverage"] = hot_backup::to_json(*summary.coverage);
-    }
+    add_message_fields(json, summary);
     json["stop"] = to_json(summary.stop);
     json["files"] = summary.files;
     json["bytes"] = summary.bytes;
@@ -87,12 +79,6 @@ OrderedJson to_json(const MissingNode& missing) {
     return json;
 }
 
-OrderedJson to_json(const AffectedQueue& queue) {
-    return {{"vhost", queue.vhost},   {"name", queue.name},       {"type", queue.type},
-            {"leader", queue.leader}, {"members", queue.members}, {"present", queue.present},
-            {"effect", queue.effect}};
-}
-
 // Reading. Everything throws BadField.
 
 std::string one_of(const Fields& fields, const char* key,
@@ -117,37 +103,13 @@ StopSummary read_stop(const Fields& fields) {
 
 ClusterSummary read_summary(const Fields& fields) {
     ClusterSummary summary;
-    summary.program = fields.text("program");
-    summary.started = fields.time("started");
-    summary.finished = fields.time("finished");
-    summary.instant = fields.time("instant");
-    summary.cluster = fields.text("cluster");
-    summary.identity = read_identity(fields);
+    read_common_fields(fields, summary);
     summary.coordinator = fields.text("coordinator");
-    summary.rabbitmq_version = fields.text("rabbitmq_version");
-    summary.plugin_version = fields.text("plugin_version");
     const Fields metadata = fields.object("metadata");
     summary.metadata = read_metadata(metadata);
     summary.metadata_node = metadata.text("node");
     summary.counts = read_counts(fields.object("counts"));
-    if (fields.has("messages")) {
-        summary.messages = read_messages(fields.object("messages"));
-    }
-    if (fields.has("message_log")) {
-        summary.message_log = read_slice_summary(fields.object("message_log"));
-    }
-    if (fields.has("coverage")) {
-        summary.coverage = read_coverage(fields.object("coverage"));
-    }
     summary.stop = read_stop(fields.object("stop"));
-    summary.files = fields.number("files");
-    summary.bytes = fields.number("bytes");
-    summary.stored_bytes = fields.number("stored_bytes");
-    if (fields.has("log")) {
-        for (const JsonValue& event : fields.array("log")) {
-            summary.log.push_back(read_log_event(Fields(event)));
-        }
-    }
     return summary;
 }
 
@@ -326,6 +288,12 @@ ClusterManifest read_all(ChecksummedTextReader& text, std::string_view cluster_i
 }
 
 }  // namespace
+
+OrderedJson to_json(const AffectedQueue& queue) {
+    return {{"vhost", queue.vhost},   {"name", queue.name},       {"type", queue.type},
+            {"leader", queue.leader}, {"members", queue.members}, {"present", queue.present},
+            {"effect", queue.effect}};
+}
 
 void add_up(ClusterManifest& manifest) {
     sort_lines(manifest.parts);

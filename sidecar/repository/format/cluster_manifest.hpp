@@ -25,28 +25,12 @@ struct StopSummary {
     bool operator==(const StopSummary&) const = default;
 };
 
-struct ClusterSummary {
-    std::string program;
-    Timestamp started;
-    Timestamp finished;
-    Timestamp instant;    // a moment at which all nodes stood still
-    std::string cluster;  // its name
-    DataIdentity identity = {};
-    std::string coordinator;       // the node that was asked for the backup
-    std::string rabbitmq_version;  // the highest, as the next one
-    std::string plugin_version;
+// Its sizes are the sums of the parts: see add_up().
+struct ClusterSummary : BackupSummary {
+    std::string coordinator;    // the node that was asked for the backup
     std::string metadata_node;  // whose part has the metadata
-    MetadataSummary metadata;
-    Counts counts;
-    std::optional<MessageTotals> messages;         // of all nodes
-    std::optional<Coverage> coverage = {};         // of all nodes
-    std::optional<SliceSummary> message_log = {};  // of all nodes
     StopSummary stop;
-    std::uint64_t files = 0;  // this and the next three are sums of the parts: add_up()
-    std::uint64_t bytes = 0;
-    std::uint64_t stored_bytes = 0;
     std::uint64_t new_bytes = 0;
-    std::vector<LogEvent> log;  // of its making; none where there is none
     bool operator==(const ClusterSummary&) const = default;
 };
 
@@ -92,6 +76,8 @@ struct AffectedQueue {
     std::string effect;         // "lost", "no_quorum", "degraded": docs/internals/format.md
     bool operator==(const AffectedQueue&) const = default;
 };
+
+OrderedJson to_json(const AffectedQueue& queue);
 
 struct ClusterManifest {
     ClusterSummary summary;

@@ -59,15 +59,7 @@ OrderedJson to_json(const Summary& summary) {
         json["metadata"] = to_json(summary.metadata);
         json["counts"] = to_json(summary.counts);
     }
-    if (summary.messages) {
-        json["messages"] = to_json(*summary.messages);
-    }
-    if (summary.message_log) {
-        json["message_log"] = to_json(*summary.message_log);
-    }
-    if (summary.coverage) {
-        json["coverage"] = to_json(*summary.coverage);
-    }
+    add_message_fields(json, summary);
     if (summary.cut) {
         json["cut"] = to_json(*summary.cut);
     }
@@ -151,18 +143,11 @@ PartSummary read_part(const Fields& fields, std::string_view backup_id) {
 
 Summary read_summary(const Fields& fields, std::string_view backup_id) {
     Summary summary;
-    summary.program = fields.text("program");
+    read_common_fields(fields, summary);
     summary.kind = fields.text("kind");
-    summary.started = fields.time("started");
-    summary.finished = fields.time("finished");
-    summary.instant = fields.time("instant");
     summary.node = fields.text("node");
-    summary.cluster = fields.text("cluster");
-    summary.identity = read_identity(fields);
     summary.stamp = read_stamp(fields);
-    summary.rabbitmq_version = fields.text("rabbitmq_version");
     summary.erlang_version = fields.text("erlang_version");
-    summary.plugin_version = fields.text("plugin_version");
     for (const JsonValue& json : fields.array("plugins")) {
         const Fields plugin(json);
         summary.plugins.push_back({plugin.text("name"), plugin.text("version")});
@@ -175,34 +160,25 @@ Summary read_summary(const Fields& fields, std::string_view backup_id) {
         summary.metadata = read_metadata(fields.object("metadata"));
         summary.counts = read_counts(fields.object("counts"));
     }
-    if (fields.has("messages")) {
-        summary.messages = read_messages(fields.object("messages"));
-    }
-    if (fields.has("message_log")) {
-        summary.message_log = read_slice_summary(fields.object("message_log"));
-    }
-    if (fields.has("coverage")) {
-        summary.coverage = read_coverage(fields.object("coverage"));
-    }
     if (fields.has("cut")) {
         summary.cut = read_cut(fields.object("cut"));
     }
     if (fields.has("not_bootable")) {
         summary.not_bootable = fields.text("not_bootable");
     }
-    summary.files = fields.number("files");
-    summary.bytes = fields.number("bytes");
-    summary.stored_bytes = fields.number("stored_bytes");
     summary.packs = read_packs(fields, backup_id);
-    if (fields.has("log")) {
-        for (const JsonValue& event : fields.array("log")) {
-            summary.log.push_back(read_log_event(Fields(event)));
-        }
-    }
     return summary;
 }
 
 }  // namespace
+
+std::optional<std::uint64_t> estimate_messages(const BackupSummary& summary) {
+    if (!summary.messages) {
+        return std::nullopt;
+    }
+    const std::uint64_t held = summary.messages->ready + summary.messages->unacknowledged;
+    return held - std::min(held, summary.coverage ? summary.coverage->transient_omitted : 0);
+}
 
 bool has_metadata(const Summary& summary) {
     return !summary.part || summary.part->metadata;

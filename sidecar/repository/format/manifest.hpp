@@ -88,35 +88,46 @@ struct PartSummary {
 
 inline constexpr std::string_view part_kind = "part";
 
-struct Summary {
+// The summary of any backup. In a cluster backup, totals cover all nodes, and a version is the
+// highest of any node.
+struct BackupSummary {
     std::string program;
-    std::string kind = "full";  // of a part: part_kind
     Timestamp started;
     Timestamp finished;
     Timestamp instant;
-    std::string node;
-    std::string cluster;
+    std::string cluster;  // its name
     DataIdentity identity = {};
-    BackupStamp stamp = {};
     std::string rabbitmq_version;
-    std::string erlang_version;
     std::string plugin_version;
-    std::vector<PluginVersion> plugins;
-    std::string data_dir;
-    std::optional<PartSummary> part;  // none: a backup of its own
-    MetadataSummary metadata;         // this and the counts only where has_metadata()
+    MetadataSummary metadata;  // this and the counts only where has_metadata()
     Counts counts;
     std::optional<MessageTotals> messages;
     std::optional<Coverage> coverage = {};  // none: its queues were not flushed
     std::optional<SliceSummary> message_log = {};
-    std::optional<CutSummary> cut;  // a bootable backup without one holds no messages
     // Why it was made from a stopped node's files without a boot; its metadata is then synthesized.
     std::optional<std::string> not_bootable = {};
     std::uint64_t files = 0;
     std::uint64_t bytes = 0;
     std::uint64_t stored_bytes = 0;
+    std::vector<LogEvent> log;  // the events of its creation
+    bool operator==(const BackupSummary&) const = default;
+};
+
+// The number of messages, without reading the queues. The broker's statistics also count the
+// transient messages that the backup omits, and may be older than that number.
+std::optional<std::uint64_t> estimate_messages(const BackupSummary& summary);
+
+// Adds the fields of one node's manifest.
+struct Summary : BackupSummary {
+    std::string kind = "full";  // of a part: part_kind
+    std::string node;
+    BackupStamp stamp = {};
+    std::string erlang_version;
+    std::vector<PluginVersion> plugins;
+    std::string data_dir;
+    std::optional<PartSummary> part;  // none: a backup of its own
+    std::optional<CutSummary> cut;    // a bootable backup without one holds no messages
     std::vector<PackSize> packs;
-    std::vector<LogEvent> log;  // of its making; none where the manifest has none
     bool operator==(const Summary&) const = default;
 };
 

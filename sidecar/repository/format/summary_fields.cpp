@@ -107,6 +107,18 @@ void add_identity(OrderedJson& summary, const DataIdentity& identity) {
     }
 }
 
+void add_message_fields(OrderedJson& json, const BackupSummary& summary) {
+    if (summary.messages) {
+        json["messages"] = to_json(*summary.messages);
+    }
+    if (summary.message_log) {
+        json["message_log"] = to_json(*summary.message_log);
+    }
+    if (summary.coverage) {
+        json["coverage"] = to_json(*summary.coverage);
+    }
+}
+
 void add_stamp(OrderedJson& summary, const BackupStamp& stamp) {
     if (!stamp.instance.empty()) {
         summary["stamp"] = {
@@ -221,6 +233,34 @@ BackupStamp read_stamp(const Fields& summary) {
     }
     const Fields stamp = summary.object("stamp");
     return {stamp.text("instance"), stamp.number("sequence"), stamp.boolean("offline")};
+}
+
+void read_common_fields(const Fields& fields, BackupSummary& summary) {
+    summary.program = fields.text("program");
+    summary.started = fields.time("started");
+    summary.finished = fields.time("finished");
+    summary.instant = fields.time("instant");
+    summary.cluster = fields.text("cluster");
+    summary.identity = read_identity(fields);
+    summary.rabbitmq_version = fields.text("rabbitmq_version");
+    summary.plugin_version = fields.text("plugin_version");
+    if (fields.has("messages")) {
+        summary.messages = read_messages(fields.object("messages"));
+    }
+    if (fields.has("message_log")) {
+        summary.message_log = read_slice_summary(fields.object("message_log"));
+    }
+    if (fields.has("coverage")) {
+        summary.coverage = read_coverage(fields.object("coverage"));
+    }
+    summary.files = fields.number("files");
+    summary.bytes = fields.number("bytes");
+    summary.stored_bytes = fields.number("stored_bytes");
+    if (fields.has("log")) {
+        for (const JsonValue& event : fields.array("log")) {
+            summary.log.push_back(read_log_event(Fields(event)));
+        }
+    }
 }
 
 }  // namespace hot_backup

@@ -18,6 +18,7 @@ OrderedJson to_json(const SliceSummary& slice);
 OrderedJson to_json(const CutSummary& cut);
 // Each adds only the keys that differ from their defaults.
 void add_identity(OrderedJson& summary, const DataIdentity& identity);
+void add_message_fields(OrderedJson& json, const BackupSummary& summary);
 void add_stamp(OrderedJson& summary, const BackupStamp& stamp);
 
 // Each throws BadField.
@@ -29,5 +30,7 @@ SliceSummary read_slice_summary(const Fields& fields);
 CutSummary read_cut(const Fields& fields);
 DataIdentity read_identity(const Fields& summary);
 BackupStamp read_stamp(const Fields& summary);
+// Reads the fields that every kind of manifest has.
+void read_common_fields(const Fields& fields, BackupSummary& summary);
 
 }  // namespace hot_backup

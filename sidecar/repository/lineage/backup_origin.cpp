@@ -2,7 +2,6 @@
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/repository/format/identifier.hpp"
-#include "sidecar/repository/format/message_estimate.hpp"
 #include "sidecar/repository/stored_parameter.hpp"
 
 #include <algorithm>
@@ -11,8 +10,7 @@
 namespace hot_backup {
 namespace {
 
-// `summary`: of a node or of a cluster.
-BackupOrigin common_origin(const std::string& backup_id, const auto& summary) {
+BackupOrigin common_origin(const std::string& backup_id, const BackupSummary& summary) {
     BackupOrigin origin;
     origin.id = backup_id;
     origin.instant = summary.instant;
@@ -26,6 +24,7 @@ BackupOrigin common_origin(const std::string& backup_id, const auto& summary) {
         origin.lacks_messages = coverage->unflushed_queues > 0 ||
                                 (coverage->transient_requested && coverage->transient_omitted > 0);
     }
+    origin.bootable = !summary.not_bootable;
     origin.message_log = summary.message_log;
     origin.queues = summary.counts.queues;
     origin.messages = estimate_messages(summary);
@@ -78,7 +77,6 @@ BackupOrigin origin_of(const std::string& backup_id, const Summary& summary) {
     add_stamped_node(origin, summary.node, summary.stamp, backup_id);
     origin.offline =
         summary.stamp.instance.empty() ? summary.instant < summary.started : summary.stamp.offline;
-    origin.bootable = !summary.not_bootable;
     if (origin.identity.empty() && !has_metadata(summary)) {
         origin.basis = IdentityBasis::elsewhere;
     }
