@@ -4,12 +4,10 @@
 #include "sidecar/broker/configured_repository.hpp"
 #include "sidecar/cli/acting_node.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
-#include "sidecar/cli/tagged_backup.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/lineage/timeline.hpp"
 #include "sidecar/repository/maintenance/backup_set.hpp"
-#include "sidecar/repository/maintenance/verdict.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/storage/store_settings.hpp"
 
@@ -41,16 +39,11 @@ Error nothing_so_old(const Repository& repository, Timestamp moment,
                 : "See `rabbitmq-hot-backup list`."};
 }
 
-// Says which backup stands for the moment, and warns of unreadable ones that may be closer to it.
-// `found` may be null: Error not_found.
-const BackupOrigin& report_found_at(const Repository& repository, const RepositoryOrigins& origins,
-                                    const BackupOrigin* found, Timestamp moment, Output& output) {
-    const auto id_then = next_backup_id(moment, {});
-    auto unreadable = origins.unreadable;
-    std::erase_if(unreadable, [&](const UnreadableBackup& backup) {
-        return backup.id > id_then || (found && backup.id < found->id);
-    });
-    report_passed_over(unreadable, "also from that time", output);
+void report_found_at(const Repository& repository, const BackupSelection& selection,
+                     Timestamp moment, Output& output) {
+    const auto& origins = *selection.origins;
+    const auto* found = selection.chosen;
+    report_passed_over(selection.passed_over, "also from that time", output);
     if (!found) {
         throw nothing_so_old(repository, moment, origins.readable);
     }
@@ -64,176 +57,66 @@ const BackupOrigin& report_found_at(const Repository& repository, const Reposito
                     {"instant", to_text(found->instant)},
                     {"moment", to_text(moment)},
                     {"seconds_before", std::chrono::duration<double>(before).count()}});
-    return *found;
-}
-
-const BackupOrigin& choose_tagged(const Repository& repository, const RepositoryOrigins& origins,
-                                  const BackupArguments& arguments,
-                                  const std::function<bool(const BackupOrigin&)>& is_eligible,
-                                  Output& output) {
-    const auto& found = last_tagged(repository, origins, arguments, is_eligible);
-    if (arguments.moment) {
-        return report_found_at(repository, origins, &found, *arguments.moment, output);
-    }
-    output.note("latest with that tag is " + describe_origin(found));
-    return found;
-}
-
-Error no_such_source(const Repository& repository, const std::string& source) {
-    return {ErrorCode::not_found,
-            "repository " + repository.directory().string() + " has no backup of " + source,
-            "See `rabbitmq-hot-backup list` for the nodes in this repository."};
-}
-
-void require_source(const Repository& repository, const std::vector<BackupOrigin>& origins,
-                    const std::string& source) {
-    if (!source.empty() && std::ranges::none_of(origins, [&](const BackupOrigin& origin) {
-            return origin.matches(source);
-        })) {
-        throw no_such_source(repository, source);
-    }
-}
-
-// An ID, or `latest` where no backup can be read: reading it says why.
-BackupOrigin named_backup(const Repository& repository, const std::string& text,
-                          const std::string& source) {
-    auto origin = read_origin(repository, repository.resolve(text));
-    if (!origin.matches(source)) {
-        throw Error(ErrorCode::usage,
-                    "backup " + origin.id + " is of " + source_name(origin) + ", not of " + source,
-                    "Omit --source, or use `latest` instead of the ID.");
-    }
-    return origin;
 }
 
 }  // namespace
 
-ChosenBackup find_backup(const Repository& repository, const std::string& text, Output& output) {
-    const auto origins =
-        text == "latest" ? read_origins(repository, few_samples) : RepositoryOrigins();
-    if (origins.readable.empty()) {
-        return {repository.resolve(text), {}};
+BackupSelection find_backup(const Repository& repository, const BackupSelector& wanted,
+                            BackupPurpose purpose, Output& output) {
+    auto found = select_backup(repository, wanted, purpose);
+    const auto& origins = found.origins->readable;
+    if (!found.candidates.empty()) {
+        throw ambiguous_choice(found.candidates, output);
     }
-    const BackupOrigin& newest = origins.readable.back();
-    if (has_several_sources(origins.readable)) {
-        output.note("latest is " + describe_origin(newest));
-        warn_of_other_data(origins.readable, newest, output);
+    if (found.chosen == nullptr && !found.id.empty()) {
+        return found;
     }
-    return {newest.id, origins.unreadable_after(newest)};
+    if (wanted.moment) {
+        report_found_at(repository, found, *wanted.moment, output);
+    } else if (!wanted.tags.empty()) {
+        output.note("latest with that tag is " + describe_origin(*found.chosen));
+    } else if (purpose == BackupPurpose::restore) {
+        report_passed_over(found.passed_over, "newer", output);
+    } else if (has_several_sources(origins)) {
+        output.note("latest is " + describe_origin(*found.chosen));
+    }
+    if (purpose == BackupPurpose::read || purpose == BackupPurpose::restore) {
+        warn_of_other_data(origins, *found.chosen, output);
+    }
+    return found;
 }
 
 std::string choose_backup(const Repository& repository, const std::string& text, Output& output) {
-    const auto chosen = find_backup(repository, text, output);
+    const auto chosen = find_backup(repository, {text}, BackupPurpose::read, output);
     report_passed_over(chosen.passed_over, "newer", output);
     return chosen.id;
 }
 
 std::string choose_backup_to_change(const Repository& repository, const std::string& text,
-                                    const BackupsToChange& arguments, BackupChange change,
+                                    const BackupsToChange& arguments, BackupPurpose purpose,
                                     Output& output) {
-    if (text != "latest") {
-        return arguments.source.empty() ? repository.resolve(text)
-                                        : named_backup(repository, text, arguments.source).id;
-    }
-    auto origins = read_origins(repository);
-    auto& readable = origins.readable;
-    require_source(repository, readable, arguments.source);
-    if (readable.empty() && !arguments.has_criteria()) {
-        return repository.resolve(text);
-    }
-    const auto node = arguments.source.empty()
-                          ? acting_node(repository, readable, arguments.node_state)
-                          : NodeState();
-    assign_lineages(repository, readable, 0, node);
-    const auto [chosen, candidates] =
-        choose_to_change(readable, {arguments.moment, arguments.source}, node, change);
-    if (!candidates.empty()) {
-        throw ambiguous_choice(candidates, output);
-    }
-    if (!arguments.tags.empty()) {
-        const auto lineages = lineages_of(readable);
-        const auto is_own = [&, last = chosen](const BackupOrigin& origin) {
-            return last != nullptr && origin.lineage == last->lineage &&
-                   origin.head == last->head &&
-                   (change == BackupChange::harmless ||
-                    (!foreign_sequence(origin, node) &&
-                     is_managed(relation_of(origin, lineages[origin.lineage], node))));
-        };
-        return choose_tagged(repository, origins, arguments, is_own, output).id;
-    }
-    if (arguments.moment) {
-        return report_found_at(repository, origins, chosen, *arguments.moment, output).id;
-    }
-    if (chosen == nullptr) {
-        throw no_such_source(repository, node.node + " with its current identity and timeline");
-    }
-    const auto newer = origins.unreadable_after(*chosen);
-    if (!has_several_sources(readable)) {
-        return newer.empty() ? chosen->id : newer.front().id;
-    }
-    if (!newer.empty()) {
-        throw Error(ErrorCode::usage,
-                    "latest is ambiguous: backup " + newer.front().id +
-                        " cannot be read, and may belong to another broker",
-                    "Specify a backup ID.");
-    }
-    output.note("latest is " + describe_origin(*chosen));
-    return chosen->id;
+    BackupSelector wanted{text, arguments.moment, arguments.source, arguments.tags};
+    wanted.acting_node = [&](const auto& origins) {
+        return acting_node(repository, origins, arguments.node_state);
+    };
+    return find_backup(repository, wanted, purpose, output).id;
 }
 
 std::string choose_by_criteria(const Repository& repository, const BackupArguments& arguments,
                                Output& output) {
-    const auto origins = read_origins(repository, few_samples);
-    std::vector<const BackupOrigin*> all;
-    for (const BackupOrigin& origin : origins.readable) {
-        all.push_back(&origin);
-    }
-    const auto any = [](const BackupOrigin&) { return true; };
-    const auto& moment = arguments.moment;
-    const auto& found = arguments.tags.empty()
-                            ? report_found_at(repository, origins, last_before(all, moment.value()),
-                                              *moment, output)
-                            : choose_tagged(repository, origins, arguments, any, output);
-    warn_of_other_data(origins.readable, found, output);
-    return found.id;
+    const BackupSelector wanted{.moment = arguments.moment, .tags = arguments.tags};
+    return find_backup(repository, wanted, BackupPurpose::read, output).id;
 }
 
 BackupOrigin choose_backup_to_restore(const Repository& repository,
                                       const BackupArguments& arguments,
                                       const std::function<RestoreDestination()>& destination,
                                       Output& output) {
-    if (arguments.id() != "latest") {
-        return named_backup(repository, arguments.id(), arguments.source);
-    }
-    auto origins = read_origins(repository);
-    const auto& readable = origins.readable;
-    if (readable.empty() && !arguments.has_criteria()) {
-        return named_backup(repository, arguments.id(), arguments.source);
-    }
-    require_source(repository, readable, arguments.source);
-    const auto choice = choose_for_restore(
-        readable, {arguments.moment, arguments.source,
-                   has_several_sources(readable) ? destination() : RestoreDestination()});
-    if (!choice.candidates.empty()) {
-        throw ambiguous_choice(choice.candidates, output);
-    }
-    if (!arguments.tags.empty()) {
-        // A tag never changes whose data is restored.
-        const auto is_own = [last = choice.chosen](const BackupOrigin& origin) {
-            return last != nullptr && origin.lineage == last->lineage &&
-                   is_in_history_of(origin, *last);
-        };
-        const auto& tagged = choose_tagged(repository, origins, arguments, is_own, output);
-        warn_of_other_data(readable, tagged, output);
-        return tagged;
-    }
-    if (arguments.moment) {
-        report_found_at(repository, origins, choice.chosen, *arguments.moment, output);
-    } else {
-        report_passed_over(origins.unreadable_after(*choice.chosen), "newer", output);
-    }
-    warn_of_other_data(readable, *choice.chosen, output);
-    return *choice.chosen;
+    const auto found = find_backup(
+        repository,
+        {arguments.id(), arguments.moment, arguments.source, arguments.tags, destination},
+        BackupPurpose::restore, output);
+    return found.chosen != nullptr ? *found.chosen : read_origin(repository, found.id);
 }
 
 Period choose_period(const Repository& repository, const PeriodArguments& arguments,

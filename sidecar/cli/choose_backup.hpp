@@ -4,7 +4,7 @@
 #include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/contents/replay/period.hpp"
-#include "sidecar/repository/lineage/backup_choice.hpp"
+#include "sidecar/repository/lineage/select_backup.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <functional>
@@ -13,22 +13,17 @@
 
 namespace hot_backup {
 
-struct ChosenBackup {
-    std::string id;
-    std::vector<UnreadableBackup> passed_over;  // the newest first
-};
-
-// As Repository::resolve(), but `latest` is the newest backup that can be read: those that are
-// newer are passed over. Where none can be read it is the newest one. If the repository has
-// several sources, it prints whose backup that is.
-ChosenBackup find_backup(const Repository& repository, const std::string& text, Output& output);
-// The same, with a warning for each backup that was passed over.
+// Calls select_backup(), and tells the user which backup it selected unless that is obvious. Throws
+// if it selected none.
+BackupSelection find_backup(const Repository& repository, const BackupSelector& wanted,
+                            BackupPurpose purpose, Output& output);
+// The backup to read, with a warning for each newer one that is unreadable.
 std::string choose_backup(const Repository& repository, const std::string& text, Output& output);
 
 // For a command that deletes or annotates: `latest` and --at select a backup of --source, or of
 // acting_node(). Errors as of choose_backup_to_restore().
 std::string choose_backup_to_change(const Repository& repository, const std::string& text,
-                                    const BackupsToChange& arguments, BackupChange change,
+                                    const BackupsToChange& arguments, BackupPurpose purpose,
                                     Output& output);
 
 // The last backup that --at and --tag admit; it says which one that is, and warns of each that

@@ -49,9 +49,9 @@ std::string resolve_for_deletion(const Repository& repository, const std::string
                                  const BackupsToChange& wanted, Output& output) {
     const bool in_doubt =
         is_backup_id(text) && !repository.has_backup(text) && !repository.parts_here(text).empty();
-    return in_doubt ? text
-                    : choose_backup_to_change(repository, text, wanted, BackupChange::destructive,
-                                              output);
+    return in_doubt
+               ? text
+               : choose_backup_to_change(repository, text, wanted, BackupPurpose::remove, output);
 }
 
 // The parts of a cluster backup that its deletion here leaves where they are.

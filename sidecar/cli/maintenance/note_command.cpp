@@ -39,7 +39,7 @@ ExitCode note_command(const NoteArguments& arguments, Output& output) {
     prepare_as_peer(repository, arguments.peers, arguments.backup.ids);
     PeerRepositories peers(repository, arguments.peers, output);
     const auto id = choose_backup_to_change(repository, arguments.backup.id(), arguments.backup,
-                                            BackupChange::harmless, output);
+                                            BackupPurpose::annotate, output);
     const auto when = arguments.when.value_or(now());
     append_to_log(repository, id, {when, "note", arguments.text});
     output.line("added a note to the log of " + id);

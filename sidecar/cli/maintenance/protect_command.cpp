@@ -38,11 +38,11 @@ void bind_unprotect(CLI::App& command, UnprotectArguments& arguments) {
 
 // All of them before anything is done: a typing error in the last one changes nothing.
 std::vector<std::string> resolve_all(const Repository& repository, const BackupsToChange& wanted,
-                                     BackupChange change, Output& output) {
+                                     BackupPurpose purpose, Output& output) {
     std::vector<std::string> ids;
     for (const auto& text : wanted.ids) {
         ids.push_back(resolve_whole(
-            repository, choose_backup_to_change(repository, text, wanted, change, output)));
+            repository, choose_backup_to_change(repository, text, wanted, purpose, output)));
     }
     return ids;
 }
@@ -52,7 +52,7 @@ ExitCode protect_command(const ProtectArguments& arguments, Output& output) {
     prepare_as_peer(repository, arguments.peers, arguments.backup.ids);
     PeerRepositories peers(repository, arguments.peers, output);
     for (const auto& id :
-         resolve_all(repository, arguments.backup, BackupChange::harmless, output)) {
+         resolve_all(repository, arguments.backup, BackupPurpose::annotate, output)) {
         const auto when = now();
         protect(repository, id, {when, arguments.reason});
         log_or_warn(repository, id, {when, "protected", arguments.reason}, output);
@@ -74,7 +74,7 @@ ExitCode unprotect_command(const UnprotectArguments& arguments, Output& output) 
     prepare_as_peer(repository, arguments.peers, arguments.backup.ids);
     PeerRepositories peers(repository, arguments.peers, output);
     for (const auto& id :
-         resolve_all(repository, arguments.backup, BackupChange::destructive, output)) {
+         resolve_all(repository, arguments.backup, BackupPurpose::remove, output)) {
         const bool was_protected = unprotect(repository, id);
         if (was_protected) {
             log_or_warn(repository, id, {now(), "unprotected", ""}, output);

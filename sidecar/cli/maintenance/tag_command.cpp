@@ -43,8 +43,7 @@ ExitCode tag_command(const TagArguments& arguments, Output& output) {
     const auto repository = open_repository(arguments.repository.path);
     prepare_as_peer(repository, arguments.peers, arguments.backup.ids);
     PeerRepositories peers(repository, arguments.peers, output);
-    const auto change =
-        arguments.removed.empty() ? BackupChange::harmless : BackupChange::destructive;
+    const auto change = arguments.removed.empty() ? BackupPurpose::annotate : BackupPurpose::remove;
     // A mistyped ID changes no backup.
     std::vector<std::string> ids;
     for (const auto& text : arguments.backup.ids) {

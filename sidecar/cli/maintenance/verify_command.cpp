@@ -64,7 +64,7 @@ void bind_verify(CLI::App& command, VerifyArguments& arguments) {
 // ones: it must not look as if the newest were good.
 std::vector<std::string> ids_of(const Repository& repository, const std::string& text,
                                 Output& output) {
-    const auto chosen = find_backup(repository, text, output);
+    const auto chosen = find_backup(repository, {text}, BackupPurpose::read, output);
     std::vector<std::string> ids;
     for (const auto& newer : chosen.passed_over) {
         ids.push_back(newer.id);

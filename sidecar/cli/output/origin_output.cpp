@@ -6,10 +6,6 @@
 
 namespace hot_backup {
 
-std::string source_name(const BackupOrigin& origin) {
-    return (origin.of_cluster ? "cluster " : "") + origin.name;
-}
-
 // The count comes from the broker's statistics, which lag by seconds.
 std::string describe_origin(const BackupOrigin& origin) {
     return "backup " + origin.id + " of " + source_name(origin) + ": " +

@@ -9,9 +9,7 @@
 
 namespace hot_backup {
 
-// "rabbit@a" or "cluster prod". Not escaped for a terminal, like the next one.
-std::string source_name(const BackupOrigin& origin);
-// "backup ID of rabbit@a: 3 queues, 120 messages".
+// "backup ID of rabbit@a: 3 queues, 120 messages". Not escaped for a terminal.
 std::string describe_origin(const BackupOrigin& origin);
 // docs/json.md, "source".
 OrderedJson to_json(const BackupOrigin& origin);

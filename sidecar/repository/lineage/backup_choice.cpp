@@ -167,13 +167,13 @@ BackupChoice choose_for_restore(const std::vector<BackupOrigin>& origins,
 
 BackupChoice choose_to_change(const std::vector<BackupOrigin>& origins,
                               const ChoiceRequest& request, const NodeState& node,
-                              BackupChange change) {
+                              BackupPurpose purpose) {
     const auto lineages = lineages_of(origins);
     auto contenders = contenders_among(origins, request, [&](const BackupOrigin& origin) {
         return origin.matches(request.source) && !foreign_sequence(origin, node) &&
                is_managed(relation_of(origin, lineages[origin.lineage], node));
     });
-    const bool is_harmless = change == BackupChange::harmless;
+    const bool is_harmless = purpose == BackupPurpose::annotate;
     if (is_harmless && contenders.empty()) {
         contenders = contenders_among(origins, request, [&](const BackupOrigin& origin) {
             return origin.matches(request.source) &&

@@ -10,6 +10,13 @@
 
 namespace hot_backup {
 
+enum class BackupPurpose {
+    read,      // the newest readable backup of any source
+    restore,   // the destination's own data: see choose_for_restore()
+    annotate,  // adds a protection, a tag or a note: see choose_to_change()
+    remove,    // deletes the backup, its protection or a tag
+};
+
 // The node that a restore is for.
 struct RestoreDestination {
     std::string node = {};       // empty: not known
@@ -35,15 +42,12 @@ struct BackupChoice {
 BackupChoice choose_for_restore(const std::vector<BackupOrigin>& origins,
                                 const ChoiceRequest& request);
 
-// `harmless`: it adds a protection, a tag or a note.
-enum class BackupChange { destructive, harmless };
-
 // For a command that deletes or annotates the backup: only one that `node` manages, and never by a
 // guess between brokers, identities or timelines. The request's destination is ignored.
-// A harmless change also follows a rollback, as a restore does.
+// `annotate` also follows a rollback, as a restore does.
 BackupChoice choose_to_change(const std::vector<BackupOrigin>& origins,
                               const ChoiceRequest& request, const NodeState& node,
-                              BackupChange change = BackupChange::destructive);
+                              BackupPurpose purpose = BackupPurpose::remove);
 
 // Whether the destination can make a difference to the choice among these backups.
 bool has_several_sources(const std::vector<BackupOrigin>& origins);

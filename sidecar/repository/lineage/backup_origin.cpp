@@ -151,4 +151,8 @@ void visit_recent_backups(const Repository& repository, const std::vector<std::s
     }
 }
 
+std::string source_name(const BackupOrigin& origin) {
+    return (origin.of_cluster ? "cluster " : "") + origin.name;
+}
+
 }  // namespace hot_backup

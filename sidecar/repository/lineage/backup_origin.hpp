@@ -79,4 +79,7 @@ void visit_recent_backups(const Repository& repository, const std::vector<std::s
                           std::string_view node,
                           const std::function<bool(const BackupOrigin&)>& visit);
 
+// "rabbit@a" or "cluster prod". Not escaped for a terminal.
+std::string source_name(const BackupOrigin& origin);
+
 }  // namespace hot_backup
