@@ -85,36 +85,6 @@ erlang::Term schedule_options(erlang::NodeConnection& connection) {
     return erlang::Term(std::move(options));
 }
 
-erlang::Term start_backup_options(const BackupRequest& request) {
-    std::vector<std::pair<std::string_view, erlang::Term>> wanted{
-        {"this_node", erlang::atom("true")},
-        {"repository", erlang::binary(request.repository)},
-        {"lock_patience",
-         erlang::integer(static_cast<std::uint64_t>(request.lock_patience.count()))},
-        {"new_repository", erlang::atom(request.new_repository ? "true" : "false")},
-        {"full", erlang::atom(request.full ? "true" : "false")}};
-    if (request.max_pause) {
-        wanted.emplace_back(
-            "max_pause", erlang::integer(static_cast<std::uint64_t>(request.max_pause->count())));
-    }
-    if (request.rate_limit) {
-        wanted.emplace_back("rate_limit", erlang::integer(*request.rate_limit));
-    }
-    if (request.compression) {
-        wanted.emplace_back("compression", erlang::atom(name_of(*request.compression)));
-    }
-    if (request.secrets) {
-        wanted.emplace_back("secrets", erlang::atom("true"));
-    }
-    if (request.transient) {
-        wanted.emplace_back("transient", erlang::atom("true"));
-    }
-    if (!request.tags.empty()) {
-        wanted.emplace_back("tags", binaries(request.tags));
-    }
-    return erlang::map(std::move(wanted));
-}
-
 // Those about coverage are derived from the summary.
 std::vector<std::string> general_warnings(const MapFields& job) {
     std::vector<std::string> warnings;
@@ -182,11 +152,44 @@ BackupResult await_or_cancel(const erlang::NodeOptions& node, erlang::NodeConnec
 
 }  // namespace
 
+erlang::Map backup_job_options(const BackupRequest& request,
+                               std::pair<std::string_view, erlang::Term> scope) {
+    std::vector<std::pair<std::string_view, erlang::Term>> wanted{
+        std::move(scope),
+        {"lock_patience",
+         erlang::integer(static_cast<std::uint64_t>(request.lock_patience.count()))},
+        {"new_repository", erlang::atom(request.new_repository ? "true" : "false")},
+        {"full", erlang::atom(request.full ? "true" : "false")}};
+    if (!request.repository.empty()) {
+        wanted.emplace_back("repository", erlang::binary(request.repository));
+    }
+    if (request.max_pause) {
+        wanted.emplace_back(
+            "max_pause", erlang::integer(static_cast<std::uint64_t>(request.max_pause->count())));
+    }
+    if (request.rate_limit) {
+        wanted.emplace_back("rate_limit", erlang::integer(*request.rate_limit));
+    }
+    if (request.compression) {
+        wanted.emplace_back("compression", erlang::atom(name_of(*request.compression)));
+    }
+    if (request.secrets) {
+        wanted.emplace_back("secrets", erlang::atom("true"));
+    }
+    if (request.transient) {
+        wanted.emplace_back("transient", erlang::atom("true"));
+    }
+    if (!request.tags.empty()) {
+        wanted.emplace_back("tags", binaries(request.tags));
+    }
+    return make_map(std::move(wanted));
+}
+
 BackupResult delegate_backup(const erlang::NodeOptions& node, const BackupRequest& request,
                              const ProgressListener& listener) {
     erlang::NodeConnection connection(node);
-    const auto job =
-        call_job_api(connection, "start_backup", start_backup_options(request), job_start_timeout);
+    const erlang::Term options(backup_job_options(request, {"this_node", erlang::atom("true")}));
+    const auto job = call_job_api(connection, "start_backup", options, job_start_timeout);
     auto result = await_or_cancel(node, connection, job, listener);
     result.summary = open_repository(request.repository).read_manifest(result.id).summary();
     return result;

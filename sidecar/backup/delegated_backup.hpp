@@ -11,6 +11,11 @@
 
 namespace hot_backup {
 
+// Encodes a request for the plugin. `scope` is the option that selects the nodes. An empty
+// repository means each node's own.
+erlang::Map backup_job_options(const BackupRequest& request,
+                               std::pair<std::string_view, erlang::Term> scope);
+
 // Has the node back itself up into `request.repository`, a directory of its machine, and waits for
 // the end. Error as of back_up(). Interrupted, the backup is cancelled.
 BackupResult delegate_backup(const erlang::NodeOptions& node, const BackupRequest& request,

@@ -24,45 +24,6 @@ constexpr auto quick = 15s;
 constexpr auto beginning = 180s;
 constexpr auto look_again = 300ms;
 
-std::uint64_t begin(Broker& broker, const CreateArguments& arguments) {
-    std::vector<std::pair<std::string_view, erlang::Term>> order{
-        {"allow_missing", binaries(arguments.allow_missing)},
-        {"lock_patience", erlang::integer(static_cast<std::uint64_t>(
-                              std::chrono::milliseconds(arguments.retry_lock).count()))}};
-    if (arguments.new_repository) {
-        order.emplace_back("new_repository", erlang::atom("true"));
-    }
-    if (arguments.full) {
-        order.emplace_back("full", erlang::atom("true"));
-    }
-    if (arguments.repository.given) {
-        // Each node's own program has a working directory of its own.
-        order.emplace_back("repository",
-                           erlang::binary(absolute_directory(arguments.repository.path).string()));
-    }
-    if (arguments.max_pause) {
-        order.emplace_back(
-            "max_pause", erlang::integer(static_cast<std::uint64_t>(arguments.max_pause->count())));
-    }
-    if (arguments.rate_limit) {
-        order.emplace_back("rate_limit", erlang::integer(*arguments.rate_limit));
-    }
-    if (arguments.compression) {
-        order.emplace_back("compression", erlang::atom(name_of(*arguments.compression)));
-    }
-    if (arguments.secrets) {
-        order.emplace_back("secrets", erlang::atom("true"));
-    }
-    if (arguments.transient) {
-        order.emplace_back("transient", erlang::atom("true"));
-    }
-    if (!arguments.tags.empty()) {
-        order.emplace_back("tags", binaries(arguments.tags));
-    }
-    const auto answer = broker.call("cluster_begin", make_map(std::move(order)), beginning);
-    return MapFields("answer to cluster_begin", answer).count("job");
-}
-
 erlang::Map job_map(std::uint64_t job) {
     return make_map({{"job", erlang::integer(job)}});
 }
@@ -183,9 +144,12 @@ void describe(const std::string& id, const ClusterManifest& manifest,
 
 }  // namespace
 
-ExitCode create_cluster_command(Broker& broker, const CreateArguments& arguments, Output& output) {
+ExitCode create_cluster_command(Broker& broker, const BackupRequest& request,
+                                const std::vector<std::string>& allow_missing, Output& output) {
     broker.on_interrupt(patient_interrupt());
-    const auto job = begin(broker, arguments);
+    const auto options = backup_job_options(request, {"allow_missing", binaries(allow_missing)});
+    const auto answer = broker.call("cluster_begin", options, beginning);
+    const auto job = MapFields("answer to cluster_begin", answer).count("job");
     broker.on_interrupt(throw_if_interrupted);
     Finished finished;
     try {

@@ -139,6 +139,19 @@ void check_given_key(const CreateArguments& arguments, const erlang::NodeOptions
     }
 }
 
+BackupRequest request_for(const CreateArguments& arguments, const std::string& repository) {
+    return {.repository = repository,
+            .max_pause = arguments.max_pause,
+            .rate_limit = arguments.rate_limit,
+            .compression = arguments.compression,
+            .secrets = arguments.secrets,
+            .lock_patience = arguments.retry_lock,
+            .new_repository = arguments.new_repository,
+            .full = arguments.full,
+            .tags = arguments.tags,
+            .transient = arguments.transient};
+}
+
 ExitCode create_command(const CreateArguments& arguments, Output& output) {
     validate_tags(arguments.tags);
     // A pipe or a command may wait for a person, which the node's job should not.
@@ -153,7 +166,11 @@ ExitCode create_command(const CreateArguments& arguments, Output& output) {
     if (broker.identity().members.size() > 1) {
         if (!arguments.this_node) {
             check_given_key(arguments, node);
-            return create_cluster_command(broker, arguments, output);
+            // Each node's own program has a working directory of its own.
+            const auto place =
+                arguments.repository.given ? absolute_directory(arguments.repository.path) : Path();
+            return create_cluster_command(broker, request_for(arguments, place),
+                                          arguments.allow_missing, output);
         }
     } else if (arguments.cluster || !arguments.allow_missing.empty()) {
         throw Error(ErrorCode::usage,
@@ -169,16 +186,7 @@ ExitCode create_command(const CreateArguments& arguments, Output& output) {
                                           std::uint64_t total) {
         output.progress(phase, done, total);
     };
-    const BackupRequest request{.repository = repository,
-                                .max_pause = arguments.max_pause,
-                                .rate_limit = arguments.rate_limit,
-                                .compression = arguments.compression,
-                                .secrets = arguments.secrets,
-                                .lock_patience = arguments.retry_lock,
-                                .new_repository = arguments.new_repository,
-                                .full = arguments.full,
-                                .tags = arguments.tags,
-                                .transient = arguments.transient};
+    const auto request = request_for(arguments, repository);
     const auto result = node.tls ? delegate_backup(node, request, listener)
                                  : back_up(broker, storage_of(repository), request, listener);
 
