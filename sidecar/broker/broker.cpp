@@ -1,6 +1,8 @@
 #include "sidecar/broker/broker.hpp"
 
 #include "erlang_port/external_term.hpp"
+#include "erlang_port/node_channel.hpp"
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/base/version.hpp"
 #include "sidecar/broker/fields.hpp"
@@ -510,6 +512,10 @@ std::optional<Broker::BackupOrder> Broker::next_order() {
         }
     }
     return std::nullopt;
+}
+
+Broker connect_to_plugin(const erlang::NodeOptions& node) {
+    return Broker(std::make_unique<erlang::NodeChannel>(node), throw_if_interrupted);
 }
 
 }  // namespace hot_backup

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "erlang_port/connection.hpp"
+#include "erlang_port/node_connection.hpp"
 #include "sidecar/base/notice.hpp"
 #include "sidecar/definitions/queue_statistics.hpp"
 #include "sidecar/rabbitmq/queue_type.hpp"
@@ -279,5 +280,8 @@ private:
     std::function<bool()> capture_;
     std::exception_ptr capture_error_;
 };
+
+// Opens a session that a signal can interrupt.
+Broker connect_to_plugin(const erlang::NodeOptions& node);
 
 }  // namespace hot_backup

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/broker/configured_repository.hpp"
+#include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/broker/setting_table.hpp"
 #include "sidecar/broker/store_environment.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
@@ -12,22 +13,6 @@ namespace hot_backup {
 namespace {
 
 constexpr const char* how_to_name = "specify it with --repository DIR";
-
-// Of a list of names and values.
-StoreVariables store_variables(const erlang::Term& answer) {
-    StoreVariables variables;
-    const auto* pairs = answer.as<erlang::List>();
-    for (const auto& pair : pairs != nullptr ? pairs->elements : std::vector<erlang::Term>()) {
-        const auto* tuple = pair.as<erlang::Tuple>();
-        const bool is_pair = tuple != nullptr && tuple->elements.size() == 2;
-        const auto* name = is_pair ? tuple->elements[0].as<erlang::Binary>() : nullptr;
-        const auto* value = is_pair ? tuple->elements[1].as<erlang::Binary>() : nullptr;
-        if (name != nullptr && value != nullptr) {
-            variables[name->bytes] = value->bytes;
-        }
-    }
-    return variables;
-}
 
 std::optional<ChosenRepository> ask_node_here(const NodeCredentials& credentials,
                                               const std::string& node) {
@@ -45,28 +30,21 @@ std::optional<ChosenRepository> ask_node_here(const NodeCredentials& credentials
 }  // namespace
 
 std::optional<ChosenRepository> ask_for_repository(const erlang::NodeOptions& node) {
-    erlang::NodeConnection connection(node);
-    const auto answer =
-        connection.rpc("rabbit_hot_backup_settings", "repository", {}, node.timeout);
-    const auto* path = answer.as<erlang::Binary>();
-    if (path == nullptr || !(has_scheme(path->bytes) || path->bytes.starts_with('/'))) {
+    NodeInquiry inquiry(node);
+    const auto path = inquiry.text_setting("repository");
+    if (!has_scheme(path) && !path.starts_with('/')) {
         return std::nullopt;  // the plugin is not enabled
     }
-    const auto variables =
-        store_variables(connection.rpc("rabbit_hot_backup_store", "told", {}, node.timeout));
-    if (has_scheme(path->bytes) || variables.contains(copy_destination_variable)) {
+    const auto variables = inquiry.store_variables();
+    if (has_scheme(path) || variables.contains(copy_destination_variable)) {
         adopt_store_variables(variables, program_store_config());
     }
-    ChosenRepository chosen{path->bytes, "configured on node " + connection.node(),
-                            "The node " + connection.node() +
+    ChosenRepository chosen{path, "configured on node " + inquiry.name(),
+                            "The node " + inquiry.name() +
                                 " is configured to use this repository. Initialize it with "
                                 "`rabbitmq-hot-backup create`. To use another one, " +
                                 how_to_name + "."};
-    // A plugin that knows no keys answers with an error.
-    const auto key = connection.rpc("rabbit_hot_backup_settings", "key_file", {}, node.timeout);
-    if (const auto* key_file = key.as<erlang::Binary>()) {
-        chosen.key_file = key_file->bytes;
-    }
+    chosen.key_file = inquiry.text_setting("key_file");
     return chosen;
 }
 

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <algorithm>
 
 namespace hot_backup {
 namespace {
@@ -20,6 +21,34 @@ constexpr std::size_t file_info_uid = 12;
 const erlang::Term* file_info_in(const erlang::Term& answer) {
     const auto* info = answer.element(1);
     return info != nullptr && info->element(file_info_uid) != nullptr ? info : nullptr;
+}
+
+Timestamp time_of_event(const MapFields& event) {
+    return Timestamp(std::chrono::milliseconds(event.integer("time")));
+}
+
+JobFailure job_failure_of(const MapFields& failure) {
+    const auto error = failure.object("error");
+    return {time_of_event(failure), error.text("message"), error.text("hint")};
+}
+
+void add_job_facts(const MapFields& metrics, PluginFacts& facts) {
+    const auto unresolved = metrics.object("unresolved");
+    for (const char* kind : {"backup", "verify", "drill", "prune", "copy"}) {
+        if (unresolved.find(kind) != nullptr) {
+            facts.failures[kind] = job_failure_of(unresolved.object(kind));
+        }
+    }
+    if (metrics.find("last_drill") != nullptr) {
+        const auto drill = metrics.object("last_drill");
+        facts.drill = {drill.text("backup"), time_of_event(drill), drill.atom("state") == "done"};
+    }
+}
+
+// Empty unless the term is a binary.
+std::string binary_text(const erlang::Term& term) {
+    const auto* text = term.as<erlang::Binary>();
+    return text != nullptr ? text->bytes : "";
 }
 
 }  // namespace
@@ -38,15 +67,25 @@ FileAccess own_access(const Path& path) {
             may(X_OK)};
 }
 
-erlang::Term NodeInquiry::ask(const char* module, const char* function,
-                              std::vector<erlang::Term> values) {
+erlang::NodeConnection& NodeInquiry::connection() {
     // A node drops a connection that answers no ticks, as while a large repository is read.
     const auto time = std::chrono::steady_clock::now();
     if (time - used_ > std::chrono::seconds(5)) {
         connection_ = std::make_unique<erlang::NodeConnection>(options_);
     }
     used_ = time;
-    return connection_->call(module, function, std::move(values), std::chrono::seconds(15));
+    return *connection_;
+}
+
+erlang::Term NodeInquiry::ask_plugin(const std::string& module, const char* function,
+                                     std::vector<erlang::Term> values) {
+    return connection().rpc("rabbit_hot_backup_" + module, function, std::move(values),
+                            options_.timeout);
+}
+
+erlang::Term NodeInquiry::ask(const char* module, const char* function,
+                              std::vector<erlang::Term> values) {
+    return connection().call(module, function, std::move(values), std::chrono::seconds(15));
 }
 
 erlang::Map NodeInquiry::ask_map(const char* module, const char* function) {
@@ -91,8 +130,7 @@ std::string NodeInquiry::boot_path(const std::string& key) {
     if (value == nullptr || value->as<erlang::Atom>() != nullptr) {
         return {};
     }
-    const auto text = ask("unicode", "characters_to_binary", {*value});
-    return text.as<erlang::Binary>() != nullptr ? text.as<erlang::Binary>()->bytes : "";
+    return binary_text(ask("unicode", "characters_to_binary", {*value}));
 }
 
 EffectiveSettings NodeInquiry::settings() {
@@ -140,11 +178,117 @@ std::vector<std::string> NodeInquiry::running_jobs() {
     return kinds;
 }
 
-std::optional<NodeLimits> ask_for_node_limits(const erlang::NodeOptions& node) {
-    const auto answer =
-        erlang::NodeConnection(node).rpc("rabbit_hot_backup_compat", "limits", {}, node.timeout);
-    const auto* text = answer.as<erlang::Binary>();
-    return text != nullptr ? parse_node_limits(text->bytes) : std::nullopt;
+PluginFacts NodeInquiry::plugin_facts() {
+    PluginFacts facts;
+    facts.spool = spool();
+    facts.limits = limits();
+    const auto features = ask_plugin("features", "warnings");
+    if (const auto* warnings = features.as<erlang::List>()) {
+        std::ranges::transform(warnings->elements, std::back_inserter(facts.features_off),
+                               binary_text);
+    }
+    const auto retention = ask_plugin("settings", "retention");
+    const auto* rules = retention.as<erlang::List>();
+    facts.has_retention = rules != nullptr && !rules->elements.empty();
+    facts.verifies = !ask_plugin("settings", "verify_after_backup").is_atom("false");
+    const auto metrics = ask_plugin("monitor", "metrics");
+    if (const auto* map = metrics.element(1); map != nullptr && map->as<erlang::Map>() != nullptr) {
+        add_job_facts(MapFields("metrics", *map->as<erlang::Map>()), facts);
+    }
+    const auto notification = ask_plugin("notifier", "failure");
+    if (const auto* failure = notification.as<erlang::Map>()) {
+        facts.failures["notify"] = job_failure_of(MapFields("notification", *failure));
+    }
+    return facts;
+}
+
+MemberSetup NodeInquiry::member_setup() {
+    // An older plugin cannot tell, so its node may have classic queues.
+    return {.node = name(),
+            .has_classic_queues = !ask_plugin("queue_compat", "has_local_classic").is_atom("false"),
+            .schedule_needs_all_nodes =
+                ask_plugin("settings", "schedules_cluster").is_atom("true") &&
+                ask_plugin("settings", "schedule_allow_missing").is_atom("false")};
+}
+
+std::optional<SpoolStatus> NodeInquiry::spool() {
+    const auto answer = ask_plugin("message_log", "status");
+    const auto* map = answer.as<erlang::Map>();
+    if (map == nullptr) {
+        return std::nullopt;
+    }
+    const MapFields fields("status of the message log", *map);
+    const auto* problem = fields.find("problem");
+    return SpoolStatus{
+        fields.text("pattern"), fields.count("spool_bytes"), fields.count("max_spool"),
+        fields.atom("dropping") == "true",
+        problem != nullptr && problem->is_atom("none") ? "" : fields.text("problem")};
+}
+
+std::optional<NodeLimits> NodeInquiry::limits() {
+    return parse_node_limits(binary_text(ask_plugin("compat", "limits")));
+}
+
+std::string NodeInquiry::text_setting(const char* name) {
+    return binary_text(ask_plugin("settings", name));
+}
+
+StoreVariables NodeInquiry::store_variables() {
+    StoreVariables variables;
+    const auto answer = ask_plugin("store", "told");
+    const auto* pairs = answer.as<erlang::List>();
+    for (const auto& pair : pairs != nullptr ? pairs->elements : std::vector<erlang::Term>()) {
+        if (const auto* value = pair.element(1);
+            value != nullptr && value->as<erlang::Binary>() != nullptr) {
+            variables[binary_text(*pair.element(0))] = binary_text(*value);
+        }
+    }
+    return variables;
+}
+
+std::optional<Timestamp> NodeInquiry::due_after(Timestamp time) {
+    const auto after =
+        static_cast<std::uint64_t>(time.time_since_epoch() / std::chrono::seconds(1));
+    const auto due = ask_plugin("protection", "due_after", {erlang::integer(after)}).as_unsigned();
+    return due ? std::optional(Timestamp(std::chrono::seconds(*due))) : std::nullopt;
+}
+
+std::optional<std::vector<SettingDifference>> NodeInquiry::compare_settings(
+    const std::vector<std::string>& names, const std::vector<std::string>& values,
+    const std::vector<std::string>& term_files) {
+    const auto answer = ask_plugin("file_settings", "compare",
+                                   {binaries(names), binaries(values), binaries(term_files)});
+    const auto* map = answer.as<erlang::Map>();
+    if (map == nullptr) {
+        return std::nullopt;
+    }
+    std::vector<SettingDifference> all;
+    for (const auto& fields : MapFields("settings", *map).maps("differences")) {
+        all.push_back({fields.text("name"), fields.atom("kind")});
+        if (auto& last = all.back(); last.kind != "invalid" && last.kind != "needs_restart") {
+            last.written = fields.text("written");
+            last.running = fields.text("running");
+            last.is_loaded = last.kind == "overridden" && fields.atom("is_loaded") == "true";
+        }
+    }
+    return all;
+}
+
+std::optional<NodeRetention> NodeInquiry::retention() {
+    const auto answer = connection().rpc("rabbit_hot_backup_prune_options", "configured", {},
+                                         std::chrono::minutes(10));
+    const auto* map = answer.as<erlang::Map>();
+    if (map == nullptr) {
+        return std::nullopt;
+    }
+    const MapFields fields("retention", *map);
+    if (fields.find("obstacle") != nullptr) {
+        throw Error(ErrorCode::failed,
+                    options_.node + " applies no retention: " + fields.text("obstacle"),
+                    "See `rabbitmq-hot-backup check`. Nothing was deleted.");
+    }
+    return {{fields.texts("options"),
+             fields.find("tz") ? std::optional(fields.text("tz")) : std::nullopt}};
 }
 
 }  // namespace hot_backup

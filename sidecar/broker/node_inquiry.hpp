@@ -1,8 +1,10 @@
-// Node inquiry: the read-only questions that `check` and `status` ask a running node.
+// Node inquiry: the typed client for read-only questions to a running node and its plugin. Jobs use
+// a session instead: broker.hpp.
 #pragma once
 
 #include "erlang_port/node_connection.hpp"
 #include "sidecar/base/timestamp.hpp"
+#include "sidecar/broker/store_environment.hpp"
 #include "sidecar/storage/node_limits.hpp"
 
 #include <map>
@@ -21,6 +23,57 @@ struct EffectiveSettings {
 
     // Empty if it is not set, or `none`.
     std::string value(const std::string& name) const;
+};
+
+struct MemberSetup {
+    std::string node;
+    bool has_classic_queues = false;
+    bool has_backups_elsewhere = false;  // a remote or shared repository, or copies
+    bool schedule_needs_all_nodes = false;
+};
+
+struct SpoolStatus {
+    std::string pattern;
+    std::uint64_t bytes = 0;
+    std::uint64_t max_bytes = 0;
+    bool dropping = false;
+    std::string problem = {};  // why nothing is captured
+};
+
+struct DrillFact {
+    std::string backup;  // empty: there was none
+    Timestamp time;
+    bool passed = false;
+};
+
+struct JobFailure {
+    Timestamp time;
+    std::string message;
+    std::string hint;
+};
+
+struct PluginFacts {
+    std::optional<SpoolStatus> spool;
+    std::optional<NodeLimits> limits;
+    std::vector<std::string> features_off;  // each with its reason
+    bool has_retention = false;
+    bool verifies = true;
+    // By kind of job, or "notify". No success has followed them.
+    std::map<std::string, JobFailure> failures;
+    DrillFact drill;  // since the plugin started; retention may have deleted its backup
+};
+
+struct SettingDifference {
+    std::string name;
+    std::string kind;  // "invalid" and "needs_restart" have no values
+    std::string written = {};
+    std::string running = {};
+    bool is_loaded = false;  // "overridden": the node read `written` at boot
+};
+
+struct NodeRetention {
+    std::vector<std::string> options;  // of `prune`
+    std::optional<std::string> tz;     // the node's TZ
 };
 
 // What a user may do with a file.
@@ -59,7 +112,31 @@ public:
     // Their kinds: "backup", "verify", ...
     std::vector<std::string> running_jobs();
 
+    // These also work with an older plugin or none, and leave empty what the node cannot tell.
+    PluginFacts plugin_facts();
+    // All fields but `has_backups_elsewhere`.
+    MemberSetup member_setup();
+    // Nothing if the message log is off.
+    std::optional<SpoolStatus> spool();
+    std::optional<NodeLimits> limits();
+    // A function of rabbit_hot_backup_settings that returns text: "repository" or "key_file".
+    std::string text_setting(const char* name);
+    StoreVariables store_variables();
+    // The first time after `time` at which the schedule has a backup.
+    std::optional<Timestamp> due_after(Timestamp time);
+    // Compares the running settings with the names and values in rabbitmq.conf, and with files of
+    // Erlang terms.
+    std::optional<std::vector<SettingDifference>> compare_settings(
+        const std::vector<std::string>& names, const std::vector<std::string>& values,
+        const std::vector<std::string>& term_files);
+    // Error failed: the node applies no retention now.
+    std::optional<NodeRetention> retention();
+
 private:
+    erlang::NodeConnection& connection();
+    // Calls rabbit_hot_backup_MODULE. Returns {badrpc, Reason} if the plugin lacks the function.
+    erlang::Term ask_plugin(const std::string& module, const char* function,
+                            std::vector<erlang::Term> values = {});
     erlang::Term ask(const char* module, const char* function,
                      std::vector<erlang::Term> values = {});
     erlang::Map ask_map(const char* module, const char* function);
@@ -68,8 +145,5 @@ private:
     std::unique_ptr<erlang::NodeConnection> connection_;
     std::chrono::steady_clock::time_point used_ = std::chrono::steady_clock::now();
 };
-
-// Nothing if the node has no plugin.
-std::optional<NodeLimits> ask_for_node_limits(const erlang::NodeOptions& node);
 
 }  // namespace hot_backup

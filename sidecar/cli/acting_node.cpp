@@ -1,6 +1,5 @@
 #include "sidecar/cli/acting_node.hpp"
 
-#include "erlang_port/node_channel.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/broker/choose_repository.hpp"
@@ -24,8 +23,7 @@ NodeState acting_node(const Repository& repository, const std::vector<BackupOrig
     const NodeArguments local;
     try {
         if (const auto access = local_node_access(local.credentials, local.name)) {
-            const Broker broker(std::make_unique<erlang::NodeChannel>(*access),
-                                throw_if_interrupted);
+            const Broker broker = connect_to_plugin(*access);
             auto node = broker.identity().state.value_or(NodeState{.node = broker.identity().node});
             if (has_backups(node) ||
                 is_same_location(choose_repository(local.credentials, local.name).path,

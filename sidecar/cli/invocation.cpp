@@ -70,7 +70,7 @@ void guard_running_nodes(const NodeArguments& given) {
     disk_guard().inquire_by([given](const std::string& node) -> std::optional<NodeLimits> {
         try {
             const auto access = local_node_access(given.credentials, node);
-            return access ? ask_for_node_limits(*access) : std::nullopt;
+            return access ? NodeInquiry(*access).limits() : std::nullopt;
         } catch (const Error&) {
             return std::nullopt;  // it is down, or this user may not connect
         }

@@ -4,16 +4,11 @@
 // the plugin can keep them with its list of backups, and have them judged without any storage.
 #pragma once
 
+#include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/diagnostics/backup_description.hpp"
 #include "sidecar/diagnostics/check_result.hpp"
 
 namespace hot_backup {
-
-struct DrillFact {
-    std::string backup;  // empty: there was none
-    Timestamp time;
-    bool passed = false;
-};
 
 struct OtherIdentityFact {
     std::string identity;

@@ -4,15 +4,15 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/conf_file.hpp"
 #include "sidecar/broker/configured_repository.hpp"
-#include "sidecar/broker/fields.hpp"
 
+#include <array>
 #include <sstream>
 
 namespace hot_backup {
 namespace {
 
 // Names and values, in the same order. A value with $(VARIABLE) is known only at the next boot.
-std::vector<erlang::Term> written_plugin_settings(const std::string& conf) {
+std::array<std::vector<std::string>, 2> written_plugin_settings(const std::string& conf) {
     std::vector<std::string> names;
     std::vector<std::string> values;
     std::istringstream lines(conf);
@@ -24,12 +24,11 @@ std::vector<erlang::Term> written_plugin_settings(const std::string& conf) {
             values.push_back(value);
         }
     }
-    return {binaries(names), binaries(values)};
+    return {names, values};
 }
 
-CheckResult describe_setting_difference(const MapFields& difference) {
-    const auto name = difference.text("name");
-    const auto kind = difference.atom("kind");
+CheckResult describe_setting_difference(const SettingDifference& difference) {
+    const auto& [name, kind, written, running, is_loaded] = difference;
     const auto subject = "hot_backup." + name;
     if (kind == "invalid") {
         return {CheckResult::warning, subject + " in the configuration file is invalid",
@@ -39,26 +38,21 @@ CheckResult describe_setting_difference(const MapFields& difference) {
         return {CheckResult::warning, subject + " in the configuration file is not in effect",
                 "Restart the node.", "settings_unapplied"};
     }
-    const auto written = difference.text("written");
     const auto contrast = subject + " is " + written + " in the configuration file, but ";
     const auto apply = "`rabbitmqctl set_hot_backup " + name + ' ' + shell_word(written) + '`';
     if (kind == "overridden") {
-        return {CheckResult::warning,
-                contrast + "was set to " + difference.text("running") + " at runtime",
+        return {CheckResult::warning, contrast + "was set to " + running + " at runtime",
                 "Update the file, or return to its value with " +
-                    (difference.atom("is_loaded") == "true"
-                         ? "`rabbitmqctl clear_hot_backup " + name + '`'
-                         : apply) +
-                    '.',
+                    (is_loaded ? "`rabbitmqctl clear_hot_backup " + name + '`' : apply) + '.',
                 "settings_overridden"};
     }
-    return {CheckResult::warning, contrast + "the node runs with " + difference.text("running"),
+    return {CheckResult::warning, contrast + "the node runs with " + running,
             "Restart the node, or apply it to all nodes with " + apply + '.', "settings_unapplied"};
 }
 
 }  // namespace
 
-CheckResult check_applied_settings(const SettingsFiles& files, const erlang::NodeOptions& node) {
+CheckResult check_applied_settings(const SettingsFiles& files, NodeInquiry& node) {
     std::string conf;
     for (const auto& file : files.conf) {
         for (const auto& section : read_conf_sections(file)) {
@@ -68,16 +62,14 @@ CheckResult check_applied_settings(const SettingsFiles& files, const erlang::Nod
             conf += *section.text + '\n';
         }
     }
-    auto arguments = written_plugin_settings(conf);
-    arguments.push_back(binaries({files.terms.begin(), files.terms.end()}));
-    const auto answer = erlang::NodeConnection(node).rpc(
-        "rabbit_hot_backup_file_settings", "compare", std::move(arguments), node.timeout);
-    const auto* map = answer.as<erlang::Map>();
-    if (map == nullptr) {
+    const auto [names, values] = written_plugin_settings(conf);
+    const auto differences =
+        node.compare_settings(names, values, {files.terms.begin(), files.terms.end()});
+    if (!differences) {
         return CheckResult::needs("plugin 1.1.0 or later");
     }
     CheckResult result;
-    for (const auto& difference : MapFields("settings", *map).maps("differences")) {
+    for (const auto& difference : *differences) {
         result.add(describe_setting_difference(difference));
     }
     return result.findings.empty()

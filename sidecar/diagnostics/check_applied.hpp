@@ -6,6 +6,6 @@
 namespace hot_backup {
 
 // The plugin compares the values, because it has their only parser.
-CheckResult check_applied_settings(const SettingsFiles& files, const erlang::NodeOptions& node);
+CheckResult check_applied_settings(const SettingsFiles& files, NodeInquiry& node);
 
 }  // namespace hot_backup

@@ -10,20 +10,6 @@
 
 namespace hot_backup {
 
-MemberSetup ask_for_member_setup(const erlang::NodeOptions& node) {
-    erlang::NodeConnection connection(node);
-    const auto setting = [&](const char* name) {
-        return connection.rpc("rabbit_hot_backup_settings", name, {}, node.timeout);
-    };
-    // An older plugin cannot tell, so its node may have some.
-    const auto classic =
-        connection.rpc("rabbit_hot_backup_queue_compat", "has_local_classic", {}, node.timeout);
-    return {.node = connection.node(),
-            .has_classic_queues = !classic.is_atom("false"),
-            .schedule_needs_all_nodes = setting("schedules_cluster").is_atom("true") &&
-                                        setting("schedule_allow_missing").is_atom("false")};
-}
-
 bool is_remote_storage(const Path& location) {
     // NFS, CIFS, SMB2 and CephFS. Older kernel headers lack some of the names.
     constexpr std::array<std::uint32_t, 4> network_types{0x6969, 0xff534d42, 0xfe534d42, 0xc36400};

@@ -1,7 +1,6 @@
 #include "sidecar/diagnostics/check_message_log.hpp"
 
 #include "sidecar/base/text.hpp"
-#include "sidecar/broker/fields.hpp"
 #include "sidecar/diagnostics/backup_description.hpp"
 
 namespace hot_backup {
@@ -61,21 +60,6 @@ CheckResult check_logged_period(const LoggedPeriod& period) {
         finding.message += ", the last " + describe_log_gap(period.gaps.back(), time_text);
     }
     return finding;
-}
-
-std::optional<SpoolStatus> ask_for_spool_status(const erlang::NodeOptions& node) {
-    const auto answer = erlang::NodeConnection(node).rpc("rabbit_hot_backup_message_log", "status",
-                                                         {}, node.timeout);
-    const auto* map = answer.as<erlang::Map>();
-    if (map == nullptr) {
-        return std::nullopt;
-    }
-    const MapFields fields("status of the message log", *map);
-    const auto* problem = fields.find("problem");
-    return SpoolStatus{
-        fields.text("pattern"), fields.count("spool_bytes"), fields.count("max_spool"),
-        fields.atom("dropping") == "true",
-        problem != nullptr && problem->is_atom("none") ? "" : fields.text("problem")};
 }
 
 CheckResult check_message_log(const MessageLogSetup& setup, const BackupFacts& facts) {

@@ -2,7 +2,7 @@
 
 #include "sidecar/base/descriptor.hpp"
 #include "sidecar/base/random_uuid.hpp"
-#include "sidecar/diagnostics/node_facts.hpp"
+#include "sidecar/broker/broker.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/storage/object/cache_control.hpp"

@@ -33,7 +33,11 @@ CheckResult ProtectionRules::plugin() {
     if (!node) {
         return CheckResult::needs("the node");
     }
-    plugin_ = ask_for_node_facts(access);
+    Broker broker = connect_to_plugin(access);
+    const auto& identity = broker.identity();
+    plugin_ = {node->plugin_facts(), identity.state,
+               identity.members.size() > 1 ? std::optional(node->member_setup()) : std::nullopt,
+               find_active_standby(broker)};
     if (const auto error = node->background_error()) {
         throw Error(*error);
     }
@@ -41,7 +45,8 @@ CheckResult ProtectionRules::plugin() {
         return {CheckResult::warning, joined(plugin_->features_off, "; "),
                 "Install a version of the plugin that supports this RabbitMQ.", "feature_off"};
     }
-    return {CheckResult::ok, "version " + plugin_->versions};
+    return {CheckResult::ok,
+            "version " + identity.plugin_version + " on RabbitMQ " + identity.rabbitmq_version};
 }
 
 CheckResult ProtectionRules::settings() {
@@ -62,11 +67,11 @@ CheckResult ProtectionRules::settings() {
             "settings_invalid"};
 }
 
-CheckResult ProtectionRules::applied() const {
+CheckResult ProtectionRules::applied() {
     if (!plugin_ || !has_own_files_) {
         return CheckResult::needs(plugin_ ? "the node's files" : "the plugin");
     }
-    return check_applied_settings(files_, access);
+    return check_applied_settings(files_, *node);
 }
 
 CheckResult ProtectionRules::copies(
@@ -372,7 +377,7 @@ CheckResult ProtectionRules::failure_of(const char* kind, const char* what, cons
 
 CheckResult ProtectionRules::overdue(const std::string& kind, Timestamp newest,
                                      std::chrono::minutes grace) {
-    const auto due = ask_when_due(access, newest);
+    const auto due = node->due_after(newest);
     if (!due || now() < *due + grace || std::ranges::count(node->running_jobs(), kind) > 0) {
         return CheckResult::needs("a missed run");
     }

@@ -5,10 +5,18 @@
 // status of `check`, so a new rule can only be a warning.
 #pragma once
 
+#include "sidecar/diagnostics/check_cluster.hpp"
+#include "sidecar/diagnostics/check_message_log.hpp"
 #include "sidecar/diagnostics/check_settings.hpp"
-#include "sidecar/diagnostics/node_facts.hpp"
+#include "sidecar/standby/standby_operations.hpp"
 
 namespace hot_backup {
+
+struct NodeFacts : PluginFacts {
+    std::optional<NodeState> state;
+    std::optional<MemberSetup> member;  // none: it is not in a cluster
+    std::optional<StandbyView> standby;
+};
 
 class ProtectionRules {
 public:
@@ -25,7 +33,7 @@ public:
     // These two come first, because they gather the facts about the node.
     CheckResult plugin();
     CheckResult settings();
-    CheckResult applied() const;
+    CheckResult applied();
     // `read` returns nothing if the copies are unknown.
     CheckResult copies(const std::function<std::optional<JudgedRepository>(const Path&)>& read);
     CheckResult hooks();

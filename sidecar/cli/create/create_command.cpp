@@ -1,5 +1,4 @@
 #include "sidecar/cli/create/create_command.hpp"
-#include "erlang_port/node_channel.hpp"
 #include "sidecar/backup/backup.hpp"
 #include "sidecar/backup/delegated_backup.hpp"
 #include "sidecar/base/interrupt.hpp"
@@ -162,7 +161,7 @@ ExitCode create_command(const CreateArguments& arguments, Output& output) {
         return create_from_directory_command(arguments, output);
     }
     const auto node = node_access(arguments.node.credentials, arguments.node.name);
-    Broker broker(std::make_unique<erlang::NodeChannel>(node), throw_if_interrupted);
+    Broker broker = connect_to_plugin(node);
     if (broker.identity().members.size() > 1) {
         if (!arguments.this_node) {
             check_given_key(arguments, node);

@@ -1,6 +1,6 @@
 #include "sidecar/cli/maintenance/configured_retention.hpp"
 
-#include "sidecar/broker/fields.hpp"
+#include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/storage/store_settings.hpp"
 
 #include <cstdlib>
@@ -9,7 +9,7 @@
 namespace hot_backup {
 namespace {
 
-erlang::Term request_retention(const NodeArguments& node) {
+std::optional<NodeRetention> request_retention(const NodeArguments& node) {
     auto access = local_node_access(node.credentials, node.name);
     // Elsewhere, the same path and the same local time may mean something else.
     if (!access) {
@@ -17,8 +17,7 @@ erlang::Term request_retention(const NodeArguments& node) {
                     "Run `prune --configured` on its host. Nothing was deleted.");
     }
     access->timeout = erlang::NodeOptions().timeout;
-    return erlang::NodeConnection(*access).rpc("rabbit_hot_backup_prune_options", "configured", {},
-                                               std::chrono::minutes(10));
+    return NodeInquiry(*access).retention();
 }
 
 }  // namespace
@@ -31,18 +30,12 @@ void ConfiguredRetention::adopt_local_time() const {
 ConfiguredRetention ask_for_retention(const PruneArguments& given) {
     const auto& node = given.node.name;
     const auto answer = request_retention(given.node);
-    const auto* map = answer.as<erlang::Map>();
-    if (map == nullptr) {
+    if (!answer) {
         throw Error(ErrorCode::unreachable,
                     "the plugin on " + node + " is not running, or is older than 1.1.0",
                     "Specify the rules instead, such as --keep-daily 7. Nothing was deleted.");
     }
-    const MapFields fields("retention", *map);
-    if (fields.find("obstacle") != nullptr) {
-        throw Error(ErrorCode::failed, node + " applies no retention: " + fields.text("obstacle"),
-                    "See `rabbitmq-hot-backup check`. Nothing was deleted.");
-    }
-    auto arguments = parse_prune_options(fields.texts("options"));
+    auto arguments = parse_prune_options(answer->options);
     if (!is_same_location(arguments.repository.path, given.repository.path)) {
         throw Error(ErrorCode::usage,
                     "the retention of " + node + " applies only to " + arguments.repository.path,
@@ -51,7 +44,7 @@ ConfiguredRetention ask_for_retention(const PruneArguments& given) {
     arguments.retry_lock = given.retry_lock;
     arguments.dry_run = given.dry_run;
     arguments.yes = given.yes;
-    return {arguments, fields.find("tz") ? std::optional(fields.text("tz")) : std::nullopt};
+    return {arguments, answer->tz};
 }
 
 }  // namespace hot_backup

@@ -1,4 +1,3 @@
-#include "erlang_port/node_channel.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/moment.hpp"
 #include "sidecar/broker/node_inquiry.hpp"
@@ -115,9 +114,8 @@ OrderedJson report_node_status(const StatusArguments& arguments, Output& output)
 // Whether the node is a standby.
 bool report_standby_status(const StatusArguments& arguments, Output& output) {
     try {
-        Broker node(std::make_unique<erlang::NodeChannel>(
-                        node_access(arguments.node.credentials, arguments.node.name)),
-                    throw_if_interrupted);
+        Broker node =
+            connect_to_plugin(node_access(arguments.node.credentials, arguments.node.name));
         if (const auto view = find_active_standby(node)) {
             const auto result = check_active_standby(node, *view, std::chrono::seconds::max());
             status_line("standby", result.message, output);

@@ -3,6 +3,7 @@
 #include "sidecar/backup/delegated_backup.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/moment.hpp"
+#include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/repository/open.hpp"
@@ -22,19 +23,11 @@ struct LogBacklog {
     Timestamp last_backup;
 };
 
-// A plugin without the message log answers with an error.
-bool logs_into(erlang::NodeConnection& node, const std::string& location,
-               std::chrono::milliseconds timeout) {
-    const auto status = node.rpc("rabbit_hot_backup_message_log", "status", {}, timeout);
-    if (status.as<erlang::Map>() == nullptr) {
-        return false;
-    }
-    const auto answer = node.rpc("rabbit_hot_backup_settings", "repository", {}, timeout);
-    const auto* configured = answer.as<erlang::Binary>();
+bool logs_into(NodeInquiry& node, const std::string& location) {
+    const auto configured = node.spool() ? node.text_setting("repository") : "";
     std::error_code error;
-    return configured != nullptr &&
-           (is_same_location(configured->bytes, location) ||
-            std::filesystem::equivalent(configured->bytes, location, error));
+    return !configured.empty() && (is_same_location(configured, location) ||
+                                   std::filesystem::equivalent(configured, location, error));
 }
 
 // The node's newest backup, provided that one of its backups has a slice.
@@ -62,12 +55,12 @@ std::optional<LogBacklog> find_log_backlog(const erlang::NodeOptions& node,
                                            const std::string& location,
                                            const PeriodArguments& period,
                                            const std::string& source) {
-    erlang::NodeConnection connection(node);
-    if (!logs_into(connection, location, node.timeout)) {
+    NodeInquiry inquiry(node);
+    if (!logs_into(inquiry, location)) {
         return std::nullopt;
     }
     auto repository = open_repository(location);
-    const auto newest = newest_if_logged(repository, connection.node());
+    const auto newest = newest_if_logged(repository, inquiry.name());
     if (!newest || !newest->matches(source) || (period.until && *period.until <= newest->instant)) {
         return std::nullopt;
     }
