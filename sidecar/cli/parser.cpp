@@ -188,11 +188,11 @@ void add_exact(CLI::App& command, bool& exact) {
                      "Count the messages of every queue exactly, without a time limit.");
 }
 
-CLI::Option* add_inspected_node(CLI::App& command, NodeArguments& node) {
-    auto* option = command.add_option("-n,--node", node.name,
-                                      "The node to connect to (environment: RABBITMQ_NODENAME).");
+void add_inspected_node(CLI::App& command, NodeArguments& node, bool& given) {
+    add_value(command, "-n,--node", "NODE", node.name,
+              "The node to connect to (environment: RABBITMQ_NODENAME).")
+        ->each([&given](const std::string&) { given = true; });
     add_connection(command, node.credentials);
-    return option->type_name("NODE");
 }
 
 CLI::Option* add_queue_option(CLI::App& command, std::string& name,

@@ -79,7 +79,7 @@ void add_amqp_options(CLI::App& command);
 void read_amqp_options(const CLI::App& command, TargetArguments& target, const char* vhost_option,
                        std::optional<std::string>& vhost);
 void add_exact(CLI::App& command, bool& exact);
-CLI::Option* add_inspected_node(CLI::App& command, NodeArguments& node);
+void add_inspected_node(CLI::App& command, NodeArguments& node, bool& given);
 CLI::Option* add_queue_option(CLI::App& command, std::string& name,
                               std::optional<std::string>& vhost, const std::string& description);
 void add_journal_directory(CLI::App& command, std::optional<std::string>& scratch);

@@ -3,6 +3,7 @@
 #include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/diagnostics/check_keys.hpp"
 #include "sidecar/diagnostics/check_storage.hpp"
+#include "sidecar/diagnostics/node_assessment.hpp"
 #include "sidecar/diagnostics/protection_rules.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/format/names.hpp"
@@ -174,34 +175,16 @@ private:
         }
     }
 
-    // A node that is down is judged by the identity and timeline of its newest backup. Another
-    // node's backups must not hide that this one has none, but its name may then be only a guess.
-    NodeState presumed_state(const std::vector<BackupOrigin>& origins) const {
-        const auto name = rules_.node ? rules_.node->name() : request_.node;
-        const auto is_own = [&](const BackupOrigin& origin) { return origin.is_of(name); };
-        auto newest = std::find_if(origins.rbegin(), origins.rend(), is_own);
-        const bool is_named = newest != origins.rend();
-        if (!is_named && (origins.empty() || rules_.node || request_.node_given)) {
-            return {.node = name};
-        }
-        newest = is_named ? newest : origins.rbegin();
-        return {.node = newest->nodes.contains(name) ? name : newest->nodes.begin()->first,
-                .data = {newest->identity, newest->supersedes, newest->head}};
-    }
-
     // `repository`: none before the first backup.
     JudgedRepository read_facts(const std::optional<Repository>& repository) const {
         if (!repository) {
             return {};
         }
         const HeldListing held(repository->file_system());
-        auto origins = read_origins(*repository, few_samples);
-        // Asked for after the listing, so that it includes every backup in there.
-        const auto state = rules_.plugin_facts() ? connect_to_plugin(rules_.access).identity().state
-                                                 : std::nullopt;
-        const auto node = state ? *state : presumed_state(origins.readable);
-        assign_lineages(*repository, origins.readable, 0, node);
-        const auto assessment = assess(*repository, origins, node, BackupJudge(*repository));
+        const auto [origins, node, assessment] = assess_for_node(
+            *repository,
+            {rules_.node ? rules_.node->name() : request_.node, rules_.node || request_.node_given,
+             rules_.plugin_facts() ? std::optional(rules_.access) : std::nullopt});
         return {gather_backup_facts(*repository, origins, assessment), node};
     }
 

@@ -14,9 +14,7 @@ struct CheckArguments {
 void bind_check(CLI::App& command, CheckArguments& arguments) {
     using namespace std::chrono_literals;
     add_repository(command, arguments.repository);
-    add_inspected_node(command, arguments.node)->each([&arguments](const std::string&) {
-        arguments.request.node_given = true;
-    });
+    add_inspected_node(command, arguments.node, arguments.request.node_given);
     command.add_flag("--offline", arguments.request.offline,
                      "Do not contact the node. Settings are read from the configuration files.");
     add_duration(

@@ -5,6 +5,7 @@
 #include "sidecar/cli/output/verdict_output.hpp"
 #include "sidecar/diagnostics/backup_description.hpp"
 #include "sidecar/diagnostics/check_standby.hpp"
+#include "sidecar/diagnostics/node_assessment.hpp"
 #include "sidecar/repository/maintenance/doubtful_parts.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/storage/object/cache_control.hpp"
@@ -15,26 +16,27 @@ namespace {
 struct StatusArguments {
     RepositoryArguments repository;
     NodeArguments node;
+    bool node_given = false;
 };
 
 void bind_status(CLI::App& command, StatusArguments& arguments) {
     add_repository(command, arguments.repository);
-    add_inspected_node(command, arguments.node);
+    add_inspected_node(command, arguments.node, arguments.node_given);
 }
 
 void status_line(const char* label, const std::string& text, Output& output) {
     output.line(pad(label, 13) + printable(text));
 }
 
-OrderedJson report_repository_status(const Repository& repository, Output& output) {
+OrderedJson report_repository_status(const Repository& repository, const AssessedNode& node,
+                                     Output& output) {
     auto& file_system = repository.file_system();
     const HeldListing held(file_system);
     const bool encrypted = repository.master_keys() != nullptr;
     const auto count = repository.list().size();
     const auto used = file_system.used(repository.packs());
     const auto space = file_system.space(repository.directory());
-    const auto newest =
-        assess(repository, read_origins(repository, 0), {}, BackupJudge(repository));
+    const auto newest = assess_for_node(repository, node).assessment;
 
     status_line("repository", repository.directory().string(), output);
     status_line("encryption", encrypted ? std::string(encryption_name) : "none", output);
@@ -111,11 +113,14 @@ OrderedJson report_node_status(const StatusArguments& arguments, Output& output)
     }
 }
 
-// Whether the node is a standby.
-bool report_standby_status(const StatusArguments& arguments, Output& output) {
+// Returns whether the node is a standby. Records in `assessed` how far it could be reached.
+bool report_standby_status(const StatusArguments& arguments, AssessedNode& assessed,
+                           Output& output) {
     try {
-        Broker node =
-            connect_to_plugin(node_access(arguments.node.credentials, arguments.node.name));
+        const auto access = node_access(arguments.node.credentials, arguments.node.name);
+        assessed = {NodeInquiry(access).name(), true};
+        Broker node = connect_to_plugin(access);
+        assessed.plugin = access;
         if (const auto view = find_active_standby(node)) {
             const auto result = check_active_standby(node, *view, std::chrono::seconds::max());
             status_line("standby", result.message, output);
@@ -131,11 +136,12 @@ bool report_standby_status(const StatusArguments& arguments, Output& output) {
 }
 
 ExitCode status_command(const StatusArguments& arguments, Output& output) {
+    AssessedNode node{arguments.node.name, arguments.node_given};
     // First, because a standby usually has no repository of its own yet.
-    const bool is_standby = report_standby_status(arguments, output);
+    const bool is_standby = report_standby_status(arguments, node, output);
     OrderedJson json;
     try {
-        json = report_repository_status(open_repository(arguments.repository.path), output);
+        json = report_repository_status(open_repository(arguments.repository.path), node, output);
     } catch (const Error& error) {
         if (error.code() != ErrorCode::not_found) {
             throw;
