@@ -41,7 +41,8 @@ std::optional<std::string> read_cookie(const std::filesystem::path& file, std::s
 [[noreturn]] void not_found(const std::string& tried) {
     throw hot_backup::Error(
         hot_backup::ErrorCode::unreachable, "cannot read an Erlang cookie: " + tried,
-        "Run as the broker's user or as root, or specify the broker's cookie file.");
+        "Run as the broker's user or as root, or specify the broker's cookie file.",
+        hot_backup::ErrorCause::cookie);
 }
 
 }  // namespace

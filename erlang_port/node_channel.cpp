@@ -35,7 +35,7 @@ bool is_plugin_missing(const Term& result) {
     }
     if (tag && detail && tag->is_atom("error") && detail->as<Map>()) {
         const auto error = plugin_error(*detail->as<Map>());
-        throw Error(ErrorCode::unreachable, error.what(), error.hint());
+        throw Error(ErrorCode::unreachable, error.what(), error.hint(), error.cause());
     }
     throw Error(ErrorCode::unreachable,
                 "the plugin on node " + node + " rejected the session: " + to_string(result),

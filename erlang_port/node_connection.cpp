@@ -19,6 +19,7 @@ namespace erlang {
 namespace {
 
 using hot_backup::Error;
+using hot_backup::ErrorCause;
 using hot_backup::ErrorCode;
 using Received = Channel::Received;
 
@@ -116,7 +117,8 @@ Term own_pid(ei_cnode& self) {
         ErrorCode::unreachable, rejected + "the Erlang cookie is probably wrong",
         "Use the cookie of the broker's user (usually /var/lib/rabbitmq/.erlang.cookie). If the "
         "cookie is correct, check the broker's log. If a node with the same name is already "
-        "connected, try again.");
+        "connected, try again.",
+        ErrorCause::cookie);
 }
 
 // Returns our pid.
@@ -132,10 +134,12 @@ Term perform_handshake(const std::string& node, const NodeOptions& options, cons
         ei_connect_xinit_ussi(&self, own.host.c_str(), own.alive.c_str(), full_name.c_str(),
                               nullptr, options.cookie.c_str(), creation, &connected_socket(),
                               sizeof(ei_socket_callbacks), &socket) < 0) {
-        throw Error(ErrorCode::failed,
-                    "cannot initialize Erlang distribution: the host name or the cookie is too "
-                    "long, or a system resource is exhausted",
-                    "Check the host name, the cookie and the open file limit (`ulimit -n`).");
+        throw Error(
+            ErrorCode::failed,
+            "cannot initialize Erlang distribution: the host name or the cookie is too "
+            "long, or a system resource is exhausted",
+            "Check the host name, the cookie and the open file limit (`ulimit -n`).",
+            options.cookie.size() > EI_MAX_COOKIE_SIZE ? ErrorCause::cookie : ErrorCause::none);
     }
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - Clock::now()).count();
     in_addr unused{};

@@ -1,5 +1,6 @@
 #include "erlang_port/plugin_error.hpp"
 
+#include <algorithm>
 #include <string>
 
 namespace erlang {
@@ -25,6 +26,12 @@ ErrorCode code_of(const Map& error) {
     return code && code->is_atom("mismatch") ? ErrorCode::unreachable : ErrorCode::failed;
 }
 
+hot_backup::ErrorCause cause_of(const Map& error) {
+    const auto& names = hot_backup::error_cause_names;
+    const auto* found = std::find(names.begin(), names.end(), text(error, "cause"));
+    return static_cast<hot_backup::ErrorCause>(found == names.end() ? 0 : found - names.begin());
+}
+
 }  // namespace
 
 Error plugin_error(const Map& error) {
@@ -36,7 +43,7 @@ Error plugin_error(const Map& error) {
     if (hint.empty()) {
         hint = "Check the broker's log.";
     }
-    return {code_of(error), message, hint};
+    return {code_of(error), message, hint, cause_of(error)};
 }
 
 Term error_for_plugin(const Error& error) {

@@ -65,7 +65,7 @@ program(#{state := State, executable := Executable} = Status) ->
 
 -spec error(rabbit_hot_backup:error() | null) -> rabbit_hot_backup:error() | null.
 error(null) -> null;
-error(Error) -> maps:with([code, message, hint], Error).
+error(Error) -> maps:with([code, message, hint, cause, node], Error).
 
 -spec backups([rabbit_hot_backup_program:object()]) -> [json()].
 %% Of what `list` prints, the newest first.

@@ -114,9 +114,9 @@ last_failure(#{job := Job, time := Time, error := Error}) ->
 -spec unseen_failure(rabbit_hot_backup_monitor:failure() | none) -> part() | null.
 unseen_failure(none) ->
     null;
-unseen_failure(#{job := Job, time := Time, error := #{message := Message, hint := Hint}} = Failure) ->
-    #{job => maps:get(id, Failure, null), kind => Job, 'when' => rabbit_hot_backup_json:time(Time),
-      message => Message, hint => Hint}.
+unseen_failure(#{job := Job, time := Time, error := Error} = Failure) ->
+    maps:merge(maps:remove(code, rabbit_hot_backup_json:error(Error)),
+               #{job => maps:get(id, Failure, null), kind => Job, 'when' => rabbit_hot_backup_json:time(Time)}).
 
 -spec last_copy(rabbit_hot_backup_last_copy:state()) -> part() | null.
 last_copy({copied, Backup, Time}) ->

@@ -1,7 +1,5 @@
-// Errors, as the page says them: what has happened, and what can be done about it right here.
-//
-// What the program says is written for a terminal. Where the page has a field or a button for what
-// an option does, that is what is named.
+// Error presentation. An error's cause selects the buttons. Its text is written for a terminal, so
+// `page_words` replaces the names of options with those of the page's fields.
 
 var page_words = [
     [/was killed by (?:signal 9\b|SIGKILL)/g,
@@ -30,8 +28,8 @@ function page_text(text) {
     }, text_or_dash(text));
 }
 
-// A cause comes in lower case and without a full stop. Names stay as they are: what is more than
-// letters is one.
+// Capitalizes a message and adds a full stop. A first word with other characters than letters is a
+// name, and keeps its case.
 function sentence(text) {
     var said = page_text(text).replace(/^[a-z]+(?=[ ,])/, function(word) {
         return word.charAt(0).toUpperCase() + word.slice(1);
@@ -44,31 +42,19 @@ function with_code(text) {
     return escape_html(text).replace(/`([^`]+)`/g, '<code>$1</code>');
 }
 
-// What a button can do about it: [{action, node, text}].
+// The buttons that resolve an error: [{action, node, text}].
 function remedies_of(error) {
-    var said = error.message + ' ' + (error.hint || '');
-    var missing = /--allow-missing ([^\s,]+)/.exec(said);
-    var remedies = [];
-    if (missing) {
-        remedies.push({action: 'create_without', node: missing[1],
-                       text: 'Back up without ' + missing[1]});
+    if (error.cause === 'node_missing') {
+        return [{action: 'create_without', node: error.node, text: 'Back up without ' + error.node}];
     }
-    if (/--new-repository/.test(said)) {
-        remedies.push({action: 'create_repository', text: 'Initialize a new repository'});
-    }
-    return remedies;
+    return error.cause === 'repository_lost' ? [{action: 'create_repository', text: 'Initialize a new repository'}] : [];
 }
 
-// A directory that is there and empty waits for its first backup. One that is not there may be on a
-// disk that is not mounted, or mistyped.
-function awaits_first_backup(error) {
-    return error.code === 'not_found' && /is empty: there is no repository yet/.test(error.message);
-}
-
+// An empty directory waits for its first backup. An absent one may be mistyped, or on an unmounted disk.
 function repository_error(status) {
     var error = status.ok && (status.body.repository || {}).error;
-    if (!error || awaits_first_backup(error)) return undefined;
-    if (error.code !== 'not_found' || !/^there is no repository at/.test(error.message)) return error;
+    if (!error || error.cause === 'repository_empty') return undefined;
+    if (error.cause !== 'repository_absent') return error;
     return {message: 'the repository ' + status.body.repository.path + ' does not exist',
             hint: 'Check that its disk is mounted and that the path is correct. For a new ' +
                   'repository, the first backup creates the directory.'};

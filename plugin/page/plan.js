@@ -48,7 +48,7 @@ function dry_runs(view, restore) {
 // A dry run that refuses an eviction is repeated to get its plan, which is shown but cannot be started.
 function dry_run(view, path, body, refused) {
     return request('POST', path + '/plan', body, view.leaving.signal).then(function(answer) {
-        if (!answer.ok && !body.allow_eviction && /--allow-eviction/.test(answer.error.message)) {
+        if (!answer.ok && !body.allow_eviction && answer.error.cause === 'eviction') {
             return dry_run(view, path, Object.assign({allow_eviction: true}, body), true);
         }
         return {path: path, body: body, answer: answer, refused: refused};

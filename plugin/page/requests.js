@@ -42,7 +42,7 @@ function failure(status, body) {
     var message = body && (body.reason || body.error) || 'the broker responded with HTTP status ' + status;
     return {
         ok: false, status: status, body: body,
-        error: {message: fmt_value(message), hint: body && body.hint || ''}
+        error: {message: fmt_value(message), hint: body && body.hint || '', cause: body && body.cause, node: body && body.node}
     };
 }
 

@@ -26,7 +26,8 @@ Repository open_known(FileSystem& file_system, const BackupRequest& request,
                 missing_repository_advice(request.repository) +
                     " If the repository is lost, initialize a new one "
                     "with --new-repository: `rabbitmqctl hot_backup --new-repository` or "
-                    "`rabbitmq-hot-backup create --new-repository`.");
+                    "`rabbitmq-hot-backup create --new-repository`.",
+                ErrorCause::repository_lost);
 }
 
 // Whoever can write to the repository can roll back all of it, but not what the node remembers.
@@ -39,7 +40,8 @@ void throw_unless_it_has_pinned_master(const Repository& repository, const NodeD
                         " encrypted its last backup there",
                     "The repository was rolled back, so removed keys may work again. Restore the "
                     "current keys/. If the rollback was intentional, check `key list`, then create "
-                    "one backup with --new-repository.");
+                    "one backup with --new-repository.",
+                    ErrorCause::repository_lost);
     }
 }
 

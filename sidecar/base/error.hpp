@@ -5,6 +5,7 @@
 // the file, node or backup concerned, and have no full stop.
 #pragma once
 
+#include <array>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -26,17 +27,46 @@ enum class ErrorCode {
     interrupted,  // the operator or the node cancelled the work
 };
 
+// Why it failed, where a program can act on that. Unlike messages, the names are stable:
+// docs/json.md.
+enum class ErrorCause {
+    none,
+    no_space,
+    cookie,
+    eviction,
+    node_missing,
+    repository_absent,
+    repository_empty,
+    repository_lost
+};
+inline constexpr std::array error_cause_names{"",
+                                              "no_space",
+                                              "cookie",
+                                              "eviction",
+                                              "node_missing",
+                                              "repository_absent",
+                                              "repository_empty",
+                                              "repository_lost"};
+
 class Error : public std::runtime_error {
 public:
-    Error(ErrorCode code, const std::string& message, std::string hint = {})
-        : std::runtime_error(message), code_(code), hint_(std::move(hint)) {}
+    Error(ErrorCode code, const std::string& message, std::string hint = {}, ErrorCause cause = {})
+        : std::runtime_error(message), code_(code), cause_(cause), hint_(std::move(hint)) {}
+    // Rewords an error, and keeps its code and cause.
+    Error(const Error& reason, const std::string& message, std::string hint)
+        : Error(reason.code_, message, std::move(hint), reason.cause_) {}
 
     ErrorCode code() const noexcept { return code_; }
+    ErrorCause cause() const noexcept { return cause_; }
+    const char* cause_name() const {
+        return error_cause_names.at(static_cast<std::size_t>(cause_));
+    }
     // What to do about it: a sentence or empty.
     const std::string& hint() const noexcept { return hint_; }
 
 private:
     ErrorCode code_;
+    ErrorCause cause_;
     std::string hint_;
 };
 

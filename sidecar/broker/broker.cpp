@@ -169,9 +169,13 @@ const char* code_of(const Error& error) {
 }
 
 Term error_term(const Error& error) {
-    return erlang::map({{"code", erlang::atom(code_of(error))},
-                        {"message", erlang::binary(error.what())},
-                        {"hint", erlang::binary(error.hint())}});
+    auto map = make_map({{"code", erlang::atom(code_of(error))},
+                         {"message", erlang::binary(error.what())},
+                         {"hint", erlang::binary(error.hint())}});
+    if (error.cause() != ErrorCause::none) {
+        map.pairs.emplace_back(erlang::atom("cause"), erlang::binary(error.cause_name()));
+    }
+    return Term(std::move(map));
 }
 
 }  // namespace

@@ -41,7 +41,7 @@ ExitCode run_in_node_repository(const Invocation& invocation, Output& output) {
         if (has_repository(chosen.path) || (chosen.sure && error.code() != ErrorCode::not_found)) {
             throw;
         }
-        throw Error(error.code(), error.what(), chosen.hint);
+        throw Error(error, error.what(), chosen.hint);
     }
 }
 

@@ -28,7 +28,7 @@ Error without_passwords(const Error& error, const std::vector<std::string_view>&
             hint = hide_password(std::move(hint), word);
         }
     }
-    return {error.code(), message, hint};
+    return {error, message, hint};
 }
 
 ExitCode run_command_line(int argc, const char* const* argv) {

@@ -26,7 +26,7 @@ SandboxOptions sandbox_options(const SandboxArguments& wanted, const BackupSet& 
     // The metadata store of a minority may be outdated, or may not start.
     if (!backup.unavailable.empty() && !is_majority(backup.nodes.size(), members)) {
         const auto& reason = backup.unavailable.front().reason;
-        throw Error(reason.code(),
+        throw Error(reason,
                     std::string("a boot needs a majority of the nodes, but ") + reason.what(),
                     reason.hint());
     }

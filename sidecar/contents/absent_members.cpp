@@ -33,7 +33,7 @@ MembersNeeded AbsentMembers::refusal() const {
         hint += " Or use --allow-minority (restore, messages, search) to read the queue from " +
                 joined(present_, ", ") + " alone, which may lack its newest messages.";
     }
-    return {first.code(), message, hint};
+    return {first, message, hint};
 }
 
 std::string AbsentMembers::minority_warning(const QueueName& queue, bool is_stream) const {

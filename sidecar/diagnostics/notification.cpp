@@ -108,7 +108,7 @@ void send_notification(const std::string& setting, const Json& event) {
         std::string message = error.what();
         replace_every(message, request.url.origin(), "the server");
         replace_every(message, ' ' + request.url.host, " the server's name");
-        throw Error(error.code(), message, error.hint().empty() ? notification_hint : error.hint());
+        throw Error(error, message, error.hint().empty() ? notification_hint : error.hint());
     }
 }
 

@@ -33,7 +33,7 @@ public:
         try {
             rules_.node.emplace(rules_.access);
         } catch (const Error& error) {
-            if (std::string_view(error.what()).find("cookie") == std::string_view::npos) {
+            if (error.cause() != ErrorCause::cookie) {
                 throw;
             }
             cookie_error_ = error;

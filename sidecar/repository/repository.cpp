@@ -185,10 +185,12 @@ Repository Repository::open(FileSystem& file_system, const Path& directory, cons
     const auto fetched = is_in_store(path) ? fetch_description(file_system, path) : std::nullopt;
     switch (fetched ? Place::repository : examine(file_system, path)) {
         case Place::nothing:
-            throw Error(ErrorCode::not_found, "there is no repository at " + path.string(), hint);
+            throw Error(ErrorCode::not_found, "there is no repository at " + path.string(), hint,
+                        ErrorCause::repository_absent);
         case Place::blank:
             throw Error(ErrorCode::not_found,
-                        path.string() + " is empty: there is no repository yet", hint);
+                        path.string() + " is empty: there is no repository yet", hint,
+                        ErrorCause::repository_empty);
         case Place::foreign:
             throw foreign_error(path);
         case Place::broken:

@@ -339,7 +339,7 @@ void BootedBackup::restore(const BackupSet& backup, const SandboxOptions& sandbo
             if (!backup.of_cluster || error.code() == ErrorCode::interrupted) {
                 throw;
             }
-            throw Error(error.code(), "the part of " + node.summary.node + ": " + error.what(),
+            throw Error(error, "the part of " + node.summary.node + ": " + error.what(),
                         error.hint());
         }
     }

@@ -47,7 +47,7 @@ std::string find_own_backup(const std::string& location, const NodeIdentity& bro
             });
     } catch (const Error& error) {
         if (error.code() != ErrorCode::not_found) {
-            throw Error(error.code(),
+            throw Error(error,
                         std::string("cannot check whether this node has backups of its own: ") +
                             error.what(),
                         error.hint());

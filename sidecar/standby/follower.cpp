@@ -224,7 +224,7 @@ std::optional<Error> find_standby_fault(Broker& standby, const StandbyView& view
     }
     if (view.state && view.state->phase == StandbyState::Phase::stopped) {
         const StandbyStopped stopped(*view.state);
-        return Error(stopped.code(), stopped.what(), stopped.hint());
+        return Error(stopped);
     }
     try {
         activity_on_standby(standby);

@@ -147,7 +147,7 @@ void LocalCopy::fetch(const std::vector<Repository>& sources, const std::string&
                 if (!error.no_space()) {
                     throw;
                 }
-                throw Error(ErrorCode::failed, error.what(),
+                throw Error(error, error.what(),
                             "Free space, or move the local copy to another disk with --local-copy "
                             "or hot_backup.standby.local_copy.");
             }

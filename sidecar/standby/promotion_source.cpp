@@ -79,7 +79,7 @@ PromotionSource source_in_local_copy(const PromotionRequest& request, const Stan
     }
     if (!suits_promotion(source.choice, request, state)) {
         const auto& older = source.choice.newest;
-        throw Error(cause.code(), cause.what(),
+        throw Error(cause, cause.what(),
                     cause.hint() +
                         (older ? " This node's local copy has only the older backup " + older->id +
                                      ": promote on the node that has " + state.local_copy +
@@ -111,7 +111,7 @@ PromotionSource source_as_applied(const StandbyState& state, const LocalCopy& co
     const auto last_resort =
         " To promote without what was held back, move " + copy.directory().string() + " away.";
     if (const auto& failure = copy.failure()) {
-        throw Error(failure->code(), failure->what(), failure->hint() + last_resort);
+        throw Error(*failure, failure->what(), failure->hint() + last_resort);
     }
     if (!source.repositories.empty() && !source.repositories.front().list().empty()) {
         throw Error(ErrorCode::not_found,

@@ -60,9 +60,9 @@ std::optional<std::string> DiskGuard::shortage(FileSystem& file_system, const Pa
 void DiskGuard::require(FileSystem& file_system, const Path& path, std::uint64_t bytes,
                         const std::string& purpose, const std::string& hint) {
     if (const auto reason = shortage(file_system, path, bytes)) {
-        throw SystemError(ENOSPC,
-                          Error(ErrorCode::failed,
-                                "there is not enough space " + purpose + ": " + *reason, hint));
+        throw SystemError(ENOSPC, Error(ErrorCode::failed,
+                                        "there is not enough space " + purpose + ": " + *reason,
+                                        hint, ErrorCause::no_space));
     }
 }
 

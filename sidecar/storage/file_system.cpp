@@ -131,7 +131,7 @@ SystemError::SystemError(int number, std::string_view action, const Path& path)
     : Error(number == ENOENT ? ErrorCode::not_found : ErrorCode::failed,
             "cannot " + std::string(action) + ' ' + path.string() + ": " +
                 std::system_category().message(number),
-            hint_for(number, path)),
+            hint_for(number, path), cause_of_errno(number)),
       number_(number) {}
 
 Error omitted_from_listing(const Path& path) {
@@ -145,8 +145,8 @@ bool is_damage(const Error& error) {
     return error.code() == ErrorCode::damaged || (system != nullptr && system->number() == EIO);
 }
 
-bool SystemError::no_space() const noexcept {
-    return number_ == ENOSPC || number_ == EDQUOT;
+ErrorCause cause_of_errno(int number) {
+    return number == ENOSPC || number == EDQUOT ? ErrorCause::no_space : ErrorCause::none;
 }
 
 }  // namespace hot_backup

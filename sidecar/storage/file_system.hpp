@@ -214,6 +214,8 @@ std::string read_whole(FileSystem& file_system, const Path& path);
 // The real one. It has no state.
 DiskFileSystem& posix_file_system();
 
+ErrorCause cause_of_errno(int number);
+
 // The Error for a system call that failed: "cannot <action> <path>: <reason>", with a hint where
 // one helps. Its code is not_found when there is no such file, else failed. Every implementation of
 // FileSystem throws this.
@@ -225,7 +227,7 @@ public:
 
     // The errno.
     int number() const noexcept { return number_; }
-    bool no_space() const noexcept;
+    bool no_space() const noexcept { return cause() == ErrorCause::no_space; }
 
 private:
     int number_;

@@ -56,7 +56,7 @@ Error target_error(int number, std::string_view action, const Path& path) {
     return {ErrorCode::failed,
             "cannot " + std::string(action) + " " + path.string() + ": " +
                 std::system_category().message(number),
-            target_hint(number, path)};
+            target_hint(number, path), cause_of_errno(number)};
 }
 
 bool is_there(const Path& path) {

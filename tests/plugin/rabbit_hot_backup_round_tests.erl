@@ -70,6 +70,10 @@ nothing_is_pruned_test_() ->
             [created(cluster), verified(0), parts(?BRIEF, {<<"peer">>, damaged}), kept(), hook(done)],
             {[bad_part()], 0}}]).
 
+the_cause_decides_test() ->
+    ?assert(rabbit_hot_backup_disk_full:is_cause_of(#{cause => <<"no_space">>, message => <<"403 QuotaExceeded">>})),
+    ?assertNot(rabbit_hot_backup_disk_full:is_cause_of(#{cause => <<"repository_lost">>, message => <<"/min_free_space">>})).
+
 full_disk_test_() ->
     Full = {failed, backup, #{code => failed, message => <<"No space left on device">>}, 7},
     table([{"retried", backup, #{},

@@ -75,11 +75,12 @@ problem(Node, Running, About) ->
                               "Check that node's load, or run `rabbitmq-plugins enable "
                               "rabbitmq_hot_backup` on it.")}];
                 false ->
-                    [{Node, rabbit_hot_backup_protocol:error(
+                    Error = rabbit_hot_backup_protocol:error(
                               failed, "~ts is down or unreachable, so the cluster cannot be "
                                       "backed up completely", [Node],
                               lists:concat(["Start it, or pass --allow-missing ", Node,
-                                            " to back up without the data that only it holds."]))}]
+                                            " to back up without the data that only it holds."])),
+                    [{Node, Error#{cause => <<"node_missing">>, node => atom_to_binary(Node)}}]
             end
     end.
 

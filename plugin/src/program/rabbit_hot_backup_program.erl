@@ -321,7 +321,8 @@ not_understood() ->
 -spec error_of(object()) -> rabbit_hot_backup_protocol:error().
 %% The error that an object of the type `error` tells.
 error_of(#{<<"exit_code">> := Code, <<"message">> := Message} = Object) ->
-    #{code => error_code(Code), message => Message, hint => maps:get(<<"hint">>, Object, <<>>)}.
+    Cause = maps:from_list([{cause, Name} || #{<<"cause">> := Name} <- [Object]]),
+    Cause#{code => error_code(Code), message => Message, hint => maps:get(<<"hint">>, Object, <<>>)}.
 
 -spec error_code(non_neg_integer()) -> rabbit_hot_backup_protocol:error_code().
 %% The exit codes of the program: docs/json.md.

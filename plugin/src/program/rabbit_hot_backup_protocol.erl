@@ -55,9 +55,10 @@
                     | usage | damaged | not_found | protected.
 %% Those of the second line come from programs that are run once, never over the protocol.
 
--type error() :: #{code := error_code(), message := binary(), hint := binary()}.
+-type error() :: #{code := error_code(), message := binary(), hint := binary(), cause => binary(), node => binary()}.
 %% What happened (in lower case, without a full stop) and what the operator can do about it (a
-%% sentence, or empty). The plugin's functions return the same map in `{error, Error}`.
+%% sentence, or empty). The plugin's functions return the same map in `{error, Error}`. Code acts
+%% on `cause` (docs/json.md), never on the text.
 
 %% An engine only sends small messages: the data flows the other way. This bounds what a
 %% broken program can make the broker hold, long before the protocol's limit of 160 MiB.
@@ -135,7 +136,8 @@ known_error(#{message := Message} = Error) when is_binary(Message) ->
                #{hint := Text} when is_binary(Text) -> Text;
                _ -> <<>>
            end,
-    #{code => Code, message => Message, hint => Hint};
+    Cause = maps:from_list([{cause, Name} || #{cause := <<Name/binary>>} <- [Error]]),
+    Cause#{code => Code, message => Message, hint => Hint};
 known_error(_) ->
     error(failed, "the backup process gave no reason").
 

@@ -11,7 +11,7 @@ check() ->
             Needed = rabbit_hot_backup_settings:min_free_bytes(Total),
             case Free >= Needed of
                 true -> ok;
-                false -> {error, too_little(Free, Needed)}
+                false -> {error, maps:put(cause, <<"no_space">>, too_little(Free, Needed))}
             end;
         unknown ->
             ok

@@ -90,7 +90,7 @@ Repository open_existing(FileSystem& file_system, const CopyArguments& copy, con
         if (error.code() != ErrorCode::not_found) {
             throw;
         }
-        throw Error(error.code(), error.what(), hint);
+        throw Error(error, error.what(), hint);
     }
 }
 
@@ -342,7 +342,7 @@ private:
     void throw_unless_complete() const {
         if (first_error_) {
             const auto count = not_copied_.size();
-            throw Error(first_error_->code(),
+            throw Error(*first_error_,
                         (count == 1 ? "backup " + not_copied_.front() + " is"
                                     : std::to_string(count) + " backups are") +
                             " not copied to " + target_.directory().string() + ": " +

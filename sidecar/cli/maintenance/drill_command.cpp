@@ -176,7 +176,7 @@ void throw_unless_drill_passed(const BackupSet& backup, const DrillReport& drill
     }
     if (!backup.unavailable.empty()) {
         const auto& reason = backup.unavailable.front().reason;
-        throw Error(reason.code(), std::string("the drill is incomplete: ") + reason.what(),
+        throw Error(reason, std::string("the drill is incomplete: ") + reason.what(),
                     reason.hint());
     }
 }

@@ -110,7 +110,7 @@ void PeerRepositories::fail(const std::string& id, const PeerParts& parts, const
     const auto message = id + " on " + peer_names(parts) + ": " + error.what();
     const bool is_unreachable = error.code() == ErrorCode::unreachable;
     if (!is_unreachable && error.code() != ErrorCode::not_found) {
-        failures_.emplace_back(error.code(), message, error.hint());
+        failures_.emplace_back(error, message, error.hint());
         return;
     }
     std::string options;

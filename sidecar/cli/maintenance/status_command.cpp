@@ -153,7 +153,7 @@ ExitCode status_command(const StatusArguments& arguments, Output& output) {
             throw;
         }
         // If it were thrown, it would get the advice to create a backup.
-        output.error(Error(error.code(), error.what(),
+        output.error(Error(error, error.what(),
                            "A standby creates no backups until it is promoted. See "
                            "`rabbitmq-hot-backup standby status`."));
         return exit_code(error.code());

@@ -198,10 +198,14 @@ void Output::warning(std::string_view text) {
 }
 
 std::string error_line(const Error& error) {
-    return to_line(OrderedJson{{"message_type", "error"},
-                               {"exit_code", int{exit_code(error.code())}},
-                               {"message", error.what()},
-                               {"hint", error.hint()}});
+    OrderedJson json{{"message_type", "error"},
+                     {"exit_code", int{exit_code(error.code())}},
+                     {"message", error.what()},
+                     {"hint", error.hint()}};
+    if (error.cause() != ErrorCause::none) {
+        json["cause"] = error.cause_name();
+    }
+    return to_line(json);
 }
 
 void Output::error(const Error& error) {

@@ -154,7 +154,7 @@ Error EarlierBackupSearch::explain(const Error& error) const {
     for (const auto& argument : selection.queues) {
         if (selects_nothing(snapshot, {{argument}, selection.vhosts})) {
             const auto advice = search_earlier_backups(*this, {meanings_in(selection, argument)});
-            return advice.empty() ? error : Error(error.code(), error.what(), advice.front());
+            return advice.empty() ? error : Error(error, error.what(), advice.front());
         }
     }
     return error;

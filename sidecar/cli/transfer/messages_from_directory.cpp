@@ -85,7 +85,7 @@ const FoundQueue& choose_found_queue(CheckedNode& checked, const MessagesArgumen
         name = choose_queue(names, wanted.queue, QueueHome::directory, wanted.vhost);
     } catch (const Error& error) {
         const std::string hint(trimmed(error.hint()));
-        throw Error(error.code(), error.what(),
+        throw Error(error, error.what(),
                     hint + (hint.empty() ? "" : " ") + available_queues(names));
     }
     const auto size = [&](const FoundQueue& queue) {
@@ -107,7 +107,7 @@ BackupQueue open_found_queue(CheckedNode& checked, const NodeDirectory& node,
                 queue.type == QueueType::stream ? std::optional(queue.name.name) : std::nullopt,
                 node.series.value_or(newest_supported_series())};
     } catch (const Error& error) {
-        throw Error(error.code(), describe(queue.name) + " cannot be read: " + error.what(),
+        throw Error(error, describe(queue.name) + " cannot be read: " + error.what(),
                     "Run `create --from-directory " + node.path.string() +
                         " --salvage` where the node's version of RabbitMQ is installed, and read "
                         "that backup.");

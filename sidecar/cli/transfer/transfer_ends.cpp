@@ -55,8 +55,7 @@ OpenedQueue open_from_files(BackupQueues& files, const QueueName& queue, bool bo
         print_fallback(queue, unsupported.what(), output);
         return {nullptr, unsupported.what()};
     } catch (const Error& error) {
-        throw Error(error.code(),
-                    describe(queue) + " of the backup cannot be read: " + error.what(),
+        throw Error(error, describe(queue) + " of the backup cannot be read: " + error.what(),
                     error.hint());
     }
 }

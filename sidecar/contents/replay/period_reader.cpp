@@ -258,7 +258,7 @@ void PeriodReader::report_queue(const Error& error) {
         next_queue_ = chosen_.size();
         report(error, "backup " + backup_id());
     } else if (dynamic_cast<const UnsupportedQueue*>(&error) != nullptr) {
-        report({error.code(), error.what(),
+        report({error, error.what(),
                 "`messages " + backup_id() + "` and `restore " + backup_id() +
                     "` read it from a booted broker."},
                describe(queue()) + " of backup " + backup_id());

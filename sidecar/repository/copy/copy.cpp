@@ -272,7 +272,7 @@ void BackupCopy::copy_pack(PackEditor& editor, const std::string& pack, std::vec
     repair_from_source(pack);
     // Corruption that the source cannot repair must not stop the copies of other backups.
     if (const auto error = try_to_fill()) {
-        throw PackConflict(error->code(), error->what(), error->hint());
+        throw PackConflict(*error, error->what(), error->hint());
     }
 }
 
@@ -410,7 +410,7 @@ std::uint64_t BackupCopy::copy_packs(const std::string& manifest_id, ManifestRea
         try {
             copy_pack(editor, name, pieces, advance);
         } catch (const PackConflict& error) {
-            throw NotCopied(error.code(), error.what(), error.hint());
+            throw NotCopied(error, error.what(), error.hint());
         } catch (const DamagedPack& error) {
             const auto file = file_at(manifest_id, name, error.offset());
             throw NotCopied(ErrorCode::damaged,

@@ -89,8 +89,7 @@ std::string read_arc_key(const std::string& challenge, const std::filesystem::pa
     try {
         return read_credentials_file(file);
     } catch (const Error& error) {
-        throw Error(error.code(), error.what(),
-                    "Add the user who runs the backup to the group himds.");
+        throw Error(error, error.what(), "Add the user who runs the backup to the group himds.");
     }
 }
 

@@ -170,8 +170,11 @@ S3Refusal S3Client::refusal(const S3Request& request, const HttpAnswer& answer,
         hint += " The access key in use comes from " + source + '.';
     }
     return {is_absent ? ErrorCode::not_found : ErrorCode::failed,
-            subject(request) + ": the object storage rejected the request (" + reason + ')', hint,
-            answer.status, complaint.code};
+            subject(request) + ": the object storage rejected the request (" + reason + ')',
+            hint,
+            answer.status,
+            complaint.code,
+            refusal_cause(answer.status, complaint.code)};
 }
 
 S3Refusal S3Client::missing_key(const S3Request& request) const {

@@ -43,8 +43,8 @@ struct S3Request {
 class S3Refusal : public Error {
 public:
     S3Refusal(ErrorCode error_code, const std::string& message, std::string hint, unsigned status,
-              std::string s3_code)
-        : Error(error_code, message, std::move(hint)),
+              std::string s3_code, ErrorCause cause = {})
+        : Error(error_code, message, std::move(hint), cause),
           status_(status),
           s3_code_(std::move(s3_code)) {}
 

@@ -54,13 +54,14 @@ std::string refusal_hint(const S3Place& place, const S3Request& request, unsigne
                                     setting_name(place.config.role(), "storage_class") + '.'},
         {"InvalidToken", "AWS_SESSION_TOKEN does not belong to this access key."},
         {"NoSuchBucket", "Create the bucket, or check its name and the endpoint."},
-        {"QuotaExceeded",
-         "The quota of the bucket or its user is exhausted. Run `prune` there, or raise the "
-         "quota."},
         {"SignatureDoesNotMatch", "Check AWS_SECRET_ACCESS_KEY."},
     };
     if (const auto found = hints.find(code); found != hints.end()) {
         return found->second;
+    }
+    if (code.ends_with("QuotaExceeded")) {
+        return "The quota of the bucket or its user is exhausted. Run `prune` there, or raise the "
+               "quota.";
     }
     // AWS's begin with "KMS.", MinIO's with "kms:".
     if (code.starts_with("KMS") || code.starts_with("kms")) {
@@ -79,6 +80,12 @@ std::string refusal_hint(const S3Place& place, const S3Request& request, unsigne
         return "Check the free space and the log of the storage server.";
     }
     return status == 404 && code.empty() ? not_s3_hint : "";
+}
+
+ErrorCause refusal_cause(unsigned status, const std::string& code) {
+    // 507 is Insufficient Storage. MinIO has XMinioAdminBucketQuotaExceeded.
+    return status == 507 || code.ends_with("QuotaExceeded") ? ErrorCause::no_space
+                                                            : ErrorCause::none;
 }
 
 }  // namespace hot_backup

@@ -12,4 +12,6 @@ inline constexpr const char* not_s3_hint =
 std::string refusal_hint(const S3Place& place, const S3Request& request, unsigned status,
                          const std::string& code);
 
+ErrorCause refusal_cause(unsigned status, const std::string& code);
+
 }  // namespace hot_backup

@@ -25,8 +25,7 @@ auto in_field(const char* name, const Read& read) {
     try {
         return read();
     } catch (const Error& error) {
-        throw Error(error.code(), std::string("invalid \"") + name + "\": " + error.what(),
-                    error.hint());
+        throw Error(error, std::string("invalid \"") + name + "\": " + error.what(), error.hint());
     }
 }
 

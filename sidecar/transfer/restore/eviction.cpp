@@ -209,7 +209,8 @@ void refuse_evictions(const std::vector<Eviction>& evictions) {
                  ? "Create an operator policy of the same name with higher limits, or restore "
                    "without --parameters and --everything."
                  : "Raise the limit, let consumers drain the queue, or restore a copy with --as.") +
-            " --allow-eviction accepts the loss.");
+            " --allow-eviction accepts the loss.",
+        ErrorCause::eviction);
 }
 
 }  // namespace hot_backup

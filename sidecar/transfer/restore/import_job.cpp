@@ -337,7 +337,7 @@ private:
         if (journal_.path().empty()) {
             delivery_.transport().end();
         }
-        throw Error(error.code(), input_->place(number_) + ": " + error.what(), error.hint());
+        throw Error(error, input_->place(number_) + ": " + error.what(), error.hint());
     }
 
     // Quorum queues and streams store every message. Over AMQP the type is unknown.
@@ -386,7 +386,7 @@ private:
         } catch (const Error& interruption) {
             error = interruption;
         }
-        throw Error(error.code(), std::string(error.what()) + "; the queue " + progress(),
+        throw Error(error, std::string(error.what()) + "; the queue " + progress(),
                     resume_hint(error));
     }
 

@@ -298,7 +298,8 @@ void throw_if_incomplete(const Failures& failures) {
     const bool damaged =
         std::ranges::find(failures, ErrorCode::damaged, &Error::code) != failures.end();
     throw Error(damaged ? ErrorCode::damaged : ErrorCode::failed, message,
-                failures.front().hint() + " All other queues are complete.");
+                failures.front().hint() + " All other queues are complete.",
+                failures.front().cause());
 }
 
 }  // namespace hot_backup

@@ -235,7 +235,7 @@ private:
         const auto unreadable = std::exchange(survey_.unreadable, {});
         for (const auto& [queue, reason] : unreadable) {
             scope_.except.insert(queue);
-            fail({Error(reason.code(),
+            fail({Error(reason,
                         describe(queue) + " of the backup was not restored: " + reason.what(),
                         reason.hint())});
         }

@@ -56,7 +56,7 @@ void QueueGaps::check_booted(const QueueName& queue, std::optional<std::uint64_t
 
 void QueueGaps::check_node_local(const std::string& what) {
     for (const auto& [node, reason] : unavailable_) {
-        losses_.emplace_back(reason.code(),
+        losses_.emplace_back(reason,
                              "any " + what + " of " + node + " are left out: " + reason.what(),
                              reason.hint());
     }

@@ -184,7 +184,8 @@ void QueueAudit::prevent_eviction(const Message& message) {
             ErrorCode::failed,
             describe(queue_) + " is incomplete: more messages would exceed its " + limit +
                 " and evict live messages",
-            "Raise the limit and run the same command again. --allow-eviction accepts the loss.");
+            "Raise the limit and run the same command again. --allow-eviction accepts the loss.",
+            ErrorCause::eviction);
     }
 }
 
