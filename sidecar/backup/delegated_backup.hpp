@@ -16,8 +16,8 @@ namespace hot_backup {
 erlang::Map backup_job_options(const BackupRequest& request,
                                std::pair<std::string_view, erlang::Term> scope);
 
-// Has the node back itself up into `request.repository`, a directory of its machine, and waits for
-// the end. Error as of back_up(). Interrupted, the backup is cancelled.
+// Has the node back itself up into `request.repository` on its own machine, and waits for the
+// result. Throws as back_up() does. An interrupt cancels the backup.
 BackupResult delegate_backup(const erlang::NodeOptions& node, const BackupRequest& request,
                              const ProgressListener& listener);
 

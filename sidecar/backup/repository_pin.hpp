@@ -15,13 +15,13 @@
 
 namespace hot_backup {
 
-// Opens it, or makes one where the node does not know of any. Error not_found: the one that it
-// knows is gone, and the request does not want another one. Error failed: it lacks the pinned
-// master key.
+// Opens the repository, or initializes one if the node remembers none. Error not_found: the
+// remembered one is gone, and the request allows no new one; failed: it lacks the pinned master
+// key.
 Repository open_pinned_repository(FileSystem& file_system, const BackupRequest& request,
                                   const NodeDescription& node);
 
-// Has the node remember it, now that a backup is in it. A node that cannot is a warning.
+// Has the node remember the repository after a backup. A failure is only a warning.
 void pin_repository(Broker& broker, const Repository& repository, const NodeDescription& node,
                     std::vector<std::string>& warnings);
 

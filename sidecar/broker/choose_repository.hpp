@@ -1,8 +1,8 @@
-// The repository of a command that was told none: the node's.
+// Default repository: finds the node's repository for a command without --repository.
 //
-// A node that runs is asked, for it knows best: its configuration may have changed since its start,
-// and a runtime parameter may hold in its place. One that does not run, or does not talk to this
-// user, has its configuration files.
+// A running node is asked, because its files may have changed since it started, and a runtime
+// parameter may override them. If it is down or rejects this user, its configuration files are
+// read.
 #pragma once
 
 #include "erlang_port/node_connection.hpp"
@@ -16,22 +16,22 @@ namespace hot_backup {
 struct ChosenRepository {
     std::string path;
     std::string reason;  // "as rabbit@broker-1 is configured"
-    // What to do when there is none at this path.
+    // The hint for the error that there is no repository at this path.
     std::string hint = {};
     bool sure = true;  // false: another one may be configured, where this user cannot read it
-    std::string key_file = {};  // that backups of the node are encrypted with; empty: none
+    std::string key_file = {};  // the node's encryption key; empty: none
 };
 
-// What the node says; nothing when it does not.
+// The repository that a running node reports. Nothing if its plugin is not enabled.
 std::optional<ChosenRepository> ask_for_repository(const erlang::NodeOptions& node);
 
-// Asks the node only where it is on this machine, and not for long.
+// Asks a local node, with a short timeout, and falls back to the configuration files.
 ChosenRepository choose_repository(const NodeCredentials& credentials, const std::string& node);
 
-// The same without asking it.
+// Reads only the configuration files.
 ChosenRepository choose_configured_repository();
 
-// Opens what is encrypted with the node's key, unless another one was given.
+// Uses the node's key for encrypted repositories, unless another one was given.
 void use_key_of(const ChosenRepository& chosen);
 
 }  // namespace hot_backup

@@ -16,10 +16,10 @@ namespace hot_backup {
 
 struct ConfiguredRepository {
     std::string path;            // empty: none is named
-    std::filesystem::path file;  // that names it
-    StoreVariables store;        // what `hot_backup.s3.*` says, for a repository in a store
-    std::string key_file;        // that it is encrypted with; empty: none is named
-    // Of what might name another one: what this user may not read, or this program not understand.
+    std::filesystem::path file;  // the file that sets `path`
+    StoreVariables store;        // the settings for object storage
+    std::string key_file;        // the encryption key; empty: none is set
+    // Files that may set another repository, but that cannot be read or parsed.
     std::vector<std::filesystem::path> unread;
     // A repository setting that could not be resolved, such as "$(UNSET)/repo in /etc/x.conf".
     std::string unresolved;
@@ -32,16 +32,15 @@ ConfiguredRepository configured_repository();
 // The text of rabbitmq-env.conf, or of the file in its place; empty where it cannot be read.
 std::string environment_script();
 
-// Where the node with this data directory has made its last backup, as its plugin remembers it
-// beside the directory (rabbit_hot_backup_repositories). Empty: nobody knows.
+// The repository of the node's last backup, which the plugin records beside the data directory
+// (rabbit_hot_backup_repositories). Empty if it is unknown.
 std::string last_repository(std::filesystem::path data_directory);
 
 // ---- Of one file --------------------------------------------------------------------------------
 
-// The value that counts of a setting such as `hot_backup.repository`, the last one; empty when
-// there is none.
+// The last value of a setting such as `hot_backup.repository`; empty if it is not set.
 std::string value_in_settings(const std::string& rabbitmq_conf, const std::string& name);
-// The same of {rabbitmq_hot_backup, [{repository, "..."}]}.
+// The same for Erlang terms: {rabbitmq_hot_backup, [{repository, "..."}]}.
 std::string value_in_terms(const std::string& advanced_config, const std::string& name);
 
 }  // namespace hot_backup

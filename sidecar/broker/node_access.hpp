@@ -12,18 +12,18 @@ namespace hot_backup {
 struct NodeCredentials {
     bool long_names = false;
     std::optional<std::string> cookie_file;  // none: the usual places
-    std::optional<std::string> tls_file;     // as a node has it for -ssl_dist_optfile
+    std::optional<std::string> tls_file;     // in the format of -ssl_dist_optfile
 };
 
-// From --tls; else from the Erlang flags of rabbitmqctl (distribution_settings.hpp).
-// None: the nodes talk plainly. Error usage: --tls names a file that is no such one.
+// The TLS settings from --tls, or from the Erlang flags of rabbitmqctl (distribution_settings.hpp).
+// Nothing if the nodes do not use TLS. Error usage: the file of --tls is invalid.
 std::optional<erlang::TlsOptions> tls_options(const NodeCredentials& credentials);
 
 // How rabbitmqctl resolves host names here.
 erlang::HostLookup host_lookup();
 
-// What connects to a node: through the port, if the plugin started this program.
-// Errors as of find_cookie() and tls_options().
+// The options for connecting to a node: through the port, if the plugin started this program.
+// Throws as find_cookie() and tls_options() do.
 erlang::NodeOptions node_access(const NodeCredentials& credentials, const std::string& node);
 // The same on the loopback interface, so that no name server has to answer, and with a short
 // timeout. Nothing for a node of another host. Error unreachable: it does not run.

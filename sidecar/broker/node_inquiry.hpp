@@ -85,7 +85,7 @@ struct FileAccess {
     bool executable = false;
 };
 
-// Of the user who runs this program.
+// The permissions of the user who runs this program.
 FileAccess own_access(const Path& path);
 
 // Every function throws Error when the node does not answer.
@@ -99,12 +99,12 @@ public:
     // False while it boots, and after `rabbitmqctl stop_app`.
     bool runs_rabbitmq();
     bool runs_plugin();
-    // Of the user that RabbitMQ runs as.
+    // The permissions of the user that RabbitMQ runs as.
     FileAccess access(const Path& path);
     // A path that RabbitMQ has resolved at boot, such as `main_config_file`; empty if unknown.
     std::string boot_path(const std::string& key);
 
-    // The rest needs the plugin.
+    // These need the plugin.
     EffectiveSettings settings();
     std::uint64_t min_free_bytes(std::uint64_t total);
     // Why the plugin's background process does not run; nothing if it does.

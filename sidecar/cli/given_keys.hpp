@@ -1,4 +1,4 @@
-// The keys that the command line, the environment and somebody at a terminal give.
+// Given keys: the repository keys and passwords from options, the environment or a prompt.
 #pragma once
 
 #include "sidecar/cli/arguments.hpp"
@@ -11,16 +11,16 @@ namespace hot_backup {
 
 inline constexpr const char* password_command_variable = "RABBITMQ_HOT_BACKUP_PASSWORD_COMMAND";
 
-// Whether they have a key file, a password file or a password command.
+// Whether a key file, a password file or a password command is given.
 bool names_key(const GivenKeys& keys);
 // Error usage: it names both a password file and a password command.
 void take_key_from_environment(GivenKeys& keys);
 
-// What was named; a password is read once, when it is first needed. Where nothing was, a terminal
-// is asked, once for each repository. `output` gets the warnings, and outlives their source.
+// The source of the given keys. A password is read once, on first use. Without any key, it prompts
+// once per repository. `output` receives warnings, and must outlive the result.
 KeySource key_source(const GivenKeys& keys, bool json, Output& output);
 
-// Reads a line that is not shown. Error usage: there is no terminal.
+// Prompts for a line without echo. Error usage: there is no terminal.
 std::string ask_terminal(const std::string& question);
 
 }  // namespace hot_backup

@@ -15,7 +15,7 @@ struct SettingsFiles {
     std::string plugins_path;  // directories, separated by colons; empty: the default
 };
 
-// Those that exist. `node`: null if it is unavailable; then the environment names them.
+// The existing configuration files. If `node` is null, the environment names them.
 SettingsFiles find_settings_files(NodeInquiry* node);
 
 // The settings that `check` needs, for a node that cannot be asked.

@@ -13,7 +13,7 @@
 
 namespace hot_backup {
 
-// For reading; a symbolic link is not followed. Error failed, with what to do.
+// Opens a file for reading, without following a symbolic link. Error failed.
 Descriptor open_noatime(const Path& path);
 std::string read_noatime(const Path& path);
 // Fills `bytes`. Error failed, also if the file ends before.
@@ -22,8 +22,8 @@ void read_noatime_at(const Descriptor& file, const Path& path, std::uint64_t off
 // The names in a directory, in byte order.
 std::vector<std::string> list_noatime(const Path& directory);
 
-// Visits all that is below `directory`, what holds others before them, by its path within. What
-// cannot be read is an error, or passed over.
+// The walk visits everything below `directory` by its relative path, parents first. An unreadable
+// entry either throws or is skipped.
 enum class Unreadable { error, passed_over };
 void walk_noatime(
     const Path& directory,

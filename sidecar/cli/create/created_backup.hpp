@@ -8,8 +8,8 @@
 
 namespace hot_backup {
 
-// Prints it, and the summary line with `more` in it. `has_tags`: some were requested, so those
-// that were stored are printed.
+// Prints the report, and adds `more` to its JSON summary. With `has_tags`, also reads and prints
+// the stored tags.
 void print_created(const BackupResult& result, const std::string& repository, bool has_tags,
                    const OrderedJson& more, Output& output);
 

@@ -16,9 +16,9 @@ void throw_if_damaged(const NodeDirectory& directory, CheckedNode& checked, Outp
 
 class DirectoryReport {
 public:
-    // Of the files alone. `checked` outlives this object.
+    // Reports on the files alone. `checked` must outlive this object.
     DirectoryReport(CheckedNode& checked, bool salvage);
-    // Of the files, and of the broker that was booted from them.
+    // Reports on the files, and on the broker that was booted from them.
     DirectoryReport(CheckedNode& checked, const RevivedNode& revived, bool salvage);
 
     // Error damaged: without --salvage, the broker lacks queues that have files.

@@ -11,7 +11,7 @@
 namespace hot_backup {
 
 void print_unreadable_backups(std::vector<UnreadableBackup> backups, Output& output);
-// Of a queue that was found.
+// Prints the history of a queue that exists in some backup.
 void print_history(const QueueHistory& history, const std::optional<LoggedPeriod>& logged,
                    const HistoryArguments& arguments, Output& output);
 void print_deleted_queues(const DeletedQueues& deleted, const BackupOrigin& newest,

@@ -16,17 +16,17 @@ namespace hot_backup {
 
 class ListEtag {
 public:
-    // Of the list as it is now.
+    // Computes the token of the current list.
     explicit ListEtag(const Repository& repository);
 
     const std::string& text() const noexcept { return text_; }
-    // The backups and parts that came or were marked since the stamp `known` was printed, and maybe
-    // some more. Nothing when that cannot be told: all of the list may have changed.
+    // A superset of the backups and parts that were added or annotated since the token `known`.
+    // Nothing if that is unknown, and the whole list may have changed.
     std::optional<std::set<std::string>> changed_since(const std::string& known) const;
 
 private:
     const Repository& repository_;
-    std::string protected_;  // a digest of the names of these marks: taken away, one leaves no file
+    std::string protected_;  // a digest of the protections, whose removal leaves no file
     std::string text_;
 };
 

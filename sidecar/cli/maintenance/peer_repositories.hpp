@@ -25,13 +25,13 @@ void report_peer(const PeerParts& parts, const PeerResult& result, OrderedJson& 
 
 class PeerRepositories {
 public:
-    // All of them outlive it.
+    // All arguments must outlive this object.
     PeerRepositories(const Repository& repository, const PeerArguments& arguments, Output& output)
         : repository_(repository), arguments_(arguments), output_(output) {}
 
     // The other repositories of a backup. It is a failure if they cannot be determined.
     std::vector<PeerParts> of(const std::string& id);
-    // On the first of its nodes that answers. `phase` is shown as progress unless it is empty.
+    // Runs the command on the first node that answers. A non-empty `phase` is shown as progress.
     PeerResult run(const PeerParts& parts, const PeerCommand& command,
                    const std::string& phase = {});
     // Records a failure, or warns if --allow-missing covers it.

@@ -7,9 +7,8 @@
 
 namespace hot_backup {
 
-// Of the repository that there is no key for: compares the stored bytes of all files with their
-// digests, and says that nobody looked inside.
-// Error damaged: some are not what was written.
+// Compares the stored bytes of all files with their digests, and reports that the encrypted
+// contents were not checked. Error damaged: a digest differs.
 ExitCode verify_stored(const NoKey& reason, Output& output);
 
 }  // namespace hot_backup

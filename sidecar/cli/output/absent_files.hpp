@@ -11,9 +11,9 @@
 
 namespace hot_backup {
 
-// Of a backup of one node, or of a part.
+// The absent files of a node backup or a part.
 std::vector<NamedFile> absent_files(const Repository& repository, const std::string& backup_id);
-// Appends those that are not among `files` yet: nodes of a cluster name much the same.
+// Appends without duplicates: the nodes of a cluster mostly name the same files.
 void add_new(std::vector<NamedFile> more, std::vector<NamedFile>& files);
 
 // One line that names them; nothing when there are none.

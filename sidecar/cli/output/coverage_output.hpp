@@ -1,5 +1,5 @@
-// Coverage output: prints which messages a backup lacks or may lack. Every function does nothing
-// about a backup that records no coverage.
+// Coverage output: prints which messages a backup lacks or may lack. For a backup without recorded
+// coverage, these functions print and add nothing about it.
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"

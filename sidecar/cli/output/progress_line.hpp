@@ -10,8 +10,7 @@ namespace hot_backup {
 
 inline constexpr std::chrono::milliseconds progress_refresh{200};
 
-// How fast a phase of the work goes, by its own progress since it began. Nothing is known of its
-// first half second.
+// Measures the average speed of a phase. There is no estimate during its first half second.
 class Pace {
 public:
     using Time = std::chrono::steady_clock::time_point;

@@ -18,7 +18,7 @@ std::vector<StrayBinding> read_stray_bindings(const Repository& repository,
 // In `show`.
 inline constexpr std::string_view stray_label = "not restored  ";
 
-// A line each, of many only some, each behind `label`.
+// Prints a limited number of bindings, each on a line that begins with `label`.
 void print_stray_bindings(const std::vector<StrayBinding>& strays, std::string_view label,
                           Output& output);
 OrderedJson to_json(const std::vector<StrayBinding>& strays);

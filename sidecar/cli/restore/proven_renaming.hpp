@@ -8,8 +8,8 @@
 
 namespace hot_backup {
 
-// Error usage: that is no name of a node, or the target is not free. Error failed: the release is
-// not known, or the drill found a difference. Else as of a drill.
+// Runs the drill. Error usage: the node name is invalid, or the target is in use; failed: the
+// release is unknown, or the drill found a difference. Also throws the errors of a drill.
 Renaming proven_renaming(const Repository& repository, const std::string& id,
                          const RestoreArguments& arguments, Output& output);
 

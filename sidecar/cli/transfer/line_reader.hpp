@@ -16,8 +16,8 @@ public:
     explicit LineReader(std::function<void()> while_waiting)
         : input_("-", std::move(while_waiting)) {}
 
-    // Without its line feed, which the last one need not have; nothing at the end. Error failed: it
-    // cannot be read, or is longer than a gibibyte.
+    // The next line without its line feed, or nothing at the end of the input. Error failed: it
+    // cannot be read, or is longer than 1 GiB.
     std::optional<std::string> next();
 
 private:

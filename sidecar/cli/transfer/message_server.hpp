@@ -8,11 +8,11 @@
 
 namespace hot_backup {
 
-// Answers each line of standard input with one, until its end. A question that makes no sense gets
-// an error for an answer; a queue that cannot be read throws one.
+// Answers each line of standard input with one line. An invalid request gets an error reply; an
+// unreadable queue throws.
 void serve_messages(const BackupSet& backup, const MessagesArguments& arguments, Output& output);
 
-// Answers the question of --page, or says that it needs a boot. Error usage: it makes no sense.
+// Answers the request of --page, or reports that it needs a boot. Error usage: it is invalid.
 void print_page(const BackupSet& backup, const MessagesArguments& arguments, Output& output);
 
 }  // namespace hot_backup

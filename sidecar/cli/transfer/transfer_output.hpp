@@ -11,8 +11,7 @@
 
 namespace hot_backup {
 
-// Definitions that are missing or differ, queues that are left out, and what is to be known of
-// others.
+// Prints missing and differing definitions, skipped queues, and notes on the other queues.
 void print_plan(const TransferPlan& plan, Output& output);
 void print_evictions(const std::vector<Eviction>& evictions, Output& output);
 
@@ -21,7 +20,7 @@ void print_expected_messages(const TransferPlan& plan,
                              const std::map<QueueName, ExpectedCount>& messages,
                              const MessageChoice& choice, Output& output);
 
-// The queue readers cannot read the queue, for this reason.
+// Reports why the queue readers cannot read the queue.
 void print_fallback(const QueueName& queue, const std::string& reason, Output& output);
 // Names index entries without a message, if there are any.
 void print_incomplete(const QueueName& queue, const QueueCounts& counts, Output& output);
@@ -29,10 +28,10 @@ void print_incomplete(const QueueName& queue, const QueueCounts& counts, Output&
 void print_matched_by_content(const QueueName& queue, const PresentCounts& present, Output& output);
 void print_outcome(const QueueOutcome& outcome, Output& output);
 
-// The target takes no messages, for these reasons; none: it does again.
+// Reports why the target blocks messages, or without reasons, that it accepts them again.
 void print_blocked(const std::string& node, const std::vector<std::string>& alarms, Output& output);
 
-// Queues that are restored and will not last.
+// Warns of restored queues that the broker will delete by itself.
 void print_lifetimes(const TransferPlan& plan, Output& output);
 
 // Warns of what is left behind, and lists what was restored.
@@ -44,7 +43,7 @@ void print_audit(const QueueName& queue, const AuditResult& audit, OrderedJson& 
 
 void print_limitations(const std::vector<TransferLimitation>& limitations, Output& output);
 
-// Of messages whose CC, BCC or user_id became another header.
+// Reports the messages whose CC, BCC or user_id was moved to another header.
 void print_renamed(std::uint64_t messages, const QueueName& queue, Output& output);
 
 void print_failures(const Failures& failures, Output& output);
