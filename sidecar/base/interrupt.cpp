@@ -2,6 +2,7 @@
 
 #include "sidecar/base/error.hpp"
 
+#include <unistd.h>
 #include <atomic>
 #include <csignal>
 #include <string>
@@ -14,6 +15,10 @@ static_assert(std::atomic<int>::is_always_lock_free, "a signal handler may only 
 
 void remember(int signal) {
     received_signal.store(signal);
+    // Any thread may receive the signal, but the main thread's blocking call has to return.
+    if (::gettid() != ::getpid()) {
+        ::tgkill(::getpid(), ::getpid(), signal);
+    }
 }
 
 }  // namespace

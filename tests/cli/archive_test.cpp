@@ -159,7 +159,16 @@ TEST_CASE("a signal ends an archive whose reader asks for nothing") {
         return read_file("/proc/" + pid + "/comm") == "rabbitmq-hot-ba\n" &&
                read_file("/proc/" + pid + "/wchan").find("pipe") != std::string::npos;
     });
-    waiting.signal(SIGTERM);
+    // The kernel may choose any thread.
+    const bool to_main = GENERATE(true, false);
+    for (const auto& task :
+         std::filesystem::directory_iterator("/proc/" + std::to_string(waiting.pid()) + "/task")) {
+        if (const auto thread = std::stoi(task.path().filename());
+            (thread == waiting.pid()) == to_main) {
+            REQUIRE(::tgkill(waiting.pid(), thread, SIGTERM) == 0);
+            break;
+        }
+    }
     CHECK(waiting.wait().exit_code == 130);
     CHECK(waiting.output().empty());
 }
