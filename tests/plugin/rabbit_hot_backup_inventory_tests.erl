@@ -48,21 +48,20 @@ rabbitmq() ->
       ["get_name({q, Name, _, _, _}) -> {resource, <<\"/\">>, queue, Name}.",
        "get_type({q, _, Type, _, _}) -> Type.",
        "get_state({q, _, _, State, _}) -> State.",
-       "get_pid({q, _, _, _, What}) -> What.",
+       "get_pid({q, _, _, _, What}) -> {What, node()}.",
        "get_type_state({q, Name, rabbit_stream_queue, _, _}) ->"
       "    #{name => binary_to_list(Name), nodes => [a@host, b@host]};"
       "get_type_state({q, _, rabbit_quorum_queue, _, _}) -> #{nodes => #{b@host => <<\"ID\">>}};"
       "get_type_state(_) -> #{}."]},
      {ra,
-      ["process_command(Server, _, _) -> put(has_applied_log, true), {ok, ok, Server}.",
-       "consistent_query(no_leader = Server, _, _) -> {timeout, Server};"
-       "consistent_query(dead, _, _) -> {error, noproc};"
-       "consistent_query(Server, {Module, Function, []}, _) ->"
+      ["process_command({no_leader, _} = Server, _, _) -> {timeout, Server};"
+       "process_command({dead, _}, _, _) -> {error, noproc};"
+       "process_command(Server, _, _) -> put(has_applied_log, true), {ok, ok, Server}.",
+       "leader_query({State, _} = Server, {Module, Function, []}, _) ->"
        "    true = get(has_applied_log),"
-       "    {ok, Module:Function(Server), leader}."]},
+       "    {ok, {{1, 1}, Module:Function(State)}, Server}."]},
      {rabbit_fifo,
-      ["query_messages_ready({Ready, _}) -> Ready.",
-       "query_messages_checked_out({_, Out}) -> Out."]},
+      ["overview({Ready, Out}) -> #{num_ready_messages => Ready, num_checked_out => Out}."]},
      {osiris_counters,
       ["overview() -> #{{osiris_writer, {resource, <<\"/\">>, queue, <<\"stream\">>}} =>"
        "                    #{first_offset => 5, offset => 14},"
@@ -80,7 +79,7 @@ queues_say_what_they_hold() ->
         #{name => <<"other">>, type => <<"rabbit_other_queue">>, state => <<"running">>,
           ready => 0, unacknowledged => 0, nodes => []},
         #{name => <<"quorum">>, type => <<"quorum">>, state => <<"running">>, ready => 5,
-          unacknowledged => 6, nodes => [<<"b@host">>]},
+          unacknowledged => 6, dead_letters => 0, nodes => [<<"b@host">>]},
         #{name => <<"stream">>, type => <<"stream">>, state => <<"running">>,
           directory => <<"stream">>, first_offset => 5, last_offset => 14,
           nodes => [<<"a@host">>, <<"b@host">>]}],

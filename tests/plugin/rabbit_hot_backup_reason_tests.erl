@@ -45,6 +45,7 @@ only_the_log_and_files_get_terms_test() ->
     ?assertEqual([], Found).
 
 strings({call, _, {remote, _, {atom, _, rabbit_hot_backup_compat}, {atom, _, log}}, _}) -> [];
+strings({call, _, {remote, _, {atom, _, logger}, _}, _}) -> [];
 strings({call, _, {atom, _, log}, [{atom, _, _Level}, _, _]}) -> [];
 strings({string, _, Text}) -> [Text];
 strings(Form) when is_tuple(Form) -> strings(tuple_to_list(Form));

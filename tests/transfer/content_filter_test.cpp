@@ -43,7 +43,7 @@ TEST_CASE("filter: a text does not match the queue's name in the default exchang
 
 TEST_CASE("filter: a raw match is that of version 1.0.0, and any other has a caveat") {
     const auto message =
-        sample(R"(caf\u00e9)", R"({"type":"bill","headers":{"n":771,"l":["red"]}})");
+        sample(R"({"a":"caf\u00e9"})", R"({"type":"bill","headers":{"n":771,"l":["red"]}})");
     for (const auto& [text, is_raw] : std::map<std::string, bool>{{"caf", true},
                                                                   {"bill", true},
                                                                   {"red", true},
