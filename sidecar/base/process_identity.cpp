@@ -1,22 +1,15 @@
 #include "sidecar/base/process_identity.hpp"
+#include "sidecar/base/file_text.hpp"
 
 #include <unistd.h>
 #include <array>
-#include <fstream>
-#include <iterator>
 #include <sstream>
 
 namespace hot_backup {
 namespace {
 
-// Empty when there is no such file.
-std::string read_whole(const std::string& path) {
-    std::ifstream file(path);
-    return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
-}
-
 std::string read_id(const std::string& path) {
-    std::string id = read_whole(path);
+    std::string id = text_of_file(path);
     while (id.ends_with('\n')) {
         id.pop_back();
     }
@@ -39,7 +32,7 @@ ProcessIdentity this_process() {
 }
 
 std::optional<std::uint64_t> process_start_of(std::int64_t pid) {
-    const std::string stat = read_whole("/proc/" + std::to_string(pid) + "/stat");
+    const std::string stat = text_of_file("/proc/" + std::to_string(pid) + "/stat");
     // The second field is the name in parentheses and may hold anything; the third is the state,
     // the 22nd the start.
     const std::size_t name_end = stat.rfind(')');

@@ -4,6 +4,7 @@
 #include "erlang_port/epmd.hpp"
 #include "erlang_port/shared_port.hpp"
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/file_text.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/conf_file.hpp"
 #include "sidecar/broker/configured_repository.hpp"
@@ -12,8 +13,6 @@
 #include "sidecar/rabbitmq/erlang_text.hpp"
 
 #include <array>
-#include <fstream>
-#include <iterator>
 #include <map>
 
 #include <unistd.h>
@@ -23,11 +22,6 @@ namespace {
 
 // Keyed as for -ssl_dist_opt, such as client_certfile.
 using TlsFlags = std::map<std::string, std::string>;
-
-std::string content_of(const std::string& path) {
-    std::ifstream file(path);
-    return {std::istreambuf_iterator<char>(file), {}};
-}
 
 bool is_this_host(const std::string& host) {
     std::array<char, 256> own{};
@@ -84,7 +78,7 @@ std::optional<erlang::TlsOptions> tls_options(const NodeCredentials& credentials
         return std::nullopt;
     }
     if (const auto& file = settings.tls_file; !file.empty()) {
-        const auto text = content_of(file);
+        const auto text = text_of_file(file);
         if (text.empty() || (credentials.tls_file && text.find("certfile") == std::string::npos)) {
             throw Error(
                 credentials.tls_file ? ErrorCode::usage : ErrorCode::unreachable,

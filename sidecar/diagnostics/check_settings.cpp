@@ -1,6 +1,7 @@
 #include "sidecar/diagnostics/check_settings.hpp"
 
 #include "sidecar/base/environment.hpp"
+#include "sidecar/base/file_text.hpp"
 #include "sidecar/base/sleep.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/conf_file.hpp"
@@ -14,7 +15,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <fstream>
 #include <sstream>
 
 namespace hot_backup {
@@ -62,13 +62,6 @@ halt().
 )erlang";
 
 constexpr std::chrono::minutes settings_parser_timeout{2};
-
-// Empty if it cannot be read.
-std::string text_of_file(const Path& path) {
-    std::ostringstream text;
-    text << std::ifstream(path).rdbuf();
-    return text.str();
-}
 
 std::vector<Path> files_matching(Path pattern) {
     std::error_code error;

@@ -1,6 +1,7 @@
 #include "sidecar/restore/neighbour_check.hpp"
 
 #include "erlang_port/cookie.hpp"
+#include "sidecar/base/file_text.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/rabbitmq/khepri_members.hpp"
 #include "sidecar/repository/backup_log.hpp"
@@ -58,8 +59,7 @@ void add_from_backup(Names& names, const Repository& repository, const std::stri
 
 // The same in the data directory that the restore replaces, as far as it can be read.
 void add_from_directory(Names& names, const Path& directory) {
-    std::ifstream list(directory / cluster_file, std::ios::binary);
-    add(names, nodes_in(std::string(std::istreambuf_iterator<char>(list), {})));
+    add(names, nodes_in(text_of_file(directory / cluster_file)));
 
     std::error_code error;
     std::string buffer(1 << 16, '\0');

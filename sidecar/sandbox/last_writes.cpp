@@ -1,10 +1,9 @@
 #include "sidecar/sandbox/last_writes.hpp"
 
+#include "sidecar/base/file_text.hpp"
 #include "sidecar/base/text.hpp"
 
 #include <algorithm>
-#include <fstream>
-#include <iterator>
 #include <string_view>
 
 namespace hot_backup {
@@ -27,8 +26,7 @@ std::optional<Path> queue_directory(const FileEntry& entry) {
 std::optional<Name> name_in(const Path& directory) {
     constexpr std::string_view before_vhost = "VHOST: ";
     constexpr std::string_view before_queue = "\nQUEUE: ";
-    std::ifstream file(directory / ".queue_name", std::ios::binary);
-    const std::string text(std::istreambuf_iterator<char>(file), {});
+    const std::string text = text_of_file(directory / ".queue_name");
     const auto middle = text.find(before_queue);
     if (!text.starts_with(before_vhost) || middle == std::string::npos) {
         return std::nullopt;

@@ -1,12 +1,11 @@
 #include "sidecar/sandbox/sandbox.hpp"
 
+#include "sidecar/base/file_text.hpp"
 #include "sidecar/base/random_uuid.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/rabbitmq/node_name.hpp"
 
 #include <algorithm>
-#include <fstream>
-#include <iterator>
 #include <set>
 #include <thread>
 #include <utility>
@@ -52,9 +51,7 @@ std::string everything_in(const Path& directory, const std::string& node) {
     }
     std::string text;
     for (const auto& path : files) {
-        std::ifstream file(path, std::ios::binary);
-        text += "==== " + node + ": " + path.filename().string() + "\n";
-        text.append(std::istreambuf_iterator<char>(file), {});
+        text += "==== " + node + ": " + path.filename().string() + "\n" + text_of_file(path);
     }
     return text;
 }
@@ -63,8 +60,7 @@ std::string everything_in(const Path& directory, const std::string& node) {
 // up yet that has it on its disc.
 bool is_ram_node(const RestoredNode& restored) {
     // {[a@host,'b-1@host'],[a@host]}: all nodes, and those with a disc.
-    std::ifstream file(restored.data_directory / "cluster_nodes.config");
-    const std::string nodes{std::istreambuf_iterator<char>(file), {}};
+    const std::string nodes = text_of_file(restored.data_directory / "cluster_nodes.config");
     const auto disc_nodes = nodes.rfind('[');
     if (disc_nodes == std::string::npos) {
         return false;

@@ -1,5 +1,6 @@
 #include "sidecar/sandbox/sandbox_configuration.hpp"
 
+#include "sidecar/base/file_text.hpp"
 #include "sidecar/base/pattern.hpp"
 #include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/broker/compatibility_check.hpp"
@@ -9,8 +10,6 @@
 #include <array>
 #include <chrono>
 #include <cstdlib>
-#include <fstream>
-#include <iterator>
 #include <set>
 #include <system_error>
 #include <vector>
@@ -31,11 +30,6 @@ void write_file(const Path& path, std::string_view content) {
     posix_file_system().create(path)->append(content);
 }
 
-std::string read_file(const Path& path) {
-    std::ifstream file(path, std::ios::binary);
-    return {std::istreambuf_iterator<char>(file), {}};
-}
-
 // rabbitmq.conf and conf.d, in the order in which RabbitMQ reads them.
 std::vector<Path> configuration_files(const Path& configuration) {
     std::vector<Path> files;
@@ -53,7 +47,7 @@ std::string taken_over_from(const std::optional<Path>& configuration) {
     std::string lines;
     if (configuration) {
         for (const auto& file : configuration_files(*configuration)) {
-            lines += taken_over(read_file(file));
+            lines += taken_over(text_of_file(file));
         }
     }
     return lines;
@@ -62,7 +56,7 @@ std::string taken_over_from(const std::optional<Path>& configuration) {
 // The same of the other format.
 std::string advanced_taken_over_from(const std::optional<Path>& configuration) {
     const Pattern version(R"(\{\s*classic_queue_default_version\s*,\s*([12])\s*\})", {});
-    const auto text = configuration ? read_file(*configuration / "advanced.config") : "";
+    const auto text = configuration ? text_of_file(*configuration / "advanced.config") : "";
     const auto found = version.find_all(text);
     return found.empty() ? "" : ",{classic_queue_default_version," + found[0][1] + "}";
 }

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/crypto.hpp"
 #include "sidecar/base/environment.hpp"
+#include "sidecar/base/file_text.hpp"
 #include "sidecar/base/json.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/base/timestamp.hpp"
@@ -15,16 +16,13 @@
 
 #include <algorithm>
 #include <array>
-#include <fstream>
-#include <iterator>
 
 namespace hot_backup {
 namespace {
 
 // Reads a token from a file, for use in a header or a form.
 std::string read_token(const std::string& name) {
-    std::ifstream file(name);
-    std::string token{std::istreambuf_iterator<char>(file), {}};
+    std::string token = text_of_file(name);
     token.erase(std::find(token.begin(), token.end(), '\n'), token.end());
     if (token.empty()) {
         throw Error(ErrorCode::failed, "there is no token in " + name,
