@@ -68,7 +68,8 @@ void DiskGuard::require(FileSystem& file_system, const Path& path, std::uint64_t
 
 void DiskGuard::before_write(const Path& file, std::uint64_t bytes) {
     constexpr std::uint64_t bytes_between_checks = std::uint64_t{4} << 20U;
-    if ((unchecked_bytes_ += bytes) < bytes_between_checks) {
+    unchecked_bytes_ += bytes;
+    if (unchecked_bytes_ < bytes_between_checks) {
         return;
     }
     unchecked_bytes_ = 0;

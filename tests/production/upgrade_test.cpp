@@ -113,6 +113,7 @@ hot_backup.hook.after = /bin/true
     // The processes of all queues and Raft members, which only a crash changes.
     std::vector<std::uint64_t> processes() const {
         std::vector<std::uint64_t> hashes;
+        hashes.reserve(nodes_.size());
         for (const auto& node : nodes_) {
             hashes.push_back(node.eval(R"(erlang:phash2(lists:sort(
                 [case amqqueue:get_pid(Q) of {Name, _} -> whereis(Name); P -> P end || Q <- rabbit_amqqueue:list()])).)")
