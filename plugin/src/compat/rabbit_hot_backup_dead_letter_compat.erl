@@ -81,7 +81,7 @@ await_applied(Server, Index) ->
         {_, {_, _}} -> receive after 1 -> await_applied(Server, Index) end
     end.
 
--spec await_replicated(ra_server() | StreamWriter :: pid()) -> ok.
+-spec await_replicated(ra_server() | (StreamWriter :: pid())) -> ok.
 %% Waits until a majority has written what the local leader received. The caller bounds the time.
 await_replicated({_, _} = Server) ->
     %% Ra delays enqueues. It appends a batch of them between two calls, and a short one is the last.
