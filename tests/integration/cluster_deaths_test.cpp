@@ -259,13 +259,14 @@ TEST_CASE("a command that is killed or stopped is not needed, one that is interr
             const Moment moment{Role::coordinator, step};
             HaltedBackup backup(shared(), round++ % NetworkCluster::nodes, moment);
             backup.create().signal(signal);
+            // Otherwise the backup could be published before the cancellation arrives.
+            if (signal == SIGINT) {
+                CHECK(backup.create().wait().exit_code == 130);
+            }
             backup.go_on();
             shared().wait_until_idle(all_nodes());
             backup.create().signal(SIGCONT);
-            const auto& created = backup.create().wait();
-            if (signal == SIGINT) {
-                CHECK(created.exit_code == 130);
-            }
+            backup.create().wait();
             // What is being published goes on.
             const bool is_cancelled = signal == SIGINT && step != std::string("publish");
             CHECK(backup.finish_without_create() == !is_cancelled);
