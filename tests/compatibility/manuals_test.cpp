@@ -4,9 +4,11 @@
 // A line of VERSION.txt has, separated by tabs: the result without a terminal, the result with one
 // at which nobody types, and the command. These files are frozen. To add a release, list its new
 // commands with empty results, and run its case with HOT_BACKUP_RECORD=ITS_BUILD_DIRECTORY.
+// Commands run on host a, unless they begin with `ssh HOST`, which boots that host's node.
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "tests/harness/amqp_client.hpp"
+#include "tests/harness/cluster.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
@@ -14,6 +16,7 @@
 
 #include <catch2/catch.hpp>
 
+#include <map>
 #include <regex>
 #include <sstream>
 
@@ -35,10 +38,12 @@ std::string zone_at_noon() {
            ':' + std::to_string(std::abs(minutes) % 60);
 }
 
-BrokerOptions machine_options(const std::filesystem::path& files) {
+BrokerOptions machine_options(const std::filesystem::path& files, const std::string& host) {
+    std::filesystem::create_directory(files / host);
     BrokerOptions options{.plugins = {"rabbitmq_management"},
                           .environment = {{"TZ", zone_at_noon()}, {"TMPDIR", files.string()}},
-                          .repository = files / "backups"};
+                          .cookie = "manuals",
+                          .repository = files / host / "rabbitmq"};
     options.environment["RABBITMQ_HOT_BACKUP_REPOSITORY"] = options.repository.string();
     if (const auto build = recorded_build()) {
         options.engine = *build + "/sidecar/rabbitmq-hot-backup";
@@ -49,10 +54,10 @@ BrokerOptions machine_options(const std::filesystem::path& files) {
     return options;
 }
 
-// The machine that a manual assumes.
-class Machine {
+// The machines that a manual assumes.
+class Machines {
 public:
-    explicit Machine(bool has_terminal) : has_terminal_(has_terminal) {
+    explicit Machines(bool has_terminal) : has_terminal_(has_terminal) {
         AmqpClient client(broker_.amqp_port());
         client.declare_queue("orders");
         for (const char* body : {"order 1001", "order 1002", "order 1042"}) {
@@ -60,25 +65,37 @@ public:
         }
     }
 
-    std::string run(const std::string& command) {
+    std::string run(const std::string& line) {
+        std::smatch words;
+        REQUIRE(std::regex_match(line, words, std::regex(R"((?:ssh (\w+) )?(.*))")));
+        auto& node = words[1].matched ? host(words[1]) : broker_;
+        const std::string command = words[2];
         if (command.starts_with("systemctl")) {
-            broker_.running() ? broker_.stop() : broker_.start();
-            return effects();
+            node.running() ? node.stop() : node.start();
+            return effects(node);
+        }
+        if (command == "rabbitmqctl join_cluster rabbit@a") {
+            join(node, broker_.node());
+            return effects(node);
         }
         const auto build = recorded_build();
         write_file(files_ / "script", (build ? "PATH=" + *build + "/sidecar:$PATH\n" : "") +
                                           localize(command) + "\nexit $?\n");
         const auto script = "sh " + hot_backup::shell_word(files_ / "script");
-        const auto result = broker_.shell(
+        const auto result = node.shell(
             has_terminal_ ? "script -qec " + hot_backup::shell_word(script) + " /dev/null" : script,
             5min);
         output_ = result.output + result.error_output;
-        return "exit " + std::to_string(result.exit_code) + ", " + effects();
+        return "exit " + std::to_string(result.exit_code) + ", " + effects(node);
     }
 
     const std::string& output() const { return output_; }
 
 private:
+    Broker& host(const std::string& name) {
+        return hosts_.try_emplace(name, machine_options(files_.path(), name)).first->second;
+    }
+
     std::vector<nlohmann::json> backups() const {
         auto lines = run_cli({"list", "--json", "-r", broker_.repository()}).lines;
         std::erase_if(lines, [](const auto& line) { return !line.contains("backup"); });
@@ -87,42 +104,51 @@ private:
 
     std::string localize(std::string command) const {
         const auto all = backups();
-        const std::vector<std::pair<std::string, std::string>> names{
-            {"sudo ", ""},
+        std::vector<std::pair<std::string, std::string>> names{
+            {"sudo |ssh elsewhere ", ""},
+            {"amqps://app@broker.example.com/shop",
+             "amqp://guest@127.0.0.1:" + std::to_string(broker_.amqp_port()) + "/%2F"},
+            {"/opt/rabbitmq_server-NEW", rabbitmq_home()},
+            {R"(\bID\b)", all.empty() ? "" : all.back().at("backup")},
             {"-u admin", "--fail --silent --noproxy '*' -u guest:guest"},
             {"localhost:15672", "127.0.0.1:" + std::to_string(broker_.management_port())},
             {R"(rabbit@(HOST|NEW|\$\(hostname -s\)))", broker_.node()},
             {"COOKIE-OF-NEW", broker_.cookie_file()},
             {"/var/backups/rabbitmq|/mnt/backups", broker_.repository()},
             {"/var/lib/rabbitmq/mnesia", broker_.data_base()},
-            {"/var/backups|/mnt|/etc/rabbitmq", files_.path()},
+            {"/var/backups|/srv/backups|/mnt|/etc/rabbitmq", files_.path()},
             {"20261122T[0-9.]*Z?", all.empty() ? "" : all.front().at("backup")},
-            {"2 hours ago", "0 seconds ago"}};
+            {" /restored", " restored"},
+            {"14:05", "'1 hour ago'"},
+            {"2 hours ago|04:08:39", "0 seconds ago"}};
+        for (const auto& [name, node] : hosts_) {
+            names.emplace_back("rabbit@" + name + R"(\b)", node.node());
+        }
         for (const auto& [pattern, name] : names) {
             command = std::regex_replace(command, std::regex(pattern), name);
         }
         return command;
     }
 
-    std::string effects() {
-        std::string queues;
-        if (broker_.running()) {
-            // The schedule starts the verification that follows a backup.
-            wait_for("the end of all jobs", [&] {
-                return broker_
-                    .eval(
-                        "[] =:= rabbit_hot_backup_jobs:running() andalso "
-                        "is_map(rabbit_hot_backup_schedule:status()) andalso [] =:= "
-                        "rabbit_hot_backup_jobs:running().")
-                    .is_atom("true");
-            });
-            queues = broker_
-                         .eval(R"(iolist_to_binary(lists:sort(
-                [[", ", Name, " ", integer_to_list(Count)] || Q <- rabbit_amqqueue:list(),
-                 [{_, {_, _, _, Name}}, {_, Count}] <- [rabbit_amqqueue:info(Q, [name, messages])]])).)")
-                         .as<erlang::Binary>()
-                         ->bytes;
+    void await_jobs() {
+        // The schedule starts the verification that follows a backup.
+        constexpr auto is_idle =
+            "[] =:= rabbit_hot_backup_jobs:running() andalso "
+            "is_map(rabbit_hot_backup_schedule:status()) andalso [] =:= "
+            "rabbit_hot_backup_jobs:running().";
+        for (auto& entry : hosts_) {
+            auto& node = entry.second;
+            wait_for("the end of all jobs",
+                     [&] { return !node.running() || node.eval(is_idle).is_atom("true"); });
         }
+    }
+
+    std::string effects(Broker& node) {
+        await_jobs();
+        constexpr auto depths = R"(iolist_to_binary(lists:sort(
+            [[", ", element(4, amqqueue:get_name(Q)), " ", integer_to_list(Count)]
+             || Q <- rabbit_amqqueue:list(), {ok, Count, _} <- [rabbit_amqqueue:stat(Q)]])).)";
+        const auto queues = node.running() ? node.eval(depths).as<erlang::Binary>()->bytes : "";
         // A letter for each backup: protected, tagged, or neither.
         std::string marks;
         for (const auto& backup : backups()) {
@@ -133,7 +159,8 @@ private:
 
     bool has_terminal_;
     TempDir files_;
-    Broker broker_{machine_options(files_.path())};
+    std::map<std::string, Broker> hosts_;
+    Broker& broker_ = host("a");
     std::string output_;
 };
 
@@ -142,8 +169,8 @@ void check_manual(const std::string& version) {
         skip("the results were recorded on RabbitMQ 4.2.5");
     }
     const auto path = source_path("tests/compatibility/" + version + ".txt");
-    Machine plain(false);
-    Machine terminal(true);
+    Machines plain(false);
+    Machines terminal(true);
     std::istringstream lines(read_file(path));
     std::string recording;
     for (std::string line; std::getline(lines, line);) {
