@@ -5,6 +5,7 @@
 #include "sidecar/cli/parsing/help_text.hpp"
 #include "sidecar/cli/parsing/usage_error.hpp"
 
+#include <algorithm>
 #include <array>
 
 namespace hot_backup {
@@ -73,7 +74,20 @@ Verbosity verbosity_of(const CLI::App& command, const CommandTraits& traits) {
     return was_given(command, "--verbose") ? Verbosity::verbose : Verbosity::normal;
 }
 
+Commands::Commands(CLI::App& app, std::string first_word)
+    : app_(app), only_(std::move(first_word)) {
+    const auto apply = [this](CommandDefinition* define) { define(*this); };
+    std::ranges::for_each(command_definitions, apply);
+    if (finishers_.empty()) {
+        only_.clear();
+        std::ranges::for_each(command_definitions, apply);
+    }
+}
+
 void Commands::add_text(const TextCommandEntry& entry) {
+    if (!only_.empty()) {
+        return;
+    }
     auto& command = *app_.add_subcommand(entry.name, entry.description);
     entry.bind(command);
     complete(command, entry.examples, std::bind_front(entry.text, std::cref(command)));
@@ -99,10 +113,7 @@ ParsedCommandLine parse_command_line(std::vector<std::string> words) {
                     "  sudo rabbitmq-hot-backup verify latest\n"));
     app.require_subcommand(1);
     app.fallthrough(false);
-    Commands commands(app);
-    for (const auto define : command_definitions) {
-        define(commands);
-    }
+    const Commands commands(app, words.empty() ? "" : words.front());
     const auto tree = command_tree(app);
     words = with_command_first(tree, std::move(words));
     try {

@@ -92,10 +92,15 @@ Verbosity verbosity_of(const CLI::App& command, const CommandTraits& traits);
 
 class Commands {
 public:
-    explicit Commands(CLI::App& app) : app_(app) {}
+    // Binding options takes most of the start-up time. So if `first_word` names a command that does
+    // not describe the others, only that one is added to `app`.
+    Commands(CLI::App& app, std::string first_word);
 
     template <class Options>
     void add(const CommandEntry<Options>& entry) {
+        if (!only_.empty() && only_ != entry.name) {
+            return;
+        }
         auto& command = *app_.add_subcommand(entry.name, entry.description);
         const auto options = std::make_shared<Options>();
         entry.bind(command, *options);
@@ -131,6 +136,7 @@ private:
     void complete(CLI::App& command, const char* examples, Finisher finish);
 
     CLI::App& app_;
+    std::string only_;  // empty: all commands
     std::map<const CLI::App*, Finisher> finishers_;
 };
 
