@@ -31,6 +31,7 @@ grep -Fxv -f "$work/old" > "$work/added" || exit 77
 # Library headers take most of the time, so a folder's files are checked together, as they are compiled.
 while read -r file; do
     case $file in
+        sidecar/cli/* | sidecar/contents/* | sidecar/repository/* | sidecar/transfer/*) unit=$(echo "$file" | cut -d / -f 1,2) ;;
         sidecar/* | erlang_port/* | *_test.cpp | *.hpp) unit=${file%/*} ;;
         *) unit=$file ;;
     esac
