@@ -41,10 +41,10 @@ std::string zone_at_noon() {
 BrokerOptions machine_options(const std::filesystem::path& files, const std::string& host) {
     std::filesystem::create_directory(files / host);
     BrokerOptions options{.plugins = {"rabbitmq_management"},
+                          .configuration = "hot_backup.min_free_space = 0\n",
                           .environment = {{"TZ", zone_at_noon()}, {"TMPDIR", files.string()}},
                           .cookie = "manuals",
                           .repository = files / host / "rabbitmq"};
-    options.environment["RABBITMQ_HOT_BACKUP_REPOSITORY"] = options.repository.string();
     if (const auto build = recorded_build()) {
         options.engine = *build + "/sidecar/rabbitmq-hot-backup";
         options.release = "4.2.5";
@@ -79,7 +79,12 @@ public:
             return effects(node);
         }
         const auto build = recorded_build();
-        write_file(files_ / "script", (build ? "PATH=" + *build + "/sidecar:$PATH\n" : "") +
+        const auto settings =
+            node.running()
+                ? ""
+                : "export RABBITMQ_HOT_BACKUP_REPOSITORY=" + node.repository().string() + '\n';
+        write_file(files_ / "script", settings +
+                                          (build ? "PATH=" + *build + "/sidecar:$PATH\n" : "") +
                                           localize(command) + "\nexit $?\n");
         const auto script = "sh " + hot_backup::shell_word(files_ / "script");
         const auto result = node.shell(
