@@ -68,7 +68,8 @@ public:
     std::string run(const std::string& line) {
         std::smatch words;
         REQUIRE(std::regex_match(line, words, std::regex(R"((?:ssh (\w+) )?(.*))")));
-        auto& node = words[1].matched ? host(words[1]) : broker_;
+        const std::string host_name = words[1].matched ? words.str(1) : "a";
+        auto& node = host(host_name);
         const std::string command = words[2];
         if (command.starts_with("systemctl")) {
             node.running() ? node.stop() : node.start();
