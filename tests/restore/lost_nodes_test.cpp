@@ -49,7 +49,8 @@ public:
     // Returns all output.
     std::string run(const std::string& command, int exit_code = 0) {
         const auto result = tools::run_command(
-            cluster.at(0), command, {{"RABBITMQ_HOT_BACKUP_REPOSITORY", files_ / "repository"}});
+            cluster.at(0), command,
+            {{"RABBITMQ_HOT_BACKUP_REPOSITORY", files_ / "repository"}, {"TMPDIR", files_.path()}});
         INFO(command << '\n' << result.output << result.error_output);
         REQUIRE(result.exit_code == exit_code);
         return result.output + result.error_output;
