@@ -14,12 +14,14 @@ inline std::string shell_command(const std::vector<std::string>& arguments) {
     return command;
 }
 
-// The output includes standard error. `options.input` is typed.
+// The output includes standard error. `options.input` is typed ahead. It is not echoed, because the
+// echo would interrupt the output at an arbitrary point.
 inline harness::Result on_terminal(const std::string& command,
                                    const harness::ProcessOptions& options = {}, int columns = 80) {
     return harness::run(
         "script",
-        {"-qec", "stty rows 500 cols " + std::to_string(columns) + "; " + command, "/dev/null"},
+        {"--echo=never", "-qec", "stty rows 500 cols " + std::to_string(columns) + "; " + command,
+         "/dev/null"},
         options, std::chrono::minutes(2));
 }
 

@@ -1,5 +1,6 @@
 // prune, as an operator runs it. What it keeps is tested in tests/repository/retention_test.cpp.
 #include "sidecar/repository/annotations.hpp"
+#include "tests/cli/on_terminal.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/process.hpp"
@@ -122,9 +123,8 @@ TEST_CASE("prune on a terminal shows what it will delete, and asks") {
     const harness::TempDir files;
     const auto repository = files / "r";
     const auto typed = [&](const std::string& answer, const std::string& options) {
-        return harness::run(
-            "sh", {"-c", "echo " + answer + " | script -qec '" + harness::cli_path().string() +
-                             " prune -r " + repository.string() + options + "' /dev/null"});
+        return on_terminal(shell_command({"prune", "-r", repository}) + options,
+                           {.input = answer + '\n'});
     };
     const auto oldest = make_backup(repository);
     make_backup(repository);

@@ -2,6 +2,7 @@
 // of. And what `messages` says when it needs a booted broker.
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/pins.hpp"
+#include "tests/cli/on_terminal.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/rabbitmq.hpp"
 #include "tests/harness/skip.hpp"
@@ -93,9 +94,8 @@ void check_occupied(const Scene& scene) {
     for (const auto& argument : scene.arguments({"--queue", "//shop.classic"})) {
         command += argument == "--json" ? "" : " '" + argument + "'";
     }
-    const auto asked =
-        harness::run("script", {"-qec", command, "/dev/null"},
-                     {.environment = {scene.broker.client_environment()}, .input = "n\n"});
+    const auto asked = cli_test::on_terminal(
+        command, {.environment = {scene.broker.client_environment()}, .input = "n\n"});
     INFO(asked.output);
     CHECK(asked.exit_code == 1);
     CHECK_THAT(asked.output, Catch::Contains("Restore anyway?") &&
