@@ -52,9 +52,11 @@ std::string option_entry(const KnownOption& option) {
 std::string first_prerequisite(const KnownCommand& command, const KnownOption& option) {
     std::string first = option.prerequisite;
     for (std::size_t depth = 0; depth < command.options.size(); ++depth) {
-        if (const auto* needed = command.find(first); needed && !needed->prerequisite.empty()) {
-            first = needed->prerequisite;
+        const auto* needed = command.find(first);
+        if (needed == nullptr || needed->prerequisite.empty()) {
+            break;
         }
+        first = needed->prerequisite;
     }
     return first;
 }
