@@ -37,8 +37,12 @@ TEST_CASE("queues on a node without the plugin survive restores and their dry ru
         };
         const auto before = process();
         INFO(type);
-        CHECK_THAT(restore({"--missing", "--dry-run"}).output,
-                   Contains("where the plugin is not running"));
+        std::vector<std::string> comparing{"--missing"};
+        // A quorum queue of RabbitMQ 3.8 is compared only after a boot, which a dry run omits.
+        if (tested_version() >= hot_backup::RabbitmqVersion{3, 9, 0}) {
+            comparing.emplace_back("--dry-run");
+        }
+        CHECK_THAT(restore(comparing).output, Contains("where the plugin is not running"));
         CHECK(restore({}).exit_code == 0);
         CHECK(process() == before);
     }
