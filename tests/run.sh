@@ -96,6 +96,11 @@ log_failure() {
     echo "0/0 Test: $1" >> "$log"
 }
 
+# list_suites CTEST_OPTION...
+list_suites() {
+    ctest "$@" -N | sed -n 's/^ *Test *#[0-9]*: //p'
+}
+
 # run_suites PRESET TARGETS CTEST_OPTION...: builds TARGETS and the suites that the options and the filter select, and runs those.
 run_suites() {
     preset=$1 targets=$2 build=build/$1 prefix=
@@ -103,7 +108,7 @@ run_suites() {
     [ "$preset" = release ] || prefix=sanitized/
     set -- --test-dir "$build" "$@" ${filter:+-R "$filter"} ${repetitions:+-E "$repetitions"}
     cmake --preset "$preset" > /dev/null || { log_failure "${prefix}build"; return; }
-    suites=$(ctest "$@" -N | sed -n 's/^ *Test *#[0-9]*: //p')
+    suites=$(list_suites "$@")
     [ -n "$suites" ] || return 0
 
     announce "Building $build"
@@ -117,6 +122,23 @@ run_suites() {
     # Suites wait for much of their time, so each core has three slots.
     ctest "$@" -j $((processors * 3)) --output-on-failure --no-label-summary || status=1
     sed "s|^[0-9]*/[0-9]* Test: |&$prefix|" "$build/Testing/Temporary/LastTest.log" >> "$log"
+}
+
+# beside_sanitized_build COMMAND...: advances the sanitized build in the processor time that COMMAND leaves idle. run_suites
+# completes that build later, and reports its errors.
+beside_sanitized_build() {
+    if [ -n "$filter" ] || ! cmake --preset debug > /dev/null 2>&1; then
+        "$@"
+        return
+    fi
+    units=$(list_suites --test-dir build/debug -L '^unit$')
+    # shellcheck disable=SC2086
+    chrt --idle 0 ninja -C build/debug -j 1 $units > /dev/null 2>&1 &
+    builder=$!
+    "$@"
+    # If the build has finished, another process may have its pid.
+    ! grep -qs "^PPid:.$$\$" "/proc/$builder/status" || kill "$builder" || true
+    wait "$builder" || true
 }
 
 run_changed() {
@@ -143,8 +165,8 @@ everything="all tests/all"
 [ -z "$filter" ] || everything=all
 case $mode in
     default) run_suites release all -L '^default$' ;;
-    extended) run_suites release "$everything" -L '^extended$' ;;
-    both) run_suites release "$everything" ;;
+    extended) beside_sanitized_build run_suites release "$everything" -L '^extended$' ;;
+    both) beside_sanitized_build run_suites release "$everything" ;;
     changed) run_changed ;;
 esac
 case $mode in
