@@ -248,9 +248,10 @@ in_the_hold(Deed) ->
     _ = spawn_opt(fun() -> until_blocked(), Deed() end, [{priority, max}, {scheduler, 1}]),
     ok.
 
+%% Spinning at this priority would starve a holder that shares the scheduler, before its hold.
 until_blocked() ->
     case erlang:system_info(multi_scheduling) of
-        enabled -> erlang:yield(), until_blocked();
+        enabled -> receive after 1 -> until_blocked() end;
         _ -> ok
     end.
 
