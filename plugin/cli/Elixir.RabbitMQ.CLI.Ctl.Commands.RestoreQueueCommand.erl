@@ -13,6 +13,8 @@ extra_options() ->
      {until, string, <<"--until <time>">>, <<"the end of that period; default: now">>},
      {as_of, string, <<"--as-of <time>">>,
       <<"restore a quorum queue as it was at this time, from the message log">>},
+     {entered_only, boolean, <<"--entered-only">>, <<"with --since: leave out the messages that were already waiting">>},
+     {skip_retries, boolean, <<"--skip-retries">>, <<"with --since: restore a message that was retried only once">>},
      {allow_eviction, boolean, <<"--allow-eviction">>,
       <<"restore even if the queue's limits would drop live messages">>},
      {allow_minority, boolean, <<"--allow-minority">>,
@@ -126,12 +128,13 @@ output(Other, Options) ->
 
 -spec report(map(), rabbit_hot_backup_cli:options()) -> iodata().
 report(#{state := done, result := #{<<"backup">> := Backup, <<"messages">> := Messages,
-                                    <<"warnings">> := Warnings, <<"source">> := Source}}, Options) ->
+                                    <<"warnings">> := Warnings, <<"source">> := Source}} = Job, Options) ->
     From = case rabbit_hot_backup_restore_options:has_period(maps:with([since, as_of], Options)) of
                true -> "the backups";
                false -> ["backup ", Backup]
            end,
     [[["WARNING: ", Warning, "\n"] || Warning <- Warnings],
+     [[Line, "\n"] || #{findings := [_ | _] = Findings} <- [Job], #{<<"line">> := Line} <- Findings],
      "Restored ", integer_to_list(Messages), " message", ["s" || Messages =/= 1], " from ",
      From, " of ", maps:values(maps:with([<<"node">>, <<"cluster">>], Source))];
 report(#{id := Id}, _) ->

@@ -27,6 +27,8 @@ dispatcher() ->
      resource("/hot-backup/health/checks/last-verified/within/:within/:unit", node, last_verified),
      resource("/hot-backup/jobs", jobs, jobs),
      resource("/hot-backup/jobs/:job", jobs, job),
+     resource("/hot-backup/undo", jobs, undo),
+     resource("/hot-backup/undo/plan", jobs, undo_plan),
      resource("/hot-backup/timeline", timeline, timeline),
      resource("/hot-backup/search", search, search),
      resource("/hot-backup/history", history, history),
@@ -59,19 +61,5 @@ web_ui() ->
 
 -spec resource(string(), node | settings | jobs | history | timeline | search | copies | backups, atom()) ->
           {string(), module(), term()}.
-resource(Path, node, Name) ->
-    {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_node, Name}};
-resource(Path, settings, Name) ->
-    {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_settings, Name}};
-resource(Path, jobs, Name) ->
-    {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_jobs, Name}};
-resource(Path, history, Name) ->
-    {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_history, Name}};
-resource(Path, timeline, Name) ->
-    {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_timeline, Name}};
-resource(Path, search, Name) ->
-    {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_search, Name}};
-resource(Path, copies, Name) ->
-    {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_copies, Name}};
-resource(Path, backups, Name) ->
-    {Path, rabbit_hot_backup_mgmt_resource, {rabbit_hot_backup_mgmt_backups, Name}}.
+resource(Path, Family, Name) ->
+    {Path, rabbit_hot_backup_mgmt_resource, {list_to_atom(lists:concat([?MODULE, "_", Family])), Name}}.

@@ -3,6 +3,7 @@
 
 -export([methods/1, answer/3]).
 -export([find/3, find_in_cluster/2, find_to_read/2, page/2]).
+-import(rabbit_hot_backup_mgmt_reply, [must/1]).
 
 -type name() :: backups | backup | queues | files | configuration | log | findings | definitions
               | protection | messages.
@@ -21,43 +22,29 @@ methods(_) -> [<<"HEAD">>, <<"GET">>].
 answer(get, backups, #{query := Query}) ->
     rabbit_hot_backup_mgmt_list:backups(repository, Query);
 answer(post, backups, #{actor := Actor, body := Body}) ->
-    case rabbit_hot_backup_mgmt_body:fields(Body, #{this_node => boolean, new_repository => boolean,
-                                                    full => boolean, allow_missing => texts,
-                                                    tags => texts}) of
-        {ok, Options} ->
-            rabbit_hot_backup_mgmt_reply:started(
-              rabbit_hot_backup:start_backup(Options#{actor => Actor}));
-        {error, Error} ->
-            {error, Error}
-    end;
+    Options = rabbit_hot_backup_mgmt_body:fields(Body, #{this_node => boolean, new_repository => boolean,
+                                                         full => boolean, allow_missing => texts,
+                                                         tags => texts, transient => boolean}),
+    Wanted = maps:filter(fun(_, Value) -> Value =/= false end, Options),
+    rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_backup(Wanted#{actor => Actor}));
 answer(post, messages, #{bindings := #{id := Id}, query := Query} = Request) ->
-    case find_to_read(Id, Query) of
-        {ok, Backup} -> of_one(post, messages, Backup, Request);
-        {error, Error} -> {error, Error}
-    end;
+    of_one(post, messages, must(find_to_read(Id, Query)), Request);
 answer(Method, Name, #{bindings := #{id := Id}, query := Query} = Request) ->
     Found = case Method =:= get andalso was_listed(Id) of
                 true -> {ok, Id};
                 false when Method =:= get -> find(repository, Id, Query, read);
                 false -> find(repository, Id, Query, change)
             end,
-    case Found of
-        {ok, Backup} -> of_one(Method, Name, Backup, Request);
-        {error, Error} -> {error, Error}
-    end.
+    of_one(Method, Name, must(Found), Request).
 
 -spec of_one(get | post | put | delete, name(), Backup :: binary(),
              rabbit_hot_backup_mgmt_resource:request()) -> reply().
 of_one(get, backup, Backup, _) ->
-    case rabbit_hot_backup_contents:show(Backup) of
-        {ok, Object} -> {ok, rabbit_hot_backup_json:backup(Object)};
-        {error, Error} -> {error, Error}
-    end;
+    {ok, rabbit_hot_backup_json:backup(must(rabbit_hot_backup_contents:show(Backup)))};
 of_one(delete, backup, Backup, #{actor := Actor, query := Query}) ->
     case rabbit_hot_backup_mgmt_page:flag(<<"all_nodes">>, Query) of
         true -> done(rabbit_hot_backup:delete_on_all_nodes(Backup, Actor));
-        false -> done(rabbit_hot_backup:delete(Backup, Actor));
-        {error, Error} -> {error, Error}
+        false -> done(rabbit_hot_backup:delete(Backup, Actor))
     end;
 of_one(get, queues, Backup, #{query := Query}) ->
     page(fun(Options) -> rabbit_hot_backup_contents:list(Backup, "queues", metadata, Options) end, Query);
@@ -65,15 +52,13 @@ of_one(post, messages, Backup, #{body := Body, actor := Actor}) ->
     Filter = rabbit_hot_backup_restore_options:filter_types(),
     case rabbit_hot_backup_mgmt_body:fields(Body, Filter#{queue => text, from => positive,
                                                           count => positive}) of
-        {ok, #{queue := _} = Question} ->
+        #{queue := _} = Question ->
             case rabbit_hot_backup:messages(Backup, Question, Actor) of
                 later -> accepted;
                 Answer -> Answer
             end;
-        {ok, _} ->
-            {error, rabbit_hot_backup_protocol:error(usage, "the field \"queue\" is required")};
-        {error, Error} ->
-            {error, Error}
+        #{} ->
+            {error, rabbit_hot_backup_protocol:error(usage, "the field \"queue\" is required")}
     end;
 of_one(get, files, Backup, #{query := Query}) ->
     page(fun(Options) -> rabbit_hot_backup_contents:list(Backup, "files", files_of(Query), Options) end,
@@ -86,19 +71,12 @@ of_one(get, log, Backup, _) ->
 of_one(get, findings, Backup, _) ->
     list(Backup, "findings", whole);
 of_one(get, definitions, Backup, #{actor := Actor}) ->
-    case rabbit_hot_backup_audit:record(read_definitions, Actor, #{backup => Backup},
-                                        rabbit_hot_backup_contents:definitions(Backup)) of
-        {ok, Json} -> {ok_text, Json};
-        {error, Error} -> {error, Error}
-    end;
+    {ok_text, must(rabbit_hot_backup_audit:record(read_definitions, Actor, #{backup => Backup},
+                                                  rabbit_hot_backup_contents:definitions(Backup)))};
 of_one(put, protection, Backup, #{body := Body, actor := Actor}) ->
-    case rabbit_hot_backup_mgmt_body:fields(Body, #{reason => text}) of
-        {ok, Fields} ->
-            Reason = maps:get(reason, Fields, <<>>),
-            done(rabbit_hot_backup:protect(Backup, Reason, Actor));
-        {error, Error} ->
-            {error, Error}
-    end;
+    Fields = rabbit_hot_backup_mgmt_body:fields(Body, #{reason => text}),
+    Reason = maps:get(reason, Fields, <<>>),
+    done(rabbit_hot_backup:protect(Backup, Reason, Actor));
 of_one(delete, protection, Backup, #{actor := Actor}) ->
     done(rabbit_hot_backup:unprotect(Backup, Actor)).
 
@@ -113,17 +91,10 @@ files_of(Query) ->
            [{binary(), binary() | true}]) -> reply().
 %% The program sorts, filters and cuts: the broker never holds more than the page.
 page(Read, Query) ->
-    case rabbit_hot_backup_mgmt_page:options(Query) of
-        {ok, Range, Options} ->
-            case Read(Options) of
-                {ok, Items, Counts} ->
-                    rabbit_hot_backup_mgmt_page:of_part(
-                      Range, rabbit_hot_backup_json:items(Items), Counts);
-                {error, Error} ->
-                    {error, Error}
-            end;
-        {error, Error} ->
-            {error, Error}
+    {Range, Options} = rabbit_hot_backup_mgmt_page:options(Query),
+    case Read(Options) of
+        {ok, Items, Counts} -> rabbit_hot_backup_mgmt_page:of_part(Range, rabbit_hot_backup_json:items(Items), Counts);
+        {error, Error} -> {error, Error}
     end.
 
 -spec list(Backup :: binary(), List :: string(), rabbit_hot_backup_contents:whose()) -> reply().

@@ -23,29 +23,17 @@ decode(Body) ->
 not_an_object() ->
     rabbit_hot_backup_protocol:error(usage, "the request body is not a JSON object").
 
--spec fields(#{binary() => term()}, #{atom() => type()}) ->
-          {ok, #{atom() => term()}} | {error, rabbit_hot_backup_protocol:error()}.
-%% The fields that it has, checked.
+-spec fields(#{binary() => term()}, #{atom() => type()}) -> #{atom() => term()}.
+%% The fields that it has. An invalid one ends the request.
 fields(Body, Types) ->
-    Names = maps:from_list([{atom_to_binary(Name), Name} || Name <- maps:keys(Types)]),
-    maps:fold(fun(_, _, {error, Error}) -> {error, Error};
-                 (Key, Value, {ok, Fields}) -> field(Key, Value, Names, Types, Fields)
-              end, {ok, #{}}, Body).
+    maps:from_list([field(Key, Value, Types) || {Key, Value} <- maps:to_list(Body)]).
 
--spec field(binary(), term(), #{binary() => atom()}, #{atom() => type()}, map()) ->
-          {ok, map()} | {error, rabbit_hot_backup_protocol:error()}.
-field(Key, Value, Names, Types, Fields) ->
-    case Names of
-        #{Key := Name} ->
-            Type = maps:get(Name, Types),
-            case is_of(Type, Value) of
-                true -> {ok, Fields#{Name => Value}};
-                false -> {error, rabbit_hot_backup_protocol:error(
-                                   usage, "\"~ts\" must be ~ts", [Key, describe(Type)])}
-            end;
-        #{} ->
-            {error, rabbit_hot_backup_protocol:error(
-                      usage, "unknown field \"~ts\"", [Key])}
+-spec field(binary(), Value, #{atom() => type()}) -> {atom(), Value}.
+field(Key, Value, Types) ->
+    case [{Name, Type, is_of(Type, Value)} || {Name, Type} <- maps:to_list(Types), atom_to_binary(Name) =:= Key] of
+        [{Name, _, true}] -> {Name, Value};
+        [{_, Type, false}] -> rabbit_hot_backup_mgmt_reply:reject("\"~ts\" must be ~ts", [Key, describe(Type)]);
+        [] -> rabbit_hot_backup_mgmt_reply:reject("unknown field \"~ts\"", [Key])
     end.
 
 -spec is_of(type(), term()) -> boolean().

@@ -3,6 +3,7 @@
 -module(rabbit_hot_backup_mgmt_copies).
 
 -export([methods/1, answer/3]).
+-import(rabbit_hot_backup_mgmt_reply, [must/1]).
 
 -type name() :: copies | copy | queues | restore | plan.
 
@@ -29,18 +30,12 @@ answer(_, Name, Request) ->
 of_place(copies, Place, #{query := Query}) ->
     rabbit_hot_backup_mgmt_list:backups(Place, Query);
 of_place(Name, Place, #{bindings := #{id := Id}, query := Query} = Request) ->
-    case rabbit_hot_backup_mgmt_backups:find(Place, Id, Query) of
-        {ok, Backup} -> of_copy(Name, Place, Backup, Request);
-        {error, Error} -> {error, Error}
-    end.
+    of_copy(Name, Place, must(rabbit_hot_backup_mgmt_backups:find(Place, Id, Query)), Request).
 
 -spec of_copy(copy | queues | restore | plan, place(), Backup :: binary(),
               rabbit_hot_backup_mgmt_resource:request()) -> reply().
 of_copy(copy, Place, Backup, _) ->
-    case rabbit_hot_backup_catalogue:show(Place, Backup) of
-        {ok, Object} -> {ok, rabbit_hot_backup_json:backup(Object)};
-        {error, Error} -> {error, Error}
-    end;
+    {ok, rabbit_hot_backup_json:backup(must(rabbit_hot_backup_catalogue:show(Place, Backup)))};
 of_copy(queues, Place, Backup, #{query := Query}) ->
     rabbit_hot_backup_mgmt_backups:page(
       fun(Options) -> rabbit_hot_backup_catalogue:part(Place, Backup, "queues", Options) end, Query);

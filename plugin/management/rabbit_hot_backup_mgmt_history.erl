@@ -2,6 +2,7 @@
 -module(rabbit_hot_backup_mgmt_history).
 
 -export([methods/1, answer/3]).
+-import(rabbit_hot_backup_mgmt_reply, [must/1]).
 
 -type name() :: history | deleted.
 -type objects() :: [rabbit_hot_backup_program:object()].
@@ -18,32 +19,19 @@ methods(_) -> [<<"HEAD">>, <<"GET">>].
 answer(get, history, #{query := Query}) ->
     VHost = rabbit_hot_backup_mgmt_page:text(<<"vhost">>, Query, <<"/">>),
     Name = rabbit_hot_backup_mgmt_page:text(<<"queue">>, Query, <<>>),
-    case is_name(VHost) andalso is_name(Name)
-        andalso rabbit_hot_backup_mgmt_page:count(<<"points">>, Query, ?MOST_POINTS) of
-        none -> history(VHost, Name, all);
-        {ok, Points} -> history(VHost, Name, Points);
-        {error, Error} -> {error, Error};
+    case is_name(VHost) andalso is_name(Name) of
+        true -> history(VHost, Name, rabbit_hot_backup_mgmt_page:count(<<"points">>, Query, ?MOST_POINTS));
         false -> {error, rabbit_hot_backup_protocol:error(
                            usage, "the parameter \"queue\" is missing or invalid", [],
                            "Pass queue, and vhost unless it is /, as UTF-8.")}
     end;
 answer(get, deleted, #{query := Query}) ->
-    case rabbit_hot_backup_mgmt_page:flag(<<"emptied">>, Query) of
-        true -> lost(rabbit_hot_backup_history:queues_and_backlogs(), Query);
-        false -> lost(rabbit_hot_backup_history:all_queues(), Query);
-        {error, Error} -> {error, Error}
-    end.
-
--spec lost({ok, objects()} | {error, rabbit_hot_backup_protocol:error()}, [{binary(), binary() | true}]) ->
-          rabbit_hot_backup_mgmt_reply:answer().
-lost({ok, Objects}, Query) ->
-    case rabbit_hot_backup_mgmt_page:select(rabbit_hot_backup_lost_queues:find(Objects), <<"name">>,
-                                            Query ++ [{<<"page">>, <<"1">>}]) of
-        {ok, #{} = Page} -> {ok, maps:merge(Page, gaps(Objects))};
-        {error, Error} -> {error, Error}
-    end;
-lost({error, Error}, _) ->
-    {error, Error}.
+    Objects = must(case rabbit_hot_backup_mgmt_page:flag(<<"emptied">>, Query) of
+                       true -> rabbit_hot_backup_history:queues_and_backlogs();
+                       false -> rabbit_hot_backup_history:all_queues()
+                   end),
+    Page = rabbit_hot_backup_mgmt_page:select(rabbit_hot_backup_lost_queues:find(Objects), <<"name">>, Query ++ [{<<"page">>, <<"1">>}]),
+    {ok, maps:merge(must(Page), gaps(Objects))}.
 
 -spec is_name(binary()) -> boolean().
 is_name(Text) ->
@@ -52,15 +40,11 @@ is_name(Text) ->
 -spec history(VHost :: binary(), Name :: binary(), Points :: pos_integer() | all) ->
           rabbit_hot_backup_mgmt_reply:answer().
 history(VHost, Name, Points) ->
-    case rabbit_hot_backup_history:of_queue(VHost, Name, Points) of
-        {ok, Objects} ->
-            {ok, (gaps(Objects))#{depths => rabbit_hot_backup_program:of_type(<<"depth">>, Objects),
-                                  falls => rabbit_hot_backup_program:of_type(<<"fall">>, Objects),
-                                  message_log => hd([Log || #{<<"message_log">> := Log} <- Objects] ++ [null]),
-                                  present_messages => live_depth({VHost, Name})}};
-        {error, Error} ->
-            {error, Error}
-    end.
+    Objects = must(rabbit_hot_backup_history:of_queue(VHost, Name, Points)),
+    {ok, (gaps(Objects))#{depths => rabbit_hot_backup_program:of_type(<<"depth">>, Objects),
+                          falls => rabbit_hot_backup_program:of_type(<<"fall">>, Objects),
+                          message_log => hd([Log || #{<<"message_log">> := Log} <- Objects] ++ [null]),
+                          present_messages => live_depth({VHost, Name})}}.
 
 -spec live_depth(rabbit_hot_backup_compat:queue()) -> non_neg_integer() | null.
 %% From the queue itself: the management API's number lags behind a purge.

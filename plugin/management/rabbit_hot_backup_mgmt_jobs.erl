@@ -3,8 +3,9 @@
 
 -export([methods/1, answer/3]).
 -export([restore/4]).
+-import(rabbit_hot_backup_mgmt_reply, [must/1]).
 
--type name() :: jobs | job | verification | drill | restore | plan.
+-type name() :: jobs | job | verification | drill | restore | plan | undo | undo_plan.
 
 -type reply() :: rabbit_hot_backup_mgmt_reply:answer().
 
@@ -19,9 +20,11 @@ answer(get, jobs, _) ->
     {ok, [rabbit_hot_backup_json:job_in_list(Job)
           || Job <- Running ++ rabbit_hot_backup:history()]};
 answer(Method, job, #{bindings := #{job := Text}} = Request) ->
-    case find(Text) of
-        {ok, Job} -> of_job(Method, Job, Request);
-        {error, Error} -> {error, Error}
+    of_job(Method, must(find(Text)), Request);
+answer(post, Name, #{body := Body, actor := Actor}) when Name =:= undo; Name =:= undo_plan ->
+    case rabbit_hot_backup_mgmt_body:fields(Body, rabbit_hot_backup_restore_options:undo_types()) of
+        Selection when Name =:= undo -> rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_undo(Selection, Actor));
+        Selection -> {ok, rabbit_hot_backup_json:report(must(rabbit_hot_backup:plan_undo(Selection)))}
     end;
 answer(post, Name, #{bindings := #{id := Id}, query := Query} = Request) ->
     Found = case Name of
@@ -29,10 +32,7 @@ answer(post, Name, #{bindings := #{id := Id}, query := Query} = Request) ->
                 plan -> rabbit_hot_backup_mgmt_backups:find_to_read(Id, Query);
                 _ -> rabbit_hot_backup_mgmt_backups:find_in_cluster(Id, Query)
             end,
-    case Found of
-        {ok, Backup} -> of_backup(Name, Backup, Request);
-        {error, Error} -> {error, Error}
-    end.
+    of_backup(Name, must(Found), Request).
 
 -spec of_job(get | delete, rabbit_hot_backup:job(), rabbit_hot_backup_mgmt_resource:request()) ->
           reply().
@@ -49,8 +49,7 @@ of_job(delete, #{id := Id}, #{actor := Actor}) ->
 of_backup(verification, Backup, #{actor := Actor, query := Query}) ->
     case rabbit_hot_backup_mgmt_page:flag(<<"all_nodes">>, Query) of
         true -> rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_cluster_verification(Backup, Actor));
-        false -> rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_verification(Backup, Actor));
-        {error, Error} -> {error, Error}
+        false -> rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_verification(Backup, Actor))
     end;
 of_backup(drill, Backup, #{actor := Actor}) ->
     rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_drill(Backup, Actor));
@@ -62,27 +61,20 @@ of_backup(Name, Backup, Request) ->
 restore(Name, Repository, Backup, #{body := Body, actor := Actor, bindings := #{id := Id}, query := Query}) ->
     At = rabbit_hot_backup_mgmt_page:text(<<"at">>, Query, <<>>),
     WasLatest = {Id, At} =:= {<<"latest">>, <<>>},
-    case selection(Body) of
-        {ok, Fields} ->
-            Selection = Fields#{repository => Repository},
-            case rabbit_hot_backup_restore_options:has_period(Selection) of
-                false -> run_restore(Name, Backup, Selection#{was_latest => WasLatest}, Actor);
-                true when WasLatest -> run_restore(Name, Id, Selection, Actor);
-                true -> {error, rabbit_hot_backup_protocol:error(
-                                  usage, "\"since\" and \"as_of\" cannot be combined with a backup ID or \"at\"",
-                                  [], "Use the ID latest: the times select the backups.")}
-            end;
-        {error, Error} ->
-            {error, Error}
+    Fields = must(selection(Body)),
+    Selection = Fields#{repository => Repository},
+    case rabbit_hot_backup_restore_options:has_period(Selection) of
+        false -> run_restore(Name, Backup, Selection#{was_latest => WasLatest}, Actor);
+        true when WasLatest -> run_restore(Name, Id, Selection, Actor);
+        true -> {error, rabbit_hot_backup_protocol:error(
+                          usage, "\"since\" and \"as_of\" cannot be combined with a backup ID or \"at\"",
+                          [], "Use the ID latest: the times select the backups.")}
     end.
 
 -spec run_restore(plan | restore, Backup :: binary(), rabbit_hot_backup:selection(),
                   rabbit_hot_backup_jobs:actor()) -> reply().
 run_restore(plan, Backup, Selection, _) ->
-    case rabbit_hot_backup:plan_restore(Backup, Selection) of
-        {ok, Objects} -> {ok, rabbit_hot_backup_json:report(Objects)};
-        {error, Error} -> {error, Error}
-    end;
+    {ok, rabbit_hot_backup_json:report(must(rabbit_hot_backup:plan_restore(Backup, Selection)))};
 run_restore(restore, Backup, Selection, Actor) ->
     rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_restore(Backup, Selection, Actor)).
 
@@ -91,15 +83,11 @@ run_restore(restore, Backup, Selection, Actor) ->
 selection(Body) ->
     %% `at` is a parameter of the query.
     Types = maps:remove(at, rabbit_hot_backup_restore_options:types()),
-    case rabbit_hot_backup_mgmt_body:fields(Body, Types) of
-        {ok, Selection} ->
-            case is_something(Selection) of
-                true -> with_rate_limit(Selection);
-                false -> {error, rabbit_hot_backup_protocol:error(
-                                   usage, "no queues selected: set queues, vhosts, all or everything")}
-            end;
-        {error, Error} ->
-            {error, Error}
+    Selection = rabbit_hot_backup_mgmt_body:fields(Body, Types),
+    case is_something(Selection) of
+        true -> with_rate_limit(Selection);
+        false -> {error, rabbit_hot_backup_protocol:error(
+                           usage, "no queues selected: set queues, vhosts, all or everything")}
     end.
 
 -spec with_rate_limit(#{atom() => term()}) ->

@@ -3,6 +3,7 @@
 -module(rabbit_hot_backup_mgmt_list).
 
 -export([backups/2, filter/1, matches/2, listed/1]).
+-import(rabbit_hot_backup_mgmt_reply, [must/1, reject/2]).
 
 -export_type([filter/0]).
 
@@ -16,12 +17,9 @@
 %% Lists the backups that match the query, newest first.
 backups(Place, Query) ->
     {_, Index} = rabbit_hot_backup_catalogue:index(Place),
-    case [listed(Index), filter(Query), utc_offsets(Query)] of
-        [{ok, Entries}, {ok, Filter}, {ok, Offsets}] ->
-            select(Place, [Entry || Entry <- lists:reverse(Entries), matches(Filter, Entry)], Offsets, Query);
-        Results ->
-            hd([Error || {error, _} = Error <- Results])
-    end.
+    Entries = must(listed(Index)),
+    Filter = filter(Query),
+    select(Place, [Entry || Entry <- lists:reverse(Entries), matches(Filter, Entry)], utc_offsets(Query), Query).
 
 -spec select(rabbit_hot_backup_catalogue:place(), Entries :: [object()], Offsets :: [integer()], query()) ->
           rabbit_hot_backup_mgmt_reply:answer().
@@ -43,15 +41,12 @@ select(Place, Entries, Offsets, Query) ->
             {error, Error}
     end.
 
--spec filter(query()) -> {ok, filter()} | error().
+-spec filter(query()) -> filter().
 filter(Query) ->
     Texts = [{Key, Text} || Key <- [from, to, tag],
                             Text <- [rabbit_hot_backup_mgmt_page:text(atom_to_binary(Key), Query, <<>>)], Text =/= <<>>],
     Times = [{Key, rabbit_hot_backup_mgmt_page:time(atom_to_binary(Key), Query)} || Key <- [since, until]],
-    case [Error || {_, {error, _} = Error} <- Times] of
-        [] -> {ok, maps:from_list(Texts ++ [{Key, Time} || {Key, {ok, Time}} <- Times])};
-        [Error | _] -> Error
-    end.
+    maps:from_list(Texts ++ [{Key, must(Time)} || {Key, Time} <- Times, Time =/= none]).
 
 -spec matches(filter(), object()) -> boolean().
 matches(Filter, Backup) ->
@@ -66,14 +61,13 @@ meets(since, Time, #{<<"instant">> := Instant}) -> rabbit_hot_backup_time:millis
 meets(until, Time, #{<<"instant">> := Instant}) -> rabbit_hot_backup_time:milliseconds(Instant) =< Time;
 meets(_, _, _) -> false.
 
--spec utc_offsets(query()) -> {ok, [Minutes :: integer()]} | error().
+-spec utc_offsets(query()) -> [Minutes :: integer()].
 %% The query's UTC offset, as a list of at most one element.
 utc_offsets(Query) ->
     Text = rabbit_hot_backup_mgmt_page:text(<<"utc_offset">>, Query, <<>>),
     case re:run(Text, "^(-?[0-9]{1,3})?\\z", [{capture, none}]) of
-        match -> {ok, [binary_to_integer(Text) || Text =/= <<>>]};
-        nomatch -> {error, rabbit_hot_backup_protocol:error(
-                             usage, "invalid utc_offset \"~ts\": expected minutes, such as -300", [Text])}
+        match -> [binary_to_integer(Text) || Text =/= <<>>];
+        nomatch -> reject("invalid utc_offset \"~ts\": expected minutes, such as -300", [Text])
     end.
 
 -spec labels(object(), Offsets :: [integer()]) -> [binary()].

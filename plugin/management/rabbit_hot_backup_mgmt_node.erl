@@ -3,6 +3,7 @@
 -module(rabbit_hot_backup_mgmt_node).
 
 -export([methods/1, answer/3]).
+-import(rabbit_hot_backup_mgmt_reply, [must/1]).
 
 -type name() :: status | protection | standby | seen | acknowledge | review | confirm | promote | resume | prune
               | last_verified.
@@ -26,22 +27,16 @@ answer(get, standby, _) ->
                           none -> null
                       end}};
 answer(post, seen, #{body := Body, actor := Actor}) ->
-    case rabbit_hot_backup_mgmt_body:fields(Body, #{'when' => text}) of
-        {ok, Fields} -> seen(Fields, Actor);
-        {error, Error} -> {error, Error}
-    end;
+    seen(rabbit_hot_backup_mgmt_body:fields(Body, #{'when' => text}), Actor);
 answer(post, acknowledge, #{actor := Actor}) ->
     done(rabbit_hot_backup_identity_change:acknowledge(Actor));
 answer(post, review, #{body := Body}) ->
-    case rabbit_hot_backup_mgmt_body:fields(Body, #{timeline => text}) of
-        {ok, Fields} -> rabbit_hot_backup_succession:review(maps:get(timeline, Fields, earlier));
-        {error, Error} -> {error, Error}
-    end;
+    Fields = rabbit_hot_backup_mgmt_body:fields(Body, #{timeline => text}),
+    rabbit_hot_backup_succession:review(maps:get(timeline, Fields, earlier));
 answer(post, confirm, #{body := Body, actor := Actor}) ->
     case rabbit_hot_backup_mgmt_body:fields(Body, #{token => text}) of
-        {ok, #{token := Token}} -> done(rabbit_hot_backup_succession:confirm(Token, Actor));
-        {ok, _} -> {error, rabbit_hot_backup_protocol:error(usage, "the field \"token\" is required")};
-        {error, Error} -> {error, Error}
+        #{token := Token} -> done(rabbit_hot_backup_succession:confirm(Token, Actor));
+        #{} -> {error, rabbit_hot_backup_protocol:error(usage, "the field \"token\" is required")}
     end;
 answer(post, promote, Request) ->
     fail_over(promote, #{dry_run => boolean, as_is => boolean, at => text}, Request);
@@ -49,29 +44,19 @@ answer(post, resume, Request) ->
     fail_over(resume, #{new_source => boolean}, Request);
 answer(post, prune, #{body := Body, actor := Actor}) ->
     Rules = maps:from_list([{Rule, positive} || Rule <- rabbit_hot_backup_setting_table:rules()]),
-    case rabbit_hot_backup_mgmt_body:fields(Body, Rules#{keep_within := text, keep_tag := text,
-                                                         dry_run => boolean}) of
-        {ok, Fields} ->
-            How = case Fields of
-                      #{dry_run := true} -> dry_run;
-                      #{} -> remove
-                  end,
-            prune_asked(maps:remove(dry_run, Fields), How, Actor);
-        {error, Error} ->
-            {error, Error}
-    end;
+    Fields = rabbit_hot_backup_mgmt_body:fields(Body, Rules#{keep_within := text, keep_tag := text,
+                                                             dry_run => boolean}),
+    How = case Fields of
+              #{dry_run := true} -> dry_run;
+              #{} -> remove
+          end,
+    prune_asked(maps:remove(dry_run, Fields), How, Actor);
 answer(get, last_verified, #{bindings := #{within := Within, unit := Unit}}) ->
-    case seconds(Within, Unit) of
-        {ok, Seconds} -> health(rabbit_hot_backup_health:last_verified(Seconds));
-        {error, Error} -> {error, Error}
-    end.
+    health(rabbit_hot_backup_health:last_verified(must(seconds(Within, Unit)))).
 
 -spec fail_over(promote | resume, #{atom() => boolean | text}, rabbit_hot_backup_mgmt_resource:request()) -> reply().
 fail_over(Action, Types, #{body := Body, actor := Actor}) ->
-    case rabbit_hot_backup_mgmt_body:fields(Body, Types) of
-        {ok, Options} -> rabbit_hot_backup_failover:run(Action, Options, Actor);
-        {error, Error} -> {error, Error}
-    end.
+    rabbit_hot_backup_failover:run(Action, rabbit_hot_backup_mgmt_body:fields(Body, Types), Actor).
 
 -spec seen(#{'when' => binary()}, rabbit_hot_backup_jobs:actor()) -> reply().
 seen(#{'when' := Text}, Actor) ->
@@ -156,8 +141,5 @@ prune(Asked, How, Actor) ->
                          failed, "no retention policy is configured, so nothing was deleted", [],
                          "Specify what to keep, or set hot_backup.retention.* in rabbitmq.conf.")};
         Options ->
-            case rabbit_hot_backup:prune(Options, How, Actor) of
-                {ok, Objects} -> {ok, rabbit_hot_backup_json:report(Objects)};
-                {error, Error} -> {error, Error}
-            end
+            {ok, rabbit_hot_backup_json:report(must(rabbit_hot_backup:prune(Options, How, Actor)))}
     end.

@@ -3,7 +3,7 @@
 %%
 %% With `page` the answer is an object with the `items` of that page and the counts, otherwise the
 %% array of all. What is in a backup may be too long for that: of such a list there are only pages,
-%% which the program makes.
+%% which the program makes. An invalid parameter ends the request.
 -module(rabbit_hot_backup_mgmt_page).
 
 %% Of a list that is here.
@@ -11,6 +11,7 @@
 
 %% Of one that the program has.
 -export([options/1, text/3, flag/2, count/3, time/2, of_part/3]).
+-import(rabbit_hot_backup_mgmt_reply, [reject/2]).
 
 -export_type([range/0]).
 
@@ -32,66 +33,35 @@
 select(Items, Key, Query) when is_binary(Key) ->
     select(Items, fun(Item) -> [maps:get(Key, Item, <<>>)] end, Query);
 select(Items, Texts, Query) ->
-    case {matcher(Query), range(Query)} of
-        {all, {ok, Range}} ->
-            cut(Range, sort(Items, Query), length(Items));
-        {{ok, Matches}, {ok, Range}} ->
-            try [Item || Item <- Items, lists:any(Matches, Texts(Item))] of
-                Filtered -> cut(Range, sort(Filtered, Query), length(Items))
-            catch
-                throw:too_expensive ->
-                    {error, rabbit_hot_backup_protocol:error(
-                              usage, "the regular expression in \"name\" is too expensive", [],
-                              "Avoid nested repetition, such as (.*)*.")}
-            end;
-        {{error, Error}, _} ->
-            {error, Error};
-        {_, {error, Error}} ->
-            {error, Error}
-    end.
+    Matches = matcher(Query),
+    Range = range(Query),
+    cut(Range, sort([Item || Item <- Items, Matches =:= all orelse lists:any(Matches, Texts(Item))], Query), length(Items)).
 
--spec options([{binary(), binary() | true}]) ->
-          {ok, range(), Options :: [iodata()]} | {error, rabbit_hot_backup_protocol:error()}.
+-spec options([{binary(), binary() | true}]) -> {range(), Options :: [iodata()]}.
 %% The part that is asked for, as options of `show --list`. Without `page` it is the first.
 options(Query) ->
-    Paged = case lists:keymember(<<"page">>, 1, Query) of
-                true -> Query;
-                false -> [{<<"page">>, <<"1">>} | Query]
-            end,
-    case range(Paged) of
-        {ok, {Page, Size} = Range} ->
-            Filter = value(<<"name">>, Query, <<>>),
-            Sort = value(<<"sort">>, Query, <<>>),
-            case unicode:characters_to_binary([Filter, Sort]) of
-                Text when is_binary(Text) ->
-                    {ok, Range,
-                     [["--offset=", integer_to_list((Page - 1) * Size)],
-                      ["--limit=", integer_to_list(Size)]]
-                     ++ filter_options(Filter, value(<<"use_regex">>, Query, <<>>))
-                     ++ sort_options(Sort, value(<<"sort_reverse">>, Query, <<>>))};
-                _ ->
-                    {error, rabbit_hot_backup_protocol:error(usage, "\"name\" is not valid UTF-8")}
-            end;
-        {error, Error} ->
-            {error, Error}
-    end.
+    {Page, Size} = Range = range(Query ++ [{<<"page">>, <<"1">>}]),
+    Filter = value(<<"name">>, Query, <<>>),
+    Sort = value(<<"sort">>, Query, <<>>),
+    is_binary(unicode:characters_to_binary([Filter, Sort])) orelse reject("\"name\" is not valid UTF-8", []),
+    {Range, [["--offset=", integer_to_list((Page - 1) * Size)], ["--limit=", integer_to_list(Size)]]
+            ++ filter_options(Filter, value(<<"use_regex">>, Query, <<>>))
+            ++ sort_options(Sort, value(<<"sort_reverse">>, Query, <<>>))}.
 
--spec flag(Key :: binary(), [{binary(), binary() | true}]) ->
-          boolean() | {error, rabbit_hot_backup_protocol:error()}.
+-spec flag(Key :: binary(), [{binary(), binary() | true}]) -> boolean().
 flag(Key, Query) ->
     case proplists:get_value(Key, Query, <<"false">>) of
         <<"true">> -> true;
         <<"false">> -> false;
-        _ -> {error, rabbit_hot_backup_protocol:error(usage, "\"~ts\" must be true or false", [Key])}
+        _ -> reject("\"~ts\" must be true or false", [Key])
     end.
 
--spec count(Key :: binary(), [{binary(), binary() | true}], Most :: pos_integer()) ->
-          {ok, pos_integer()} | none | {error, rabbit_hot_backup_protocol:error()}.
+-spec count(Key :: binary(), [{binary(), binary() | true}], Most :: pos_integer()) -> pos_integer() | all.
 count(Key, Query, Most) ->
     case lists:keymember(Key, 1, Query) andalso number(value(Key, Query, <<>>)) of
-        false -> none;
-        {ok, Number} when Number =< Most -> {ok, Number};
-        _ -> {error, rabbit_hot_backup_protocol:error(usage, "\"~ts\" must be an integer from 1 to ~b", [Key, Most])}
+        false -> all;
+        {ok, Number} when Number =< Most -> Number;
+        _ -> reject("\"~ts\" must be an integer from 1 to ~b", [Key, Most])
     end.
 
 -spec time(Key :: binary(), [{binary(), binary() | true}]) ->
@@ -133,45 +103,39 @@ without_zero(Text) ->
 of_part({Page, Size}, Items, #{<<"total">> := Total, <<"matched">> := Matched}) ->
     page(Page, Size, Items, Matched, Total).
 
--spec matcher([{binary(), binary() | true}]) ->
-          all | {ok, fun((binary()) -> boolean())} | {error, rabbit_hot_backup_protocol:error()}.
+-spec matcher([{binary(), binary() | true}]) -> all | fun((binary()) -> boolean()).
 matcher(Query) ->
     Name = value(<<"name">>, Query, <<>>),
     case {unicode:characters_to_binary(Name), value(<<"use_regex">>, Query, <<>>)} of
         {<<>>, _} ->
             all;
         _ when byte_size(Name) > ?LONGEST_NAME ->
-            {error, rabbit_hot_backup_protocol:error(usage, "\"name\" is longer than ~b bytes", [?LONGEST_NAME])};
+            reject("\"name\" is longer than ~b bytes", [?LONGEST_NAME]);
         {Name, <<"true">>} ->
             pattern(Name);
         {Name, _} ->
             Part = string:lowercase(Name),
-            {ok, fun(Text) -> string:find(string:lowercase(Text), Part) =/= nomatch end};
+            fun(Text) -> string:find(string:lowercase(Text), Part) =/= nomatch end;
         _ ->
-            {error, rabbit_hot_backup_protocol:error(usage, "\"name\" is not valid UTF-8")}
+            reject("\"name\" is not valid UTF-8", [])
     end.
 
--spec pattern(binary()) ->
-          {ok, fun((binary()) -> boolean())} | {error, rabbit_hot_backup_protocol:error()}.
+-spec pattern(binary()) -> fun((binary()) -> boolean()).
 pattern(Name) ->
+    Deadline = erlang:monotonic_time(millisecond) + ?FILTER_TIME,
     case re:compile(Name, [caseless, unicode]) of
-        {ok, Pattern} ->
-            Deadline = erlang:monotonic_time(millisecond) + ?FILTER_TIME,
-            {ok, fun(Text) -> is_match(Text, Pattern, Deadline) end};
-        {error, {Reason, Position}} ->
-            {error, rabbit_hot_backup_protocol:error(
-                      usage, "\"name\" is not a valid regular expression: ~ts (at character ~b)",
-                      [Reason, Position])}
+        {ok, Pattern} -> fun(Text) -> is_match(Text, Pattern, Deadline) end;
+        {error, {Reason, Position}} -> reject("\"name\" is not a valid regular expression: ~ts (at character ~b)", [Reason, Position])
     end.
 
 -spec is_match(binary(), Pattern :: tuple(), Deadline :: integer()) -> boolean().
-%% Throws too_expensive.
 is_match(Text, Pattern, Deadline) ->
     case erlang:monotonic_time(millisecond) < Deadline
         andalso re:run(Text, Pattern, [{capture, none}, {match_limit, ?MATCH_STEPS}, report_errors]) of
         match -> true;
         nomatch -> false;
-        _ -> throw(too_expensive)
+        _ -> throw({error, rabbit_hot_backup_protocol:error(usage, "the regular expression in \"name\" is too expensive", [],
+                                                            "Avoid nested repetition, such as (.*)*.")})
     end.
 
 -spec sort([item()], [{binary(), binary() | true}]) -> [item()].
@@ -202,20 +166,13 @@ field([Key | Keys], Item) ->
 
 -type range() :: all | {Page :: pos_integer(), Size :: pos_integer()}.
 
--spec range([{binary(), binary() | true}]) ->
-          {ok, range()} | {error, rabbit_hot_backup_protocol:error()}.
+-spec range([{binary(), binary() | true}]) -> range().
 range(Query) ->
-    Size = value(<<"page_size">>, Query, integer_to_binary(?PAGE_SIZE)),
-    case {value(<<"page">>, Query, none), number(Size)} of
-        {none, _} ->
-            {ok, all};
-        {Page, {ok, Number}} when Number =< ?LARGEST_PAGE ->
-            case number(Page) of
-                {ok, PageNumber} -> {ok, {PageNumber, Number}};
-                error -> {error, invalid_page()}
-            end;
-        _ ->
-            {error, invalid_page()}
+    Text = value(<<"page">>, Query, none),
+    case Text =/= none andalso {number(Text), number(value(<<"page_size">>, Query, integer_to_binary(?PAGE_SIZE)))} of
+        false -> all;
+        {{ok, Page}, {ok, Size}} when Size =< ?LARGEST_PAGE -> {Page, Size};
+        _ -> reject("page and page_size must be positive integers, and page_size at most ~b", [?LARGEST_PAGE])
     end.
 
 -spec number(binary() | true) -> {ok, pos_integer()} | error.
@@ -226,12 +183,6 @@ number(Text) ->
     catch
         error:badarg -> error
     end.
-
--spec invalid_page() -> rabbit_hot_backup_protocol:error().
-invalid_page() ->
-    rabbit_hot_backup_protocol:error(
-      usage, "page and page_size must be positive integers, and page_size at most ~b",
-      [?LARGEST_PAGE]).
 
 -spec cut(range(), [item()], Total :: non_neg_integer()) ->
           {ok, [item()] | #{atom() => term()}} | {error, rabbit_hot_backup_protocol:error()}.

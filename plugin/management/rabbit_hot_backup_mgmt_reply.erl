@@ -2,7 +2,7 @@
 %% management plugin's: `{"error": ..., "reason": ...}`.
 -module(rabbit_hot_backup_mgmt_reply).
 
--export([started/1, allow/3, send/2]).
+-export([must/1, reject/2, started/1, allow/3, send/2]).
 
 -export_type([answer/0]).
 
@@ -19,6 +19,15 @@
 %% that comes of the state of what the request is about.
 
 -type json() :: term().
+
+-spec must({ok, Value} | {error, rabbit_hot_backup_protocol:error()}) -> Value.
+%% An error ends the request: rabbit_hot_backup_mgmt_resource answers with it.
+must({ok, Value}) -> Value;
+must({error, _} = Failure) -> throw(Failure).
+
+-spec reject(Format :: string(), [term()]) -> no_return().
+reject(Format, Arguments) ->
+    throw({error, rabbit_hot_backup_protocol:error(usage, Format, Arguments)}).
 
 -spec started({ok, rabbit_hot_backup:job_id()} | {error, rabbit_hot_backup_protocol:error()}) ->
           answer().

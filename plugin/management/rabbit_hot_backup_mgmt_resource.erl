@@ -97,6 +97,7 @@ ask(Family, Method, Name, Request) ->
     try
         Family:answer(Method, Name, Request)
     catch
+        throw:{error, #{code := _}} = Failure -> Failure;
         _:Reason:Stack ->
             {error, rabbit_hot_backup_protocol:error(
                       failed, "the request failed: ~ts",

@@ -10,11 +10,7 @@ methods(search) -> [<<"POST">>].
 %% Other readers wait for a search, and give up after 30 seconds.
 answer(post, search, #{body := Body, actor := Actor}) ->
     Filter = rabbit_hot_backup_restore_options:filter_types(),
-    case rabbit_hot_backup_mgmt_body:fields(Body, Filter#{vhost => text, queues => texts, since => text, until => text,
-                                                          limit => {up_to, 500}, seconds => {up_to, 20}}) of
-        {ok, Fields} ->
-            Defaults = #{limit => 100, seconds => 5, vhosts => [VHost || #{vhost := VHost} <- [Fields]]},
-            rabbit_hot_backup:search(maps:merge(Defaults, Fields), Actor);
-        {error, Error} ->
-            {error, Error}
-    end.
+    Fields = rabbit_hot_backup_mgmt_body:fields(Body, Filter#{vhost => text, queues => texts, since => text, until => text,
+                                                              limit => {up_to, 500}, seconds => {up_to, 20}}),
+    Defaults = #{limit => 100, seconds => 5, vhosts => [VHost || #{vhost := VHost} <- [Fields]]},
+    rabbit_hot_backup:search(maps:merge(Defaults, Fields), Actor).

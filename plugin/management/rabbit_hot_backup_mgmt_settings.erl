@@ -14,7 +14,4 @@ answer(get, settings, _) ->
 answer(put, settings, #{body := Changes, actor := Actor}) ->
     rabbit_hot_backup:change_settings(Changes, Actor);
 answer(post, check, #{body := Changes, query := Query}) ->
-    case rabbit_hot_backup_mgmt_page:flag(<<"test">>, Query) of
-        {error, Error} -> {error, Error};
-        TestsStorage -> {ok, rabbit_hot_backup_configuration:check(Changes, TestsStorage)}
-    end.
+    {ok, rabbit_hot_backup_configuration:check(Changes, rabbit_hot_backup_mgmt_page:flag(<<"test">>, Query))}.

@@ -18,15 +18,12 @@ methods(timeline) -> [<<"HEAD">>, <<"GET">>].
 answer(get, timeline, #{query := Query}) ->
     {Stamp, {Entries, _}} = rabbit_hot_backup_catalogue:index(repository),
     Readable = [Entry || #{<<"instant">> := _} = Entry <- Entries],
-    case {rabbit_hot_backup_mgmt_page:count(<<"buckets">>, Query, ?MOST_BUCKETS),
-          rabbit_hot_backup_mgmt_list:filter(Query)} of
-        {none, _} ->
+    case rabbit_hot_backup_mgmt_page:count(<<"buckets">>, Query, ?MOST_BUCKETS) of
+        all ->
             IsChanged = Stamp =/= rabbit_hot_backup_mgmt_page:text(<<"unless">>, Query, <<>>),
             {ok, #{stamp => Stamp, changed => IsChanged,
                    backups => [point(Entry) || IsChanged, Entry <- lists:reverse(Readable)]}};
-        {{ok, Count}, {ok, Filter}} -> {ok, summary(Readable, Count, Filter)};
-        {{error, Error}, _} -> {error, Error};
-        {_, {error, Error}} -> {error, Error}
+        Count -> {ok, summary(Readable, Count, rabbit_hot_backup_mgmt_list:filter(Query))}
     end.
 
 -spec point(entry()) -> map().

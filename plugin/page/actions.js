@@ -194,6 +194,12 @@ var actions = {
     plan_replay: function(button, view) {
         return plan_replay(view);
     },
+    plan_undo: function(button, view) {
+        return is_restoring(view) ? undefined : plan_undo(view);
+    },
+    list_events: function(button, view) {
+        return list_events(view, {});
+    },
     choose_backup: function(column, view) {
         choose_backup(view, column.getAttribute('data-backup'));
     },
@@ -305,6 +311,7 @@ function listen() {
     listen_to_restore();
     listen_to_queue_page();
     listen_to_replay();
+    listen_to_undo();
     listen_to_messages();
     listen_to_settings();
     window.addEventListener('hashchange', function() {

@@ -57,6 +57,10 @@ function finding_text(finding) {
         return 'this data also has backups on another timeline; the newest is ' + origin_text(finding);
     case 'candidate':
         return 'possible match: ' + origin_text(finding);
+    case 'event':
+        return 'undoes ' + event_text(finding);
+    case 'queue_result':
+        return result_text(finding);
     case 'log_backup':
         return 'backup ' + finding.backup + ' was created to include the newest messages';
     case 'period':
@@ -68,6 +72,17 @@ function finding_text(finding) {
             fmt_value(finding.alarms);
     }
     return page_text(finding.message || finding.reason || finding.text || 'unknown finding');
+}
+
+// The closing line of a queue: its source, its period, and what is not proven.
+function result_text(result) {
+    function period(one) {
+        return one.from === one.to ? 'at ' + fmt_time(one.to) : fmt_time(one.from) + ' to ' + fmt_time(one.to);
+    }
+    var sources = {backup: 'a backup', backups: 'the backups', message_log: 'the message log', raft_log: 'its Raft log'};
+    var missing = result.gaps.slice(0, 3).map(period).concat(result.gaps.length > 3 ? 'more' : [], result.not_covered);
+    return queue_text(result) + ', from ' + sources[result.source] + ', ' + period(result) + ': ' +
+        (result.complete ? 'complete' : 'not complete. Not covered: ' + missing.join('; '));
 }
 
 function origin_text(origin) {
@@ -166,7 +181,7 @@ function plan_of(lines) {
             short_lived: of_type('short_lived'), delayed: of_type('delayed'),
             missing: of_state('missing'), differing: of_state('differs'),
             withheld: of_state('withheld'), not_restored: of_type('not_restored'),
-            backup_needed: of_type('log_backup_needed')[0]};
+            events: of_type('event'), results: of_type('queue_result'), backup_needed: of_type('log_backup_needed')[0]};
 }
 
 // The reasons for which retention keeps a backup.
@@ -175,7 +190,7 @@ var keep_reasons = {
     last: 'among the last backups', hourly: 'hourly', daily: 'daily', weekly: 'weekly',
     monthly: 'monthly', yearly: 'yearly', protected: 'protected',
     other_node: 'belongs to another node', other_identity: 'different data identity',
-    other_timeline: 'on another timeline', tag: 'tagged',
+    other_timeline: 'on another timeline', tag: 'tagged', undo: 'kept for a day for an undo',
     departed_node: 'last backup of a node that has left',
     after_departure: 'first backup after a node left',
     message_log: 'part of the message log', message_log_start: 'a replay starts from it',

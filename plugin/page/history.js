@@ -120,7 +120,7 @@ function plan_queue(section) {
 }
 
 function depth_text(depth) {
-    if (!depth.present) return 'deleted';
+    if (!depth.present) return depth.node_absent ? 'node absent' : 'deleted';
     return (is_number(depth.messages) ?
         fmt_estimate(depth.estimated, fmt_plural(depth.messages, 'message', 'messages')) :
         'not counted') + (depth.damaged ? ' (corrupt)' : '');
@@ -179,19 +179,22 @@ function depth_chart_of(history, chosen) {
 
 // ---------------------------------------------------------------------------------------------
 
+// A form may change the queue, as a purge does. The UI has finished once its event is handled.
+function note_queue_change() {
+    if (!is_queue_section(page)) return;
+    page.changes++;
+    forget_plan(page);
+    setTimeout(refresh, 0);
+}
+
 function listen_to_queue_page() {
     new MutationObserver(function(changes) {
         if (changes.some(function(change) { return change.target.id === 'main'; })) {
+            add_backup_first();
             add_queue_section();
         }
     }).observe(document.body, {childList: true, subtree: true});
-    // A form may change the queue, as a purge does. The UI has finished once this event is handled.
-    document.addEventListener('submit', function() {
-        if (!is_queue_section(page)) return;
-        page.changes++;
-        forget_plan(page);
-        setTimeout(refresh, 0);
-    }, true);
+    document.addEventListener('submit', note_queue_change, true);
     $(document).on('change', '#hb-backup', function() {
         choose_backup(page, this.value);
         refresh();

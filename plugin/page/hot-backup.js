@@ -24,7 +24,7 @@ function load_stylesheet() {
     document.head.appendChild(link);
 }
 
-['list', 'backup', 'restore', 'messages', 'search', 'settings', 'forbidden'].forEach(offer_template);
+['list', 'backup', 'restore', 'messages', 'search', 'undo', 'settings', 'forbidden'].forEach(offer_template);
 // The UI throws if it reports a failed or aborted request before any has succeeded. This script's did.
 last_successful_connect = last_successful_connect || new Date();
 load_stylesheet();
@@ -39,6 +39,12 @@ dispatcher_add(function(sammy) {
     });
     sammy.get('#/hot-backup/search', function() {
         open_search();
+    });
+    sammy.get('#/hot-backup/undo', function() {
+        open_undo();
+    });
+    sammy.get('#/hot-backup/undo/:subject', function() {
+        open_undo(this.params.subject);
     });
     sammy.get('#/hot-backup/settings', function() {
         open_settings();

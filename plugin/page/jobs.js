@@ -53,8 +53,15 @@ function duration_of(job) {
     return (new Date(job.finished) - new Date(job.started || job.requested)) / 1000;
 }
 
+// It has restored messages, but cannot prove that they are all.
+function is_inexact_undo(job) {
+    return job.state === 'failed' && Boolean(job.result && job.result.event) && job.result.messages > 0;
+}
+
 function status_colour(job) {
-    if (job.state === 'done' && ((job.result || {}).warnings || []).length > 0) return 'yellow';
+    var result = job.result || {};
+    var is_doubtful = (result.warnings || []).length > 0 || result.complete === false || result.undo && result.undo.has_log;
+    if (job.state === 'done' && is_doubtful || is_inexact_undo(job)) return 'yellow';
     return {done: 'green', failed: 'red', cancelled: 'grey'}[job.state] || 'yellow';
 }
 

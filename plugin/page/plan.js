@@ -104,9 +104,9 @@ function target_queues(restore) {
     })).values());
 }
 
-// The number of messages that are already in the plan's target queues.
+// The number of messages that are already in the plan's target queues, and that it could duplicate.
 function present_messages(restore) {
-    return restore.steps[0].selection.definitions_only ? 0 : target_queues(restore).reduce(function(sum, queue) {
+    return restore.steps[0].is_undo || restore.steps[0].selection.definitions_only ? 0 : target_queues(restore).reduce(function(sum, queue) {
         return sum + (queue.present_messages || 0);
     }, 0);
 }
@@ -147,7 +147,10 @@ function run_step(view, restore, index) {
             run_step(view, restore, index + 1);
     }
     restore.jobs[index] = pending;
-    return request('POST', run.path, run.body).then(function(answer) { return follow(answer, 100); });
+    // An undo keeps to the event that its dry run has shown.
+    var event = run.answer.body.result.event;
+    return request('POST', run.path, Object.assign({}, run.body, event && {event: event, no_backup: true}))
+        .then(function(answer) { return follow(answer, 100); });
 }
 
 function listen_to_plan() {

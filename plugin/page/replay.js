@@ -1,8 +1,9 @@
 // Replay from the message log, in the section on a queue's page. A replay is a restore whose
 // selection has times instead of a backup, so it shares the dry run and the job of plan.js.
 
+// An undo, which has a `vhost`, may have a time too.
 function is_replay(selection) {
-    return Boolean(selection && (selection.since || selection.as_of));
+    return Boolean(selection && selection.vhost === undefined && (selection.since || selection.as_of));
 }
 
 function is_quorum_queue(history) {
@@ -21,6 +22,9 @@ function plan_replay(section, options) {
     var times = read_replay_times();
     if (!times) return show_error(incomplete_time);
     var selection = Object.assign({queues: [queue_argument(section.vhost, section.queue)]}, times, read_filter());
+    $('#hb-replay [data-replay]:checked').each(function() {
+        if (times.since) selection[this.getAttribute('data-replay')] = true;
+    });
     var target = document.getElementById('hb-replay-as').value;
     if (target !== '') selection.as = target;
     return plan_steps(section, [restore_step(path_of('latest'), selection)], options);
@@ -32,7 +36,7 @@ function shows_replay(section) {
 
 // Describes a replay from its request, which "Replay now" repeats.
 function replay_text(selection) {
-    var filters = filter_criteria(selection).concat('regex', 'ignore_case', 'match_by').filter(function(key) {
+    var filters = filter_criteria(selection).concat('regex', 'ignore_case', 'match_by', 'entered_only', 'skip_retries').filter(function(key) {
         return key in selection;
     }).map(function(key) {
         return (key === 'grep' ? 'contains' : fmt_label(key)) + ': ' + fmt_value(selection[key]);

@@ -368,6 +368,7 @@ Summary write_and_publish(const Work& work) {
         summary.data_dir = work.original->data_dir;
         summary.instant = work.original->instant;
         add_stopped_timeline(summary);
+        write_stopped_slice(work.writer, summary, work.warnings);
     }
     if (auto warning = work.compatibility_check.warning(); !warning.empty()) {
         work.warnings.push_back(std::move(warning));

@@ -72,7 +72,8 @@ erlang::Term start_when_idle(erlang::NodeConnection& connection, const erlang::T
     }
 }
 
-erlang::Term schedule_options(erlang::NodeConnection& connection) {
+erlang::Term schedule_options(erlang::NodeConnection& connection,
+                              const std::vector<std::string>& tags) {
     const auto answer =
         connection.call("rabbit_hot_backup_election", "options", {}, job_call_timeout);
     const auto* scope = answer.as<erlang::Map>();
@@ -80,6 +81,10 @@ erlang::Term schedule_options(erlang::NodeConnection& connection) {
         MapFields::throw_unexpected("answer", "options");
     }
     auto options = *scope;
+    if (options.find("this_node") == nullptr && options.find("allow_missing") == nullptr) {
+        options.pairs.emplace_back(erlang::atom("allow_missing"), erlang::atom("any"));
+    }
+    options.pairs.emplace_back(erlang::atom("tags"), binaries(tags));
     options.pairs.emplace_back(erlang::atom("lock_patience"),
                                erlang::integer(static_cast<std::uint64_t>(busy_timeout.count())));
     return erlang::Term(std::move(options));
@@ -101,7 +106,7 @@ std::vector<std::string> general_warnings(const MapFields& job) {
 // Returns the backup without its summary.
 BackupResult await_job(erlang::NodeConnection& connection, const erlang::Term& job,
                        const ProgressListener& listener) {
-    for (;;) {
+    for (auto pause = 10ms;; pause = std::min(pause + 5ms, job_poll_interval)) {
         const auto answer = call_job_api(connection, "job", job, job_call_timeout);
         const auto* map = answer.as<erlang::Map>();
         if (map == nullptr) {
@@ -122,7 +127,7 @@ BackupResult await_job(erlang::NodeConnection& connection, const erlang::Term& j
             listener(status.text("phase"), progress->element(0)->as_unsigned().value_or(0),
                      progress->element(1)->as_unsigned().value_or(0));
         }
-        std::this_thread::sleep_for(job_poll_interval);
+        std::this_thread::sleep_for(pause);
         throw_if_interrupted();
     }
 }
@@ -196,9 +201,10 @@ BackupResult delegate_backup(const erlang::NodeOptions& node, const BackupReques
 }
 
 std::string request_configured_backup(const erlang::NodeOptions& node,
+                                      const std::vector<std::string>& tags,
                                       const ProgressListener& listener) {
     erlang::NodeConnection connection(node);
-    const auto job = start_when_idle(connection, schedule_options(connection), listener);
+    const auto job = start_when_idle(connection, schedule_options(connection, tags), listener);
     return await_or_cancel(node, connection, job, listener).id;
 }
 

@@ -22,8 +22,9 @@ BackupResult delegate_backup(const erlang::NodeOptions& node, const BackupReques
                              const ProgressListener& listener);
 
 // Requests a backup with the repository and scope of the node's schedule, once no other backup
-// runs. Returns its ID. Errors and interruption as above.
+// runs. Nodes may be missing. Returns its ID. Errors and interruption as above.
 std::string request_configured_backup(const erlang::NodeOptions& node,
+                                      const std::vector<std::string>& tags,
                                       const ProgressListener& listener);
 
 }  // namespace hot_backup

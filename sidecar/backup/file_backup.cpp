@@ -3,6 +3,7 @@
 #include "sidecar/backup/backup_lock.hpp"
 #include "sidecar/backup/configuration_files.hpp"
 #include "sidecar/backup/creation_log.hpp"
+#include "sidecar/backup/log_slice.hpp"
 #include "sidecar/backup/parent_backup.hpp"
 #include "sidecar/backup/queue_statistics_file.hpp"
 #include "sidecar/backup/stopped_identity.hpp"
@@ -212,6 +213,7 @@ BackupResult back_up_files(const NodeDirectory& directory, CheckedNode& checked,
     write_found_queues(writer, checked, summary, warnings);
     ViewCopy(directory, checked.files(), writer, request.rate_limit.value_or(0), progress, warnings)
         .run();
+    write_stopped_slice(writer, summary, warnings);
     throw_if_in_use(directory);
 
     progress("publishing", 0, 0);

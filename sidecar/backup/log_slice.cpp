@@ -1,71 +1,19 @@
 #include "sidecar/backup/log_slice.hpp"
 
+#include "sidecar/backup/sealed_spool.hpp"
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/fields.hpp"
 #include "sidecar/contents/node/live_directory.hpp"
+#include "sidecar/contents/node/stopped_directory.hpp"
 #include "sidecar/message_log/tap_slicer.hpp"
 #include "sidecar/message_log/wal_slicer.hpp"
-#include "sidecar/rabbitmq/queue/ra_config.hpp"
-#include "sidecar/repository/format/log_pattern.hpp"
-#include "sidecar/storage/node_file.hpp"
 
 #include <algorithm>
 #include <utility>
 
 namespace hot_backup {
 namespace {
-
-// Empty if there is no such file.
-std::string read_spool_file(const std::string& path) {
-    const auto file = open_regular_file(path);
-    return file ? read_string(file, path, 0, status_of(file, path).size) : std::string();
-}
-
-// A member with an unreadable config stays unknown, so its entries are stored under its UID.
-void add_sealed_member(SealedSpool& spool, const MapFields& item) {
-    const auto text = read_spool_file(item.text("config"));
-    SealedSpool::Member member{.queue = {}, .exists = item.find("exists") != nullptr};
-    try {
-        member.config = parse_ra_config(text);
-        member.queue = queue_of_ra_config(member.config);
-        if (member.queue && !is_logged_by(spool.pattern, *member.queue)) {
-            member.queue.reset();
-        }
-    } catch (const Error&) {
-        return;
-    }
-    if (const auto index = item.optional_count("index")) {
-        member.committed = *index;
-        member.nodes = item.texts("members");
-    }
-    spool.members[item.text("uid")] = std::move(member);
-}
-
-SealedSpool seal_spool(Broker& broker, SliceSummary& summary) {
-    std::vector<erlang::Map> items;
-    broker.stream_maps("message_log_seal", {},
-                       [&](const erlang::Map& map) { items.push_back(map); });
-    SealedSpool spool;
-    spool.sealed = now();
-    items.resize(std::max<std::size_t>(items.size(), 1));
-    const MapFields head("message_log_seal", items.front());
-    summary.pattern = spool.pattern = head.text("pattern");
-    summary.keep = std::chrono::seconds(head.integer("keep"));
-    spool.cursor = parse_cursor(read_spool_file(head.text("directory") + "/cursor"))
-                       .value_or(SpoolCursor{head.time("started")});
-    summary.from = spool.cursor.instant;
-    for (const auto& map : items) {
-        const MapFields item("message_log_seal", map);
-        if (item.find("wal")) {
-            spool.wals.push_back({item.text("wal"), item.text("name")});
-        } else if (item.find("tap")) {
-            spool.taps[item.count("number")] = item.text("tap");
-        } else if (item.find("uid")) {
-            add_sealed_member(spool, item);
-        }
-    }
-    return spool;
-}
 
 // The directory of the quorum queues may have any name.
 DataFile newest_quorum_wal(const std::vector<FileEntry>& image) {
@@ -112,10 +60,12 @@ void summarize_slice(const SliceBuilder& slice, const std::string& node, SliceSu
     }
 }
 
-}  // namespace
-
-void LogSlice::write(BackupWriter& writer, const std::vector<FileEntry>& image, Summary& summary,
-                     const std::function<void(std::uint64_t)>& on_read) {
+// Returns what the node may discard; nothing if the spool is unreadable.
+std::optional<SpoolRelease> write_log_slice(
+    BackupWriter& writer, Summary& summary, std::vector<std::string>& warnings,
+    const std::function<SealedSpool(SliceSummary&, std::unique_ptr<DataDirectory>&)>& open,
+    const std::function<void(std::uint64_t)>& on_read) {
+    SpoolRelease release;
     constexpr std::uint64_t poll_bytes = std::uint64_t{256} << 10;
     SliceSummary described;
     std::map<std::size_t, std::vector<Extent>> extents;
@@ -126,9 +76,9 @@ void LogSlice::write(BackupWriter& writer, const std::vector<FileEntry>& image, 
         is_reading = true;
     });
     try {
-        auto spool = seal_spool(broker_, described);
+        std::unique_ptr<DataDirectory> files;
+        auto spool = open(described, files);
         spool.instant = summary.instant;
-        spool.wal_at_instant = newest_quorum_wal(image);
         spool.on_read = [&, unreported = std::uint64_t{0}](std::uint64_t bytes) mutable {
             unreported += bytes;
             if (unreported >= poll_bytes) {
@@ -137,18 +87,16 @@ void LogSlice::write(BackupWriter& writer, const std::vector<FileEntry>& image, 
                 is_reading = true;
             }
         };
-        LiveDirectory files(LiveDirectory::Roots{{"data", ""}});
-        SpoolRelease stored{{}, {}, {spool.instant, spool.pattern}};
-        slice_taps(files, spool, slice, stored);
-        slice_wals(files, spool, slice, stored);
-        release_ = std::move(stored);
+        release.cursor = {spool.instant, spool.pattern};
+        slice_taps(*files, spool, slice, release);
+        slice_wals(*files, spool, slice, release);
     } catch (const Error& error) {
         if (!is_reading || error.code() == ErrorCode::interrupted) {
             throw;
         }
-        warnings_.push_back(std::string("this backup does not include the message log: ") +
-                            error.what());
-        return;
+        warnings.push_back(std::string("this backup does not include the message log: ") +
+                           error.what());
+        return std::nullopt;
     }
     slice.flush();
     for (auto& [log, stored] : extents) {
@@ -163,8 +111,36 @@ void LogSlice::write(BackupWriter& writer, const std::vector<FileEntry>& image, 
     auto table = writer.add_file(std::string(slice_table_path), std::string(message_log_kind));
     table.append(encode_slice_table(slice.table));
     table.close();
-    summarize_slice(slice, summary.node, described, warnings_);
+    summarize_slice(slice, summary.node, described, warnings);
     summary.message_log = std::move(described);
+    return release;
+}
+
+}  // namespace
+
+void LogSlice::write(BackupWriter& writer, const std::vector<FileEntry>& image, Summary& summary,
+                     const std::function<void(std::uint64_t)>& on_read) {
+    const auto open = [&](SliceSummary& described, std::unique_ptr<DataDirectory>& files) {
+        auto spool = seal_spool(broker_, described);
+        spool.wal_at_instant = newest_quorum_wal(image);
+        files = std::make_unique<LiveDirectory>(LiveDirectory::Roots{{"data", ""}});
+        return spool;
+    };
+    release_ = write_log_slice(writer, summary, warnings_, open, on_read);
+}
+
+void write_stopped_slice(BackupWriter& writer, Summary& summary,
+                         std::vector<std::string>& warnings) {
+    if (const auto directory = find_spool(summary.data_dir)) {
+        const auto open = [&](SliceSummary& described, std::unique_ptr<DataDirectory>& files) {
+            files = std::make_unique<StoppedDirectory>(*directory);
+            auto spool = list_stopped_spool(*files, summary.data_dir, described);
+            spool.sealed = summary.instant;
+            return spool;
+        };
+        write_log_slice(writer, summary, warnings, open,
+                        [](std::uint64_t) { throw_if_interrupted(); });
+    }
 }
 
 void LogSlice::release() try {

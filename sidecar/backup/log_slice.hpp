@@ -29,4 +29,9 @@ private:
     std::optional<SpoolRelease> release_;
 };
 
+// Stores the spool that a stopped node has left in `summary.data_dir`, if any, and does not change
+// it.
+void write_stopped_slice(BackupWriter& writer, Summary& summary,
+                         std::vector<std::string>& warnings);
+
 }  // namespace hot_backup

@@ -53,7 +53,9 @@ std::optional<Timestamp> parse_without_calendar(const std::string& text, Timesta
         return Timestamp{std::chrono::seconds{std::stoll((*epoch)[1])}} +
                fraction_of_second((*epoch)[2]);
     }
-    const auto ago = match_form(text, "(an? +(?=[a-z]))?(.+) ago");
+    auto ago = match_form(text, "(an? +(?=[a-z]))?(.+) ago");
+    // A duration alone, as in `docker logs --since 10m`.
+    ago = ago ? ago : match_form(text, "()([0-9][0-9. a-z]*[a-z])");
     const auto time =
         ago ? parse_duration(((*ago)[1].empty() ? "" : "1") + (*ago)[2], {}) : std::nullopt;
     constexpr std::chrono::days a_century{36525};
@@ -197,10 +199,11 @@ std::optional<std::chrono::microseconds> parse_time_of_day(const std::string& te
 // [DATE] [TIME OF DAY] [ZONE]
 std::optional<Timestamp> parse_calendar(const std::string& text, Timestamp now) {
     const auto iso = with_iso_date(text);
-    const auto match =
-        match_form(iso, R"((?:(\d{4}-\d\d?-\d\d?|today|yesterday)(?:T(?=\d)| +|$))?)"
-                        R"((\d[\d:.,]*(?: *[ap]m\b)?)? *)"
-                        R"((?:(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)|([a-z]+/[\w/+-]+)|([a-z]{3,5}))?)");
+    const auto match = match_form(
+        iso,
+        R"((?:(\d{4}-\d\d?-\d\d?|today|yesterday)(?:T(?=\d)| +|$))?)"
+        R"((\d[\d:.,]*(?: *[ap]m\b)?)? *)"
+        R"((?:(?:UTC(?=[+-]))?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)|([a-z]+/[\w/+-]+)|([a-z]{3,5}))?)");
     if (!match || ((*match)[1].empty() && (*match)[2].empty())) {
         return std::nullopt;
     }

@@ -70,9 +70,10 @@ void check_backup_choice(const BackupArguments& backup) {
 }
 
 void check_period(const PeriodArguments& period) {
-    const auto& [since, until, typed, consumed, as_of] = period;
+    const auto& since = period.since;
+    const auto& until = period.until;
     if (since && until && *since > *until) {
-        throw Error(ErrorCode::usage, "the period ends before it begins: " + typed,
+        throw Error(ErrorCode::usage, "the period ends before it begins: " + period.typed,
                     "--since must be earlier than --until.");
     }
 }

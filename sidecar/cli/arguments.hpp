@@ -58,6 +58,11 @@ struct PeriodArguments {
     std::string typed;  // both as typed, because "2 hours ago" is a different time in each run
     bool consumed = false;
     bool as_of = false;  // the contents at one instant, which is both `since` and `until`
+    bool is_whole_history = false;  // all backups that exist, so the period has no open end
+    bool entered_only = false;
+    bool skips_retries = false;
+    // The pattern of the node's running message log, which no backup may have recorded yet.
+    std::optional<std::string> live_pattern = {};
 };
 
 struct NodeArguments {

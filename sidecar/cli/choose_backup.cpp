@@ -51,6 +51,14 @@ void report_found_at(const Repository& repository, const BackupSelection& select
     output.note("backup " + found->id + " is from " + moment_text(found->instant) + ", " +
                 span_text(before) + " before " + moment_text(moment) +
                 (has_several_sources(origins.readable) ? ", of " + source_name(*found) : ""));
+    // Lists hide the fraction of a second.
+    for (const auto& origin : origins.readable) {
+        if (origin.lineage == found->lineage && origin.instant > moment &&
+            std::chrono::floor<std::chrono::seconds>(origin.instant) == moment) {
+            output.warning("backup " + origin.id + " is from later in the same second, " +
+                           to_text(origin.instant) + ". To select it, give its ID");
+        }
+    }
     output.message({{"message_type", "chosen"},
                     {"backup", found->id},
                     {found->of_cluster ? "cluster" : "node", found->name},
@@ -128,7 +136,9 @@ Period choose_period(const Repository& repository, const PeriodArguments& argume
     Period period{.since = arguments.since,
                   .until = arguments.until,
                   .consumed = arguments.consumed,
-                  .as_of = arguments.as_of};
+                  .as_of = arguments.as_of,
+                  .entered_only = arguments.entered_only,
+                  .skips_retries = arguments.skips_retries};
     const bool several = has_several_sources(readable);
     ChoiceRequest request{period.until, source, several ? destination() : RestoreDestination()};
     auto choice = choose_for_restore(readable, request);
@@ -158,7 +168,8 @@ Period choose_period(const Repository& repository, const PeriodArguments& argume
             (instant <= period.until.value_or(instant) ? period.backups : period.later)
                 .push_back(id);
         } else {
-            period.earlier = {id};
+            std::ranges::move(std::exchange(period.earlier, {id}),
+                              std::back_inserter(period.older));
         }
     }
     if (period.backups.empty() && period.later.empty()) {
@@ -170,9 +181,12 @@ Period choose_period(const Repository& repository, const PeriodArguments& argume
                     period.as_of ? "--as-of needs a backup after that time. Create one first."
                                  : "See `rabbitmq-hot-backup list`.");
     }
+    if (arguments.live_pattern) {
+        period.patterns.insert(*arguments.live_pattern);
+    }
     add_message_log(period, readable);
-    if (period.reads_logs() && !period.as_of && period.later.empty() &&
-        period.until != instants.at(period.backups.back())) {
+    if (period.reads_logs() && !period.as_of && !arguments.is_whole_history &&
+        period.later.empty() && period.until != instants.at(period.backups.back())) {
         output.warning("messages that arrived after the last backup, at " +
                        moment_text(instants.at(period.backups.back())) +
                        ", are not included. To include them, create a backup first");

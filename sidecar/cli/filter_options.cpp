@@ -16,7 +16,8 @@ void add_id_options(CLI::App& command, const std::string& name, std::optional<Id
         name + "s", [&list](const std::string& path) { list.emplace(read_id_file(path)); },
         description);
     auto* single = command.add_option_function<std::vector<std::string>>(
-        name, [&list](const std::vector<std::string>& ids) { list.emplace(ids); });
+        name,
+        [&list](const std::vector<std::string>& ids) { list.emplace(with_trimmed_ids(ids)); });
     options.push_back(file->type_name("FILE"));
     options.push_back(repeatable_filter(single, "ID")->group("")->excludes(file));
 }
@@ -57,6 +58,7 @@ std::vector<CLI::Option*> add_message_filter(CLI::App& command, MessageChoice& c
                    "Skip messages whose ID is in this file, one per line.", options);
     options.push_back(
         repeatable_filter(command.add_option("--only-digest", choice.only_digests), "DIGEST")
+            ->delimiter(',')
             ->group(""));
     return options;
 }

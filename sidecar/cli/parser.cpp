@@ -230,6 +230,21 @@ CLI::Option* add_consumed(CLI::App& command, PeriodArguments& period) {
         "reported, with exit status 1.");
 }
 
+void add_replay_options(CLI::App& command, PeriodArguments& period) {
+    const auto add = [&](const std::string& name, bool& flag, const char* description) {
+        const auto set = [name, &flag, &period] {
+            flag = true;
+            period.typed += ' ' + name;
+        };
+        command.add_flag_callback(name, set, description)->needs("--since");
+    };
+    add("--entered-only", period.entered_only,
+        "For a logged queue: leave out the messages that were already waiting at --since.");
+    add("--skip-retries", period.skips_retries,
+        "For a logged queue: include a message once, even if it came back through a dead letter "
+        "exchange.");
+}
+
 CLI::Option* add_as_of(CLI::App& command, PeriodArguments& period) {
     return add_value(
                command, "--as-of", "TIME",

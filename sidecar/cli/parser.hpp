@@ -86,6 +86,8 @@ void add_journal_directory(CLI::App& command, std::optional<std::string>& scratc
 CLI::Option* add_period_limit(CLI::App& command, const char* name, std::optional<Timestamp>& moment,
                               std::string& typed, const char* description);
 CLI::Option* add_consumed(CLI::App& command, PeriodArguments& period);
+// --entered-only and --skip-retries.
+void add_replay_options(CLI::App& command, PeriodArguments& period);
 CLI::Option* add_as_of(CLI::App& command, PeriodArguments& period);
 
 }  // namespace hot_backup

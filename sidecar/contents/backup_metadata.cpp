@@ -44,7 +44,8 @@ const BackupMetadata::Definitions& BackupMetadata::definitions() {
             const auto found = queue_of(record);
             all->insert_or_assign(
                 QueueName{std::string(found.resource.vhost), std::string(found.resource.name)},
-                Definition{found.type, placement_of(record), max_priority_of(found)});
+                Definition{found.type, placement_of(record), max_priority_of(found),
+                           found.is_lasting()});
         });
         parsed_->definitions = std::move(all);
     }

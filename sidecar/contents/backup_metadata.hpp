@@ -19,6 +19,7 @@ public:
         AnyQueueType type;
         Placement placement;
         std::optional<std::int64_t> max_priority;
+        bool is_lasting = true;  // as in Queue
     };
     using Definitions = std::map<QueueName, Definition>;
     // Parsed metadata, shared by successive backups while it is unchanged.

@@ -246,14 +246,22 @@ std::map<QueueName, Lifecycle> BackupQueues::irregular_lifecycles() {
     return irregular;
 }
 
+AbsentMembers BackupQueues::absent_members(const QueueName& queue) {
+    const auto& [type, placement, max_priority, is_lasting] = definition_of(queue);
+    return {backup_,
+            type == QueueType::classic ? std::vector{placement.leader} : placement.members};
+}
+
 bool BackupQueues::lacks_part(const QueueName& queue) {
     if (backup_.unavailable.empty() || !has_queue(queue)) {
         return false;
     }
-    const auto& [type, placement, max_priority] = definition_of(queue);
-    const AbsentMembers absent(
-        backup_, type == QueueType::classic ? std::vector{placement.leader} : placement.members);
+    const auto absent = absent_members(queue);
     return absent.have_unavailable_part() && !absent.leave_majority();
+}
+
+bool BackupQueues::has_members(const QueueName& queue) {
+    return !has_queue(queue) || absent_members(queue).leave_majority();
 }
 
 bool BackupQueues::has_type(const QueueName& queue, QueueType type) {
@@ -262,7 +270,7 @@ bool BackupQueues::has_type(const QueueName& queue, QueueType type) {
 }
 
 Digest BackupQueues::fingerprint(const QueueName& queue, bool with_shared_store) {
-    const auto& [type, placement, max_priority] = definition_of(queue);
+    const auto& [type, placement, max_priority, is_lasting] = definition_of(queue);
     Checksum sum;
     sum.update(type.name());
     const auto members =
@@ -369,7 +377,7 @@ BackupQueues::Node& BackupQueues::open_node(const BackedUpNode& node) {
 std::unique_ptr<QueueContents> BackupQueues::open_contents(const QueueName& queue,
                                                            const Definition& definition,
                                                            bool with_transient) try {
-    const auto& [type, placement, max_priority] = definition;
+    const auto& [type, placement, max_priority, is_lasting] = definition;
     if (placement.leader.empty() && (type == QueueType::classic || placement.members.empty())) {
         throw UnsupportedQueue("its definition does not name its node");
     }

@@ -101,6 +101,7 @@ public:
     const std::string& home_of(const QueueName& queue) {
         return definition_of(queue).placement.leader;
     }
+    const BackupMetadata::Definitions& definitions() { return metadata_.definitions(); }
     RabbitmqVersion version() const;
     // The data directories of all nodes, in the order of their names. This object outlives them.
     std::vector<DataDirectory*> directories();
@@ -111,6 +112,11 @@ public:
     std::map<QueueName, Lifecycle> irregular_lifecycles();
 
     bool has_queue(const QueueName& queue) { return definitions().contains(queue); }
+    bool is_durable(const QueueName& queue) {
+        return has_queue(queue) && definition_of(queue).is_lasting;
+    }
+    // False if the backup defines the queue, but lacks its node or a majority of its members.
+    bool has_members(const QueueName& queue);
     bool has_type(const QueueName& queue, QueueType type);
     bool is_stream(const QueueName& queue) { return has_type(queue, QueueType::stream); }
     // Equal in two backups only if the queue has the same messages in both. A classic queue that
@@ -128,7 +134,7 @@ private:
              NodeCache* cache);
     };
 
-    const BackupMetadata::Definitions& definitions() { return metadata_.definitions(); }
+    AbsentMembers absent_members(const QueueName& queue);
     void plan_batch(const QueueName& first);
     bool expect_shared(const QueueName& queue, const Definition& definition);
     const Definition& definition_of(const QueueName& queue);

@@ -45,7 +45,7 @@ private:
 struct TappedMessage {
     Timestamp time;
     Timestamp empty_at;     // when the queue was empty before it; 0: it was not
-    std::string_view term;  // {Sender, Message}
+    std::string_view term;  // {Sender, Message, NextSequences}; version 1.1.0 wrote the first two
 };
 // Error failed: the entry is too short.
 TappedMessage parse_tapped_message(std::string_view entry);

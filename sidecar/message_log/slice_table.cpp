@@ -83,6 +83,17 @@ std::string encode_slice_table(const SliceTable& table) {
     for (const auto& restorer : table.restorers) {
         append_long_string(out, restorer);
     }
+    // Version 1.1.0 ignores the rest.
+    for (std::size_t number = 0; number < table.logs.size(); ++number) {
+        if (const auto& log = table.logs[number]; log.has_inventories) {
+            append_big_endian(out, number, 4);
+            append_long_string(out, log.backlog);
+            append_big_endian(out, log.removals.size(), 4);
+            for (const auto& removal : log.removals) {
+                append_long_string(out, removal);
+            }
+        }
+    }
     return out;
 }
 
@@ -96,6 +107,16 @@ SliceTable parse_slice_table(std::string_view bytes) try {
     table.gaps = read_log_gaps(reader);
     for (auto left = reader.number(4); left > 0; --left) {
         table.restorers.emplace_back(reader.long_string());
+    }
+    while (!reader.at_end()) {
+        const auto number = reader.number(4);
+        require_valid_table(number < table.logs.size());
+        auto& log = table.logs[number];
+        log.has_inventories = true;
+        log.backlog = reader.long_string();
+        for (auto left = reader.number(4); left > 0; --left) {
+            log.removals.emplace_back(reader.long_string());
+        }
     }
     return table;
 } catch (const Error&) {

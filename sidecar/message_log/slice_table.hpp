@@ -43,6 +43,10 @@ struct SlicedLog {
     Timestamp last_message = {};
     std::string config = {};              // as in RaLog; only with entry 1
     std::vector<SliceBlock> blocks = {};  // ascending
+    // A run's encoded inventories. Version 1.1.0 took none.
+    bool has_inventories = false;
+    std::string backlog = {};  // the last one before the end of the slice, or empty
+    std::vector<std::string> removals = {};
 
     void note_message(Timestamp time);
 };

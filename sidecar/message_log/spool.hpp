@@ -60,6 +60,7 @@ struct SealedSpool {
     Timestamp instant;
     DataFile wal_at_instant;  // Ra's name for it, and its size then
     Timestamp sealed;
+    bool is_of_stopped_node = false;  // no seal has marked the runs
 
     // Called with the size of each record that was read. May throw.
     std::function<void(std::uint64_t bytes)> on_read = [](std::uint64_t) {};

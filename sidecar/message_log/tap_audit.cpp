@@ -88,7 +88,10 @@ void TapAudit::count(const TapRecord& record) {
 }
 
 std::map<std::uint64_t, SpoolCursor::Run> TapAudit::finish() {
-    const std::string cause = "the message log was stalled or could not write";
+    const std::string cause = spool_.is_of_stopped_node
+                                  ? "the node stopped unexpectedly"
+                                  : "the message log was stalled or could not write";
+    is_interrupted_ = is_interrupted_ || (spool_.is_of_stopped_node && !is_stopped_);
     if (is_interrupted_) {
         report({}, node_proven(), spool_.sealed, cause);
     }

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
+#include "sidecar/message_log/inventory.hpp"
 #include "sidecar/message_log/slice_reader.hpp"
 #include "sidecar/rabbitmq/zlib_checksums.hpp"
 
@@ -36,6 +37,11 @@ std::optional<TapRecord> parse_tap_record(std::string_view body, std::uint64_t e
             return record;
         case mark:
             read_tap_mark(reader, record);
+            return record;
+        case inventory:
+            record.run = reader.number(8);
+            record.payload = reader.rest();
+            record.time = parse_inventory(record.payload).time;
             return record;
         case start:
         case stop:

@@ -10,14 +10,15 @@
 namespace hot_backup {
 
 struct TapRecord {
-    enum class Type { message = 1, mark, start, stop, restorer };
+    enum class Type { message = 1, mark, start, stop, restorer, inventory };
 
     Type type = Type::message;
     std::uint64_t end = 0;  // the file offset after the record
     Timestamp time = {};
     std::uint64_t run = 0;
     std::uint64_t count = 0;  // the run's message count, including this one
-    // A message as a slice stores it, or the restorer's process. Valid until the next read.
+    // A message or an inventory as a slice stores it, or the restorer's process. Valid until the
+    // next read.
     std::string_view payload = {};
     // In a mark: the tap preceded the first delivery. In a start: the node never ran untapped.
     bool is_seamless = false;

@@ -1,5 +1,6 @@
 #include "sidecar/message_log/tap_slicer.hpp"
 
+#include "sidecar/message_log/inventory.hpp"
 #include "sidecar/message_log/slice_reader.hpp"
 #include "sidecar/message_log/tap_audit.hpp"
 
@@ -52,7 +53,9 @@ private:
         const auto file = files_.find(path);
         std::uint64_t offset = 0;
         while (const auto record = file ? read_tap_record(files_, *file, offset) : std::nullopt) {
-            if (!is_audited) {
+            if (record->type == TapRecord::Type::inventory) {
+                store_inventory(*record, is_audited);
+            } else if (!is_audited) {
                 audit_.add(*record);
             }
             if (record->type == TapRecord::Type::mark) {
@@ -77,7 +80,38 @@ private:
         log.opened = mark.opened;
         log.rejects = log.rejects || mark.rejects;
         note_empty(log, mark.empty_at);
+        has_ended_ = mark.has_ended;
     }
+
+    // Every mark repeats the run's last inventory. A deletion counts once the queue has exited.
+    void store_inventory(const TapRecord& record, bool is_audited) {
+        const auto known = logs_.find(record.run);
+        if (known == logs_.end()) {
+            return;
+        }
+        auto& log = slice_.table.logs[known->second];
+        log.has_inventories = true;
+        const auto inventory = parse_inventory(record.payload);
+        if (inventory.kind == Inventory::Kind::backlog) {
+            if (record.time <= spool_.instant) {
+                log.backlog = record.payload;
+            }
+            return;
+        }
+        const bool is_purge = inventory.kind == Inventory::Kind::purge;
+        if (is_purge ? !inventory.lanes.empty() && inventory.messages() == 0 : !has_ended_) {
+            return;
+        }
+        if (is_later(record.time)) {
+            has_later_ = true;
+        } else if (((!is_audited && !is_purge) || record.time > spool_.cursor.instant) &&
+                   (log.removals.empty() || log.removals.back() != record.payload)) {
+            log.removals.emplace_back(record.payload);
+        }
+    }
+
+    // A time after the seal means that the clock was set back.
+    bool is_later(Timestamp time) const { return time > spool_.instant && time <= spool_.sealed; }
 
     void note_empty(SlicedLog& log, Timestamp time) const {
         if (time <= spool_.instant) {
@@ -92,8 +126,7 @@ private:
             return;
         }
         auto& log = slice_.table.logs[known->second];
-        // A time after the seal means that the clock was set back.
-        if (message.time > spool_.instant && message.time <= spool_.sealed) {
+        if (is_later(message.time)) {
             has_later_ = true;
             note_empty(log, parse_tapped_message(message.payload).empty_at);
         } else {
@@ -108,6 +141,7 @@ private:
     TapAudit audit_;
     std::map<std::uint64_t, std::size_t> logs_;  // by run
     bool has_later_ = false;
+    bool has_ended_ = false;  // according to the last mark
 };
 
 }  // namespace

@@ -1,7 +1,7 @@
 // Tags: labels that the operator puts on backups to find them again.
 //
 // They are an annotation, `ID.tags` (docs/internals/format.md), so older versions ignore them. They
-// affect retention only through `prune --keep-tag`.
+// affect retention only through `prune --keep-tag`, and `undo_tag`.
 #pragma once
 
 #include "sidecar/repository/repository.hpp"
@@ -13,6 +13,9 @@
 namespace hot_backup {
 
 inline constexpr std::string_view tags_annotation = "tags";
+// Marks a backup that was created for an undo. Retention keeps it for a day, in addition to the
+// others.
+inline constexpr std::string_view undo_tag = "auto:undo";
 inline constexpr std::size_t max_tag_length = 64;  // in characters
 inline constexpr std::size_t max_tags = 32;        // of one backup
 

@@ -9,14 +9,14 @@
 
 %% Doing. rabbit_hot_backup_audit notes the user who asked for it.
 -export([start_backup/1, start_cluster_backup/1, start_verification/2, start_drill/2, start_restore/3]).
--export([start_cluster_verification/2, delete_on_all_nodes/2]).
+-export([start_cluster_verification/2, delete_on_all_nodes/2, start_undo/2]).
 -export([cancel/0, cancel/1, cancel/2]).
 -export([protect/3, unprotect/2, delete/2, prune/3, download/2, messages/3, search/2]).
 
 -export([change_settings/2]).
 
 %% Looking.
--export([status/0, history/0, job/1, plan_restore/2]).
+-export([status/0, history/0, job/1, plan_restore/2, plan_undo/1]).
 
 -export_type([options/0, selection/0, job_id/0, job/0, port_status/0, status/0, error/0]).
 
@@ -191,6 +191,27 @@ plan_restore(Backup, Selection) ->
         {error, Error} -> {error, Error}
     end.
 
+-spec start_undo(selection(), rabbit_hot_backup_jobs:actor()) -> {ok, job_id()} | {error, error()}.
+%% Undoes a purge or a deletion, as a job of the kind `restore`. Without a name, the job only lists them.
+start_undo(Selection, Actor) ->
+    Order = #{kind => restore, backup => <<"latest">>, actor => Actor, repository => repository(#{})},
+    Options = iolist_to_binary(lists:join(" ", ["undo" | rabbit_hot_backup_restore_options:undo_arguments(Selection)])),
+    rabbit_hot_backup_audit:record(restore, Actor, #{options => Options}, rabbit_hot_backup_task:start(Order, undo_arguments(Selection))).
+
+-spec plan_undo(selection()) -> {ok, [rabbit_hot_backup_program:object()]} | {error, error()}.
+%% What start_undo/2 would do. It includes a backup, so it may take longer than other plans.
+plan_undo(Selection) ->
+    rabbit_hot_backup_read_limiter:pass_plan(
+      fun() -> rabbit_hot_backup_program:run_to_summary(undo_arguments(Selection) ++ ["--dry-run"], 10 * ?PLAN) end).
+
+-spec undo_arguments(selection()) -> [iodata()].
+undo_arguments(Selection) ->
+    ["undo", "--repository", repository(#{}) | this_node() ++ rabbit_hot_backup_restore_options:undo_arguments(Selection)].
+
+-spec this_node() -> [iodata()].
+this_node() ->
+    ["--into", atom_to_binary(node()) | ["--longnames" || net_kernel:longnames() =:= true]].
+
 -spec start_task(verify | drill | restore, selection(), Backup :: binary(),
                  rabbit_hot_backup_jobs:actor(), [iodata()]) -> {ok, job_id()} | {error, error()}.
 start_task(Kind, Selection, Backup, Actor, Arguments) ->
@@ -213,9 +234,7 @@ check_request(Backup, Selection) ->
 
 -spec restore_arguments(binary(), selection()) -> [iodata()].
 restore_arguments(Backup, Selection) ->
-    ["restore", Backup, "--into", atom_to_binary(node())]
-        ++ ["--longnames" || net_kernel:longnames() =:= true]
-        ++ rabbit_hot_backup_restore_options:arguments(Selection).
+    ["restore", Backup | this_node() ++ rabbit_hot_backup_restore_options:arguments(Selection)].
 
 -spec cancel() -> ok | {error, error()}.
 %% Asks for the end of the backup that is being made.

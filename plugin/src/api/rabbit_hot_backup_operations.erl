@@ -177,8 +177,12 @@ plan(census_stream, #{stream := Stream, flush := Flush, timeout := Timeout}, _)
 plan(transient_stream, #{stream := Stream, vhost := VHost, queue := Queue}, _)
   when is_integer(Stream), Stream >= 0, is_binary(VHost), is_binary(Queue) ->
     {stream, Stream, fun(HandOver) -> rabbit_hot_backup_transient:run({VHost, Queue}, HandOver) end};
-plan(message_log_seal, #{stream := Stream}, _) when is_integer(Stream), Stream >= 0 ->
+plan(message_log_seal, #{stream := Stream, inventories := true}, _) when is_integer(Stream), Stream >= 0 ->
     {stream, Stream, fun rabbit_hot_backup_message_log:seal/1};
+plan(message_log_seal, #{stream := _} = Arguments, _) when not is_map_key(inventories, Arguments) ->
+    failed("this program is too old for the node's spool. Use the one that comes with the plugin");
+plan(receipts, #{add := <<Receipt/binary>>}, _) ->
+    {later, fun() -> delivered(rabbit_hot_backup_receipts:exchange(Receipt)) end};
 plan(message_log_release, #{files := Files, deleted_members := Uids, cursor := Cursor}, _)
   when length(Files) >= 0, length(Uids) >= 0, is_binary(Cursor) ->
     {later, fun() -> delivered(rabbit_hot_backup_message_log:release(Files, Uids, Cursor)) end};
@@ -300,7 +304,7 @@ plan(Operation, _, _)
        Operation =:= checkpoint_stream; Operation =:= statistics_stream;
        Operation =:= inventory_stream; Operation =:= remember_repository;
        Operation =:= census_stream; Operation =:= transient_stream; Operation =:= stamp;
-       Operation =:= message_log_seal; Operation =:= message_log_release;
+       Operation =:= message_log_seal; Operation =:= message_log_release; Operation =:= receipts;
        Operation =:= declare; Operation =:= withdraw_queue; Operation =:= route;
        Operation =:= lock_queue; Operation =:= fingerprint_stream;
        Operation =:= hash_ring; Operation =:= retain_messages;

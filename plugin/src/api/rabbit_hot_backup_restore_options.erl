@@ -2,7 +2,7 @@
 %% program its arguments. No option names a file.
 -module(rabbit_hot_backup_restore_options).
 
--export([types/0, filter_types/0, has_period/1, check_filter/1, arguments/1, describe/1]).
+-export([types/0, filter_types/0, undo_types/0, undo_arguments/1, has_period/1, check_filter/1, arguments/1, describe/1]).
 
 -export_type([selection/0]).
 
@@ -26,6 +26,8 @@ scope() ->
      {since, text, "--since"},
      {until, text, "--until"},
      {as_of, text, "--as-of"},
+     {entered_only, boolean, "--entered-only"},
+     {skip_retries, boolean, "--skip-retries"},
      {source, text, "--source"},
      {queue_type, text, "--queue-type"},
      {all, boolean, "--all"},
@@ -61,6 +63,20 @@ filter() ->
      {only_ids, texts, "--only-id"},
      {skip_ids, texts, "--skip-id"},
      {match_by, text, "--match-by"}].
+
+-spec undo() -> [row()].
+undo() ->
+    [{queue, text, "--queue"}, {vhost, text, "--vhost"}, {exchange, text, "--exchange"},
+     {event, text, "--event"}, {again, boolean, "--again"}, {no_backup, boolean, "--no-backup"}
+     | [lists:keyfind(Key, 1, scope()) || Key <- [as, since, allow_eviction, hold_links]]].
+
+-spec undo_types() -> #{atom() => atom()}.
+undo_types() ->
+    types(undo()).
+
+-spec undo_arguments(selection()) -> [iodata()].
+undo_arguments(Selection) ->
+    arguments(undo(), Selection).
 
 -spec types() -> #{atom() => atom()}.
 %% The option types, for rabbit_hot_backup_mgmt_body:fields/2.

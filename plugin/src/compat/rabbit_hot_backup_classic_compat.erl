@@ -4,8 +4,9 @@
 
 -export([is_hibernating/1, count/2, sync/2, sync_stores/2]).
 -export([can_read_memory/0, list_memory/2, read_memory/4, encode/1]).
+-export([contents/1, next_sequences/1, in_memory/1, inventory/1]).
 
--export_type([count/0, lane/0]).
+-export_type([count/0, lane/0, contents/0]).
 
 -type count() :: #{process := non_neg_integer(), messages := non_neg_integer(),
                    persistent := non_neg_integer(), arrivals := non_neg_integer()}.
@@ -15,6 +16,10 @@
 
 -type lane() :: {First :: sequence(), InMemory :: [sequence()]}.
 %% The transient messages of one priority. Index entries below First are from before a restart.
+
+-type contents() :: [{Next :: sequence(), Threshold :: sequence(), Persistent :: non_neg_integer(),
+                      Head :: term(), Tail :: tuple(), InMemory :: map(), OnDisk :: map()}].
+%% For each priority, references to the ready messages (a head in memory, a tail on disk) and the unacknowledged ones.
 
 %% The depth of wrappers around a backing queue: priorities, mirroring, plugins.
 -define(WRAPPERS, 4).
@@ -110,16 +115,51 @@ encode(Message) ->
     erlang:term_to_iovec(mc:prepare(store, Message)).
 
 -spec fields(tuple()) -> {Ready :: [tuple()], Unacknowledged :: map(), Threshold :: sequence()}.
-%% The state has no accessors for these. The guards check the field `durable`: 3.13 to 4.2, then 4.3.
-fields(Lane) when tuple_size(Lane) =:= 46, element(16, Lane) ->
-    {lqueue:to_list(element(5, Lane)), element(9, Lane), element(17, Lane)};
-fields(Lane) when tuple_size(Lane) =:= 33, element(12, Lane) ->
-    {lqueue:to_list(element(2, Lane)), element(7, Lane), element(14, Lane)}.
+fields(Lane) ->
+    {_, Threshold, _, Head, _, Unacknowledged, _} = lane_contents(Lane),
+    {lqueue:to_list(Head), Unacknowledged, Threshold}.
 
 -spec only_in_memory(tuple()) -> [{sequence(), Message :: term()}].
 only_in_memory({msg_status, Sequence, _, Message, IsPersistent, _, Location, IsIndexed, Store, _}) ->
     IsStored = IsIndexed andalso (Location =/= memory orelse Store =:= queue_index),
     [{Sequence, Message} || not IsPersistent, not IsStored].
+
+%% ------------------------------------------------------------------
+%% Inventories, in the queue's process: docs/internals/protocol.md, "Message log"
+
+-spec contents(QueueState :: tuple()) -> contents().
+%% Copies nothing. Empty for a state of an unknown shape.
+contents(State) ->
+    try [lane_contents(Lane) || Lane <- lanes(element(6, State), ?WRAPPERS)] catch error:_ -> [] end.
+
+-spec lane_contents(tuple()) -> tuple().
+%% The state has no accessors for these. The guards check the field `durable`: 3.13 to 4.2, then 4.3.
+lane_contents(S) when tuple_size(S) =:= 46, is_boolean(element(16, S)) ->
+    {element(7, S), element(17, S), element(22, S), element(5, S), element(4, S), element(9, S), element(10, S)};
+lane_contents(S) when tuple_size(S) =:= 33, is_boolean(element(12, S)) ->
+    {element(4, S), element(14, S), element(23, S), element(2, S), element(3, S), element(7, S), element(8, S)}.
+
+-spec next_sequences(contents()) -> binary().
+next_sequences(Contents) ->
+    << <<(element(1, Lane)):64>> || Lane <- Contents >>.
+
+-spec in_memory(contents()) -> Entries :: non_neg_integer().
+in_memory(Contents) ->
+    lists:sum([lqueue:len(Head) + map_size(InMemory) + map_size(OnDisk) || {_, _, _, Head, _, InMemory, OnDisk} <- Contents]).
+
+-spec inventory(contents()) -> iolist().
+inventory(Contents) ->
+    [[<<Next:64, Threshold:64, Persistent:64, (element(3, Tail)):64>>,
+      [<<(element(2, Tail)):64, (element(tuple_size(Tail), Tail)):64>> || element(3, Tail) > 0],
+      ranges([element(2, Status) || Status <- lqueue:to_list(Head)]), ranges(maps:keys(InMemory) ++ maps:keys(OnDisk))]
+     || {Next, Threshold, Persistent, Head, Tail, InMemory, OnDisk} <- Contents].
+
+-spec ranges([sequence()]) -> iolist().
+ranges(Sequences) ->
+    Ranges = lists:foldl(fun(End, [{First, End} | Lower]) -> [{First, End + 1} | Lower];
+                            (First, Lower) -> [{First, First + 1} | Lower]
+                         end, [], lists:sort(Sequences)),
+    [<<(length(Ranges)):32>> | [<<First:64, End:64>> || {First, End} <- lists:reverse(Ranges)]].
 
 %% ------------------------------------------------------------------
 

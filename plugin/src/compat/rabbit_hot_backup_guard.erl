@@ -7,7 +7,7 @@
 -module(rabbit_hot_backup_guard).
 
 -export([protect/2, ping/2, run_in/2, call/4, cast/3]).
--export([with_state/3, drain/2, fire_timer/3, install_tap/3, call_tap/4, remove_tap/3]).
+-export([with_state/3, drain/2, fire_timer/3, install_tap/3, call_tap/4, remind_tap/3, remove_tap/3]).
 -export([local_query/3, quorum_overview/2, quorum_barrier/3, await_retention/2]).
 
 -type ra_server() :: {atom(), node()}.
@@ -84,6 +84,11 @@ call_tap(Queue, Tag, IsLeader, ReplyTo) when node(Queue) =:= node() ->
     Send = fun(State) -> IsLeader(State) andalso (self() ! {'$gen_call', {ReplyTo, Tag}, {info, []}}) end,
     checked(message_log, Queue) ! {'$with_state', {ReplyTo, none}, Send},
     ok.
+
+-spec remind_tap(Milliseconds :: pos_integer(), Tag :: term(), ReplyTo :: pid()) -> reference().
+%% The same call, from a tap that has seen a leader's state to its own queue.
+remind_tap(Delay, Tag, ReplyTo) ->
+    erlang:send_after(Delay, self(), {'$gen_call', {ReplyTo, Tag}, {info, []}}).
 
 -spec remove_tap(pid(), Id :: atom(), timeout()) -> ok.
 remove_tap(Queue, Id, Timeout) ->

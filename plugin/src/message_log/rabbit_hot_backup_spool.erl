@@ -10,6 +10,7 @@
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 -record(state, {limit :: pos_integer(),
+                settings = [] :: [binary()],
                 started = none :: integer() | none,
                 configs = #{} :: #{Uid :: binary() => true},
                 next_wal = [] :: [binary()],
@@ -132,7 +133,7 @@ terminate(_, State) ->
 %% A step that fails does not prevent the others: the limits apply even if nothing can be linked.
 scan(Extra, State) ->
     {Next, Problems} = case attempt(fun open/1, {State, []}) of
-                           {_, []} = Opened -> lists:foldl(fun attempt/2, Opened, [fun link_wals/1, fun limit/1 | Extra]);
+                           {_, []} = Opened -> lists:foldl(fun attempt/2, Opened, [fun link_wals/1, fun limit/1, fun record_settings/1 | Extra]);
                            Failed -> Failed
                        end,
     ok = rabbit_hot_backup_log_health:report(?MODULE, (Next#state.usage)#{problem => hd(Problems ++ [none])}),
@@ -156,6 +157,13 @@ open(State) ->
     %% The migration to Khepri deletes the spool. The log then starts again, with a new writer.
     _ = rabbit_hot_backup_spool_files:exists() orelse exit({shutdown, spool_deleted}),
     State.
+
+-spec record_settings(#state{}) -> #state{}.
+%% For a backup of the stopped node's directory.
+record_settings(#state{settings = Recorded, started = Started} = State) ->
+    Settings = [<<Started:64, Keep:64, Pattern/binary>> || #{keep := Keep, pattern := Pattern} <- [rabbit_hot_backup_message_log:status()]],
+    _ = [rabbit_hot_backup_spool_files:write("settings", Bytes) || Bytes <- Settings -- Recorded],
+    State#state{settings = Settings}.
 
 -spec link_wals(#state{}) -> #state{}.
 link_wals(State) ->

@@ -1,5 +1,6 @@
 %% The tap: a debug function (sys:install/2) in the process of a classic queue, which copies each
-%% delivery to the node's writer. A run is the life of one tap; it numbers its messages.
+%% delivery to the node's writer. A run is the life of one tap; it numbers its messages. Its
+%% inventories say which of them the queue holds: after a change, and before a purge or a deletion.
 %%
 %% The tap never waits. When the writer is behind, it drops the message but still counts it.
 -module(rabbit_hot_backup_tap).
@@ -12,13 +13,15 @@
 
 -type run() :: #{id := non_neg_integer(), queue := rabbit_hot_backup_compat:queue(), opened := integer(),
                  counters := atomics:atomics_ref(), fresh := boolean(), rejects := boolean(),
-                 stopped => true, ended => true}.
+                 stopped => true, ended => true, inventory => binary()}.
 
 -type mark() :: {Count :: non_neg_integer(), Time :: integer(), EmptyAt :: integer()}.
 
 %% `token` is a reference-counted binary that only taps keep: see check/2.
 -record(sink, {writer :: pid(), pending :: atomics:atomics_ref(), token :: binary(), address :: integer()}).
--record(tap, {sink :: #sink{}, run :: run(), count = 0 :: non_neg_integer(), empty_at = 0 :: integer()}).
+-record(tap, {sink :: #sink{}, run :: run(), count = 0 :: non_neg_integer(), empty_at = 0 :: integer(),
+              contents = [] :: rabbit_hot_backup_classic_compat:contents(), has_changed = false :: boolean(),
+              reminder = none :: reference() | none}).
 
 -type state() :: #tap{} | {new, #sink{}, rabbit_hot_backup_compat:queue(), FreshSince :: integer() | false}.
 
@@ -26,6 +29,11 @@
 -define(MAX_PENDING, (32 bsl 20)).
 -define(OVERHEAD, 300).
 -define(TOKEN_SIZE, 101).
+%% An inventory follows a change after this many milliseconds, which is before the queue can hibernate,
+%% unless it would have to sort more entries than this.
+-define(INVENTORY_DELAY, 500).
+-define(MOST_ENTRIES, 10000).
+
 %% A run's counters.
 -define(COUNT, 1).
 -define(EMPTY_AT, 2).
@@ -145,25 +153,53 @@ event(#tap{sink = #sink{writer = Writer}} = Tap, Event, _) ->
 handle({in, {'$gen_cast', Cast}}, #tap{run = #{counters := Counters}, count = Count} = Tap)
   when element(1, Cast) =:= deliver ->
     {delivery, _, _, Sender, Message, _, _} = element(2, Cast),
-    ok = copy({Sender, Message}, {Count + 1, os:system_time(microsecond), Tap#tap.empty_at}, Tap#tap.sink),
+    ok = copy({Sender, Message, rabbit_hot_backup_classic_compat:next_sequences(Tap#tap.contents)},
+              {Count + 1, os:system_time(microsecond), Tap#tap.empty_at}, Tap#tap.sink),
     Next = set_empty(false, Tap#tap{count = Count + 1}),
     ok = atomics:put(Counters, ?COUNT, Count + 1),
     Next;
 handle({in, {'$gen_call', {_, {?MODULE, mark}}, _}}, Tap) ->
     mark(#{}, Tap);
+handle({in, {'$gen_call', {_, {?MODULE, inventory}}, _}}, Tap) ->
+    handle({in, sync_timeout}, Tap#tap{reminder = none});
+handle({in, sync_timeout}, #tap{has_changed = true} = Tap) ->
+    take_inventory(backlog, Tap);
+handle({in, {'$gen_call', _, purge}}, Tap) ->
+    take_inventory(purge, Tap);
+handle({in, {'$gen_call', _, {delete, _, _, _}}}, Tap) ->
+    take_inventory(deletion, Tap);
+handle({out, {error, Refusal}, _, _}, Tap) when Refusal =:= not_empty; Refusal =:= in_use ->
+    take_inventory(backlog, Tap);
 handle({in, {'$gen_call', {_, {?MODULE, stop}}, _}}, Tap) ->
     _ = mark(#{stopped => true}, Tap),
     done;
 handle({noreply, State}, #tap{run = #{rejects := Rejects}} = Tap) ->
     case rabbit_hot_backup_log_compat:inspect(State) of
-        {IsEmpty, Rejects} -> set_empty(IsEmpty, Tap);
-        {IsEmpty, Changed} -> mark(#{rejects => Changed}, set_empty(IsEmpty, Tap));
+        {IsEmpty, Rejects} -> set_empty(IsEmpty, watch(State, Tap));
+        {IsEmpty, Changed} -> mark(#{rejects => Changed}, set_empty(IsEmpty, watch(State, Tap)));
         unknown -> Tap
     end;
 handle({out, _, _, State}, Tap) ->
     handle({noreply, State}, Tap);
 handle(_, Tap) ->
     Tap.
+
+-spec watch(QueueState :: tuple(), #tap{}) -> #tap{}.
+%% The event of a request has no state, so the tap keeps the contents from the event before it.
+watch(State, #tap{contents = Before, sink = #sink{writer = Writer}} = Tap) ->
+    case rabbit_hot_backup_classic_compat:contents(State) of
+        Same when Same =:= Before -> Tap#tap{contents = Same};
+        Contents when Before =:= [] -> take_inventory(backlog, Tap#tap{contents = Contents});
+        Contents when Tap#tap.reminder =/= none -> Tap#tap{contents = Contents, has_changed = true};
+        _ -> watch(State, Tap#tap{reminder = rabbit_hot_backup_guard:remind_tap(?INVENTORY_DELAY, {?MODULE, inventory}, Writer)})
+    end.
+
+-spec take_inventory(backlog | purge | deletion, #tap{}) -> #tap{}.
+take_inventory(Kind, #tap{contents = Contents, count = Count} = Tap) ->
+    Lanes = [rabbit_hot_backup_classic_compat:inventory(Contents)
+             || Kind =/= backlog orelse rabbit_hot_backup_classic_compat:in_memory(Contents) =< ?MOST_ENTRIES],
+    Header = <<Count:64, (os:system_time(microsecond)):64, (map_get(Kind, #{backlog => 0, purge => 1, deletion => 2}))>>,
+    mark(#{inventory => iolist_to_binary([Header | Lanes])}, Tap#tap{has_changed = false}).
 
 -spec copy(term(), mark(), #sink{}) -> ok.
 copy(Delivery, Mark, #sink{writer = Writer, pending = Pending}) ->

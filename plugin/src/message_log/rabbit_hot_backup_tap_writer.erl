@@ -17,7 +17,7 @@
                 room = 0 :: integer(),
                 batch = [] :: iolist(),
                 pending = 0 :: non_neg_integer(),
-                %% Each with the number of the last file that has one of its messages.
+                %% Each with the number of the last file that has its mark.
                 runs = #{} :: #{pid() => {rabbit_hot_backup_tap:run(), non_neg_integer()}},
                 deliveries = #{} :: #{pid() => reference()},
                 problem = none :: binary() | none}).
@@ -131,7 +131,7 @@ handle({mark, Queue, #{stopped := true} = Run, Mark}, State) ->
     add_mark(Run, Mark, handle({lost, Queue}, State));
 handle({mark, Queue, Run, Mark}, #state{runs = Runs} = State) ->
     _ = is_map_key(Queue, Runs) orelse monitor(process, Queue),
-    add_mark(Run, Mark, State#state{runs = Runs#{Queue => {Run, 0}}});
+    add_mark(Run, Mark, State#state{runs = Runs#{Queue => {Run, State#state.number}}});
 handle({lost, Queue}, #state{runs = Runs} = State) ->
     State#state{runs = maps:remove(Queue, Runs)};
 handle({'DOWN', _, _, Queue, _}, #state{runs = Runs} = State) when is_map_key(Queue, Runs) ->
@@ -168,8 +168,8 @@ handle(_, State) ->
 -spec add_mark(rabbit_hot_backup_tap:run(), rabbit_hot_backup_tap:mark(), #state{}) -> #state{}.
 add_mark(#{id := Id, opened := Opened, queue := {VHost, Name}} = Run, {Count, Time, EmptyAt}, State) ->
     Flags = << <<(bit(maps:get(Flag, Run, false))):1>> || Flag <- [stopped, rejects, ended, fresh] >>,
-    add(<<2, Id:64, Count:64, Time:64, EmptyAt:64, Opened:64, 0:4, Flags/bits,
-          (byte_size(VHost)):16, VHost/binary, Name/binary>>, State).
+    Mark = <<2, Id:64, Count:64, Time:64, EmptyAt:64, Opened:64, 0:4, Flags/bits, (byte_size(VHost)):16, VHost/binary, Name/binary>>,
+    lists:foldl(fun add/2, State, [Mark | [[<<6, Id:64>>, Inventory] || #{inventory := Inventory} <- [Run]]]).
 
 -spec add_delivery(pid(), #state{}) -> #state{}.
 add_delivery(Pid, State) ->

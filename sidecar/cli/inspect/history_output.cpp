@@ -6,6 +6,7 @@
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/cli/inspect/message_log_output.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
+#include "sidecar/cli/suggested_command.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
 
 #include <algorithm>
@@ -44,33 +45,28 @@ OrderedJson depth_json(const char* message_type, const BackupOrigin& backup,
 
 // The target is a node of the `newest` backup: others may have left since. The local one is
 // preferred, because another may have just been lost.
+std::string target_node(const BackupOrigin& newest) {
+    const auto local = default_node();
+    return newest.nodes.contains(local) ? local : newest.nodes.begin()->first;
+}
+
 std::string restore_command_line(const BackupOrigin& backup, const BackupOrigin& newest,
                                  const StoredQueue& queue, const HistoryArguments& arguments) {
-    const auto local = default_node();
-    const auto& node = newest.nodes.contains(local) ? local : newest.nodes.begin()->first;
-    std::string command = "rabbitmq-hot-backup restore " + backup.id;
-    const auto add = [&](const char* option, const std::string& value) {
-        if (!value.empty()) {
-            command += std::string(" ") + option + ' ' + shell_word(value);
-        }
-    };
-    add("--into", node);
-    if (node.find('.', node.find('@')) != std::string::npos) {
-        command += " --longnames";
-    }
-    add("--queue", queue_argument({queue.statistics.vhost, queue.statistics.name}));
-    command += " --missing";
-    add("--repository", arguments.repository.given ? arguments.repository.path : "");
-    for (const auto& other : arguments.repository.with) {
-        add("--with", other);
-    }
-    add("--key-file", arguments.repository.keys.key_file);
-    add("--password-file", arguments.repository.keys.password_file);
-    // One from the environment is not shown: it may contain the password.
-    if (arguments.repository.keys.password_command !=
-        environment_value(password_command_variable)) {
-        add("--password-command", arguments.repository.keys.password_command);
-    }
+    return "rabbitmq-hot-backup restore " + backup.id + into_options(target_node(newest)) +
+           " --queue " +
+           shell_word(queue_argument({queue.statistics.vhost, queue.statistics.name})) +
+           " --missing" + repository_options(arguments.repository);
+}
+
+// Returns the command.
+std::string print_undo_advice(const QueueName& queue, const BackupOrigin& newest,
+                              const HistoryArguments& arguments, Output& output) {
+    auto command = undo_command_line(queue, target_node(newest), arguments.repository);
+    output.line("");
+    output.paragraph(
+        "To undo its last purge or deletion, with the messages that arrived after the backup if a "
+        "log has them:");
+    output.line("  " + printable(command));
     return command;
 }
 
@@ -78,7 +74,9 @@ std::string restore_command_line(const BackupOrigin& backup, const BackupOrigin&
 std::vector<std::string> depth_cells(const QueueHistory& history) {
     std::vector<std::string> cells;
     for (const auto& depth : history.depths) {
-        cells.push_back((depth.queue ? depth_text(*depth.queue) : "-") +
+        cells.push_back((depth.queue            ? depth_text(*depth.queue)
+                         : depth.is_node_absent ? "node absent"
+                                                : "-") +
                         (depth.damaged ? "  corrupt" : ""));
     }
     for (const auto& fall : history.falls) {
@@ -121,6 +119,7 @@ void print_depths(const QueueHistory& history, Output& output) {
             auto json = depth_json("depth", *depth.backup, depth.queue ? &*depth.queue : nullptr);
             json["present"] = depth.queue.has_value();
             json["damaged"] = depth.damaged;
+            json["node_absent"] = depth.is_node_absent;
             output.message(json);
             continue;
         }
@@ -207,15 +206,19 @@ void print_history(const QueueHistory& history, const std::optional<LoggedPeriod
     output.line("queue " + printable(history.queue->name) + " in vhost " +
                 printable(history.queue->vhost) + " of " + printable(source_name(*newest.backup)));
     print_depths(history, output);
+    const auto undo = print_undo_advice(*history.queue, *newest.backup, arguments, output);
     for (std::size_t number = 0; number < history.falls.size(); ++number) {
         print_fall(history, history.falls[number], history.falls.size() - number <= most_commands,
                    arguments, output);
     }
     if (history.falls.empty()) {
+        const auto last =
+            std::find_if(history.depths.rbegin(), history.depths.rend(),
+                         [](const QueueDepth& depth) { return depth.queue.has_value(); });
         output.line("");
         output.line("No drop in these backups. If the queue lost messages since the last one:");
-        output.line("  " + printable(restore_command_line(*newest.backup, *newest.backup,
-                                                          *newest.queue, arguments)));
+        output.line("  " + printable(restore_command_line(*last->backup, *newest.backup,
+                                                          *last->queue, arguments)));
     }
     const auto estimated =
         static_cast<std::size_t>(std::ranges::count_if(history.depths, [](const QueueDepth& depth) {
@@ -223,10 +226,11 @@ void print_history(const QueueHistory& history, const std::optional<LoggedPeriod
         }));
     print_limits(estimated, history.unread, output);
     explain_last_unknown_count(history, output);
-    OrderedJson summary{{"vhost", history.queue->vhost},     {"name", history.queue->name},
-                        {"source", to_json(*newest.backup)}, {"backups", history.depths.size()},
-                        {"falls", history.falls.size()},     {"estimated", estimated},
-                        {"unread", history.unread}};
+    OrderedJson summary{
+        {"vhost", history.queue->vhost},     {"name", history.queue->name},
+        {"source", to_json(*newest.backup)}, {"backups", history.depths.size()},
+        {"falls", history.falls.size()},     {"estimated", estimated},
+        {"unread", history.unread},          {"undo_command", replace_invalid_utf8(undo)}};
     if (logged) {
         print_logged_period(*logged, output);
         summary["message_log"] = to_json(*logged);
@@ -261,6 +265,8 @@ void print_deleted_queues(const DeletedQueues& deleted, const BackupOrigin& newe
         output.line("To restore the first of them:");
         output.line("  " +
                     printable(restore_command_line(*first.backup, newest, first.queue, arguments)));
+        print_undo_advice({first.queue.statistics.vhost, first.queue.statistics.name}, newest,
+                          arguments, output);
     }
     print_limits(estimated, deleted.unread, output);
     output.summary({{"source", to_json(newest)},

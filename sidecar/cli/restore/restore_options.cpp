@@ -14,6 +14,7 @@ void add_restore_period(CLI::App& restore, PeriodArguments& period) {
                      "End of the period. Default: now.")
         ->needs(since);
     add_consumed(restore, period)->needs(since);
+    add_replay_options(restore, period);
     auto* as_of = add_as_of(restore, period);
     for (const auto* other : {"--target-dir", "--at", "--tag", "--message", "--boot",
                               "--definitions-only", "--delayed-only"}) {

@@ -1,5 +1,7 @@
 #include "sidecar/cli/restore/restored_node.hpp"
 
+#include "sidecar/backup/sealed_spool.hpp"
+#include "sidecar/base/shell_word.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/coverage_output.hpp"
@@ -48,6 +50,12 @@ void print_places(const Restored& restored, Output& output) {
     }
     for (const Path& path : node.moved_aside) {
         output.line("  moved aside     " + printable(path.string()));
+        if (find_spool(path)) {
+            output.warning(
+                "the replaced data has the message log since its last backup. To replay that "
+                "later, run: rabbitmq-hot-backup create --from-directory " +
+                printable(shell_word(path.string())));
+        }
     }
     for (const LostFile& lost : node.lost) {
         print_lost(restored.backup, lost, output);

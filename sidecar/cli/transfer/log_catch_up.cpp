@@ -21,28 +21,17 @@ struct LogBacklog {
     erlang::NodeOptions node;
     Repository repository;
     Timestamp last_backup;
+    std::string pattern;
 };
 
-bool logs_into(NodeInquiry& node, const std::string& location) {
-    const auto configured = node.spool() ? node.text_setting("repository") : "";
-    std::error_code error;
-    return !configured.empty() && (is_same_location(configured, location) ||
-                                   std::filesystem::equivalent(configured, location, error));
-}
-
-// The node's newest backup, provided that one of its backups has a slice.
-std::optional<BackupOrigin> newest_if_logged(const Repository& repository,
+std::optional<BackupOrigin> newest_backup_of(const Repository& repository,
                                              const std::string& node) {
-    std::optional<BackupOrigin> newest;
     const auto ids = repository.list();
     for (auto id = ids.rbegin(); id != ids.rend(); ++id) {
         throw_if_interrupted();
         try {
-            if (const auto origin = origin_in_manifest(repository, *id); origin.is_of(node)) {
-                newest = newest.value_or(origin);
-                if (origin.message_log) {
-                    return newest;
-                }
+            if (auto origin = origin_in_manifest(repository, *id); origin.is_of(node)) {
+                return origin;
             }
         } catch (const Error&) {
             continue;  // the reader reports it
@@ -56,15 +45,16 @@ std::optional<LogBacklog> find_log_backlog(const erlang::NodeOptions& node,
                                            const PeriodArguments& period,
                                            const std::string& source) {
     NodeInquiry inquiry(node);
-    if (!logs_into(inquiry, location)) {
+    const auto spool = inquiry.spool();
+    if (!spool || !backs_up_into(inquiry, location)) {
         return std::nullopt;
     }
     auto repository = open_repository(location);
-    const auto newest = newest_if_logged(repository, inquiry.name());
+    const auto newest = newest_backup_of(repository, inquiry.name());
     if (!newest || !newest->matches(source) || (period.until && *period.until <= newest->instant)) {
         return std::nullopt;
     }
-    return LogBacklog{node, std::move(repository), newest->instant};
+    return LogBacklog{node, std::move(repository), newest->instant, spool->pattern};
 }
 
 void warn_of_failed_catch_up(const Error& error, Output& output) {
@@ -74,23 +64,18 @@ void warn_of_failed_catch_up(const Error& error, Output& output) {
 
 PeriodArguments store_log_backlog(const LogBacklog& backlog, PeriodArguments period,
                                   Output& output) {
-    output.note("creating a backup, because the repository has the message log only up to " +
+    output.note("creating a backup, because the last one is from " +
                 moment_text(backlog.last_backup));
+    const auto started = now();
     try {
-        const auto id = request_configured_backup(
-            backlog.node, [&](std::string_view phase, std::uint64_t done, std::uint64_t total) {
-                output.progress("backup: " + std::string(phase), done, total);
-            });
-        const auto& repository = backlog.repository;
-        refresh_listing(repository.file_system(), repository.directory());
-        const auto instant = repository.read_summary(id).instant;
-        output.message(
-            {{"message_type", "log_backup"}, {"backup", id}, {"instant", to_text(instant)}});
+        const auto instant = back_up_now(backlog.node, backlog.repository.directory(), {}, output);
         period.until = period.until.value_or(std::max(instant, period.since.value_or(instant)));
     } catch (const Error& error) {
         throw_if_interrupted();
         warn_of_failed_catch_up(error, output);
+        period.until = period.until.value_or(started);
     }
+    period.live_pattern = backlog.pattern;
     return period;
 }
 
@@ -126,6 +111,9 @@ PeriodArguments catch_up_for_reading(const RepositoryArguments& repository,
         throw_if_interrupted();
         if (node.given) {
             warn_of_failed_catch_up(error, output);
+            auto until_now = period;
+            until_now.until = period.until.value_or(now());
+            return until_now;
         }
     }
     return backlog ? store_log_backlog(*backlog, period, output) : period;
@@ -152,6 +140,26 @@ PeriodArguments catch_up_for_restore(const RestoreArguments& arguments,
     }
     return arguments.dry_run ? announce_log_backlog(*backlog, period, output)
                              : store_log_backlog(*backlog, period, output);
+}
+
+bool backs_up_into(NodeInquiry& node, const std::string& location) {
+    const auto configured = node.text_setting("repository");
+    std::error_code error;
+    return !configured.empty() && (is_same_location(configured, location) ||
+                                   std::filesystem::equivalent(configured, location, error));
+}
+
+Timestamp back_up_now(const erlang::NodeOptions& node, const std::string& location,
+                      const std::vector<std::string>& tags, Output& output) {
+    const auto id = request_configured_backup(
+        node, tags, [&](std::string_view phase, std::uint64_t done, std::uint64_t total) {
+            output.progress("backup: " + std::string(phase), done, total);
+        });
+    const auto repository = open_repository(location);
+    refresh_listing(repository.file_system(), repository.directory());
+    const auto instant = repository.read_summary(id).instant;
+    output.message({{"message_type", "log_backup"}, {"backup", id}, {"instant", to_text(instant)}});
+    return instant;
 }
 
 }  // namespace hot_backup

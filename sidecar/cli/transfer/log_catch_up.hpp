@@ -1,10 +1,12 @@
 // Log catch-up: the message log reaches the repository only with a backup. So a command whose
 // period ends after the newest backup first asks the node for another one.
 //
-// Both functions return the period to read: an open one ends at the new backup. A failed backup is
-// a warning. Call them before open_cluster_repositories(), whose view of the backups is fixed.
+// Both functions return the period to read: an open one ends at the new backup. If the backup
+// fails, it ends now, so that the rest is a gap. Call them before open_cluster_repositories(),
+// whose view of the backups is fixed.
 #pragma once
 
+#include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/cli/invocation.hpp"
 #include "sidecar/cli/restore/restore_command.hpp"
 
@@ -19,5 +21,11 @@ PeriodArguments catch_up_for_reading(const RepositoryArguments& repository,
 // A resumed restore keeps its backups. A dry run creates none, and ends at the newest backup.
 PeriodArguments catch_up_for_restore(const RestoreArguments& arguments,
                                      const RestoreRequest& request, Output& output);
+
+// Whether the node's backups go to this repository.
+bool backs_up_into(NodeInquiry& node, const std::string& location);
+// Has the node create a backup there, and returns its point in time.
+Timestamp back_up_now(const erlang::NodeOptions& node, const std::string& location,
+                      const std::vector<std::string>& tags, Output& output);
 
 }  // namespace hot_backup

@@ -3,6 +3,7 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/output/result_output.hpp"
 #include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/message_printer.hpp"
@@ -47,6 +48,7 @@ void add_messages_period(CLI::App& messages, MessagesArguments& arguments) {
           add_consumed(messages, period), add_as_of(messages, period)}) {
         limit->excludes("--at", "--tag", "--boot", "--serve", "--page", "--from-directory");
     }
+    add_replay_options(messages, period);
     add_value(messages, "--source", "NODE", arguments.backup.source,
               "For a period: the node, cluster, identity or timeline whose backups to read.");
 }
@@ -167,6 +169,7 @@ ExitCode messages_command(const MessagesArguments& arguments, Output& output) {
             print(source);
         });
     }
+    print_id_matches(arguments.filter, output);
     output.summary({{"backup", id},
                     {"vhost", queue.vhost},
                     {"queue", queue.name},

@@ -3,6 +3,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
+#include "sidecar/cli/output/result_output.hpp"
 #include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/transfer/log_catch_up.hpp"
 #include "sidecar/cli/transfer/message_printer.hpp"
@@ -45,7 +46,10 @@ ExitCode messages_of_period_command(const MessagesArguments& arguments, Output& 
                                          : choose_queue(undefined, arguments.queue,
                                                         QueueHome::backup, arguments.vhost);
     const auto warn = [&](const std::string& text) { output.warning(printable(text)); };
-    QueueGaps(backup, warn).warn_of_omissions(queue);
+    if (!period.logs(queue)) {
+        QueueGaps(backup, warn).warn_of_omissions(queue);
+    }
+    std::optional<QueueResult> result;  // none: the period was not read to its end
 
     Failures failures;
     const auto left_out = [&](const Error& error) {
@@ -54,14 +58,20 @@ ExitCode messages_of_period_command(const MessagesArguments& arguments, Output& 
     };
     PeriodSource source(
         repositories, files,
-        {period, selection, arguments.filter, left_out, warn, arguments.allow_minority, left_out});
+        {period, selection, arguments.filter, left_out, warn, arguments.allow_minority, left_out,
+         [&](const QueueResult& read) { result = read; }});
     const auto printed = MessagePrinter(arguments, output)
                              .print(*source.open(queue, throw_if_interrupted), queue, "the period");
+    print_id_matches(arguments.filter, output);
+    if (result) {
+        output.note(result_line(*result));
+    }
     output.summary({{"backups", period.backups},
                     {"vhost", queue.vhost},
                     {"queue", queue.name},
                     {"messages", printed},
                     {"booted", false},
+                    {"result", result ? to_json(*result) : OrderedJson()},
                     {"warnings", output.warnings()}});
     throw_if_incomplete(failures);
     return exit_done;

@@ -1,10 +1,12 @@
 #include "sidecar/cli/transfer/search_command.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/moment.hpp"
+#include "sidecar/base/shell_word.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/reader_pins.hpp"
+#include "sidecar/cli/suggested_command.hpp"
 #include "sidecar/cli/transfer/log_catch_up.hpp"
 #include "sidecar/cli/transfer/search_hits.hpp"
 
@@ -84,6 +86,30 @@ void print_found(const FoundMessage& found, const SearchResult& result, Output& 
     output.message(match_json(found, result));
 }
 
+std::vector<std::string> print_restore_commands(const SearchResult& result, const Period& period,
+                                                const Repository& repository,
+                                                const SearchArguments& arguments, Output& output) {
+    constexpr std::size_t most_hits = 100;
+    if (result.messages.size() > most_hits) {
+        output.paragraph(
+            "To restore so many, give the same period and filter to `restore --queue NAME --since "
+            "TIME`, with the text as --grep.");
+        return {};
+    }
+    auto commands = restore_commands(result, period, repository);
+    if (!commands.empty()) {
+        output.line("To restore them, unless their queues still have them:");
+    }
+    for (auto& command : commands) {
+        command += (arguments.node.given ? into_options(arguments.node.name) : "") +
+                   (arguments.source.empty() ? "" : " --source " + shell_word(arguments.source)) +
+                   repository_options(arguments.repository);
+        output.line("  " + printable(command));
+        command = replace_invalid_utf8(command);
+    }
+    return commands;
+}
+
 void throw_if_not_all_searched(const std::vector<Error>& errors) {
     if (errors.empty()) {
         return;
@@ -152,11 +178,14 @@ ExitCode search_command(const SearchArguments& arguments, Output& output) {
     if (errors.empty()) {
         selection.throw_if_unmatched();
     }
+    const auto commands =
+        print_restore_commands(result, period, repositories.front(), arguments, output);
     output.line(plural(result.messages.size(), "message", "messages") + " found in " +
                 plural(result.backups.size(), "backup", "backups"));
     output.summary({{"messages", result.messages.size()},
                     {"backups", result.backups.size()},
                     {"bytes", bytes},
+                    {"restore_commands", commands},
                     {"not_searched", errors.size()},
                     {"warnings", output.warnings()}});
     throw_if_not_all_searched(errors);

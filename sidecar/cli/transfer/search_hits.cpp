@@ -1,5 +1,6 @@
 #include "sidecar/cli/transfer/search_hits.hpp"
 
+#include "sidecar/base/shell_word.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/repository/lineage/backup_origin.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
@@ -86,6 +87,42 @@ OrderedJson hit_json(const FoundMessage& found, const SearchResult& result,
         highlighted_ranges(replace_invalid_utf8(found.excerpt.field), choice);
     json["selector"] = hit_selector(found, result, repository);
     return json;
+}
+
+std::vector<std::string> restore_commands(const SearchResult& result, const Period& period,
+                                          const Repository& repository) {
+    constexpr auto in_log = SIZE_MAX;
+    std::map<std::pair<QueueName, std::size_t>, std::vector<const FoundMessage*>> groups;
+    for (const auto& found : result.messages) {
+        groups[{found.queue, found.from_log ? in_log : found.last.backup}].push_back(&found);
+    }
+    std::vector<std::string> commands;
+    for (const auto& [place, messages] : groups) {
+        const auto& [queue, backup] = place;
+        std::vector<std::string> selectors;
+        for (const auto* found : messages) {
+            selectors.push_back(found->from_log ? found->digest
+                                                : std::to_string(found->last.position + 1));
+        }
+        auto command = "rabbitmq-hot-backup restore " +
+                       (backup == in_log ? "" : result.backups[backup].id + ' ') + "--queue " +
+                       shell_word(queue_argument(queue));
+        if (backup == in_log) {
+            command +=
+                " --since " +
+                to_text(std::max(
+                    period.first_time(),
+                    start_of_stored_log(messages.front()->first_backup, result, repository))) +
+                " --until " +
+                to_text(std::min(period.last_time(),
+                                 result.backups[messages.back()->first_backup].instant)) +
+                (period.consumed ? " --consumed" : "") + " --only-digest " + joined(selectors, ",");
+        } else {
+            command += " --message " + joined(selectors, ",");
+        }
+        commands.push_back(command + " --missing");
+    }
+    return commands;
 }
 
 }  // namespace hot_backup

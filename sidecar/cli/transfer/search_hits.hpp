@@ -12,4 +12,9 @@ OrderedJson match_json(const FoundMessage& found, const SearchResult& result);
 OrderedJson hit_json(const FoundMessage& found, const SearchResult& result,
                      const MessageChoice& choice, const Repository& repository);
 
+// The `restore` commands for exactly these messages, without the options for the repository and the
+// node.
+std::vector<std::string> restore_commands(const SearchResult& result, const Period& period,
+                                          const Repository& repository);
+
 }  // namespace hot_backup

@@ -203,4 +203,14 @@ std::size_t BackupSampler::unread() const {
         std::ranges::count_if(order_, [&](std::size_t index) { return !tried_[index]; }));
 }
 
+std::set<QueueName> BackupSampler::on_absent_nodes(std::size_t index) const try {
+    const auto& backup = *series_.backups[index];
+    return backup.missing_nodes().empty()
+               ? std::set<QueueName>()
+               : queues_of_missing_nodes(find_backup_set(series_.repositories, backup.id));
+} catch (const Error&) {
+    throw_if_interrupted();
+    return {};
+}
+
 }  // namespace hot_backup

@@ -61,6 +61,8 @@ public:
     // it found damage.
     bool count(std::size_t index, const std::vector<StoredQueue*>& queues) const;
 
+    // The queues that a backup defines, but does not list because it has none of their nodes.
+    std::set<QueueName> on_absent_nodes(std::size_t index) const;
     // Reports the progress of counting.
     void report_counted(std::size_t done, std::size_t total, const ReadDeadline& deadline) const;
 

@@ -94,8 +94,10 @@ DeletedQueues find_deleted_queues(const BackupSeries& series, bool with_newest) 
     }
 
     std::map<std::size_t, std::vector<QueueSighting*>, std::greater<>> by_backup;
+    const auto absent =
+        read.empty() ? std::set<QueueName>() : sampler.on_absent_nodes(*read.rbegin());
     for (auto& [name, sighting] : sightings) {
-        if (with_newest || sighting.index != *read.rbegin()) {
+        if (with_newest || (sighting.index != *read.rbegin() && !absent.contains(name))) {
             by_backup[sighting.index].push_back(&sighting);
         }
     }

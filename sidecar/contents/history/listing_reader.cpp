@@ -43,17 +43,6 @@ void scan_list_backwards(auto& files, std::string_view text, const std::string& 
     }
 }
 
-// The metadata still has the queues of a missing node, but their messages cannot be restored.
-std::set<QueueName> queues_of_missing_nodes(const BackupSet& backup) {
-    std::set<QueueName> lost;
-    for (const AffectedQueue& queue : backup.affected) {
-        if (queue.present == 0) {
-            lost.insert({queue.vhost, queue.name});
-        }
-    }
-    return lost;
-}
-
 std::string catalogue_address(const BackupSet& backup, const FileEntry& metadata) {
     std::string address;
     for (const auto& extent : metadata.extents) {
@@ -219,6 +208,16 @@ void ListingReader::add_depths(const BackedUpNode& node, const FileEntry& file,
         statistics.lines.push_back(line);
     }
     last_statistics_.put(key, std::move(statistics));
+}
+
+std::set<QueueName> queues_of_missing_nodes(const BackupSet& backup) {
+    std::set<QueueName> lost;
+    for (const AffectedQueue& queue : backup.affected) {
+        if (queue.present == 0) {
+            lost.insert({queue.vhost, queue.name});
+        }
+    }
+    return lost;
 }
 
 }  // namespace hot_backup

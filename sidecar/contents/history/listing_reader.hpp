@@ -38,4 +38,8 @@ private:
     Memo<Statistics> last_statistics_{8};  // of each node
 };
 
+// The metadata still has the queues of a missing node, but listings omit them: their messages
+// cannot be restored.
+std::set<QueueName> queues_of_missing_nodes(const BackupSet& backup);
+
 }  // namespace hot_backup

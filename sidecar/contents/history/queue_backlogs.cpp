@@ -6,8 +6,9 @@
 namespace hot_backup {
 namespace {
 
-// Publishers may refill a purged queue to a tenth before the next backup.
-constexpr std::uint64_t emptied_ratio = 10;
+// Publishers may refill a purged queue to a half before it is looked at.
+constexpr std::uint64_t emptied_ratio = 2;
+constexpr std::uint64_t similar_ratio = 10;
 constexpr std::uint64_t smallest_standing_backlog = 10;
 constexpr std::ptrdiff_t routine_repeats = 2;
 constexpr std::chrono::hours recent_loss_age{24};
@@ -43,7 +44,7 @@ struct BacklogCurve {
         std::ptrdiff_t similar = 0;
         for (std::size_t other = 0; other + 1 < points.size(); ++other) {
             similar += other != at && vanishes_after(other) &&
-                       points[other].messages > points[at].messages / emptied_ratio;
+                       points[other].messages > points[at].messages / similar_ratio;
         }
         return similar >= routine_repeats;
     }
@@ -101,6 +102,9 @@ private:
             if (catalogue != listing.catalogue.get()) {
                 catalogue = listing.catalogue.get();
                 position = catalogue->find(name);
+            }
+            if (!position && !series_.backups[index]->missing_nodes().empty()) {
+                continue;
             }
             if (!position) {
                 curve.points.push_back({index, 0});  // a client may declare a deleted queue again

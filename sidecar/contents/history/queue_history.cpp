@@ -86,6 +86,8 @@ private:
                 return;
             }
         }
+        const auto absent = sampler_.on_absent_nodes(index);
+        point.depth.is_node_absent = std::ranges::find_first_of(names_, absent) != names_.end();
     }
 
     bool choose_name() {
@@ -96,7 +98,8 @@ private:
         }
         for (auto& [index, point] : points_) {
             if (point.name != chosen_) {
-                point.depth = {point.depth.backup};
+                point.depth = {.backup = point.depth.backup,
+                               .is_node_absent = point.depth.is_node_absent};
             }
         }
         return chosen_.has_value();
@@ -147,6 +150,9 @@ private:
         std::size_t known = 0;               // the last of these with a depth,
         std::uint64_t known_depth = 0;       // and that
         for (const auto& [index, point] : points_) {
+            if (point.depth.is_node_absent) {
+                continue;
+            }
             if (!point.depth.queue) {
                 if (present) {
                     found.push_back({*present, index, restore_point(*present)});

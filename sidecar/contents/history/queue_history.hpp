@@ -15,6 +15,7 @@ struct QueueDepth {
     const BackupOrigin* backup = nullptr;
     std::optional<StoredQueue> queue = {};  // none: the backup does not have it
     bool damaged = false;                   // by its last verification, or in the queue's files
+    bool is_node_absent = false;  // the queue existed, but the backup has none of its nodes
 };
 
 // A drop in depth: the queue was deleted, or lost at least half of its messages, amounting to at

@@ -1,6 +1,8 @@
 #include "sidecar/contents/replay/classic_replay.hpp"
 
 #include "erlang_port/external_term.hpp"
+#include "sidecar/contents/replay/tapped_messages.hpp"
+#include "sidecar/definitions/shortfall.hpp"
 #include "sidecar/rabbitmq/message/stable_identity.hpp"
 #include "sidecar/rabbitmq/message/stored_form.hpp"
 #include "sidecar/rabbitmq/queue/fifo_terms.hpp"
@@ -9,33 +11,6 @@
 #include <utility>
 
 namespace hot_backup {
-namespace {
-
-ReplayedMessage decode_tapped(const TappedMessage& tapped, RabbitmqVersion version) {
-    const auto term = erlang::TermView::of_message(tapped.term);
-    const auto sender = term[0];
-    return {message_of_term(std::string(1, erlang::version_byte).append(term.after(sender).bytes()),
-                            version),
-            sender.type() == erlang::TermView::Type::pid ? std::optional(fifo::decode_pid(sender))
-                                                         : std::nullopt};
-}
-
-// Scans until `consume` returns false. Skips corrupt entries, which the replay itself reports.
-void scan_run(const SliceReader& run, const std::function<bool(const TappedMessage&)>& consume) {
-    for (auto index = run.index_after(0); index != UINT64_MAX; index = run.index_after(index)) {
-        try {
-            if (!consume(parse_tapped_message(run.read(index)))) {
-                return;
-            }
-        } catch (const Error& error) {
-            if (error.code() != ErrorCode::damaged) {
-                throw;
-            }
-        }
-    }
-}
-
-}  // namespace
 
 std::uint64_t replay_identity(const Message& message) {
     const auto identity = stable_identity_of(message, {});
@@ -89,14 +64,14 @@ bool ClassicReplay::check_slices() {
 }
 
 // The last known time up to --since at which the queue was empty; 0 if there is none.
-Timestamp ClassicReplay::last_empty() const {
+Timestamp ClassicReplay::last_empty(const std::vector<LoggedBackup::Log>& runs) const {
     Timestamp last;
     const auto note = [&](Timestamp time) {
         last = time <= period_.first_time() ? std::max(last, time) : last;
     };
-    for (const auto& run : runs_) {
+    for (const auto& run : runs) {
         note(run.entries->log().empty_at);
-        scan_run(*run.entries, [&](const TappedMessage& tapped) {
+        scan_run(*run.entries, [&](std::uint64_t, const TappedMessage& tapped) {
             note(tapped.empty_at);
             return tapped.time <= period_.first_time();
         });
@@ -123,6 +98,7 @@ void ClassicReplay::begin() {
     image_.reset();
     next_run_ = 0;
     before_.reset();
+    backlog_.reset();
     held_.reset();
     supplement_ = {};
     const bool is_complete = check_slices();
@@ -158,14 +134,80 @@ void ClassicReplay::begin() {
 
 void ClassicReplay::begin_at_start() {
     auto* previous = context_.previous();
-    start_ = last_empty();
-    if (previous == nullptr || start_ >= previous->set().instant) {
+    start_ = period_.entered_only ? period_.first_time() : last_empty(runs_);
+    if (previous == nullptr) {
+        if (start_ == Timestamp() && !runs_.empty() &&
+            runs_.front().entries->log().opened < period_.first_time()) {
+            gaps_.add_unknown_start();
+        }
+        return;
+    }
+    if (start_ >= previous->set().instant || period_.entered_only) {
         return;
     }
     before_ = open_image(previous);
-    if (!before_ && previous->files().has_type(queue_, QueueType::classic)) {
+    auto runs = previous->logs_of(queue_, false);
+    std::erase_if(runs, [&](const auto& run) {
+        const auto& log = run.entries->log();
+        return log.opened > previous->set().instant || (!log.is_open && !before_);
+    });
+    const auto* run = runs.empty() ? nullptr : &runs.back();
+    if (run == nullptr && !previous->files().has_type(queue_, QueueType::classic)) {
+        return;
+    }
+    const auto& recorded = previous->recorded().of(queue_);
+    const bool is_flushed =
+        before_ && previous->files().is_durable(queue_) && !recorded.unflushed &&
+        !find_shortfall(recorded, before_->counts().messages, before_->counts().transient);
+    if (run != nullptr && find_backlog(*run, is_flushed)) {
+        before_.reset();
+    } else if (start_ == Timestamp() && (!is_flushed || recorded.transient_omitted ||
+                                         (run != nullptr && lacks_last_message(*run->entries)))) {
         gaps_.add_unknown_start();
     }
+}
+
+// An image lacks transient messages, and may lack those between the flush and the pause. Returns
+// false if the run has no inventory.
+bool ClassicReplay::find_backlog(const LoggedBackup::Log& run, bool is_flushed) {
+    const auto& log = run.entries->log();
+    auto inventory = log.backlog.empty() ? Inventory() : parse_inventory(log.backlog);
+    if (inventory.lanes.empty()) {
+        return false;
+    }
+    const auto emptied = std::max(start_, last_empty({run}));
+    if (emptied > inventory.time) {
+        for (auto& lane : inventory.lanes) {
+            lane = {lane.next};
+        }
+    }
+    auto& past = context_.past();
+    auto found = search_inventory(past, {queue_, past.ids().size() - 1, log.id, inventory, emptied,
+                                         is_flushed && !inventory.has_transient()});
+    if (!found.gaps.empty()) {
+        gaps_.add(period_.first_time(), period_.first_time(),
+                  "its backlog at --since is not proven: " + found.gaps.front().cause);
+    }
+    backlog_.emplace(past, queue_, std::move(found.places));
+    return true;
+}
+
+// Whether a message that entered just before the pause is not in the image.
+bool ClassicReplay::lacks_last_message(const SliceReader& run) const {
+    const auto count = before_->counts().messages;
+    if (count == 0 ||
+        run.log().last_message + std::chrono::seconds(1) < context_.previous()->set().instant) {
+        return false;
+    }
+    const auto last = replay_identity(
+        decode_tapped(parse_tapped_message(run.read(run.last().second)), version_).message);
+    for (auto position = count; position-- > 0;) {
+        if (const auto message = before_->read(position);
+            message && replay_identity(*message) == last) {
+            return false;
+        }
+    }
+    return true;
 }
 
 // Unlike a supplement, this reads only what has changed between the images.
@@ -207,7 +249,7 @@ void ClassicReplay::find_supplement() {
     };
     const auto count_runs = [&](const std::vector<LoggedBackup::Log>& runs, std::size_t source) {
         for (const auto& run : runs) {
-            scan_run(*run.entries, [&](const TappedMessage& tapped) {
+            scan_run(*run.entries, [&](std::uint64_t, const TappedMessage& tapped) {
                 return count(decode_tapped(tapped, version_).message, source);
             });
         }
@@ -222,6 +264,12 @@ void ClassicReplay::find_supplement() {
             count_runs(earlier->logs_of(queue_, false), 2);
         }
     }
+    if (backlog_) {
+        while (const auto message = backlog_->next()) {
+            count(*message, 2);
+        }
+        backlog_->rewind();
+    }
     for (auto& [identity, counts] : known) {
         counts[0] += std::max(counts[1], counts[2]);
     }
@@ -233,7 +281,7 @@ void ClassicReplay::find_supplement() {
 }
 
 std::optional<ReplayedMessage> ClassicReplay::next() {
-    if (auto message = before_ ? before_->next() : std::nullopt) {
+    if (auto message = backlog_ ? backlog_->next() : before_ ? before_->next() : std::nullopt) {
         warn_of_early_start();
         if (read_counts_.empty()) {
             ++supplied_[replay_identity(*message)];  // that backup has no slice
@@ -241,6 +289,7 @@ std::optional<ReplayedMessage> ClassicReplay::next() {
         return ReplayedMessage{std::move(*message)};
     }
     before_.reset();
+    backlog_.reset();
     if (auto message = image_ && unlogged_ ? unlogged_->next() : std::nullopt) {
         ++supplied_[replay_identity(*message)];
         return ReplayedMessage{std::move(*message)};
@@ -322,6 +371,7 @@ void ClassicReplay::check_nodes() {
     if (residences_.empty()) {
         return;
     }
+    const auto from = checked_until_;
     for (; residences_.size() > 1; residences_.erase(residences_.begin())) {
         context_.add_node_gaps(gaps_, residences_[0].node, checked_until_,
                                residences_[1].first_seen);
@@ -329,6 +379,7 @@ void ClassicReplay::check_nodes() {
     }
     const auto instant = context_.backup().set().instant;
     context_.add_node_gaps(gaps_, residences_[0].node, checked_until_, instant);
+    gaps_.prove(from, instant);
     checked_until_ = std::max(checked_until_, instant);
 }
 

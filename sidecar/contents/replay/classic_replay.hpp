@@ -1,11 +1,12 @@
 // Classic replay: follows the classic queues of one name through the slices of successive backups.
 //
-// The tap records no acknowledgements. So the replay starts at the backup before the period, or at
-// the last moment before the period at which the queue was empty. Where a slice has a gap, the
-// backup's image supplies the messages that were still waiting.
+// The tap records no acknowledgements. So the replay starts with the backlog of the backup before
+// the period, or at the last moment before the period at which the queue was empty. Where a slice
+// has a gap, the backup's image supplies the messages that were still waiting.
 #pragma once
 
 #include "sidecar/contents/replay/distinct_messages.hpp"
+#include "sidecar/contents/replay/inventory_search.hpp"
 #include "sidecar/contents/replay/replay_context.hpp"
 
 #include <unordered_map>
@@ -49,9 +50,11 @@ private:
 
     void note_residence(const std::string& node, Timestamp from, Timestamp to);
     bool check_slices();
-    Timestamp last_empty() const;
+    Timestamp last_empty(const std::vector<LoggedBackup::Log>& runs) const;
     std::unique_ptr<BackupQueue> open_image(LoggedBackup* backup) const;
     void begin_at_start();
+    bool find_backlog(const LoggedBackup::Log& run, bool is_flushed);
+    bool lacks_last_message(const SliceReader& run) const;
     void begin_unlogged();
     void find_supplement();
     std::optional<ReplayedMessage> next_tapped();
@@ -76,8 +79,9 @@ private:
 
     // State for the current backup.
     RabbitmqVersion version_;
-    std::unique_ptr<BackupQueue> before_;  // in the previous backup, at the start of the period
-    std::unique_ptr<BackupQueue> image_;   // read by `unlogged_`
+    std::unique_ptr<BackupQueue> before_;    // in the previous backup, at the start of the period
+    std::optional<PlacedMessages> backlog_;  // replaces `before_` if there is an inventory
+    std::unique_ptr<BackupQueue> image_;     // read by `unlogged_`
     std::vector<LoggedBackup::Log> runs_;
     std::size_t next_run_ = 0;
     Supplement supplement_;

@@ -1,5 +1,7 @@
 #include "sidecar/contents/replay/logged_backup.hpp"
 
+#include "sidecar/repository/format/log_pattern.hpp"
+
 #include <algorithm>
 
 namespace hot_backup {
@@ -92,6 +94,38 @@ void LoggedBackup::close() {
     files_.reset();
     options_.caches = nullptr;
     options_.unreadable = nullptr;
+}
+
+std::vector<ResultGap> LoggedBackup::Slice::gaps_of(const QueueName& queue) const {
+    std::vector<ResultGap> gaps;
+    for (const auto& gap : table.gaps) {
+        if (gap.queue.empty() || (gap.queue == queue.name && gap.vhost == queue.vhost)) {
+            gaps.push_back({gap.from, gap.to, gap.cause});
+        }
+    }
+    return gaps;
+}
+
+const Summary* LoggedBackup::node(const std::string& name) const {
+    const auto found = std::ranges::find_if(
+        backup_.nodes, [&](const auto& one) { return one.summary.node == name; });
+    return found != backup_.nodes.end() ? &found->summary : nullptr;
+}
+
+const LoggedBackup::Slice* LoggedBackup::slice_of(const std::string& name, const QueueName& queue) {
+    const auto found = std::ranges::find(slices(), node(name), &Slice::summary);
+    return found != slices().end() && (has_log(queue) || is_logged_by(found->pattern, queue))
+               ? &*found
+               : nullptr;
+}
+
+bool is_about_backup(const Error& error) {
+    const auto code = error.code();
+    return code == ErrorCode::failed || code == ErrorCode::damaged || code == ErrorCode::not_found;
+}
+
+std::string no_log_of(const std::string& node) {
+    return "no backup has the message log of " + node + " for that time";
 }
 
 }  // namespace hot_backup

@@ -2,6 +2,8 @@
 #pragma once
 
 #include "sidecar/contents/backup_queues.hpp"
+#include "sidecar/contents/queue_result.hpp"
+#include "sidecar/contents/recorded_counts.hpp"
 #include "sidecar/message_log/slice_reader.hpp"
 
 #include <list>
@@ -16,6 +18,9 @@ public:
         std::string pattern;
         DataDirectory* files = nullptr;
         SliceTable table;
+
+        // Those of a classic queue, and of the whole node.
+        std::vector<ResultGap> gaps_of(const QueueName& queue) const;
     };
     struct Log {
         const Slice* slice = nullptr;
@@ -34,7 +39,11 @@ public:
 
     const BackupSet& set() const noexcept { return backup_; }
     BackupQueues& files();
+    const RecordedCounts& recorded() { return recorded_ ? *recorded_ : recorded_.emplace(backup_); }
     const std::list<Slice>& slices();
+    // Null if the backup lacks the node, or a slice of it whose pattern selects the queue.
+    const Summary* node(const std::string& name) const;
+    const Slice* slice_of(const std::string& name, const QueueName& queue);
     // The queues that have messages or gaps of this period in its slices.
     std::set<QueueName> active_queues(Timestamp from = {}, Timestamp to = Timestamp::max());
     bool has_log(const QueueName& queue);
@@ -50,8 +59,14 @@ private:
     BackupSet backup_;
     Options options_;
     std::optional<BackupQueues> files_;
+    std::optional<RecordedCounts> recorded_;
     std::optional<std::list<Slice>> slices_;
     std::multimap<QueueName, std::pair<const Slice*, std::size_t>> logs_;
 };
+
+// Whether an error concerns only the backup that was being read, so that the others can still be.
+bool is_about_backup(const Error& error);
+// The cause of a gap between two slices.
+std::string no_log_of(const std::string& node);
 
 }  // namespace hot_backup

@@ -58,6 +58,9 @@ void add_message_log(Period& period, const std::vector<BackupOrigin>& origins) {
     if (!period.reads_logs()) {
         period.earlier.clear();
     }
+    if (period.patterns.empty()) {
+        period.older.clear();
+    }
     if (period.as_of) {
         period.later.resize(period.backups.empty() ? 1 : 0);
     }

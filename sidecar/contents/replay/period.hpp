@@ -39,6 +39,11 @@ struct Period {
         Timestamp since;
     };
     std::optional<KeptLog> kept = {};
+    // The backups before `earlier`, oldest first. Their slices have the transient messages of a
+    // backlog.
+    std::vector<std::string> older = {};
+    bool entered_only = false;  // without the messages that were waiting at `since`
+    bool skips_retries = false;
 
     // `since` and `until`, extended to whole milliseconds like the times in Raft logs.
     Timestamp first_time() const;

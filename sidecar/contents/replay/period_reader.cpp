@@ -1,5 +1,7 @@
 #include "sidecar/contents/replay/period_reader.hpp"
 
+#include "sidecar/repository/format/identifier.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -8,6 +10,12 @@ namespace {
 
 // A backup this long after the period has all of the period's stream messages that later ones have.
 constexpr std::chrono::minutes stream_settling_time{1};
+
+std::vector<std::string> backups_before(const Period& period) {
+    auto ids = period.older;
+    ids.insert(ids.end(), period.earlier.begin(), period.earlier.end());
+    return ids;
+}
 
 }  // namespace
 
@@ -20,11 +28,12 @@ PeriodReader::PeriodReader(const std::vector<Repository>& repositories, Period p
               .key = std::move(key),
               .skips_stream_copies = callbacks_.warning != nullptr,
               .poll = [this] { callbacks_.before_read(0); }},
-      context_(period_,
+      past_(repositories, backups_before(period_), callbacks_.before_read),
+      context_(period_, past_,
                {callbacks_.gap,
                 [this](const std::string& text) { warn_once(callbacks_.log_warning, text); },
                 [this](const QueueName& name, const Error& error) {
-                    report(error, describe(name) + " around backup " + backup_id());
+                    report(error, describe(name) + " around backup " + backup_id(), &name);
                 }}) {
     if (period_.since) {
         filter_.earliest = message_time_of(*period_.since);
@@ -91,6 +100,15 @@ bool PeriodReader::open_next_backup() {
         context_.advance(std::move(backup), is_earlier);
         chosen_ = choose_queues(is_earlier, is_later);
         backups_.push_back({id, context_.backup().set().instant});
+        check_deleted_streams();
+        // Nothing enters a queue that does not exist.
+        std::set<QueueName> present;
+        std::ranges::transform(chosen_, std::inserter(present, present.end()), &Chosen::queue);
+        for (const auto& [name, gaps] : gaps_) {
+            if (!present.contains(name) && !files().has_queue(name)) {
+                prove_current(name);
+            }
+        }
         // A node that returns brings its part of the message log.
         complete_ = period_.patterns.empty() || context_.backup().set().missing.empty();
     } catch (const Error& error) {
@@ -157,9 +175,40 @@ void PeriodReader::warn_once(const std::function<void(const std::string&)>& warn
     }
 }
 
+ReplayGaps& PeriodReader::gaps_of(const QueueName& name) {
+    const auto [gaps, is_new] = gaps_.try_emplace(name, period_, name, callbacks_.gap);
+    if (is_new && context_.previous() != nullptr) {
+        gaps->second.prove({}, context_.previous()->set().instant);
+    }
+    return gaps->second;
+}
+
+// The queue's source has checked the time since the previous backup.
+void PeriodReader::prove_current(const QueueName& name) {
+    const auto* previous = context_.previous();
+    gaps_of(name).prove(previous != nullptr ? previous->set().instant : Timestamp(),
+                        context_.backup().set().instant);
+}
+
+void PeriodReader::check_deleted_streams() {
+    auto before = std::exchange(streams_, {});
+    for (const auto& name : last_choice_.second) {
+        if (files().is_stream(name) && period_.logs(name)) {
+            streams_[name] = files().definitions().at(name).placement.directory;
+        }
+    }
+    for (const auto& [name, directory] : before) {
+        if (!streams_.contains(name) || streams_.at(name) != directory) {
+            gaps_of(name).add(context_.previous()->set().instant, context_.backup().set().instant,
+                              "the stream was deleted, and no backup has its end");
+        }
+    }
+}
+
 void PeriodReader::open_log(const QueueName& name) try {
-    auto& log = logged_.try_emplace(name, context_, filter_, name, callbacks_.tracks_consumed)
-                    .first->second;
+    auto& log =
+        logged_.try_emplace(name, context_, filter_, gaps_of(name), callbacks_.tracks_consumed)
+            .first->second;
     log.begin(backups_.size() - 1);
     log_ = &log;
 } catch (const Error& error) {
@@ -175,10 +224,15 @@ void PeriodReader::open_next_queue() {
         return;
     }
     following_ = &followed_.try_emplace(name, filter_, name.name).first->second;
+    following_->is_stream = following_->is_stream && files().is_stream(name);
+    gaps_of(name);
     try {
         if (following_->fingerprint &&
             *following_->fingerprint == files().fingerprint(name, following_->uses_shared_store)) {
             following_->messages.repeat(backups_.size() - 1);
+            if (files().is_stream(name)) {
+                prove_current(name);
+            }
             return;
         }
         following_->fingerprint.reset();
@@ -203,7 +257,7 @@ void PeriodReader::check_stream(const QueueName& name) try {
     if (const auto first = open_->counts().first_offset;
         previous != nullptr && end && first && *first > *end) {
         const auto time = open_->read(0).value_or(Message()).in_stream.value_or(StreamPlace()).time;
-        ReplayGaps gaps(period_, name, callbacks_.gap);
+        auto& gaps = gaps_of(name);
         gaps.add(previous->set().instant, from_raft_time(static_cast<std::int64_t>(time)),
                  "its retention removed the offsets " + std::to_string(*end) + " to " +
                      std::to_string(*first - 1) + " before a backup stored them");
@@ -218,6 +272,10 @@ std::optional<Message> PeriodReader::read_queue() {
     try {
         if (auto message = log_ != nullptr ? log_->next() : following_->messages.next()) {
             return message;
+        }
+        // The image of a queue proves nothing about the time between two backups.
+        if (log_ != nullptr || files().is_stream(queue())) {
+            prove_current(queue());
         }
         if (open_ && !damaged_) {
             following_->uses_shared_store = open_->counts().in_shared_store > 0;
@@ -244,12 +302,46 @@ void PeriodReader::finish() {
     for (auto& [name, replay] : logged_) {
         replay.finish();
     }
+    for (auto& [name, gaps] : gaps_) {
+        if (auto result = conclude(gaps); callbacks_.result) {
+            callbacks_.result(std::move(result));
+        }
+    }
     if (const auto& warn = callbacks_.warning) {
         for (const auto& [name, followed] : followed_) {
             std::ranges::for_each(followed.messages.warnings(describe(name) + " in the period"),
                                   warn);
         }
     }
+}
+
+// Without a log, the request is only for what the backups have.
+QueueResult PeriodReader::conclude(ReplayGaps& gaps) {
+    using enum QueueResult::Source;
+    const auto& name = gaps.queue();
+    const bool is_logged = period_.logs(name);
+    const auto last = context_.backup().set().instant;
+    const auto end = period_.until.value_or(last);
+    QueueResult result{name, backups, period_.first_time(), is_logged ? end : std::min(end, last)};
+    if (logged_.contains(name)) {
+        result.source = is_logged ? message_log : raft_log;
+    }
+    if (const auto followed = followed_.find(name); !is_logged && followed != followed_.end()) {
+        gaps.prove(result.from, result.to);
+        result.not_covered.emplace_back(
+            followed->second.is_stream
+                ? "messages that were removed between two backups, because the stream is not logged"
+                : "messages that were consumed between two backups, because the queue is not "
+                  "logged");
+    }
+    if (!period_.until) {
+        result.not_covered.emplace_back("messages that arrived after the last backup");
+    }
+    for (const auto& gap : unreadable_) {
+        gaps.add_unreadable(gap);
+    }
+    result.gaps = gaps.conclude(result.to, last);
+    return result;
 }
 
 void PeriodReader::report_queue(const Error& error) {
@@ -261,16 +353,28 @@ void PeriodReader::report_queue(const Error& error) {
         report({error, error.what(),
                 "`messages " + backup_id() + "` and `restore " + backup_id() +
                     "` read it from a booted broker."},
-               describe(queue()) + " of backup " + backup_id());
+               describe(queue()) + " of backup " + backup_id(), &queue());
     } else {
-        report(error, describe(queue()) + " of backup " + backup_id());
+        report(error, describe(queue()) + " of backup " + backup_id(), &queue());
     }
 }
 
-void PeriodReader::report(const Error& error, const std::string& what) {
-    const auto code = error.code();
-    if (code != ErrorCode::failed && code != ErrorCode::damaged && code != ErrorCode::not_found) {
+// `name`: null if the error concerns all queues.
+void PeriodReader::report(const Error& error, const std::string& what, const QueueName* name) {
+    if (!is_about_backup(error)) {
         throw error;
+    }
+    const auto code = error.code();
+    const auto& id = ids_[next_backup_ - 1];
+    const bool is_open = !backups_.empty() && backups_.back().id == id;
+    const auto before = backups_.size() - (is_open ? 1 : 0);
+    const auto from = before > 0 ? backups_[before - 1].instant : period_.first_time();
+    ResultGap gap{from, std::max(from, is_open ? backups_.back().instant : time_of_backup(id)),
+                  what + " cannot be read"};
+    if (name != nullptr) {
+        gaps_of(*name).add_unreadable(std::move(gap));
+    } else {
+        unreadable_.push_back(std::move(gap));
     }
     complete_ = false;
     callbacks_.left_out({code == ErrorCode::damaged ? code : ErrorCode::failed,

@@ -33,6 +33,8 @@ public:
         std::function<void(const Error&)> gap = {};
         std::function<void(const std::string&)> log_warning = {};
         bool tracks_consumed = false;  // for last_seen()
+        // Called at the end for each queue.
+        std::function<void(QueueResult)> result = {};
     };
     struct Backup {
         std::string id;
@@ -63,6 +65,7 @@ private:
         DistinctMessages messages;
         std::optional<Digest> fingerprint;  // of its files, if its last pass read all of them
         bool uses_shared_store = false;
+        bool is_stream = true;                    // in all backups
         std::optional<std::uint64_t> stream_end;  // of a logged stream
     };
     struct Chosen {
@@ -77,11 +80,15 @@ private:
     const std::string& backup_id() const { return context_.backup().set().id; }
     void open_log(const QueueName& name);
     void open_next_queue();
+    ReplayGaps& gaps_of(const QueueName& name);
+    void prove_current(const QueueName& name);
+    void check_deleted_streams();
+    QueueResult conclude(ReplayGaps& gaps);
     void check_stream(const QueueName& name);
     std::optional<Message> read_queue();
     void warn_once(const std::function<void(const std::string&)>& warn, const std::string& text);
     void finish();
-    void report(const Error& error, const std::string& what);
+    void report(const Error& error, const std::string& what, const QueueName* name = nullptr);
     void report_queue(const Error& error);
 
     const std::vector<Repository>& repositories_;
@@ -90,7 +97,11 @@ private:
     Callbacks callbacks_;
     MessageFilter filter_;
     NodeCaches caches_;
+    BackupChain past_;
     ReplayContext context_;
+    std::map<QueueName, ReplayGaps> gaps_;
+    std::vector<ResultGap> unreadable_;         // whole backups
+    std::map<QueueName, std::string> streams_;  // the directories of those in the last backup
     std::map<QueueName, Followed> followed_;
     std::map<QueueName, QueueReplay> logged_;
     std::vector<Backup> backups_;

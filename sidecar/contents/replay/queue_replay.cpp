@@ -1,6 +1,7 @@
 #include "sidecar/contents/replay/queue_replay.hpp"
 
 #include "sidecar/base/plural.hpp"
+#include "sidecar/rabbitmq/message/death_history.hpp"
 
 #include <algorithm>
 
@@ -33,7 +34,8 @@ void QueueReplay::report_rollback() {
 std::optional<Message> QueueReplay::next() {
     for (; types_left_ > 0; --types_left_, reads_quorum_ = !reads_quorum_) {
         while (auto replayed = reads_quorum_ ? quorum_.next() : classic_.next()) {
-            if ((filter_.accepts && !filter_.accepts(replayed->message)) || is_repeat(*replayed)) {
+            if ((filter_.accepts && !filter_.accepts(replayed->message)) || is_repeat(*replayed) ||
+                skips_retry(replayed->message)) {
                 continue;
             }
             if (tracks_) {
@@ -47,6 +49,21 @@ std::optional<Message> QueueReplay::next() {
         }
     }
     return std::nullopt;
+}
+
+// Equal messages are given as often as they entered at any one attempt.
+bool QueueReplay::skips_retry(const Message& message) {
+    const auto deaths = count_deaths_in(queue_.name, message.properties);
+    if (!period_.skips_retries) {
+        retries_ += deaths > 0 && !period_.as_of ? 1 : 0;
+        return false;
+    }
+    const auto stable = stable_identity_of(message, {{queue_.name}, filter_.key});
+    const auto identity = (stable.high ^ stable.route) + stable.received;
+    auto& given = given_[identity];
+    const bool skips = deaths > 0 && ++attempts_[identity ^ (deaths << 48U)] <= given;
+    ++(skips ? retries_ : given);
+    return skips;
 }
 
 bool QueueReplay::is_repeat(const ReplayedMessage& replayed) {
@@ -71,12 +88,14 @@ bool QueueReplay::is_repeat(const ReplayedMessage& replayed) {
 void QueueReplay::finish() {
     quorum_.finish();
     classic_.check_nodes();
-    const auto& until = period_.until;
-    if (const auto last = context_.backup().set().instant; is_logged_ && until && *until > last) {
-        gaps_.add(last, *until,
-                  "there is no later backup yet. Create one, and read the period from then on");
+    if (retries_ > 0) {
+        context_.reports().warning(
+            describe(queue_) + " got " + plural(retries_, "message", "messages") +
+            " back through a dead letter exchange. " +
+            (period_.skips_retries
+                 ? "These retries are skipped"
+                 : "Each retry is repeated; --skip-retries gives every message once"));
     }
-    gaps_.flush();
     if (repeats_ > 0) {
         context_.reports().warning(describe(queue_) + " got " +
                                    plural(repeats_, "message", "messages") +

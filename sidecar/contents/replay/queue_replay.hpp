@@ -12,11 +12,11 @@ namespace hot_backup {
 
 class QueueReplay {
 public:
-    // The context and the filter outlive it. `tracks`: last_seen() will be used, which costs memory
+    // The references outlive it. `tracks`: last_seen() will be used, which costs memory
     // for each message.
-    QueueReplay(const ReplayContext& context, const MessageFilter& filter, QueueName queue,
+    QueueReplay(const ReplayContext& context, const MessageFilter& filter, ReplayGaps& gaps,
                 bool tracks)
-        : context_(context), filter_(filter), queue_(std::move(queue)), tracks_(tracks) {}
+        : context_(context), filter_(filter), gaps_(gaps), tracks_(tracks) {}
 
     // Whether the next backup matters even if it has no such queue.
     bool is_following() const noexcept { return quorum_.is_following() || classic_.is_following(); }
@@ -32,15 +32,16 @@ public:
 
 private:
     void report_rollback();
+    bool skips_retry(const Message& message);
     bool is_repeat(const ReplayedMessage& replayed);
 
     const ReplayContext& context_;
     const Period& period_ = context_.period();
     const MessageFilter& filter_;
-    QueueName queue_;
+    ReplayGaps& gaps_;
+    const QueueName& queue_ = gaps_.queue();
     bool tracks_;
     bool is_logged_ = period_.logs(queue_);
-    ReplayGaps gaps_{period_, queue_, context_.reports().gap};
     QuorumReplay quorum_{context_, gaps_};
     ClassicReplay classic_{context_, gaps_, filter_};
     std::deque<std::size_t> last_backups_;
@@ -49,6 +50,10 @@ private:
     std::ptrdiff_t sorted_ = 0;  // sorted prefix of identities_: seen before the latest restore
     std::set<fifo::Pid> restorers_;
     std::uint64_t repeats_ = 0;
+    std::uint64_t retries_ = 0;
+    // To skip retries: how often an identity was given, and how often it entered at each attempt.
+    std::unordered_map<std::uint64_t, std::uint64_t> given_;
+    std::unordered_map<std::uint64_t, std::uint64_t> attempts_;
 
     // State for the current backup.
     std::size_t backup_ = 0;

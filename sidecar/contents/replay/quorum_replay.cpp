@@ -148,7 +148,7 @@ void QuorumReplay::begin(Log& log) {
     if (starts) {
         start(log, before.get());
     }
-    if (!waiting || (context_.is_new_timeline() && !starts)) {
+    if (!waiting || period_.entered_only || (context_.is_new_timeline() && !starts)) {
         waiting.emplace();
     }
     log.follower.begin(
@@ -258,6 +258,9 @@ void QuorumReplay::start(Log& log, const RaLog* before) {
     const bool has_waiting = past && (is_exact || !log.exists);
     if (past) {
         log.follower.start_at(past->state, has_waiting);
+    }
+    if (period_.entered_only) {
+        return;
     }
     if (has_waiting && !past->is_deleted && past->state.index > 0) {
         has_existed_ = true;

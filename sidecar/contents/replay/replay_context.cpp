@@ -70,7 +70,7 @@ void ReplayContext::add_node_gaps(ReplayGaps& gaps, const std::string& node, Tim
             gaps.add(std::max(begin, from), std::min(end, to), cause);
         }
     };
-    const auto absent = "no backup has the message log of " + node + " for that time";
+    const auto absent = no_log_of(node);
     auto proven = from;
     if (const auto known = nodes_.find(node); known != nodes_.end()) {
         for (const auto& covered : known->second.covered) {

@@ -1,6 +1,7 @@
 // Replay context: state shared by all queue replays while a period's backups are read in order.
 #pragma once
 
+#include "sidecar/contents/replay/backup_chain.hpp"
 #include "sidecar/contents/replay/logged_backup.hpp"
 #include "sidecar/contents/replay/replay_gaps.hpp"
 #include "sidecar/rabbitmq/queue/fifo_state.hpp"
@@ -21,9 +22,9 @@ public:
         std::function<void(const QueueName&, const Error&)> unreadable;
     };
 
-    // The period outlives it.
-    ReplayContext(const Period& period, Reports reports)
-        : period_(period), reports_(std::move(reports)) {}
+    // The period and `past` outlive it.
+    ReplayContext(const Period& period, BackupChain& past, Reports reports)
+        : period_(period), past_(past), reports_(std::move(reports)) {}
 
     // Closes the current backup, before the next one takes over the caches.
     void close_backup();
@@ -32,6 +33,8 @@ public:
     const Period& period() const noexcept { return period_; }
     const Reports& reports() const noexcept { return reports_; }
 
+    // The backups before the period.
+    BackupChain& past() const noexcept { return past_; }
     LoggedBackup& backup() const { return *backup_; }
     // The previous backup; null while the first one is read.
     LoggedBackup* previous() const noexcept { return previous_.get(); }
@@ -62,6 +65,7 @@ private:
     void add_coverage(const LoggedBackup::Slice& slice);
 
     const Period& period_;
+    BackupChain& past_;
     Reports reports_;
     std::shared_ptr<LoggedBackup> backup_;
     std::shared_ptr<LoggedBackup> previous_;

@@ -1,5 +1,7 @@
 #include "sidecar/rabbitmq/message/death_history.hpp"
 
+#include "sidecar/base/big_endian.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/rabbitmq/message/field_bytes.hpp"
 
 #include <algorithm>
@@ -14,6 +16,7 @@ struct DeathEntry {
     std::string_view exchange;
     std::string_view routing_key;
     std::string_view expiration;
+    std::uint64_t count = 1;
 };
 
 // The content of a string, array or table; empty if the field is absent or has another type.
@@ -33,6 +36,8 @@ DeathEntry read_death_entry(std::string_view table) {
         const auto value = rows.field_value();
         if (name == "queue") {
             death.queue = content_if_type('S', value);
+        } else if (name == "count" && value.size() <= 9) {
+            death.count = from_big_endian(value.substr(1));
         } else if (name == "reason") {
             death.reason = content_if_type('S', value);
         } else if (name == "exchange") {
@@ -82,6 +87,19 @@ std::optional<DeadLetterOrigin> find_dead_letter_origin(std::string_view propert
     }
     return DeadLetterOrigin{std::string(last.queue), std::string(last.exchange),
                             std::string(last.routing_key)};
+}
+
+std::uint64_t count_deaths_in(std::string_view queue, std::string_view properties) try {
+    std::uint64_t count = 0;
+    if (properties.find("x-death") != std::string_view::npos) {
+        const auto headers = BasicProperties::decode(properties).headers.value_or(MessageHeaders());
+        for (const auto& death : read_death_entries(headers)) {
+            count += death.queue == queue ? death.count : 0;
+        }
+    }
+    return count;
+} catch (const Error&) {
+    return 0;
 }
 
 bool is_death_header(std::string_view name) {

@@ -29,6 +29,9 @@ struct DeadLetterOrigin {
 // From the most recent entry of the header x-death. None: the header is absent or malformed.
 std::optional<DeadLetterOrigin> find_dead_letter_origin(std::string_view properties);
 
+// How often that queue has dead-lettered the message; 0 if the properties are malformed.
+std::uint64_t count_deaths_in(std::string_view queue, std::string_view properties);
+
 // x-death, x-first-death-* or x-last-death-*.
 bool is_death_header(std::string_view name);
 

@@ -594,6 +594,10 @@ bool is_deletion(TermView entry) {
     return entry.is_record("$ra_cluster") && entry[2].is_atom("delete");
 }
 
+bool is_purge(TermView entry) {
+    return entry.is_record("$usr") && entry[2].is_record("purge");
+}
+
 void require_known_version(TermView entry) {
     if (entry.is_record("noop")) {
         require_version(entry[2].integer());

@@ -15,6 +15,7 @@ void apply_entry(State& state, std::uint64_t index, TermView entry);
 // The leader's clock, in milliseconds since 1970.
 std::int64_t time_of(TermView entry);
 bool is_deletion(TermView entry);
+bool is_purge(TermView entry);
 // Throws UnsupportedQueue if the entry switches to an unknown machine version.
 void require_known_version(TermView entry);
 

@@ -111,8 +111,9 @@ fifo::State first_state(const RaLog& log) {
         [&] { return fifo::initial_state(erlang::TermView::of_message(log.config())); });
 }
 
-PastState replay_until(fifo::State state, const MergedLog& log, std::int64_t time) {
-    while (state.index < log.last_index()) {
+PastState replay_until(fifo::State state, const MergedLog& log, std::int64_t time,
+                       std::uint64_t last_index) {
+    while (state.index < std::min(log.last_index(), last_index)) {
         if (!log.has(state.index + 1)) {
             return {std::move(state), false};
         }

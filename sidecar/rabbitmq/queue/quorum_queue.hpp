@@ -30,8 +30,10 @@ struct PastState {
 
 // The state before the first entry that the member needs. Errors as above.
 fifo::State first_state(const RaLog& log);
-// Continues `state` with the entries before `time`, in milliseconds since 1970. Errors as above.
-PastState replay_until(fifo::State state, const MergedLog& log, std::int64_t time);
+// Continues `state` with the entries before `time`, in milliseconds since 1970, and up to
+// `last_index`. Errors as above.
+PastState replay_until(fifo::State state, const MergedLog& log, std::int64_t time,
+                       std::uint64_t last_index = UINT64_MAX);
 
 // The messages of a state.
 class QuorumMessages {

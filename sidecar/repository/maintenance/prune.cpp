@@ -149,6 +149,7 @@ private:
         condition = judge.judge(origin, annotations);
         backup.is_protected = annotations.protection.has_value();
         backup.is_tagged = has_kept_tag(annotations.tags);
+        backup.is_for_undo = std::ranges::count(annotations.tags, undo_tag) > 0;
         backup.drill_failed = condition.has(BackupProblem::drill_failed);
         backup.lacks_messages = condition.has(BackupProblem::missing_messages);
         backup.bootable = !condition.has(BackupProblem::not_bootable);

@@ -213,6 +213,8 @@ std::string_view name_of(RetentionReason reason) {
             return "other_identity";
         case RetentionReason::other_timeline:
             return "other_timeline";
+        case RetentionReason::undo:
+            return "undo";
         case RetentionReason::tag:
             return "tag";
         case RetentionReason::last_complete:
@@ -235,7 +237,10 @@ std::vector<RetentionReasons> apply_retention(const std::vector<RetentionBackup>
     std::vector<RetentionReasons> reasons(backups.size());
     std::map<std::pair<std::string_view, bool>, Group> nodes;
     for (std::size_t i = 0; i < backups.size(); ++i) {
-        if (backups[i].readable) {
+        // It must not take the place of the last backup before an accident.
+        if (backups[i].is_for_undo && now - backups[i].instant < std::chrono::days(1)) {
+            reasons[i].push_back(RetentionReason::undo);
+        } else if (backups[i].readable) {
             nodes[{backups[i].node, backups[i].bootable}].add(backups[i], reasons[i]);
         } else {
             reasons[i].push_back(RetentionReason::unreadable);

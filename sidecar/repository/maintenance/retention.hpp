@@ -33,7 +33,8 @@ struct RetentionBackup {
     std::size_t position = 0;  // in the order of the data; the ID breaks a tie
     bool drill_failed = false;
     bool lacks_messages = false;
-    bool is_tagged = false;  // with one of the rules' tags
+    bool is_tagged = false;    // with one of the rules' tags
+    bool is_for_undo = false;  // see undo_tag
 };
 
 enum class RetentionReason {
@@ -45,6 +46,7 @@ enum class RetentionReason {
     monthly,
     yearly,
     tag,
+    undo,
     is_protected,
     newest_intact,      // the newest that is known to be intact
     newest_readable,    // none is known to be intact: the newest that may be

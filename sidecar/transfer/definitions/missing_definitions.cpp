@@ -88,6 +88,9 @@ public:
         if (wishes_.everything) {
             collect_everything();
         }
+        if (const auto& name = wishes_.exchange) {
+            collect_exchange({Category::exchanges, name->vhost, name->name});
+        }
         if (wishes_.permissions) {
             collect_restricted_exchanges();
         }
@@ -105,6 +108,8 @@ public:
         }
         if (wishes_.parameters) {
             others(Category::parameters);
+        }
+        if (wishes_.parameters && wishes_.global_parameters) {
             others(Category::global_parameters);
         }
         sort_missing();
@@ -292,6 +297,24 @@ private:
         }
     }
 
+    void collect_exchange(const Key& exchange) {
+        vhost(exchange.vhost);
+        exchanges_.insert(exchange);
+        for (const auto& binding : in_category(backup_, Category::bindings)) {
+            const auto source = source_of(binding);
+            const auto destination = destination_of(binding);
+            if (source != exchange && destination != exchange) {
+                continue;
+            }
+            if (const auto& other = source == exchange ? destination : source;
+                other == exchange || exists(other)) {
+                bindings_.push_back(&binding);
+            } else {
+                find(State::withheld, binding.first, other.name + " no longer exists");
+            }
+        }
+    }
+
     // From 4.3.2, RabbitMQ rejects a topic permission for an exchange that does not exist.
     void collect_restricted_exchanges() {
         for (const auto& [key, permission] : in_category(backup_, Category::topic_permissions)) {
@@ -440,7 +463,8 @@ private:
                 find(State::withheld, key, "the backup's definitions do not have its exchange");
             } else if (is_foreign(source) || (to_exchange && is_foreign(destination))) {
                 find(State::withheld, key, "its exchange is not declared");
-            } else if (to_exchange && exists(destination) && !wishes_.everything) {
+            } else if (to_exchange && exists(destination) && !wishes_.everything &&
+                       !wishes_.exchange) {
                 // Live messages would come to whatever else is behind that exchange.
                 find(State::withheld, key,
                      "it would route messages to exchange " + destination.name + ", which exists");

@@ -55,11 +55,21 @@ std::string parse_id_line(std::string_view line, std::size_t number, const std::
 IdList::IdList(std::vector<std::string> ids) {
     std::ranges::sort(ids);
     ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
+    matched_ = std::make_shared<std::vector<std::atomic<bool>>>(ids.size());
     ids_ = std::make_shared<const std::vector<std::string>>(std::move(ids));
 }
 
 bool IdList::contains(const std::string& id) const {
-    return std::ranges::binary_search(*ids_, id);
+    const auto found = std::ranges::lower_bound(*ids_, id);
+    if (found == ids_->end() || *found != id) {
+        return false;
+    }
+    (*matched_)[static_cast<std::size_t>(found - ids_->begin())] = true;
+    return true;
+}
+
+std::size_t IdList::matched() const {
+    return static_cast<std::size_t>(std::count(matched_->begin(), matched_->end(), true));
 }
 
 std::vector<std::string> read_id_file(const std::string& path) {
@@ -91,6 +101,15 @@ std::vector<std::string> parse_id_file(std::string_view content, const std::stri
         }
         rest.remove_prefix(line.size());
         rest.remove_prefix(rest.starts_with("\r\n") ? 2 : std::min<std::size_t>(rest.size(), 1));
+    }
+    return ids;
+}
+
+std::vector<std::string> with_trimmed_ids(std::vector<std::string> ids) {
+    for (auto left = ids.size(); left-- > 0;) {
+        if (std::string bare(trim_id_line(ids[left])); !bare.empty() && bare != ids[left]) {
+            ids.push_back(std::move(bare));
+        }
     }
     return ids;
 }

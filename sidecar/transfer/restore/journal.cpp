@@ -100,11 +100,18 @@ OrderedJson to_json(const Period& period) {
     const auto text = [](const std::optional<Timestamp>& time) {
         return time ? to_text(*time) : "";
     };
-    return {{"since", text(period.since)}, {"until", text(period.until)},
-            {"backups", period.backups},   {"later", period.later},
-            {"consumed", period.consumed}, {"earlier", period.earlier},
-            {"patterns", period.patterns}, {"has_restores", period.has_restores},
-            {"as_of", period.as_of}};
+    return {{"since", text(period.since)},
+            {"until", text(period.until)},
+            {"backups", period.backups},
+            {"later", period.later},
+            {"consumed", period.consumed},
+            {"earlier", period.earlier},
+            {"patterns", period.patterns},
+            {"has_restores", period.has_restores},
+            {"as_of", period.as_of},
+            {"older", period.older},
+            {"entered_only", period.entered_only},
+            {"skips_retries", period.skips_retries}};
 }
 
 Period period_of(const OrderedJson& line) {
@@ -116,7 +123,11 @@ Period period_of(const OrderedJson& line) {
             line.value("earlier", std::vector<std::string>()),
             line.value("patterns", std::set<std::string>()),
             line.value("has_restores", false),
-            line.value("as_of", false)};
+            line.value("as_of", false),
+            std::nullopt,
+            line.value("older", std::vector<std::string>()),
+            line.value("entered_only", false),
+            line.value("skips_retries", false)};
 }
 
 QueueJournal journal_entry_of(const OrderedJson& line) {

@@ -1,4 +1,5 @@
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/plural.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/definitions/records.hpp"
 #include "sidecar/transfer/definitions/isolated_copy.hpp"
@@ -47,7 +48,7 @@ std::vector<QueueName> select_for_plan(TransferPlan& plan, Snapshot& backup,
                       ? ChosenQueues()
                       : choose_queues(backup, request.selection);
     const auto& exclusion = request.exclusion;
-    std::vector<QueueName> queues;
+    auto queues = request.queues;
     for (const auto& queue : chosen.queues) {
         (exclusion.covers(queue) ? plan.excluded : queues).push_back(queue);
     }
@@ -132,7 +133,7 @@ void plan_plugin_state(TransferPlan& plan, Snapshot& backup, const DefinitionSet
                                  request.to_vhost ? std::optional(*vhosts.begin()) : std::nullopt);
     std::set<std::string> whole;
     for (const auto& vhost : vhosts) {
-        if (request.selection.all ||
+        if (request.selection.all || request.definitions.everything ||
             std::ranges::find(plan.whole_vhosts, vhost) != plan.whole_vhosts.end()) {
             const auto to = request.to_vhost.value_or(vhost);
             whole.insert(to);
@@ -157,9 +158,14 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     const auto selected = select_for_plan(plan, backup, request);
     const auto& wishes = request.definitions;
     auto vhosts = wishes.everything ? vhosts_of(backup) : std::set<std::string>();
-    std::erase_if(vhosts, [&](const auto& vhost) { return request.exclusion.covers_vhost(vhost); });
+    std::erase_if(vhosts, [&](const auto& vhost) {
+        return request.exclusion.covers_vhost(vhost) || vhost != request.only_vhost.value_or(vhost);
+    });
     for (const auto& queue : selected) {
         vhosts.insert(queue.vhost);
+    }
+    if (wishes.exchange) {
+        vhosts.insert(wishes.exchange->vhost);
     }
     check_names(selected, vhosts, request);
 
@@ -283,7 +289,7 @@ Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* jo
     return failures;
 }
 
-void throw_if_incomplete(const Failures& failures) {
+void throw_if_incomplete(const Failures& failures, std::size_t complete) {
     if (failures.empty()) {
         return;
     }
@@ -298,7 +304,10 @@ void throw_if_incomplete(const Failures& failures) {
     const bool damaged =
         std::ranges::find(failures, ErrorCode::damaged, &Error::code) != failures.end();
     throw Error(damaged ? ErrorCode::damaged : ErrorCode::failed, message,
-                failures.front().hint() + " All other queues are complete.",
+                failures.front().hint() + (complete == 0
+                                               ? ""
+                                               : " Of the selected queues, " +
+                                                     plural(complete, "is", "are") + " complete."),
                 failures.front().cause());
 }
 

@@ -112,7 +112,7 @@ LiveMessages RestoreForecast::live_messages(const PlannedQueue& queue) {
 std::uint64_t RestoreForecast::count_missing(const PlannedQueue& queue, MessageSource& chosen) {
     MissingMessages missing(chosen, live_messages(queue), poll_);
     const auto count = count_remaining(missing);
-    present_ += missing.present().messages;
+    present_[queue.move.from] = missing.present().messages;
     listener_.already_present(queue.move.to, missing.present());
     return count;
 }
@@ -166,8 +166,8 @@ QueueLoad RestoreForecast::measure(const PlannedQueue& queue, std::uint64_t deli
     return measure_load(missing, rule);
 }
 
-Failures RestoreForecast::check_earlier_attempts() {
-    Failures failures;
+std::map<QueueName, Error> RestoreForecast::check_earlier_attempts() {
+    std::map<QueueName, Error> failures;
     for (const auto& queue : plan_.queues) {
         const auto& to = queue.move.to;
         if (journal_ == nullptr || queue.to_declare) {
@@ -182,7 +182,8 @@ Failures RestoreForecast::check_earlier_attempts() {
         if (finding && request_.dry_run) {
             warn_(*finding);
         } else if (finding) {
-            failures.emplace_back(ErrorCode::failed, *finding, absence_hint(target_, *journal_));
+            failures.try_emplace(queue.move.from, ErrorCode::failed, *finding,
+                                 absence_hint(target_, *journal_));
         }
     }
     return failures;

@@ -27,14 +27,14 @@ public:
 
     // Call it before predict() and assess(). Returns the queues that have lost restored messages;
     // a dry run only warns of them.
-    Failures check_earlier_attempts();
+    std::map<QueueName, Error> check_earlier_attempts();
     // Throws if the filter's regular expression exceeds its limit. That must happen before the
     // first delivery, because the corrected command would not resume this one.
     void try_regex();
     // The messages to deliver, by source queue. Those that need a sandbox are estimated.
     std::map<QueueName, ExpectedCount> predict();
     // After predict(): the messages that --missing would skip.
-    std::uint64_t present() const { return present_; }
+    const std::map<QueueName, std::uint64_t>& present() const { return present_; }
     // Reports evictions, and throws unless the request allows them. `sandbox`: null without a boot.
     void assess(const SandboxSource* sandbox);
 
@@ -62,7 +62,7 @@ private:
     Poll poll_ = [this] { target_.poll(); };
     WarningSink warn_ = [this](const std::string& text) { listener_.warning(text); };
     std::map<QueueName, EarlierDelivery> earlier_;  // by target queue
-    std::uint64_t present_ = 0;
+    std::map<QueueName, std::uint64_t> present_;    // by source queue
 };
 
 void warn_of_caveats(const QueueName& queue, const FilterCaveats& caveats,

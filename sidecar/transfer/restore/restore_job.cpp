@@ -4,9 +4,11 @@
 #include "sidecar/repository/pin_set.hpp"
 #include "sidecar/transfer/restore/amqp_limitations.hpp"
 #include "sidecar/transfer/restore/audit_log.hpp"
+#include "sidecar/transfer/restore/restore_account.hpp"
 #include "sidecar/transfer/restore/restore_forecast.hpp"
 #include "sidecar/transfer/restore/retained_messages.hpp"
 #include "sidecar/transfer/restore/routed_plan.hpp"
+#include "sidecar/transfer/restore/undo_source.hpp"
 #include "sidecar/transfer/source/period_queues.hpp"
 #include "sidecar/transfer/source/queue_gaps.hpp"
 #include "sidecar/transfer/source/sandbox_source.hpp"
@@ -52,6 +54,7 @@ public:
         }
         make_plan();
         validate_request();
+        expect_queues();
         listener_.planned(plan_);
         if (plan_.difference.isolates_copy) {
             warn_(
@@ -68,6 +71,7 @@ public:
         } else {
             restore_with_journal();
         }
+        check_sources();
         listener_.finished(plan_);
         if (result_.failures.empty()) {
             pins_.complete();
@@ -75,6 +79,13 @@ public:
         // These keep neither the journal nor the pins: another attempt could not fix them.
         fail(gaps_.losses());
         fail(log_gaps_);
+        result_.queues = account_.results();
+        // An undo explains its gaps itself.
+        for (const auto& queue : result_.queues) {
+            if (!queue.gaps.empty() && result_.failures.empty() && !request_.undo) {
+                fail({incomplete_result(queue, "Run the command again with --missing.")});
+            }
+        }
         result_.plan = std::move(plan_);
         return std::move(result_);
     }
@@ -110,13 +121,18 @@ private:
             request_, repositories_.front(), [this] { return target_cluster(); }, warn_);
         auto origin =
             begun ? read_origin(repositories_.front(), *begun) : environment_.choose_backup();
-        if (!request_.dry_run) {
+        if (request_.undo && !request_.dry_run) {
+            pins_.add(repositories_, request_.undo->backups);
+        } else if (!request_.dry_run) {
             pins_.add_one(repositories_, origin.id);
         }
         return origin;
     }
 
     std::unique_ptr<QueueSource> make_source() {
+        if (request_.undo) {
+            return std::make_unique<UndoSource>(*request_.undo, poll_);
+        }
         if (!period_) {
             return std::make_unique<FileSource>(files_);
         }
@@ -141,14 +157,16 @@ private:
         return std::make_unique<PeriodSource>(
             repositories_, files_,
             PeriodSource::Options{*period_, scope_.selection, request_.messages, left_out, warn,
-                                  request_.allow_minority, gap});
+                                  request_.allow_minority, gap, [this](QueueResult result) {
+                                      account_.vouch(std::move(result));
+                                  }});
     }
 
     // Replaces the selected queue with the destinations of its messages.
     void route() {
         auto snapshot = files_.metadata();
         const auto queue = choose_queue_to_route(snapshot, scope_);
-        gaps_.warn_of_omissions(queue.from);
+        warn_of_omissions(queue.from);
         if (!period_) {
             const auto counts = files_.open(queue.from)->counts();
             gaps_.check_files(queue.from, counts);
@@ -167,7 +185,55 @@ private:
 
     QueueSource& readable_source() { return routed_ ? *routed_ : *source_; }
 
+    // The message log has what the backup omits.
+    void warn_of_omissions(const QueueName& queue) const {
+        if (!period_ || !period_->logs(queue)) {
+            gaps_.warn_of_omissions(queue);
+        }
+    }
+
+    void expect_queues() {
+        QueueResult asked{{},
+                          period_ ? QueueResult::Source::backups : QueueResult::Source::backup,
+                          period_ ? period_->first_time() : backup_.instant,
+                          period_ ? period_->until.value_or(now()) : backup_.instant};
+        if (routed_) {
+            asked.queue = routed_->source_queue().from;
+            account_.expect(asked);
+        } else if (!request_.definitions_only) {
+            for (const auto& queue : plan_.queues) {
+                asked.queue = queue.move.from;
+                account_.expect(asked);
+            }
+        }
+    }
+
+    void check_sources() {
+        if (routed_ && result_.failures.empty()) {
+            account_.finish(routed_->source_queue().from);
+        }
+        for (const auto& result : account_.results()) {
+            const auto& queue = result.queue;
+            if (account_.is_vouched(queue) || !account_.is_finished(queue)) {
+                continue;
+            }
+            if (!period_) {
+                account_.vouch(gaps_.result_of(queue));
+                continue;
+            }
+            // An earlier attempt has delivered the queue. Only reading it shows its gaps.
+            for (const auto reader = source_->open(queue, poll_); reader->next();) {
+            }
+        }
+    }
+
     void make_plan() {
+        if (const auto& undo = request_.undo; undo && undo->undefined_type) {
+            const auto& queue = undo->queues.begin()->first;
+            plan_ = plan_existing_queue({queue, {queue.vhost, scope_.as.value_or(queue.name)}},
+                                        *undo->undefined_type, *target_);
+            return;
+        }
         auto snapshot = files_.metadata();
         plan_ = routed_ ? plan_destinations(*routed_, snapshot, backup_.rabbitmq_version, *target_)
                         : plan_transfer(snapshot, backup_.rabbitmq_version, *target_, scope_);
@@ -201,11 +267,18 @@ private:
     }
 
     void survey() {
-        if (routed_) {
+        if (request_.undo) {
+            for (const auto& [name, queue] : request_.undo->queues) {
+                survey_.readable[name].messages = queue.messages.count;
+                account_.vouch(queue.messages.result);
+            }
+            listener_.surveyed(survey_);
+        }
+        if (routed_ || request_.undo) {
             return;
         }
         for (const auto& queue : plan_.queues) {
-            gaps_.warn_of_omissions(queue.move.from);
+            warn_of_omissions(queue.move.from);
         }
         if (period_) {
             auto metadata = files_.metadata();
@@ -235,6 +308,7 @@ private:
         const auto unreadable = std::exchange(survey_.unreadable, {});
         for (const auto& [queue, reason] : unreadable) {
             scope_.except.insert(queue);
+            account_.add_gap(queue, reason.what());
             fail({Error(reason,
                         describe(queue) + " of the backup was not restored: " + reason.what(),
                         reason.hint())});
@@ -254,7 +328,13 @@ private:
         auto forecast = make_forecast();
         forecast.check_earlier_attempts();
         listener_.predicted(plan_, forecast.predict());
-        result_.present = forecast.present();
+        auto present = forecast.present();
+        for (const auto& queue : plan_.queues) {
+            result_.present += present[queue.move.from];
+            if (!routed_ && !request_.definitions_only) {
+                account_.finish(queue.move.from, present[queue.move.from]);
+            }
+        }
         forecast.assess(nullptr);
         restore_retained();
     }
@@ -328,7 +408,10 @@ private:
         if (choice_.regex) {
             forecast.try_regex();
         }
-        fail(forecast.check_earlier_attempts());
+        for (const auto& [queue, error] : forecast.check_earlier_attempts()) {
+            account_.add_gap(queue, error.what());
+            fail({error});
+        }
         if (period_) {
             record_period();
         }
@@ -350,7 +433,7 @@ private:
             return !queue.there || queue.there->messages == 0 ||
                    journal_->find(queue.move.to).sent > 0;
         });
-        if (queues.empty() || only_missing()) {
+        if (queues.empty() || only_missing() || request_.undo) {
             return;
         }
         if (request_.non_empty == NonEmptyPolicy::refuse) {
@@ -381,6 +464,11 @@ private:
             return !queue.to_declare && journal_->find(queue.move.to).done;
         };
         if (!journal_->left_out().empty() && std::ranges::any_of(plan_.queues, is_done)) {
+            for (const auto& queue : plan_.queues) {
+                if (is_done(queue)) {
+                    account_.add_gap(queue.move.from, journal_->left_out());
+                }
+            }
             fail({Error(ErrorCode::failed, "in an earlier run, " + journal_->left_out(),
                         "When it can be read again, add --missing.")});
         }
@@ -452,10 +540,14 @@ private:
         };
         const TransferSources sources{select, files_, backup_.rabbitmq_version,
                                       [&] { sandbox.keep_alive(); }};
+        account_.begin_deliveries(plan_);
         fail(transfer_messages(
             plan_, sources, *target_, *journal_,
-            {request_.rate_limit, choice_, only_missing(), request_.allow_eviction}, listener_,
-            [this](const QueueOutcome& outcome) { record(outcome); }));
+            {request_.rate_limit, choice_, only_missing(), request_.allow_eviction,
+             [this](const QueueName& queue) { account_.sending(queue); },
+             [this](const QueueOutcome& outcome) { account_.delivered(outcome); }},
+            listener_, [this](const QueueOutcome& outcome) { record(outcome); }));
+        account_.end_deliveries();
     }
 
     void restore_retained() {
@@ -518,6 +610,7 @@ private:
     BackupSet backup_;
     std::unique_ptr<TransferTarget> target_;
     Poll poll_ = [this] { target_->poll(); };
+    RestoreAccount account_{request_, *target_};
     BackupQueues files_;
     std::unique_ptr<QueueSource> source_;  // for the readable queues of the survey
     std::optional<RoutedSource> routed_;

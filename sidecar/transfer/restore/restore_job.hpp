@@ -68,6 +68,7 @@ struct RestoreResult {
     std::uint64_t present = 0;
     std::uint64_t doubtful = 0;
     std::uint64_t unroutable = 0;
+    std::vector<QueueResult> queues = {};  // except in an undo, a gap implies a failure
 };
 
 // Failures of single queues and definitions are in the result; any other Error is thrown. Call it

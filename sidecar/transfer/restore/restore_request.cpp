@@ -1,5 +1,7 @@
 #include "sidecar/transfer/restore/restore_request.hpp"
 
+#include "sidecar/base/moment.hpp"
+#include "sidecar/base/shell_word.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/pins.hpp"
 
@@ -31,6 +33,10 @@ std::vector<Journal> journals_of_request(const RestoreRequest& request,
     return journals;
 }
 
+bool is_abandoned(const Journal& journal) {
+    return now() - journal.modified() > persistent_pin_lifetime;
+}
+
 // Why the request does not resume a journal; empty if it does.
 std::string resume_obstacle(const RestoreRequest& request, const Journal& journal) {
     if (!journal.is_own()) {
@@ -40,14 +46,14 @@ std::string resume_obstacle(const RestoreRequest& request, const Journal& journa
     if ((journal.context() ? journal.context()->selector : "latest") != request.selector) {
         return "selected its backup differently";
     }
-    return now() - journal.modified() > persistent_pin_lifetime ? "is more than 7 days old" : "";
+    return is_abandoned(journal) ? "is more than 7 days old" : "";
 }
 
 }  // namespace
 
 TransferRequest RestoreRequest::full_scope() const {
     auto full = scope;
-    if (auto& wanted = full.definitions; wanted.everything) {
+    if (auto& wanted = full.definitions; wanted.everything && !full.only_vhost) {
         full.selection.all = wanted.users = wanted.permissions = wanted.parameters = true;
     }
     return full;
@@ -57,6 +63,13 @@ TransferRequest RestoreRequest::full_scope() const {
 JournalLocation locate_journal(const RestoreRequest& request, const Repository& repository,
                                const BackupSet& backup, const std::string& cluster) {
     const auto& scope = request.scope;
+    if (const auto& undo = request.undo) {
+        const auto name = journal_name("undo-" + undo->event, {cluster, scope.as.value_or(""),
+                                                               canonical_location(repository)});
+        return {name,
+                (request.scratch / name).string(),
+                {"undo " + undo->event, "", cluster, scope.as.value_or("")}};
+    }
     const auto& period = request.period;
     const auto& [queues, vhosts, all] = scope.selection;
     Json key{cluster, scope.as.value_or(""), queues, vhosts, all, canonical_location(repository)};
@@ -160,6 +173,20 @@ std::optional<Period> find_interrupted_period(const RestoreRequest& request,
                                               const std::string& cluster, const WarningSink& warn) {
     const auto journal = try_inspect_journal(locate_journal(request, repository, {}, cluster).path);
     auto period = journal && journal->is_own() ? journal->period() : std::nullopt;
+    // The same text means a later period in each attempt. A prompt one still means the first.
+    constexpr std::chrono::hours prompt_attempt{1};
+    if (period && request.period && period->since != request.period->since && !request.journal &&
+        (is_abandoned(*journal) ||
+         (request.period->since > period->until.value_or(journal->modified()) &&
+          now() - journal->modified() > prompt_attempt))) {
+        throw Error(ErrorCode::usage,
+                    "an interrupted restore with these options was for an earlier period, from " +
+                        moment_text(period->first_time()),
+                    "Nothing was restored. To restore the new period, first run " +
+                        discard_command(journal->path()) +
+                        ". To resume the earlier one, add --journal " +
+                        shell_word(journal->path()) + '.');
+    }
     if (!period || request.non_empty != NonEmptyPolicy::only_missing) {
         return period;
     }

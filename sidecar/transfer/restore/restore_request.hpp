@@ -1,7 +1,9 @@
 // Restore request: describes a queue restore, and identifies the journal that resumes it.
 #pragma once
 
+#include "sidecar/contents/removals/removal.hpp"
 #include "sidecar/transfer/restore/journal_directory.hpp"
+#include "sidecar/transfer/restore/receipts.hpp"
 #include "sidecar/transfer/restore/transfer.hpp"
 #include "sidecar/transfer/source/routed_source.hpp"
 
@@ -19,10 +21,29 @@ enum class NonEmptyPolicy {
 struct RequestedPeriod {
     std::string text;
     std::string source;
+    Timestamp since = {};  // in this attempt
+};
+
+// The messages that an undo restores, instead of those of a backup.
+struct RequestedUndo {
+    struct Queue {
+        UndoneEvent event;
+        RemovedMessages messages;
+        // What other restores have delivered since the event. None: an unknown number.
+        std::optional<std::uint64_t> restored_before = 0;
+    };
+
+    std::string event;
+    std::shared_ptr<BackupChain> chain;
+    std::vector<std::string> backups = {};  // those that it reads
+    std::map<QueueName, Queue> queues = {};
+    // Set for a single queue that no backup defines as durable. It must exist in the target.
+    std::optional<QueueType> undefined_type = {};
 };
 
 struct RestoreRequest {
-    // Its `definitions.everything` implies all queues, users, permissions and parameters.
+    // Without `only_vhost`, its `definitions.everything` implies all queues, users, permissions and
+    // parameters.
     TransferRequest scope;
     MessageChoice messages = {};
     std::optional<RequestedPeriod> period = {};  // none: a single backup
@@ -39,6 +60,7 @@ struct RestoreRequest {
     std::string selector = {};
     std::optional<Rerouting> rerouting = {};
     bool allow_minority = false;  // read a replicated queue without a majority of its members
+    std::optional<RequestedUndo> undo = {};
 
     // `scope` with everything that it implies.
     TransferRequest full_scope() const;
@@ -71,7 +93,8 @@ std::optional<std::string> find_interrupted_backup(const RestoreRequest& request
 void warn_of_other_restores(const RestoreRequest& request, const JournalLocation& own,
                             const TransferPlan& plan, const WarningSink& warn);
 
-// The period of the interrupted restore that the request resumes, if there is one.
+// The period of the interrupted restore that the request resumes, if there is one. Error usage:
+// that restore was abandoned, and the same text now means another period.
 std::optional<Period> find_interrupted_period(const RestoreRequest& request,
                                               const Repository& repository,
                                               const std::string& cluster, const WarningSink& warn);

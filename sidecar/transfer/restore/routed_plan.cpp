@@ -35,4 +35,22 @@ TransferPlan plan_destinations(const RoutedSource& source, Snapshot& backup,
     return plan;
 }
 
+TransferPlan plan_existing_queue(const QueueMove& move, QueueType type, TransferTarget& target) {
+    TransferPlan plan;
+    plan.queues.push_back({.move = move,
+                           .type = type,
+                           .may_be_quorum = true,
+                           .there = target.look_at_queues({move.to}).at(0)});
+    if (!plan.queues.front().there) {
+        throw Error(
+            ErrorCode::failed,
+            describe(move.to) + " does not exist, and no backup has a durable definition for it",
+            "Its messages can be restored. Declare the queue, and run the command again.");
+    }
+    auto live = target.read_definitions({{move.to.vhost}}, {}, {});
+    live.try_emplace(queue_key(move.to), Definition{{{"type", queue_type_name(type)}}, {}});
+    plan_limits(plan, live, live, target);
+    return plan;
+}
+
 }  // namespace hot_backup

@@ -13,4 +13,7 @@ QueueMove choose_queue_to_route(Snapshot& backup, const TransferRequest& request
 TransferPlan plan_destinations(const RoutedSource& source, Snapshot& backup,
                                const std::string& rabbitmq_version, TransferTarget& target);
 
+// For messages of a queue that no backup defines. Error failed: the target does not have it either.
+TransferPlan plan_existing_queue(const QueueMove& move, QueueType type, TransferTarget& target);
+
 }  // namespace hot_backup

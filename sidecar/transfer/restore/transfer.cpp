@@ -34,6 +34,7 @@ public:
         const auto& to = queue.move.to;
         queue_ = &queue;
         confirmed_ = 0;
+        is_sending_ = false;
         auto& source = sources_.of(queue.move.from);
         if (const auto count = source.count(queue.move.from)) {
             require_numbers(choice_, queue.move.from, *count);
@@ -78,6 +79,9 @@ public:
         throw_if_refused(to, entry);
         if (choice_.numbers.empty()) {
             source.require_complete(queue.move.from);
+        }
+        if (queue.destination == Destination::queue) {
+            options_.completed(outcome_);
         }
     }
 
@@ -180,6 +184,9 @@ private:
     }
 
     void adding(const Message& message) override {
+        if (!std::exchange(is_sending_, true)) {
+            options_.sending(queue_->move.to);
+        }
         outcome_.dead_letters += message.state == MessageState::dead_letter ? 1U : 0U;
         legacy_records_.inspect(message);
         throttle(message.size());
@@ -253,6 +260,7 @@ private:
     QueueOutcome outcome_;
     LegacyRecords legacy_records_;
     std::uint64_t confirmed_ = 0;
+    bool is_sending_ = false;
     std::string refusal_;  // why the target last refused a message
 };
 

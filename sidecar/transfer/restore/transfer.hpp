@@ -50,6 +50,8 @@ struct TransferRequest {
     bool delayed = false;
     bool delayed_only = false;  // and nothing into any queue
     Exclusion exclusion = {};
+    std::vector<QueueName> queues = {};  // by their exact names, sorted; instead of a selection
+    std::optional<std::string> only_vhost = {};  // limits `definitions.everything`
 };
 
 struct PlannedQueue {
@@ -136,12 +138,17 @@ struct TransferSources {
     std::function<void()> keep_alive;  // called often
 };
 
+struct QueueOutcome;
+
 struct TransferOptions {
     std::uint64_t rate_limit = 0;  // bytes of messages a second; 0: none
     MessageChoice messages = {};
     // Only messages that the target's queue lacks. The journal then has to be a new one.
     bool missing = false;
     bool allow_eviction = false;
+    // Called before a queue gets its first message, and once it is known to have all of them.
+    std::function<void(const QueueName&)> sending = [](const QueueName&) {};
+    std::function<void(const QueueOutcome&)> completed = [](const QueueOutcome&) {};
 };
 
 // What happened to one queue, in this run and in earlier ones of the same journal.
@@ -187,7 +194,7 @@ Failures transfer_messages(const TransferPlan& plan, const TransferSources& sour
                            TransferListener& listener,
                            const std::function<void(const QueueOutcome&)>& finished);
 
-// Error failed: names the first of them.
-void throw_if_incomplete(const Failures& failures);
+// Error failed: names the first of them. `complete` counts the queues that are proven complete.
+void throw_if_incomplete(const Failures& failures, std::size_t complete = 0);
 
 }  // namespace hot_backup

@@ -48,6 +48,10 @@ public:
                 if (period_.as_of && !files.has_type(name, QueueType::quorum)) {
                     not_quorum_ = name;
                 }
+                if (period_.entered_only && !period_.logs(name) && !files.is_stream(name) &&
+                    !(period_.consumed && files.has_type(name, QueueType::quorum))) {
+                    without_log_ = name;
+                }
             }
             queues_.insert(chosen.begin(), chosen.end());
             if (chosen.size() > best_.size()) {
@@ -68,6 +72,12 @@ public:
                 ErrorCode::usage,
                 "--as-of needs a quorum queue, and " + describe(*not_quorum_) + " is not one",
                 "Use --at for the last backup before that time, or --since for a period.");
+        }
+        if (without_log_) {
+            throw Error(
+                ErrorCode::usage,
+                "--entered-only needs a log, and " + describe(*without_log_) + " is not logged",
+                "Omit the option. For a quorum queue, you can add --consumed instead.");
         }
         if (!has_found() && unreadable_) {
             throw Error(*unreadable_);
@@ -106,6 +116,7 @@ private:
     std::string best_id_;
     std::optional<Error> unreadable_;
     std::optional<QueueName> not_quorum_;
+    std::optional<QueueName> without_log_;
 };
 
 }  // namespace
@@ -259,6 +270,7 @@ std::unique_ptr<MessageSource> PeriodSource::open(const QueueName& queue, const 
     callbacks.make_test = message_tests(options_.filter);
     callbacks.left_out = options_.left_out;
     callbacks.gap = options_.gap;
+    callbacks.result = options_.result;
     callbacks.warning = callbacks.log_warning = options_.warning;
     if (options_.allow_minority) {
         callbacks.minority = options_.warning;

@@ -2,6 +2,7 @@
 // chooses the backup that provides the definitions.
 #pragma once
 
+#include "sidecar/contents/queue_result.hpp"
 #include "sidecar/contents/replay/period_reader.hpp"
 #include "sidecar/transfer/messages/message_choice.hpp"
 #include "sidecar/transfer/source/exclusion.hpp"
@@ -57,6 +58,7 @@ public:
         std::function<void(const std::string&)> warning;
         bool allow_minority = false;
         std::function<void(const Error&)> gap = {};  // as for PeriodReader
+        std::function<void(QueueResult)> result = {};
     };
 
     // `definitions`: the backup of find_definitions(). It and the repositories outlive the source.

@@ -7,7 +7,7 @@
 namespace hot_backup {
 
 QueueGaps::QueueGaps(const BackupSet& backup, std::function<void(const std::string&)> warn)
-    : warn_(std::move(warn)), unavailable_(backup.unavailable) {
+    : warn_(std::move(warn)), unavailable_(backup.unavailable), instant_(backup.instant) {
     for (const auto& part : unavailable_) {
         if (part.reason.code() != ErrorCode::not_found) {
             warn_(part.reason.what());
@@ -48,6 +48,7 @@ void QueueGaps::check_booted(const QueueName& queue, std::optional<std::uint64_t
                                  " of " + describe(queue),
                              "Only the backup's files have them: `messages` without --boot prints "
                              "them, and `import` delivers them.");
+        lost_[queue] = losses_.back().what();
     }
     if (messages) {
         check_count(queue, *messages, std::nullopt);
@@ -68,7 +69,23 @@ void QueueGaps::check_count(const QueueName& queue, std::uint64_t messages,
         losses_.emplace_back(
             ErrorCode::failed, describe(queue) + ' ' + to_text(*shortfall),
             "Another backup may have the others: see `history`. Please report this.");
+        lost_[queue] = "it " + to_text(*shortfall);
     }
+}
+
+QueueResult QueueGaps::result_of(const QueueName& queue) const {
+    QueueResult result{queue, QueueResult::Source::backup, instant_, instant_};
+    const auto& recorded = recorded_.of(queue);
+    if (const auto loss = lost_.find(queue); loss != lost_.end()) {
+        result.gaps.push_back({instant_, instant_, loss->second});
+    }
+    if (recorded.transient_omitted) {
+        result.not_covered.push_back(omitted_transient(*recorded.transient_omitted));
+    }
+    if (recorded.unflushed) {
+        result.not_covered.emplace_back("unconfirmed messages, because the queue was not flushed");
+    }
+    return result;
 }
 
 }  // namespace hot_backup

@@ -1,6 +1,7 @@
 // Queue gaps: reports the messages that a queue held, but that its backup cannot provide.
 #pragma once
 
+#include "sidecar/contents/queue_result.hpp"
 #include "sidecar/contents/recorded_counts.hpp"
 #include "sidecar/rabbitmq/queue/queue_contents.hpp"
 
@@ -16,6 +17,8 @@ public:
     // Warns of the omissions that were already known when the backup was created.
     void warn_of_omissions(const QueueName& queue) const;
 
+    // The result of a queue whose source is this backup, once it was checked.
+    QueueResult result_of(const QueueName& queue) const;
     // These add what they find to losses().
     void check_files(const QueueName& queue, const QueueCounts& counts);
     // `messages`: the queue's total message count in a booted broker, if known.
@@ -31,7 +34,9 @@ private:
     std::function<void(const std::string&)> warn_;
     std::vector<UnavailablePart> unavailable_;
     RecordedCounts recorded_;
+    Timestamp instant_;
     std::vector<Error> losses_;
+    std::map<QueueName, std::string> lost_;  // the last loss of each queue
 };
 
 }  // namespace hot_backup

@@ -1,0 +1,43 @@
+#include "sidecar/cli/suggested_command.hpp"
+
+#include "sidecar/base/environment.hpp"
+#include "sidecar/base/shell_word.hpp"
+#include "sidecar/cli/given_keys.hpp"
+#include "sidecar/transfer/source/queue_argument.hpp"
+
+namespace hot_backup {
+
+std::string into_options(const std::string& node) {
+    return " --into " + shell_word(node) +
+           (node.find('.', node.find('@')) != std::string::npos ? " --longnames" : "");
+}
+
+std::string repository_options(const RepositoryArguments& repository) {
+    std::string command;
+    const auto add = [&](const char* option, const std::string& value) {
+        if (!value.empty()) {
+            command += std::string(" ") + option + ' ' + shell_word(value);
+        }
+    };
+    add("--repository", repository.given ? repository.path : "");
+    for (const auto& other : repository.with) {
+        add("--with", other);
+    }
+    add("--key-file", repository.keys.key_file);
+    add("--password-file", repository.keys.password_file);
+    // One from the environment is not shown: it may contain the password.
+    if (repository.keys.password_command != environment_value(password_command_variable)) {
+        add("--password-command", repository.keys.password_command);
+    }
+    return command;
+}
+
+std::string undo_command_line(const QueueName& queue, const std::string& node,
+                              const RepositoryArguments& repository) {
+    const auto name = queue_argument(queue);
+    return "rabbitmq-hot-backup undo " + std::string(name.starts_with('-') ? "--queue=" : "") +
+           shell_word(name) + (node == default_node() ? "" : into_options(node)) +
+           repository_options(repository);
+}
+
+}  // namespace hot_backup

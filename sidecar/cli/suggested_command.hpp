@@ -1,0 +1,16 @@
+// Suggested commands: the parts of a command line that hints print, quoted for a shell.
+#pragma once
+
+#include "sidecar/cli/arguments.hpp"
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
+
+namespace hot_backup {
+
+// Each option begins with a space.
+std::string into_options(const std::string& node);
+std::string repository_options(const RepositoryArguments& repository);
+
+std::string undo_command_line(const QueueName& queue, const std::string& node,
+                              const RepositoryArguments& repository);
+
+}  // namespace hot_backup

@@ -1,0 +1,193 @@
+#include "sidecar/cli/transfer/restore_printer.hpp"
+
+#include "sidecar/base/moment.hpp"
+#include "sidecar/cli/confirmation.hpp"
+#include "sidecar/cli/output/origin_output.hpp"
+#include "sidecar/cli/output/result_output.hpp"
+#include "sidecar/cli/output/summary_output.hpp"
+#include "sidecar/cli/reader_pins.hpp"
+#include "sidecar/contents/foreign_storage.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+
+void RestorePrinter::not_pinned(const std::string& reason) {
+    ReaderPins::print_failure(reason, output_, ReaderPins::Report::message);
+}
+
+void RestorePrinter::started(const BackupOrigin& origin, const BackupSet& backup,
+                             const std::optional<Period>& period, const NodeIdentity& target) {
+    node_ = target.node;
+    is_own_backup_ = !origin.identity.empty() && origin.identity == target.data.id;
+    backup_ = backup.id;
+    stream_warning_ = tiered_streams_warning(backup.with_metadata().summary);
+    if (period) {
+        print_period(*period);
+    }
+    output_.line((is_undo_ ? "definitions from " : "") + printable(describe_origin(origin)));
+    warn_of_missing_nodes(origin, output_);
+    warn_of_synthesized_metadata(backup.id, backup.with_metadata().summary, output_);
+}
+
+void RestorePrinter::planned(const TransferPlan& plan) {
+    warn_about_vhost_with_queue(plan);
+    if (stream_warning_ &&
+        std::ranges::count(plan.queues, QueueType::stream, &PlannedQueue::type) > 0) {
+        output_.warning(*stream_warning_);
+    }
+    print_plan(plan, output_);
+}
+
+void RestorePrinter::resuming(const std::string& journal) {
+    output_.line("resuming the restore from journal " + printable(journal));
+}
+
+void RestorePrinter::appending_to(const PlannedQueue& queue) {
+    warning(describe_backlog(queue) + ": the backup's messages will be appended");
+    output_.message({{"message_type", "occupied"},
+                     {"vhost", queue.move.to.vhost},
+                     {"queue", queue.move.to.name},
+                     {"messages", queue.there->messages},
+                     {"consumers", queue.there->consumers}});
+}
+
+bool RestorePrinter::confirm_append(const Poll& poll) {
+    return confirm("Restore anyway? Messages that are still in the queue will be duplicated.",
+                   poll);
+}
+
+void RestorePrinter::surveyed(const QueueSurvey& survey) {
+    progress_.surveyed(survey);
+    for (const auto& [queue, counts] : survey.readable) {
+        print_incomplete(queue, counts, output_);
+        if (counts.messages == 0) {
+            empty_queues_.push_back(queue);
+        }
+    }
+    for (const auto& entry : survey.unreadable) {
+        unreadable_queues_.push_back(entry.first);
+    }
+    for (const auto& [queue, reason] : survey.to_boot) {
+        print_fallback(queue, reason, output_);
+    }
+}
+
+void RestorePrinter::already_present(const QueueName& queue, const PresentCounts& present) {
+    print_matched_by_content(queue, present, output_);
+}
+
+void RestorePrinter::predicted(const TransferPlan& plan,
+                               const std::map<QueueName, ExpectedCount>& counts) {
+    print_expected_messages(plan, counts, request_.messages, output_);
+}
+
+void RestorePrinter::assessed(const TransferPlan& plan, const std::vector<Eviction>& evictions) {
+    print_lifetimes(plan, output_);
+    print_evictions(evictions, output_);
+}
+
+void RestorePrinter::declared(const TransferPlan& plan, std::uint64_t definitions) {
+    progress_.begin(plan);
+    const auto is_declared = [&](const DefinitionFinding& finding, const char* kind) {
+        return finding.state == DefinitionFinding::State::missing && finding.kind == kind;
+    };
+    const auto& findings = plan.difference.findings;
+    for (const auto& vhost : findings) {
+        if (is_declared(vhost, "vhost") && std::ranges::none_of(findings, [&](const auto& other) {
+                return is_declared(other, "permission") && other.vhost == vhost.name;
+            })) {
+            output_.warning("vhost " + printable(vhost.name) +
+                            " is new: no user has permissions in it yet");
+        }
+    }
+    output_.line(plural(definitions, "definition", "definitions") + " declared on " +
+                 printable(node_));
+}
+
+void RestorePrinter::progress(const PlannedQueue& queue, std::uint64_t, std::uint64_t bytes) {
+    output_.report_status("deliver to " + printable(queue.move.to.name), bytes, 0);
+}
+
+void RestorePrinter::advanced(const PlannedQueue& queue, const WorkDone& work) {
+    progress_.show(queue, work, output_);
+}
+
+void RestorePrinter::blocked(const std::vector<std::string>& alarms) {
+    print_blocked(node_, alarms, output_);
+}
+
+void RestorePrinter::plugin_state(const std::vector<StateNotice>& notices) {
+    print_plugin_state(notices, output_);
+}
+
+void RestorePrinter::finished(const TransferPlan& plan) {
+    if (request_.dry_run) {
+        output_.line("nothing was changed");
+    } else if (!request_.definitions_only) {
+        print_lifetimes(plan, output_);
+    }
+}
+
+void RestorePrinter::conclude(const RestoreResult& result, const OrderedJson& summary) {
+    print_id_matches(request_.messages, output_);
+    for (const auto& queue : result.queues) {
+        output_.line(result_line(queue));
+        output_.message(to_json(queue));
+    }
+    const auto complete =
+        static_cast<std::size_t>(std::ranges::count_if(result.queues, &QueueResult::is_complete));
+    OrderedJson totals({{"backup", result.origin.id},
+                        {"node", node_},
+                        {"source", to_json(result.origin)},
+                        {"dry_run", request_.dry_run},
+                        {"queues", result.plan.queues.size()},
+                        {"declared", result.declared},
+                        {"messages", result.messages},
+                        {"earlier", result.earlier},
+                        {"already_present", result.present},
+                        {"doubtful", result.doubtful},
+                        {"delayed", result.delayed},
+                        {"unroutable", result.unroutable},
+                        {"not_restored", result.failures.size()},
+                        {"complete", result.failures.empty() && complete == result.queues.size()},
+                        {"warnings", output_.warnings()}});
+    totals.update(summary);
+    output_.summary(std::move(totals));
+    throw_if_incomplete(result.failures, complete);
+}
+
+void RestorePrinter::print_period(const Period& period) {
+    const auto& until = period.until;
+    output_.line(period.as_of
+                     ? "as of " + moment_text(*period.since) +
+                           ", with the definitions of this backup:"
+                     : "period from " + moment_text(*period.since) +
+                           (until ? " to " + moment_text(*until) : " to the last backup") +
+                           (period.backups.empty()
+                                ? ", with the definitions of this backup:"
+                                : ": " + plural(period.backups.size(), "backup", "backups") +
+                                      ", with the definitions of this one:"));
+    output_.message({{"message_type", "period"},
+                     {"since", to_text(*period.since)},
+                     {"until", until ? OrderedJson(to_text(*until)) : OrderedJson()},
+                     {"backups", period.backups}});
+}
+
+void RestorePrinter::warn_about_vhost_with_queue(const TransferPlan& plan) {
+    const auto& selection = request_.scope.selection;
+    const auto has_vhost = [](const std::string& queue) {
+        return queue.find('/') != std::string::npos;
+    };
+    if (selection.vhosts.empty() || selection.all ||
+        std::ranges::none_of(selection.queues, has_vhost)) {
+        return;
+    }
+    output_.warning(plan.whole_vhosts.empty()
+                        ? "--vhost sets the vhost of --queue: only the named queues are "
+                          "restored. For a whole vhost, omit --queue"
+                        : "no --queue is in the vhost that --vhost names, so all queues of "
+                          "that vhost are restored too");
+}
+
+}  // namespace hot_backup

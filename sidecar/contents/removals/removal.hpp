@@ -1,0 +1,84 @@
+// Removal: an event that took messages or a definition from a broker, as its backups show it.
+#pragma once
+
+#include "sidecar/contents/queue_result.hpp"
+#include "sidecar/contents/replay/backup_chain.hpp"
+
+namespace hot_backup {
+
+// It refers to the BackupChain in which its removal was found.
+struct RemovedMessages {
+    QueueResult result;
+    std::uint64_t count = 0;
+    std::size_t oldest_backup = 0;
+    std::function<std::unique_ptr<MessageSource>()> open;
+};
+
+struct RemovalEvent {
+    enum class Object { queue, exchange, vhost };
+    // A drop is a backlog that vanished between two backups, perhaps to consumers; or all bindings
+    // of an exchange, or all queues of a vhost.
+    enum class Kind { purge, deletion, drop };
+
+    Object object = Object::queue;
+    Kind kind = Kind::deletion;
+    QueueName name;  // a vhost has no `name.name`
+    AnyQueueType type = {};
+    // Equal if a log has recorded the event. Otherwise the times of the backups around it.
+    Timestamp from = {};
+    Timestamp to = {};
+    std::uint64_t position = 0;  // in that log
+    std::size_t before = 0;      // those backups, in the chain; equal if it precedes the first
+    std::size_t after = 0;
+    std::optional<std::uint64_t> messages = {};
+    bool may_be_transient = false;  // a drop that the later backup's omissions could explain
+    std::function<RemovedMessages()> locate = {};  // only of a queue
+
+    bool is_recorded() const noexcept { return from == to; }
+    // Eight hexadecimal digits, which are the same in every search.
+    std::string id() const;
+};
+
+std::string name_of(RemovalEvent::Kind kind);
+std::string name_of(RemovalEvent::Object object);
+// Such as "the purge of queue q in vhost / at 2026-12-18 14:05:00 +01:00".
+std::string describe(const RemovalEvent& removal);
+
+// The time between two backups of a chain, for one queue. Both backups have its members.
+struct BackupInterval {
+    BackupChain& chain;
+    QueueName queue;
+    std::size_t before = 0;
+    std::size_t after = 0;
+    std::shared_ptr<LoggedBackup> earlier;  // null before the first backup
+    std::shared_ptr<LoggedBackup> later;
+    std::vector<std::shared_ptr<LoggedBackup>> between = {};  // with the log of a minority
+
+    Timestamp from() const { return earlier ? earlier->set().instant : Timestamp(); }
+    Timestamp to() const { return later->set().instant; }
+    bool had_type(QueueType type) const {
+        return earlier && earlier->files().has_type(queue, type);
+    }
+    RemovalEvent recorded(RemovalEvent::Kind kind, QueueType type, Timestamp time,
+                          std::uint64_t position) const {
+        return {
+            RemovalEvent::Object::queue, kind, queue, type, time, time, position, before, after};
+    }
+};
+
+struct FoundRemovals {
+    std::vector<RemovalEvent> removals;
+    std::vector<ResultGap> unobserved;  // times in which no log would show one
+};
+
+// Each adds what one source shows.
+void find_classic_removals(const BackupInterval& interval, FoundRemovals& found);
+void find_quorum_removals(const BackupInterval& interval, FoundRemovals& found);
+// Compares the two images, for what the logs have not explained. Call it last.
+void infer_removal(const BackupInterval& interval, FoundRemovals& found);
+
+// Since when a quorum queue's log in this backup proves that it was not purged. It reads no further
+// back than `since`.
+Timestamp unpurged_since(LoggedBackup& backup, const QueueName& queue, Timestamp since);
+
+}  // namespace hot_backup

@@ -1,0 +1,192 @@
+#include "sidecar/contents/removals/removal_search.hpp"
+
+#include "sidecar/definitions/records.hpp"
+#include "sidecar/repository/format/identifier.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+// A queue's leader may have another clock than the node that named a backup.
+constexpr std::chrono::minutes clock_tolerance{1};
+
+// Null if it is unreadable. The logs of the next backup then show a gap.
+std::shared_ptr<LoggedBackup> open_if_readable(BackupChain& chain, std::size_t index) try {
+    auto backup = chain.open(index);
+    backup->files().definitions();
+    return backup;
+} catch (const Error& error) {
+    if (!is_about_backup(error)) {
+        throw;
+    }
+    return nullptr;
+}
+
+bool is_worth_listing(const RemovalEvent& removal, BackupChain& chain) {
+    constexpr std::uint64_t smallest_drop = 10;
+    if (removal.kind == RemovalEvent::Kind::drop) {
+        return removal.messages >= smallest_drop && !removal.may_be_transient;
+    }
+    return removal.messages != 0U || chain.open(removal.before)->files().is_durable(removal.name);
+}
+
+}  // namespace
+
+FoundRemovals QueueRemovalSearch::before(std::size_t backup) {
+    const auto is_unpurged = [&] {
+        return backup > 0 &&
+               time_of_backup(chain_.ids()[backup - 1]) - clock_tolerance > unpurged_since_;
+    };
+    if (backup > searched_from_ || is_unpurged()) {
+        return {};
+    }
+    const auto later = chain_.open(backup);
+    const bool is_first = searched_from_ == SIZE_MAX;
+    if (!later->files().has_members(queue_)) {
+        if (is_first) {
+            throw Error(ErrorCode::failed,
+                        "backup " + later->set().id + " lacks the nodes of " + describe(queue_),
+                        "Start them, and run the command again.");
+        }
+        return {};
+    }
+    // One pass over a long log saves opening it again in each backup.
+    if (!is_first && later->set().instant < unpurged_since_) {
+        unpurged_since_ = unpurged_since(*later, queue_, since_);
+    }
+    BackupInterval interval{chain_, queue_, backup, backup, nullptr, later};
+    for (auto index = backup; index-- > 0 && !interval.earlier;) {
+        if (auto opened = open_if_readable(chain_, index);
+            opened && opened->files().has_members(queue_)) {
+            interval.before = index;
+            interval.earlier = std::move(opened);
+        } else if (opened && opened->has_log(queue_)) {
+            interval.between.push_back(std::move(opened));
+        }
+    }
+    searched_from_ = interval.before;
+    FoundRemovals found;
+    find_classic_removals(interval, found);
+    try {
+        find_quorum_removals(interval, found);
+    } catch (const UnsupportedQueue& unsupported) {
+        found.unobserved.push_back({interval.from(), interval.to(), unsupported.what()});
+    }
+    infer_removal(interval, found);
+    std::erase_if(found.removals, [&](const RemovalEvent& removal) {
+        return removal.to < since_ || !found_.insert(removal.id()).second;
+    });
+    // An inferred deletion precedes whatever happened to the queue that replaced it.
+    const bool exists = later->files().has_queue(queue_);
+    std::ranges::sort(found.removals, std::greater(), [&](const RemovalEvent& one) {
+        return std::pair(exists ? one.from : one.to, one.position);
+    });
+    return found;
+}
+
+std::set<QueueName> vhosts_and_exchanges(LoggedBackup& backup) {
+    std::set<QueueName> names;
+    auto metadata = backup.files().metadata();
+    metadata.for_each(Category::vhosts, [&](const erlang::Term& record) {
+        names.insert({std::string(vhost_of(record).name), ""});
+    });
+    metadata.for_each(Category::exchanges, [&](const erlang::Term& record) {
+        const auto exchange = exchange_of(record);
+        if (const auto name = exchange.resource.name;
+            exchange.durable && !name.empty() && !name.starts_with("amq.")) {
+            names.insert({std::string(exchange.resource.vhost), std::string(name)});
+        }
+    });
+    return names;
+}
+
+std::vector<RemovalEvent> find_deleted_definitions(BackupChain& chain, std::size_t backup) {
+    // Metadata that was derived from a stopped node's files has only the queues.
+    if (backup == 0 || chain.open(backup)->set().with_metadata().summary.not_bootable) {
+        return {};
+    }
+    const auto later = chain.open(backup);
+    const auto earlier = chain.open(backup - 1);
+    const auto kept = vhosts_and_exchanges(*later);
+    std::vector<RemovalEvent> removals;
+    for (const auto& name : vhosts_and_exchanges(*earlier)) {
+        if (!kept.contains(name) && (name.name.empty() || kept.contains({name.vhost, ""}))) {
+            removals.push_back({.object = name.name.empty() ? RemovalEvent::Object::vhost
+                                                            : RemovalEvent::Object::exchange,
+                                .name = name,
+                                .from = earlier->set().instant,
+                                .to = later->set().instant,
+                                .before = backup - 1,
+                                .after = backup});
+        }
+    }
+    return removals;
+}
+
+std::set<QueueName> queues_before(BackupChain& chain, std::size_t backup) {
+    std::set<QueueName> queues;
+    for (auto index = std::max<std::size_t>(backup, 1) - 1; index <= backup; ++index) {
+        const auto opened = chain.open(index);
+        for (const auto& [name, definition] : opened->files().definitions()) {
+            queues.insert(name);
+        }
+        for (const auto& slice : opened->slices()) {
+            for (const auto& log : slice.table.logs) {
+                if (index == backup && log.queue.vhost != unknown_vhost) {
+                    queues.insert(log.queue);
+                }
+            }
+        }
+    }
+    return queues;
+}
+
+RemovalList list_removals(BackupChain& chain, Timestamp since,
+                          std::chrono::steady_clock::time_point deadline,
+                          const std::function<void(const std::string&)>& warn) {
+    const auto newest = chain.open(chain.ids().size() - 1)->set().instant;
+    RemovalList list{{}, newest, newest};
+    std::map<QueueName, QueueRemovalSearch> searches;
+    std::set<std::string> failed;
+    const auto attempt = [&](const std::string& what, const auto& step) {
+        try {
+            step();
+        } catch (const Error& error) {
+            if (!is_about_backup(error)) {
+                throw;
+            }
+            if (failed.insert(what).second) {
+                warn(what + " was not searched completely: " + error.what());
+            }
+        }
+    };
+    const auto search_queue = [&](const QueueName& queue, std::size_t index) {
+        for (auto& removal : searches.try_emplace(queue, chain, queue, since)
+                                 .first->second.before(index)
+                                 .removals) {
+            if (is_worth_listing(removal, chain)) {
+                removal.locate = nullptr;
+                list.removals.push_back(std::move(removal));
+            }
+        }
+    };
+    for (auto index = chain.ids().size(); index-- > 0 && list.from > since;) {
+        attempt("the time before backup " + chain.ids()[index], [&] {
+            std::ranges::move(find_deleted_definitions(chain, index),
+                              std::back_inserter(list.removals));
+            for (const auto& queue : queues_before(chain, index)) {
+                attempt(describe(queue), [&] { search_queue(queue, index); });
+            }
+            list.from =
+                std::max(since, chain.open(std::max<std::size_t>(index, 1) - 1)->set().instant);
+        });
+        if (std::chrono::steady_clock::now() > deadline) {
+            break;
+        }
+    }
+    std::ranges::stable_sort(list.removals, std::greater(), &RemovalEvent::to);
+    return list;
+}
+
+}  // namespace hot_backup

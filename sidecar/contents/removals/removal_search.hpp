@@ -1,0 +1,46 @@
+// Removal search: goes back through the backups of a broker, and finds its purges and deletions.
+#pragma once
+
+#include "sidecar/contents/removals/removal.hpp"
+
+namespace hot_backup {
+
+// Follows one queue. The chain outlives it.
+class QueueRemovalSearch {
+public:
+    QueueRemovalSearch(BackupChain& chain, QueueName queue, Timestamp since = {})
+        : chain_(chain), queue_(std::move(queue)), since_(since) {}
+
+    // What happened just before this backup, the last event first. Call it with descending indexes.
+    // Throws like the queue readers.
+    FoundRemovals before(std::size_t backup);
+
+private:
+    BackupChain& chain_;
+    QueueName queue_;
+    Timestamp since_;
+    std::size_t searched_from_ = SIZE_MAX;  // the backup at which the searched time begins
+    Timestamp unpurged_since_ = Timestamp::max();
+    std::set<std::string> found_;
+};
+
+// A vhost is listed like its default exchange, with an empty name.
+std::set<QueueName> vhosts_and_exchanges(LoggedBackup& backup);
+// The vhosts and durable exchanges that the backup before this one has, and this one lacks.
+std::vector<RemovalEvent> find_deleted_definitions(BackupChain& chain, std::size_t backup);
+// The queues that existed at some time between those two backups, as far as they show.
+std::set<QueueName> queues_before(BackupChain& chain, std::size_t backup);
+
+struct RemovalList {
+    std::vector<RemovalEvent> removals;  // the last first, without RemovalEvent::locate
+    Timestamp from;                      // the time that was searched
+    Timestamp to;
+};
+
+// Stops at the first backup after the deadline. Small drops and empty temporary queues are left
+// out.
+RemovalList list_removals(BackupChain& chain, Timestamp since,
+                          std::chrono::steady_clock::time_point deadline,
+                          const std::function<void(const std::string&)>& warn);
+
+}  // namespace hot_backup

@@ -1,0 +1,23 @@
+#include "sidecar/contents/replay/backup_chain.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+
+std::shared_ptr<LoggedBackup> BackupChain::open(std::size_t index) {
+    constexpr std::size_t most_open = 3;
+    if (const auto found = std::ranges::find(open_, index, &decltype(open_)::value_type::first);
+        found != open_.end()) {
+        std::rotate(open_.begin(), found, found + 1);
+    } else {
+        before_read_(0);
+        open_.emplace_front(
+            index, std::make_shared<LoggedBackup>(
+                       find_backup_set(repositories_, ids_.at(index)),
+                       LoggedBackup::Options{[this](std::uint64_t size) { before_read_(size); }}));
+        open_.resize(std::min(open_.size(), most_open));
+    }
+    return open_.front().second;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,36 @@
+// Backup chain: the successive backups of one broker, for readers that go back in time. The few
+// that were used last stay open.
+#pragma once
+
+#include "sidecar/contents/replay/logged_backup.hpp"
+
+#include <deque>
+
+namespace hot_backup {
+
+class BackupChain {
+public:
+    // `ids` are oldest first. The repositories outlive it, and it outlives the backups that it
+    // opens.
+    BackupChain(const std::vector<Repository>& repositories, std::vector<std::string> ids,
+                BackupDirectory::BeforeRead before_read)
+        : repositories_(repositories), ids_(std::move(ids)), before_read_(std::move(before_read)) {}
+    BackupChain(const BackupChain&) = delete;
+    BackupChain& operator=(const BackupChain&) = delete;
+
+    const std::vector<std::string>& ids() const noexcept { return ids_; }
+    // Throws like find_backup_set().
+    std::shared_ptr<LoggedBackup> open(std::size_t index);
+    // Also applies to the backups that are open. Returns the previous function.
+    BackupDirectory::BeforeRead before_read(BackupDirectory::BeforeRead function) {
+        return std::exchange(before_read_, std::move(function));
+    }
+
+private:
+    const std::vector<Repository>& repositories_;
+    std::vector<std::string> ids_;
+    BackupDirectory::BeforeRead before_read_;
+    std::deque<std::pair<std::size_t, std::shared_ptr<LoggedBackup>>> open_;  // the last used first
+};
+
+}  // namespace hot_backup

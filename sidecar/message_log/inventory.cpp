@@ -1,0 +1,70 @@
+#include "sidecar/message_log/inventory.hpp"
+
+#include "sidecar/base/error.hpp"
+#include "sidecar/message_log/slice_table.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+Inventory::Range read_sequence_range(FieldReader& reader) {
+    const Inventory::Range range{reader.number(8), reader.number(8)};
+    if (range.first > range.end) {
+        throw Error(ErrorCode::failed, "an inventory has an invalid range");
+    }
+    return range;
+}
+
+Inventory::Lane read_inventory_lane(FieldReader& reader, Inventory::Kind kind) {
+    Inventory::Lane lane{reader.number(8), reader.number(8), reader.number(8), reader.number(8)};
+    if (lane.tail_count > 0) {
+        lane.tail = read_sequence_range(reader);
+    }
+    for (const bool is_ready : {true, false}) {
+        for (auto left = reader.number(4); left > 0; --left) {
+            if (const auto range = read_sequence_range(reader);
+                is_ready || kind != Inventory::Kind::purge) {
+                lane.others.push_back(range);
+            }
+        }
+    }
+    std::ranges::sort(lane.others, {}, &Inventory::Range::first);
+    return lane;
+}
+
+}  // namespace
+
+std::uint64_t Inventory::messages() const {
+    std::uint64_t total = 0;
+    for (const auto& lane : lanes) {
+        total += lane.tail_count;
+        for (const auto& range : lane.others) {
+            total += range.end - range.first;
+        }
+    }
+    return total;
+}
+
+bool Inventory::has_transient() const {
+    std::uint64_t persistent = 0;
+    for (const auto& lane : lanes) {
+        persistent += lane.persistent;
+    }
+    return messages() > persistent;
+}
+
+Inventory parse_inventory(std::string_view bytes) {
+    FieldReader reader(bytes);
+    Inventory inventory{reader.number(8), read_log_time(reader),
+                        static_cast<Inventory::Kind>(reader.number(1))};
+    if (inventory.kind > Inventory::Kind::deletion) {
+        throw Error(ErrorCode::failed, "an inventory has an unknown kind");
+    }
+    while (!reader.at_end()) {
+        inventory.lanes.push_back(read_inventory_lane(reader, inventory.kind));
+    }
+    return inventory;
+}
+
+}  // namespace hot_backup

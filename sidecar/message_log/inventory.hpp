@@ -1,0 +1,46 @@
+// Inventory: the messages that a logged classic queue held at one time, by the sequence numbers
+// that the queue gave them. docs/internals/protocol.md, "Message log".
+#pragma once
+
+#include "sidecar/base/timestamp.hpp"
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+namespace hot_backup {
+
+struct Inventory {
+    enum class Kind { backlog, purge, deletion };  // the last two were taken just before the event
+    struct Range {
+        std::uint64_t first = 0;
+        std::uint64_t end = 0;
+
+        bool contains(std::uint64_t number) const noexcept {
+            return first <= number && number < end;
+        }
+    };
+    // One priority.
+    struct Lane {
+        std::uint64_t next = 0;
+        std::uint64_t threshold = 0;  // lower numbers are from before a restart
+        std::uint64_t persistent = 0;
+        // The ready messages that are only on disk. Below `threshold`, the range may have holes.
+        std::uint64_t tail_count = 0;
+        Range tail = {};
+        std::vector<Range> others = {};  // ascending; a purge leaves the unacknowledged ones out
+    };
+
+    std::uint64_t count = 0;  // of the run's messages so far
+    Timestamp time = {};
+    Kind kind = Kind::backlog;
+    std::vector<Lane> lanes = {};  // in delivery order; none: the contents were not recorded
+
+    std::uint64_t messages() const;
+    bool has_transient() const;  // of a backlog
+};
+
+// Error failed: the bytes are not an inventory.
+Inventory parse_inventory(std::string_view bytes);
+
+}  // namespace hot_backup

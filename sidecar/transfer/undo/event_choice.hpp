@@ -1,0 +1,36 @@
+// Event choice: which purge or deletion an undo is about. docs/undo.md, "Which event".
+#pragma once
+
+#include "sidecar/contents/removals/removal.hpp"
+#include "sidecar/transfer/restore/receipts.hpp"
+
+namespace hot_backup {
+
+inline constexpr std::chrono::hours recent_event_age{24};
+
+struct UndoSubject {
+    RemovalEvent::Object object = RemovalEvent::Object::queue;
+    std::vector<QueueName> names;  // the possible meanings, in order of preference
+    std::string event = {};        // empty: the last one
+    std::optional<Timestamp> since = {};
+};
+
+struct ChosenEvent {
+    RemovalEvent event;
+    std::vector<RemovalEvent> queues = {};  // the event itself, or those of a vhost's queues
+    std::vector<ResultGap> doubts = {};     // why it may not be the last one
+    std::vector<RemovalEvent> earlier =
+        {};  // other events that the search has met, and are not undone
+};
+
+// Error failed: there is no such event, or the choice would be a guess.
+ChosenEvent choose_event(BackupChain& chain, const UndoSubject& subject, const Receipts& receipts);
+
+// Whether the receipt is about this event. Deleting backups may have widened the event's time.
+bool is_about(const Receipt& receipt, const RemovalEvent& event);
+// The last finished undo of the event.
+std::optional<Receipt> find_undo(const std::vector<Receipt>& receipts, const RemovalEvent& event);
+// Names the setting with which a later undo of this queue is exact.
+std::string exact_undo_hint(const AnyQueueType& type);
+
+}  // namespace hot_backup
