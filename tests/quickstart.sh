@@ -58,6 +58,13 @@ expect_confirmed() {
     fi
 }
 
+# place_orders FIRST LAST: returns when the broker has counted them, which it does every five seconds. The drill compares with that.
+place_orders() {
+    seq -f 'order %.0f' "$1" "$2" | tee -a "$work/expected" |
+        typed amqp-publish --server 127.0.0.1 --port "$amqp_port" --routing-key order --persistent --line-buffered
+    until api GET queues/%2F/order '' | grep -q "\"messages\":$2,"; do sleep 0.1; done
+}
+
 build() {
     cmake --preset release
     cmake --build --preset release -j "$(nproc)"
@@ -72,35 +79,33 @@ say "A temporary broker under load"
 orders=1000
 logged "Starting the broker" start_broker "$PWD/build/release/sidecar/rabbitmq-hot-backup" "$PWD/build/release/plugins"
 PATH=$PWD/build/release/sidecar:$PATH
-api PUT queues/%2F/order '{"durable": true}'
+api PUT queues/%2F/order '{"durable": true, "arguments": {"x-queue-type": "quorum"}}'
 # Nobody wants parcels back: they are in no backup. From RabbitMQ 4.3 on all queues are durable.
 api PUT queues/%2F/parcel '{"durable": false}' 2> /dev/null || api PUT queues/%2F/parcel '{"durable": true}'
-seq -f 'order %.0f' 1 $orders > "$work/expected"
-typed amqp-publish --server 127.0.0.1 --port "$amqp_port" --routing-key order --persistent --line-buffered < "$work/expected"
+place_orders 1 $orders
 open_shop
-# The drill compares with what the broker has counted, which it does every five seconds.
-until api GET queues/%2F/order '' | grep -q "\"messages\":$orders,"; do sleep 0.1; done
 echo "The queue order holds $orders messages, published without confirms. Other clients keep using the queue parcel."
 typed rabbitmqctl --quiet list_queues name messages
 
 say "Back up the running broker"
 typed rabbitmq-hot-backup create
 
-say "Somebody purges the wrong queue"
-typed rabbitmqctl --quiet purge_queue order
-typed rabbitmqctl --quiet list_queues name messages
+say "Test a full restore: a drill boots the backup in a sandbox and compares its contents"
+typed rabbitmq-hot-backup verify latest --boot
 
-say "Restore the queue into the running broker"
-typed rabbitmq-hot-backup restore latest --queue order
+late=200
+say "After the backup, $late more orders arrive. Then somebody purges the wrong queue"
+place_orders $((orders + 1)) $((orders + late))
+typed rabbitmqctl --quiet purge_queue order
+
+say "Undo the purge"
+typed rabbitmq-hot-backup undo order
 messages order > "$work/found"
 if ! cmp "$work/expected" "$work/found"; then
     echo "The restored messages differ from the original ones."
     exit 1
 fi
-echo "In the queue: $(head -n 3 "$work/found" | paste -sd ,), ... $(tail -n 1 "$work/found"). All $orders, in order, without duplicates."
-
-say "Test a full restore: a drill boots the backup in a sandbox and compares its contents"
-typed rabbitmq-hot-backup verify latest --boot
+echo "In the queue: $(head -n 3 "$work/found" | paste -sd ,), ... $(tail -n 1 "$work/found"). All $((orders + late)), in order, without duplicates."
 
 close_shop
 expect_confirmed "$work/parcels"

@@ -28,6 +28,7 @@ add_executable(bench
     start.cpp
     store.cpp
     transfer.cpp
+    undo.cpp
     main.cpp)
 target_link_libraries(bench
     PRIVATE bench_support backup_test_support repository_test_support retry_loop transfer_support CLI11::CLI11)

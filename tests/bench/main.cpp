@@ -29,6 +29,7 @@ namespace standby_bench { Command command; }
 namespace start_bench { Command command; }
 namespace store_bench { Command command; }
 namespace transfer_bench { Command command; }
+namespace undo_bench { Command command; }
 // clang-format on
 
 int main(int argc, char** argv) {
@@ -43,7 +44,7 @@ int main(int argc, char** argv) {
         {"pause", pause_bench::command},           {"plan", plan_bench::command},
         {"readers", readers_bench::command},       {"standby", standby_bench::command},
         {"start", start_bench::command},           {"store", store_bench::command},
-        {"transfer", transfer_bench::command},
+        {"transfer", transfer_bench::command},     {"undo", undo_bench::command},
     };
     const auto found = commands.find(argc > 1 ? argv[1] : "");
     if (found == commands.end()) {

@@ -117,4 +117,12 @@ TEST_CASE("a backup that cannot be read and may be the one is named") {
     CHECK(hours.run({"show", "--at", "2026-11-22T07:30:00Z"}).line("passed_over").is_null());
 }
 
+TEST_CASE("a backup from later in the same second is named, but not chosen") {
+    const Hours hours;
+    const auto later = make_backup(hours.repository, {.instant = "2026-11-22T10:00:00.400000Z"});
+    const auto shown = hours.run({"show", "--at", "2026-11-22 11:00:00 +01:00"}, false);
+    CHECK_THAT(shown.output, Contains(hours.third));
+    CHECK_THAT(shown.error_output, Contains(later + " is from later in the same second"));
+}
+
 }  // namespace at_cases

@@ -162,6 +162,12 @@ TEST_CASE("a moment is printed as it can be typed again") {
         const harness::TimeZone zone(name);
         const auto time = at("2026-12-18T14:05:09Z");
         CHECK(parse_moment(moment_text(time), at("2026-12-24T00:00:00Z")) == time);
+        // As in JSON, on the page, in rabbitmqctl, and as ages.
+        for (const std::string& text : std::vector<std::string>{
+                 to_text(time), "2026-12-18 15:05:09 UTC+01:00", "2026-12-18 10:35:09 UTC-03:30",
+                 "2026-12-18 14:05:09 UTC", "125m", "2 h 5 min", "2 h 5 min ago"}) {
+            CHECK(parse_moment(text, time + std::chrono::minutes(125)) == time);
+        }
     }
     const harness::TimeZone zone("NST3:30");
     CHECK(moment_text(at("2026-12-18T14:05:09Z")) == "2026-12-18 10:35:09 -03:30");

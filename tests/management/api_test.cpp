@@ -173,6 +173,8 @@ TEST_CASE("only administrators get in") {
         {"POST", "/prune"},
         {"GET", "/timeline"},
         {"POST", "/search"},
+        {"POST", "/undo"},
+        {"POST", "/undo/plan"},
         {"GET", "/history?queue=orders"},
         {"GET", "/deleted-queues"},
         {"GET", "/settings"},

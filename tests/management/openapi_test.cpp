@@ -308,6 +308,11 @@ TEST_CASE("every operation answers as the document says") {
     running_job.check({"GET", "/jobs/{job}", 200});
     running_job.check({"DELETE", "/jobs/{job}", 202});
     wait_until_idle(client);
+    api.check({"POST", "/undo/plan", 200, "", {{"no_backup", true}}});
+    api.check({"POST", "/undo/plan", 500, "", {{"no_backup", true}, {"queue", "none"}}});
+    api.check({"POST", "/undo", 400, "", {{"queues", {"orders"}}}});
+    api.check({"POST", "/undo", 201, "", {{"no_backup", true}}});
+    wait_until_idle(client);
     check_copies(api, broker, orders);
     api.check({"POST", backup + "/verification", 201});
     api.check({"POST", "/backups", 201});

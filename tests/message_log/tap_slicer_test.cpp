@@ -55,6 +55,15 @@ struct Tap : MemorySpool {
         bytes() += framed(head(1, time) + body);
     }
 
+    // Of one message, after a mark at `marked`.
+    void inventory(char kind, std::int64_t time, std::int64_t marked, char flags = fresh) {
+        mark(marked, flags);
+        const auto one = to_big_endian(1, 8);
+        const std::string zero(8, '\0');
+        bytes() += framed('\6' + to_big_endian(run, 8) + zero + at(time) + kind + one + zero + one +
+                          one + zero + one + zero);
+    }
+
     // The bodies, then the gaps.
     std::string slice(std::int64_t instant, bool releases = true) {
         mark(instant + 3);
@@ -86,6 +95,26 @@ TEST_CASE("tapped messages after the instant stay in the spool for the next slic
         tap.spool.taps.erase(2);
         CHECK(tap.slice(30) == "c[* 20-26]");
     }
+}
+
+TEST_CASE("a purge is in one slice, and a deletion only once the queue has exited") {
+    Tap tap;
+    const auto removals = [&](std::int64_t instant) {
+        tap.slice(instant);
+        return tap.table.logs.at(0).removals.size();
+    };
+    tap.inventory(0, 12, 12);
+    tap.inventory(2, 13, 13);
+    tap.inventory(1, 21, 21);
+    CHECK(removals(20) == 0);
+    CHECK_FALSE(tap.table.logs.at(0).backlog.empty());
+    tap.inventory(1, 21, 25);
+    CHECK(removals(30) == 1);
+    tap.inventory(1, 21, 35);
+    tap.inventory(2, 39, 39);
+    CHECK(removals(40) == 0);
+    tap.inventory(2, 39, 46, fresh | ended);
+    CHECK(removals(50) == 1);
 }
 
 TEST_CASE("dropped messages are a gap, even if none follows them") {

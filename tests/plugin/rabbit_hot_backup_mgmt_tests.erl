@@ -13,7 +13,7 @@ names(Query) ->
     [Name || #{<<"name">> := Name} <- Items].
 
 refused(Query) ->
-    {error, #{code := usage}} = rabbit_hot_backup_mgmt_page:select(items(), <<"name">>, Query),
+    {error, #{code := usage}} = try rabbit_hot_backup_mgmt_page:select(items(), <<"name">>, Query) catch throw:Failure -> Failure end,
     ok.
 
 lists_test_() ->
@@ -53,11 +53,11 @@ bodies_test_() ->
                      rabbit_hot_backup_mgmt_body:fields(
                        Body, #{queues => texts, all => boolean, as => text, rate_limit => positive})
              end,
-    [?_assertEqual({ok, #{}}, Fields(#{})),
-     ?_assertEqual({ok, #{queues => [<<"//a">>], all => false, as => <<>>, rate_limit => 1}},
+    [?_assertEqual(#{}, Fields(#{})),
+     ?_assertEqual(#{queues => [<<"//a">>], all => false, as => <<>>, rate_limit => 1},
                    Fields(#{<<"queues">> => [<<"//a">>], <<"all">> => false, <<"as">> => <<>>,
                             <<"rate_limit">> => 1}))]
-        ++ [?_assertMatch({error, #{code := usage}}, Fields(Body))
+        ++ [?_assertThrow({error, #{code := usage}}, Fields(Body))
             || Body <- [#{<<"Queues">> => []}, #{<<"queues">> => <<"a">>}, #{<<"queues">> => [1]},
                         #{<<"queues">> => [<<"a", 0>>]}, #{<<"all">> => 1}, #{<<"as">> => null},
                         #{<<"rate_limit">> => 0}, #{<<"rate_limit">> => 1.5}]].

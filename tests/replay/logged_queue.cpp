@@ -16,7 +16,7 @@ namespace {
 using hot_backup::now;
 
 std::vector<Interval> gaps_in(const std::string& report, const std::string& queue) {
-    const auto start = "queue " + queue + " in vhost / may lack consumed messages from ";
+    const auto start = "queue " + queue + " in vhost / may lack messages from ";
     std::vector<Interval> gaps;
     for (auto at = report.find(start); at != std::string::npos; at = report.find(start, at + 1)) {
         std::string from;

@@ -269,7 +269,7 @@ TEST_CASE("a backup without a node that was down boots the others, and says what
                                   {target.client_environment()}, 5min);
     CHECK_THAT(error_of(restored, 1), Catch::Contains("classic2") &&
                                           Catch::Contains("rabbit@node-c") &&
-                                          Catch::Contains("All other queues are complete"));
+                                          Catch::Contains("Of the selected queues, "));
     CHECK(lines_of(restored, "queue").size() == nodes - 1);
 }
 

@@ -133,8 +133,8 @@ TEST_CASE("every confirmed message is replayed once and in order, or is in a nam
     shop.back_up();
     CHECK(shop.printed({}, 1) == stored);
     const auto error = shop.check_replay(start, stored, 1).line("error").dump();
-    CHECK_THAT(error, Contains("orders in vhost / may lack consumed messages from") &&
-                          Contains("was deleted"));
+    CHECK_THAT(error,
+               Contains("orders in vhost / may lack messages from") && Contains("was deleted"));
 }
 
 }  // namespace consumed_cases

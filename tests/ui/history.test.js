@@ -100,6 +100,7 @@ test('a purge since the newest backup preselects that one', async () => {
     await admin.page.waitForSelector('#hb-backup');
     backups.push(await broker.backUp());
     await admin.page.click('#main h2:text-is("Purge")');
+    await admin.page.uncheck('#main form:has([value=purge]) .hb-backup-first input');
     await admin.page.click('#main input[value="Purge Messages"]');
     await admin.see('Dropped from 24 messages to 0 since the last backup');
     assert.equal(await admin.page.inputValue('#hb-backup'), backups[4]);
@@ -310,7 +311,7 @@ log_test('a gap is shown before, in the dry run and in the result', async () => 
     await fill_time('until', await next_second());
     await admin.button('plan_replay').click();
     await admin.see('Will be incomplete');
-    const gaps = admin.page.locator('#hb-queue').getByText(/may lack consumed messages from/);
+    const gaps = admin.page.locator('#hb-queue').getByText(/may lack messages from/);
     assert.equal(await gaps.count(), 1);
     await admin.button('restore').click();
     await admin.outcome('restore', 'failed').locator('.status-red:text-is("incomplete")').waitFor();
