@@ -88,8 +88,8 @@ public:
         if (wishes_.everything) {
             collect_everything();
         }
-        if (const auto& name = wishes_.exchange) {
-            collect_exchange({Category::exchanges, name->vhost, name->name});
+        for (const auto& name : wishes_.exchanges) {
+            collect_exchange(exchange_key(name));
         }
         if (wishes_.permissions) {
             collect_restricted_exchanges();
@@ -464,7 +464,7 @@ private:
             } else if (is_foreign(source) || (to_exchange && is_foreign(destination))) {
                 find(State::withheld, key, "its exchange is not declared");
             } else if (to_exchange && exists(destination) && !wishes_.everything &&
-                       !wishes_.exchange) {
+                       wishes_.exchanges.empty()) {
                 // Live messages would come to whatever else is behind that exchange.
                 find(State::withheld, key,
                      "it would route messages to exchange " + destination.name + ", which exists");

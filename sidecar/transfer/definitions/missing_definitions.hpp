@@ -63,12 +63,12 @@ struct DefinitionWishes {
     bool users = false;
     bool permissions = false;
     bool parameters = false;
-    bool everything = false;                 // also policies and exchanges that no queue needs
-    bool keep_dead_lettering = false;        // a renamed queue is not isolated (isolated_copy.hpp)
-    bool hold_links = false;                 // shovels and federation upstreams are withheld
-    bool messages_only = false;              // everything that is missing is withheld
-    bool global_parameters = true;           // with `parameters`
-    std::optional<QueueName> exchange = {};  // with its bindings, where their other end exists
+    bool everything = false;             // also policies and exchanges that no queue needs
+    bool keep_dead_lettering = false;    // a renamed queue is not isolated (isolated_copy.hpp)
+    bool hold_links = false;             // shovels and federation upstreams are withheld
+    bool messages_only = false;          // everything that is missing is withheld
+    bool global_parameters = true;       // with `parameters`
+    std::set<QueueName> exchanges = {};  // with their bindings, where the other end exists
 };
 
 // Whether a queue of the backup may be a quorum queue in the broker although it was none: it was

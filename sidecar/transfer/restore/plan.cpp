@@ -164,8 +164,8 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     for (const auto& queue : selected) {
         vhosts.insert(queue.vhost);
     }
-    if (wishes.exchange) {
-        vhosts.insert(wishes.exchange->vhost);
+    for (const auto& exchange : wishes.exchanges) {
+        vhosts.insert(exchange.vhost);
     }
     check_names(selected, vhosts, request);
 

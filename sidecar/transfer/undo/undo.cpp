@@ -53,7 +53,7 @@ private:
     void choose_scope() {
         auto& wishes = request_.scope.definitions;
         if (event_.object == RemovalEvent::Object::exchange) {
-            wishes.exchange = event_.name;
+            wishes.exchanges = {event_.name};
         } else if (event_.object == RemovalEvent::Object::vhost) {
             wishes.everything = wishes.permissions = wishes.parameters = true;
             request_.scope.only_vhost = event_.name.vhost;
