@@ -36,7 +36,7 @@ struct Callbacks {
 struct Wishes {
     std::optional<std::string> as = {};
     std::optional<std::string> to_vhost = {};
-    hot_backup::DefinitionWishes definitions = {};
+    hot_backup::DefinitionWishes definitions = hot_backup::DefinitionWishes();
     std::filesystem::path journal = {};  // none: a new one
     Callbacks callbacks = {};
     std::function<void()> declared = [] {};  // called between the declarations and the messages
