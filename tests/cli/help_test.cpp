@@ -160,7 +160,7 @@ TEST_CASE("the help of every command fits 100 columns and has an example") {
     }
     CHECK_THAT(run_cli({"help", "restore"}).output,
                Contains("Options for --into:") && Contains("--owner USER[:GROUP]") &&
-                   !Contains("Options for --since") && !Contains("Options for --amqp"));
+                   !Contains("Options for --as") && !Contains("Options for --amqp"));
     const auto typo = run_cli({"help", "crate"});
     CHECK(typo.exit_code == 2);
     CHECK_THAT(typo.error_output, Contains("Did you mean create?"));

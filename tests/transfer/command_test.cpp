@@ -130,7 +130,7 @@ TEST_CASE("lost queues come back from a backup, and a killed restore goes on") {
     CHECK(planned.line("summary")["queues"] == types.size());
     CHECK(planned.line("summary")["declared"] == 0);
     if (harness::has_streams()) {
-        const auto& stream = planned.lines.at(planned.lines.size() - 2);
+        const auto& stream = planned.lines.at(planned.lines.size() - 2 - types.size());
         CHECK(stream["expected_messages"] == many);
         CHECK(stream["estimated"] == false);
     }
