@@ -48,19 +48,19 @@ change(off, none) ->
     ok = rabbit_hot_backup_log_compat:stop_child(?SPOOL),
     ok = rabbit_hot_backup_spool_files:remove(),
     persistent_term:put(?MODULE, {off, none});
-change(#{pattern := Pattern, max_spool := Limit} = Settings, none) ->
+change(#{pattern := Pattern} = Settings, none) ->
     {ok, Compiled} = re:compile(Pattern),
     ok = persistent_term:put(?MODULE, {Settings, Compiled}),
     _ = whereis(?WRITER) =/= undefined andalso check_taps(),
     ok = repair(Settings),
-    _ = rabbit_hot_backup_log_compat:is_before_recovery() orelse ?SPOOL:set_limit(Limit),
+    _ = rabbit_hot_backup_log_compat:is_before_recovery() orelse ?SPOOL:configure(Settings),
     ok;
 change(Settings, Problem) ->
     persistent_term:put(?MODULE, {Settings, Problem}).
 
 -spec repair(settings()) -> ok.
 %% The taps come first, so that a new spool covers all queues from its start.
-repair(#{max_spool := Limit}) ->
+repair(Settings) ->
     HasSpool = whereis(?SPOOL) =/= undefined,
     case [process_info(Writer, message_queue_len) || HasSpool, Writer <- [whereis(?WRITER)], is_pid(Writer)] of
         [{_, Length}] when Length < ?LONGEST_MAILBOX ->
@@ -70,7 +70,7 @@ repair(#{max_spool := Limit}) ->
             ok = rabbit_hot_backup_log_compat:start_child(?WRITER, [], ?TIMEOUT),
             ok = rabbit_hot_backup_log_compat:add_decorator(?MODULE),
             _ = check_taps(),
-            _ = HasSpool orelse rabbit_hot_backup_log_compat:start_child(?SPOOL, Limit, 1000),
+            _ = HasSpool orelse rabbit_hot_backup_log_compat:start_child(?SPOOL, Settings, 1000),
             ok
     end.
 

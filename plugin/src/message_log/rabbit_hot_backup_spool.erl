@@ -6,11 +6,11 @@
 
 -behaviour(gen_server).
 
--export([set_limit/1, expect/2, list/1, release/3]).
+-export([configure/1, expect/2, list/1, release/3]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 -record(state, {limit :: pos_integer(),
-                settings = [] :: [binary()],
+                settings :: map() | recorded,
                 started = none :: integer() | none,
                 configs = #{} :: #{Uid :: binary() => true},
                 next_wal = [] :: [binary()],
@@ -34,9 +34,9 @@
 %% Marks are written to a full spool too. This far above the limit, it loses files.
 -define(EXCESS, (256 bsl 20)).
 
--spec set_limit(Bytes :: pos_integer()) -> ok | {error, binary()}.
-set_limit(Bytes) ->
-    call({limit, Bytes}, 2000).
+-spec configure(Settings :: map()) -> ok | {error, binary()}.
+configure(Settings) ->
+    call({configure, Settings}, 2000).
 
 -spec expect(Member :: atom(), [node()]) -> ok.
 %% Announces a new quorum queue, which may be deleted before the members are listed again. Never waits.
@@ -63,13 +63,13 @@ call(Request, Timeout) ->
 
 %% ------------------------------------------------------------------
 
--spec init(Limit :: pos_integer()) -> {ok, #state{}}.
-init(Limit) ->
+-spec init(Settings :: map()) -> {ok, #state{}}.
+init(#{max_spool := Limit} = Settings) ->
     process_flag(trap_exit, true),
     _ = monitor(process, rabbit_sup),
     ok = rabbit_hot_backup_log_health:new(?MODULE),
     self() ! {poll, 0},
-    {ok, #state{limit = Limit}}.
+    {ok, #state{limit = Limit, settings = Settings}}.
 
 -spec handle_call(term(), gen_server:from(), #state{}) -> {reply, term(), #state{}}.
 handle_call(Request, _, State) ->
@@ -80,10 +80,10 @@ handle_call(Request, _, State) ->
     end.
 
 -spec answer(term(), #state{}) -> {term(), #state{}}.
-answer({limit, Limit}, #state{limit = Limit} = State) ->
-    {ok, State};
-answer({limit, Limit}, State) ->
-    {ok, scan([], State#state{limit = Limit, kept = []})};
+answer({configure, #{max_spool := Limit} = Settings}, #state{limit = Limit} = State) ->
+    {ok, State#state{settings = Settings}};
+answer({configure, #{max_spool := Limit} = Settings}, State) ->
+    {ok, scan([], State#state{limit = Limit, settings = Settings, kept = []})};
 answer(list, State) ->
     #state{started = Started, configs = Configs} = Next = scan([fun link_configs/1], open(State)),
     Wals = [#{wal => Path, name => list_to_binary(Name)} || {_, {Name, _}, Path} <- rabbit_hot_backup_spool_files:wals()],
@@ -160,10 +160,10 @@ open(State) ->
 
 -spec record_settings(#state{}) -> #state{}.
 %% For a backup of the stopped node's directory.
-record_settings(#state{settings = Recorded, started = Started} = State) ->
-    Settings = [<<Started:64, Keep:64, Pattern/binary>> || #{keep := Keep, pattern := Pattern} <- [rabbit_hot_backup_message_log:status()]],
-    _ = [rabbit_hot_backup_spool_files:write("settings", Bytes) || Bytes <- Settings -- Recorded],
-    State#state{settings = Settings}.
+record_settings(#state{settings = Settings, started = Started} = State) ->
+    _ = [rabbit_hot_backup_spool_files:write("settings", <<Started:64, Keep:64, Pattern/binary>>)
+         || #{keep := Keep, pattern := Pattern} <- [Settings]],
+    State#state{settings = recorded}.
 
 -spec link_wals(#state{}) -> #state{}.
 link_wals(State) ->
