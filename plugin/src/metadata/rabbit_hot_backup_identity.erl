@@ -48,7 +48,7 @@ start() ->
             ok;
         Store ->
             ?MODULE = ets:new(?MODULE, [named_table, public]),
-            Stored = read(),
+            Stored = unless_replaced(read(), Store),
             Directory = rabbit_hot_backup_compat:data_dir_inode(),
             Evidence = #{store => Store, cluster_id => cluster_id(), restored_as => restored_as(),
                          is_imported => rabbit_hot_backup_compat:is_first_boot()
@@ -162,6 +162,12 @@ resolve(Stored, #{cluster_id := ClusterId, is_imported := IsImported} = Evidence
 new(Id, #{store := Store, cluster_id := ClusterId}) ->
     #{id => Id, since => os:system_time(microsecond), supersedes => [], restored => false,
       timeline => rabbit_hot_backup_timeline:initial(), store => Store, cluster_id => ClusterId}.
+
+-spec unless_replaced(Stored, rabbit_hot_backup_compat:store_fingerprint()) -> Stored | none.
+%% Mnesia's fingerprint is the cluster's, so an empty node that joins has that of the one it replaces.
+unless_replaced(Stored, Store) ->
+    hd([none || #{store := {mnesia, _} = Same, clustered := true} <- [Stored], Same =:= Store, restored_as() =:= none,
+                not rabbit_hot_backup_compat:is_booted(), rabbit_hot_backup_compat:is_first_boot()] ++ [Stored]).
 
 -spec in_directory(Inode :: non_neg_integer(), identity()) -> identity().
 %% Another directory with the same metadata store is a copy, or the one that a restore moved aside.
