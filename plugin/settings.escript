@@ -27,6 +27,16 @@ main(["check-docs"]) ->
 schema(Settings) ->
     ["%% " ?NOTICE "\n"
      "%% Values are passed on as text, so that an invalid one cannot stop the broker from booting.\n"
+     "%% The translation sets nothing. It is the only code of a plugin that runs before Khepri starts.\n"
+     "{translation, \"rabbitmq_hot_backup.fence\", fun(_) ->\n"
+     "    try\n"
+     "        {ok, Directory} = application:get_env(rabbit, data_dir),\n"
+     "        true = filelib:is_regular(filename:join(Directory, \"hot_backup_fence\")),\n"
+     "        ok = rabbit_hot_backup_loader:open(),\n"
+     "        rabbit_hot_backup_fence:prelaunch()\n"
+     "    catch _:_ -> ok end,\n"
+     "    cuttlefish:unset()\n"
+     "end}.\n"
      | [io_lib:format("{mapping, \"hot_backup.~s\", \"rabbitmq_hot_backup.~s\", [{datatype, string}]}.~n",
                       [Name, dotted(Key)]) || #{name := Name, key := Key} <- Settings]].
 

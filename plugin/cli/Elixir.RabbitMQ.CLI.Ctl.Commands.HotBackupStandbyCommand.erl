@@ -10,11 +10,12 @@
 
 -spec usage() -> binary().
 usage() ->
-    <<"hot_backup_standby <rehearse | promote | resume> [--as-is] [--at <time>] [--new-source]">>.
+    <<"hot_backup_standby <rehearse | promote | resume> [--as-is] [--keep-deadlines] [--at <time>] [--new-source]">>.
 
 -spec usage_additional() -> [{binary(), binary()}].
 usage_additional() ->
     [{<<"rehearse">>, <<"only show a promotion's point in time, what would be missing, and the duration">>},
+     {<<"--keep-deadlines">>, <<"promote: delayed messages are dead-lettered at their original times">>},
      {<<"--as-is">>, <<"promote: apply no newer backup, and keep what clients have changed">>},
      {<<"--at <time>">>, <<"promote: use the last backup at or before this time">>},
      {<<"--new-source">>, <<"resume: follow the primary's new data, which replaces the standby's">>}].
@@ -33,7 +34,7 @@ scopes() ->
 
 -spec switches() -> [{atom(), atom()}].
 switches() ->
-    [{as_is, boolean}, {at, string}, {new_source, boolean}].
+    [{as_is, boolean}, {keep_deadlines, boolean}, {at, string}, {new_source, boolean}].
 
 -spec merge_defaults([binary()], map()) -> {[binary()], map()}.
 merge_defaults(Arguments, Options) ->
@@ -60,7 +61,7 @@ run([Action], Options) ->
                                                                         status, [])],
             Alarm <- Alarms],
     rabbit_hot_backup_cli:call(Options, rabbit_hot_backup_failover, run,
-                               [binary_to_atom(Action), maps:with([dry_run, as_is, at, new_source], Options),
+                               [binary_to_atom(Action), maps:with([dry_run, as_is, keep_deadlines, at, new_source], Options),
                                 rabbit_hot_backup_cli:actor()]).
 
 -spec output(term(), rabbit_hot_backup_cli:options()) -> term().

@@ -15,6 +15,7 @@ extra_options() ->
       <<"restore a quorum queue as it was at this time, from the message log">>},
      {entered_only, boolean, <<"--entered-only">>, <<"with --since: leave out the messages that were already waiting">>},
      {skip_retries, boolean, <<"--skip-retries">>, <<"with --since: restore a message that was retried only once">>},
+     {keep_deadlines, boolean, <<"--keep-deadlines">>, <<"dead-letter delayed messages at their original times">>},
      {allow_eviction, boolean, <<"--allow-eviction">>,
       <<"restore even if the queue's limits would drop live messages">>},
      {allow_minority, boolean, <<"--allow-minority">>,

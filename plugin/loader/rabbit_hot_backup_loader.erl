@@ -9,16 +9,18 @@
 
 -behaviour(application).
 
--export([open/0, boot/0, message_log/1]).
+-export([open/0, boot/0, step/2]).
 -export([start/2, prep_stop/1, stop/1]).
 -export([init/1]).
 
 -rabbit_boot_step({rabbit_hot_backup_message_log,
                    [{description, "message log"},
-                    {mfa, {?MODULE, message_log, [boot]}},
-                    {cleanup, {?MODULE, message_log, [cleanup]}},
+                    {mfa, {?MODULE, step, [rabbit_hot_backup_log_control, boot]}},
+                    {cleanup, {?MODULE, step, [rabbit_hot_backup_log_control, cleanup]}},
                     {requires, core_initialized},
                     {enables, recovery}]}).
+-rabbit_boot_step({rabbit_hot_backup_fence, [{mfa, {?MODULE, step, [rabbit_hot_backup_fence, boot]}},
+                                             {requires, pre_boot}, {enables, database}]}).
 
 %% The number of later releases on which OTP guarantees that a compiled module loads.
 -define(REACH, 2).
@@ -86,14 +88,13 @@ boot() ->
 boot(ok) ->
     rabbit_hot_backup_sandbox:boot().
 
--spec message_log(boot | cleanup) -> ok.
-message_log(Step) ->
-    message_log(code:ensure_loaded(rabbit_hot_backup_log_control), Step).
+-spec step(module(), boot | cleanup) -> ok.
+step(Module, Step) ->
+    run_step(code:ensure_loaded(Module), Step).
 
--spec message_log({module, module()} | {error, term()}, boot | cleanup) -> ok.
-message_log({module, _}, boot) -> rabbit_hot_backup_log_control:boot();
-message_log({module, _}, cleanup) -> rabbit_hot_backup_log_control:cleanup();
-message_log({error, _}, _) -> ok.
+-spec run_step({module, module()} | {error, term()}, boot | cleanup) -> ok.
+run_step({module, Module}, Step) -> Module:Step();
+run_step({error, _}, _) -> ok.
 
 %% ------------------------------------------------------------------
 %% The application

@@ -167,7 +167,8 @@ find_in_cluster(Id, Query) ->
 eligible(change, Backups) ->
     rabbit_hot_backup_listing:managed(Backups);
 eligible(read, Backups) ->
-    [Backup || Backup <- Backups, maps:get(<<"relation">>, Backup, none) =/= <<"concurrent_timeline">>].
+    [Backup || Backup <- Backups, maps:get(<<"relation">>, Backup, none) =/= <<"concurrent_timeline">>,
+               not maps:get(<<"only_by_id">>, Backup, false)].
 
 -spec known(Id :: binary(), rabbit_hot_backup_catalogue:listing()) ->
           {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.

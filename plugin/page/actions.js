@@ -145,14 +145,14 @@ var actions = {
     },
     rehearse_promotion: function(button, view) {
         var as_is = button.hasAttribute('data-as-is');
-        return send('POST', '/standby/promote', {dry_run: true, as_is: as_is}).then(function(answer) {
+        return send('POST', '/standby/promote', {dry_run: true, as_is: as_is, keep_deadlines: true}).then(function(answer) {
             view.promotion = answer.ok ? Object.assign(answer.body, {as_is: as_is}) : undefined;
         });
     },
     promote: function(button, view) {
         if (!confirm('Promote this standby? That cannot be undone. Make sure that the primary accepts ' +
                      'no more messages.')) return undefined;
-        return send('POST', '/standby/promote', {as_is: view.promotion.as_is}).then(function(answer) {
+        return send('POST', '/standby/promote', {as_is: view.promotion.as_is, keep_deadlines: true}).then(function(answer) {
             view.promotion = answer.ok ? answer.body : undefined;
         });
     },

@@ -11,6 +11,7 @@ var page_words = [
     [/exceeded max_pause\b/g, 'exceeded the maximum pause'],
     [/ \((?:--)?rate[-_]limit\)/g, ' ("Rate limit" under Settings)'],
     [/use --transient(?: or set hot_backup\.transient_messages = true)?/, 'set "Transient messages" to "include" under Settings'],
+    [/--keep-deadlines keeps/, '"Keep deadlines" in the dry run keeps'],
     [/--allow-eviction accepts/, '"Allow eviction" in the dry run accepts'],
     [/--since must be earlier than --until/, '"From" must be earlier than "Until"'],
     [/^Its other messages were read\. `rabbitmq-hot-backup history` .*$/, ''],

@@ -16,7 +16,7 @@ function load_timeline(view, version) {
 
 // The backup at the selected time. Another node's backups count only if this node has none.
 function backup_at_moment(view) {
-    var readable = items_of(view.earlier).filter(function(backup) { return !backup.unreadable; });
+    var readable = items_of(view.earlier).filter(function(backup) { return !backup.unreadable && !backup.only_by_id; });
     return readable.find(function(backup) { return !/^(other_node|concurrent_timeline)$/.test(backup.relation); }) ||
         readable[0];
 }

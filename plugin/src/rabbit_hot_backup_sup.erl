@@ -51,7 +51,8 @@ init([]) ->
                 worker(rabbit_hot_backup_standby_runner),
                 worker(rabbit_hot_backup_copies),
                 worker(rabbit_hot_backup_notifier),
-                worker(rabbit_hot_backup_schedule)],
+                worker(rabbit_hot_backup_schedule),
+                worker(rabbit_hot_backup_fence)],
     {ok, {Flags, Children}}.
 
 -spec worker(module()) -> supervisor:child_spec().

@@ -69,6 +69,19 @@ void report_found_at(const Repository& repository, const BackupSelection& select
 
 }  // namespace
 
+void warn_of_skipped(const std::vector<BackupOrigin>& origins, const BackupOrigin& chosen,
+                     std::optional<Timestamp> moment, Output& output) {
+    const auto newest =
+        std::find_if(origins.rbegin(), origins.rend(), [&](const BackupOrigin& origin) {
+            return !origin.skipped_because.empty() && origin.lineage == chosen.lineage &&
+                   origin.instant <= moment.value_or(origin.instant);
+        });
+    if (newest != origins.rend() && newest->position > chosen.position) {
+        output.warning("backup " + newest->id + " is newer, but " +
+                       std::string(newest->skipped_because) + ". To use it, give its ID");
+    }
+}
+
 BackupSelection find_backup(const Repository& repository, const BackupSelector& wanted,
                             BackupPurpose purpose, Output& output) {
     auto found = select_backup(repository, wanted, purpose);
@@ -90,6 +103,7 @@ BackupSelection find_backup(const Repository& repository, const BackupSelector& 
     }
     if (purpose == BackupPurpose::read || purpose == BackupPurpose::restore) {
         warn_of_other_data(origins, *found.chosen, output);
+        warn_of_skipped(origins, *found.chosen, wanted.moment, output);
     }
     return found;
 }
@@ -151,8 +165,13 @@ Period choose_period(const Repository& repository, const PeriodArguments& argume
     }
     std::map<std::string, Timestamp> instants;
     for (const auto& origin : readable) {
-        if (choice.chosen != nullptr && origin.lineage == choice.chosen->lineage &&
-            is_in_history_of(origin, *choice.chosen) && origin.matches(source)) {
+        // A queue that only the other side of a partition knows would seem to have been deleted.
+        const bool is_other_side = arguments.is_whole_history && origin.is_of_minority() &&
+                                   !origin.skipped_because.empty() &&
+                                   !origin.nodes.contains(destination().node);
+        if (!is_other_side && choice.chosen != nullptr &&
+            origin.lineage == choice.chosen->lineage && is_in_history_of(origin, *choice.chosen) &&
+            origin.matches(source)) {
             instants[origin.id] = origin.instant;
         }
     }

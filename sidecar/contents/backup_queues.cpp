@@ -54,6 +54,7 @@ std::optional<Message> BackupQueue::read(std::uint64_t position) {
     const auto stored = contents_->read(position);
     auto message = decode(stored.bytes);
     message.state = stored.state;
+    message.expires = stored.expires;
     message.in_stream = stored.in_stream;
     return message;
 }

@@ -9,6 +9,13 @@
 namespace hot_backup {
 namespace {
 
+// Unlike RabbitMQ's export, it includes internal exchanges.
+void for_each_durable(Snapshot& snapshot, const std::string& rabbitmq_version,
+                      const ConsumeDefinition& consume) {
+    for_each_definition(
+        snapshot, {.rabbitmq_version = rabbitmq_version, .internal_exchanges = true}, consume);
+}
+
 void add_definition(DefinitionSet& set, DefinitionKey key, Definition definition) {
     if (!key.is_predeclared()) {
         definition.position = set.size();
@@ -37,8 +44,7 @@ DefinitionSet read_all_definitions(Snapshot& snapshot, const std::string& rabbit
         auto key = key_of(category, definition.declaration);
         add_definition(set, std::move(key), std::move(definition));
     };
-    for_each_definition(snapshot,
-                        {.rabbitmq_version = rabbitmq_version, .internal_exchanges = true}, add);
+    for_each_durable(snapshot, rabbitmq_version, add);
     return set;
 }
 
@@ -66,7 +72,7 @@ DefinitionSet read_definitions(Snapshot& snapshot, const std::string& rabbitmq_v
         auto key = as_exported(key_of(category, definition.declaration));
         add_definition(set, std::move(key), std::move(definition));
     };
-    for_each_definition(snapshot, {rabbitmq_version}, add);
+    for_each_durable(snapshot, rabbitmq_version, add);
     return set;
 }
 

@@ -31,7 +31,7 @@ struct DefinitionScope {
     std::optional<std::string> to_vhost = {};  // a new name for the only vhost
 };
 
-// Reads the exported definitions within `scope`, with keys as_exported(). A policy with an
+// Reads the same definitions within `scope`, with keys as_exported(). A policy with an
 // unsupported pattern becomes a skipped record. Throws Error as write_definitions() does.
 DefinitionSet read_definitions(Snapshot& snapshot, const std::string& rabbitmq_version,
                                const DefinitionScope& scope);

@@ -2,6 +2,8 @@
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/recovery/fence.hpp"
+#include "sidecar/recovery/lost_writers.hpp"
 #include "sidecar/recovery/raft_group.hpp"
 #include "sidecar/recovery/stream_group.hpp"
 #include "sidecar/recovery/survivors.hpp"
@@ -48,6 +50,18 @@ public:
 
     Outcome run() {
         check_membership();
+        if (!among(lost_, survivors_.members).empty()) {
+            check_lost_writers();
+            back_up_survivors();
+        }
+        Fence fence(rpc_, survivors_.nodes);
+        if (const auto nodes = without(lost_, fence.fenced());
+            !nodes.empty() && announce("cluster", "fence " + node_list(nodes))) {
+            std::ranges::for_each(nodes, [&](const std::string& node) { fence.add(node); });
+        }
+        if (!request_.dry_run) {
+            fence.apply();
+        }
         if (survivors_.khepri) {
             recover_group("Khepri", khepri_group, survivors_.nodes);
         }
@@ -60,6 +74,7 @@ public:
         remove_nodes();
         if (!request_.dry_run) {
             verify_queues();
+            outcome_.warnings = fence.weaknesses(survivors_.khepri);
         }
         return outcome_;
     }
@@ -97,6 +112,44 @@ private:
         outcome_.survivors = survivors_.nodes;
         for (const auto& node : without(lost_, survivors_.members)) {
             listener_.note(node + " is not a member of the cluster, or has already been removed");
+        }
+    }
+
+    void check_lost_writers() {
+        std::optional<Repository> repository;
+        try {
+            repository = request_.open_repository();
+        } catch (const Error& error) {
+            throw_if_interrupted();
+            listener_.note(std::string("cannot check whether a lost node still writes backups: ") +
+                           error.what());
+            return;
+        }
+        const auto uptime = element_at(rpc_.local("erlang", "statistics", {atom("wall_clock")}), 0);
+        require_no_backups(*repository, without(lost_, request_.assumed_down), survivors_.nodes,
+                           now() - std::chrono::milliseconds(number_of(uptime)));
+    }
+
+    void back_up_survivors() {
+        if (!request_.back_up) {
+            return;
+        }
+        std::string obstacle;
+        if (survivors_.khepri && !keeps_majority(survivors_.members, lost_)) {
+            obstacle = "Khepri has no majority";
+        } else if (!booting_nodes(rpc_, survivors_.nodes).empty()) {
+            obstacle = "they have not finished booting";
+        } else if (announce("cluster", "back up " + node_list(survivors_.nodes))) {
+            try {
+                outcome_.backup = request_.back_up();
+            } catch (const Error& error) {
+                throw_if_interrupted();
+                obstacle = error.what();
+            }
+            require_lost(rpc_, survivors_.nodes, lost_);  // a backup can take long
+        }
+        if (!obstacle.empty()) {
+            listener_.note("the survivors cannot be backed up first: " + obstacle);
         }
     }
 

@@ -8,6 +8,7 @@
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 #include "sidecar/rabbitmq/queue_type.hpp"
 #include "sidecar/recovery/recovery_plan.hpp"
+#include "sidecar/repository/repository.hpp"
 
 namespace hot_backup::cluster_recovery {
 
@@ -15,6 +16,10 @@ struct Request {
     Nodes lost = {};
     bool dry_run = false;
     std::chrono::milliseconds wait = std::chrono::minutes(1);  // for the survivors to start
+    Nodes assumed_down = {};  // even if they have just written a backup
+    // Both may throw Error, which does not prevent the recovery. The second returns a backup's ID.
+    std::function<Repository()> open_repository = {};
+    std::function<std::string()> back_up = {};  // empty: no backup is wanted
 };
 
 struct Listener {
@@ -36,6 +41,8 @@ struct Outcome {
     std::vector<QueueName> lost_queues = {};  // deleted, and may be in a backup
     std::vector<QueueHealth> queues = {};     // empty in a dry run
     std::vector<std::string> problems = {};   // including those of the queues
+    std::string backup = {};                  // of the survivors; empty: none
+    std::vector<std::string> warnings = {};
 };
 
 Outcome recover(const erlang::NodeOptions& node, const Request& request, const Listener& listener);

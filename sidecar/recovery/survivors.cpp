@@ -20,16 +20,6 @@ constexpr std::chrono::seconds epmd_time_limit{4};
                 "If it is stopped or paused, restart the node. Then run the command again.");
 }
 
-bool uses_khepri(ClusterRpc& rpc) {
-    // Reading a feature flag any earlier would initialize the registry ahead of the boot.
-    if (!rpc.local("rabbit_ff_registry", "is_registry_initialized").is_atom("true")) {
-        throw_not_started(rpc.entry());
-    }
-    return rpc
-        .local("rabbit_feature_flags", "is_enabled", {atom("khepri_db"), atom("non_blocking")})
-        .is_atom("true");
-}
-
 Term mnesia_info(ClusterRpc& rpc, const std::string& node, const char* item) {
     return rpc.call(node, "mnesia", "system_info", {atom(item)});
 }
@@ -79,6 +69,16 @@ Survivors mnesia_survivors(ClusterRpc& rpc) {
 }
 
 }  // namespace
+
+bool uses_khepri(ClusterRpc& rpc) {
+    // Reading a feature flag any earlier would initialize the registry ahead of the boot.
+    if (!rpc.local("rabbit_ff_registry", "is_registry_initialized").is_atom("true")) {
+        throw_not_started(rpc.entry());
+    }
+    return rpc
+        .local("rabbit_feature_flags", "is_enabled", {atom("khepri_db"), atom("non_blocking")})
+        .is_atom("true");
+}
 
 Survivors find_survivors(ClusterRpc& rpc, const Nodes& lost) {
     auto found = uses_khepri(rpc) ? khepri_survivors(rpc, lost) : mnesia_survivors(rpc);

@@ -12,6 +12,9 @@ struct Survivors {
     Nodes members = {};  // including the lost nodes that have not been removed yet
 };
 
+// Throws Error if the node has not read its feature flags yet.
+bool uses_khepri(ClusterRpc& rpc);
+
 // Throws Error if a member that is not lost is down, or has not started its metadata store yet.
 Survivors find_survivors(ClusterRpc& rpc, const Nodes& lost);
 // Throws Error if one of the `observers` can see that a lost node is running.

@@ -16,6 +16,8 @@ inline constexpr std::string_view tags_annotation = "tags";
 // Marks a backup that was created for an undo. Retention keeps it for a day, in addition to the
 // others.
 inline constexpr std::string_view undo_tag = "auto:undo";
+// Marks the backup of the survivors that `recover-cluster` begins with.
+inline constexpr std::string_view recovery_tag = "auto:recovery";
 inline constexpr std::size_t max_tag_length = 64;  // in characters
 inline constexpr std::size_t max_tags = 32;        // of one backup
 

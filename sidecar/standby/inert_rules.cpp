@@ -57,7 +57,8 @@ StandbyQueue StandbyQueue::of(const QueueName& name, const Definition& queue,
     StandbyQueue result{.type = queue_type_of(queue),
                         .limits = settings.limits,
                         .has_dead_letter_argument = arguments.contains("x-dead-letter-exchange"),
-                        .has_delivery_limit = settings.has_delivery_limit};
+                        .has_delivery_limit = settings.has_delivery_limit,
+                        .expires = settings.expires.has_value()};
     // From RabbitMQ 4.0 on, every quorum queue has priorities.
     result.prioritized =
         result.type == QueueType::quorum

@@ -18,6 +18,7 @@ struct StandbyQueue {
     DropLimits limits = {};
     bool has_dead_letter_argument = false;
     bool has_delivery_limit = false;
+    bool expires = false;
 
     // `policies` and `rabbitmq_version` are those of the standby.
     static StandbyQueue of(const QueueName& name, const Definition& queue,

@@ -4,6 +4,7 @@
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/standby/admission.hpp"
 #include "sidecar/standby/standby_operations.hpp"
+#include "sidecar/transfer/definitions/lifetimes.hpp"
 #include "sidecar/transfer/restore/retained_messages.hpp"
 
 namespace hot_backup {
@@ -53,7 +54,8 @@ Promotion::Promotion(PluginTarget& target, StandbyState& state, LocalCopy& copy,
       as_is_(request.as_is),
       blocked_(std::move(blocked)),
       source_(choose_promotion_source(request, state, copy)),
-      replica_(target, source_.repositories, state, blocked_) {
+      replica_(target, source_.repositories, state, blocked_),
+      deadlines_(target, request.keep_deadlines) {
     if (state_.provisional && !reopen()) {
         is_up_to_date_ = true;
         return;
@@ -202,28 +204,64 @@ void Promotion::release() {
             add_problems({describe(name) + ": " + error.what()});
         }
     }
+    std::vector<QueueName> expiring;
+    for (const auto& [name, queue] : replica_.definitions().queues()) {
+        if (queue.expires) {
+            expiring.push_back(name);
+        }
+    }
+    // A queue must outlive the TTL of its last message.
+    target_.keep_queues(expiring);
+    report_late_queues();
     restore_retained();
     add_problems(replica_.definitions().release(DefinitionSync::HeldBack::links));
     state_.held_back = state_.deferred_messages = 0;
 }
 
-// The shortest TTL comes last, so that its dead letters arrive behind their target's own messages.
+void Promotion::report_late_queues() {
+    if (!late_queues_.empty()) {
+        state_.notices.push_back(abridged(late_queues_) + ": " +
+                                 (deadlines_.keeps()
+                                      ? "delays count from when the messages reached the standby"
+                                      : restarted_delays));
+    }
+}
+
 std::vector<QueueName> Promotion::queues_to_fill() {
     const auto& queues = replica_.definitions().queues();
     std::vector<QueueName> names;
     for (const auto& [name, queue] : queues) {
-        if (state_.is_deferred(name)) {
+        const auto length = replica_.known_length(name);
+        const bool is_deferred = state_.is_deferred(name);
+        const bool has_delays =
+            queue.limits.dead_letters && queue.limits.message_ttl && (is_deferred || length != 0U);
+        const bool is_on_time =
+            has_delays && deadlines_.keeps() && (is_deferred || (may_remove_ && length));
+        if (has_delays && !is_on_time) {
+            late_queues_.push_back(describe(name));
+        }
+        if (is_deferred) {
             names.push_back(name);
-        } else if (const auto length = replica_.known_length(name);
-                   queue.limits.message_ttl && length > 0U &&
+        } else if (queue.limits.message_ttl && length > 0U &&
                    count_standby_queues(standby_, {name}).at(0) < length) {
             state_.notices.push_back(describe(name) +
                                      " was refilled, because messages expired during the "
                                      "promotion; these may be dead-lettered twice");
             purge_standby_queue(standby_, name);
             names.push_back(name);
+        } else if (is_on_time) {
+            // Their TTLs began when they reached the standby.
+            purge_standby_queue(standby_, name);
+            names.push_back(name);
         }
     }
+    if (deadlines_.keeps()) {
+        std::ranges::stable_sort(
+            names, {}, [&](const QueueName& name) { return fill_rank(queues.at(name).limits); });
+        return names;
+    }
+    // The shortest TTL comes last, so that its dead letters arrive behind their target's own
+    // messages.
     std::ranges::stable_sort(names, std::greater(), [&](const QueueName& name) {
         return queues.at(name).limits.message_ttl.value_or(UINT64_MAX);
     });
@@ -256,7 +294,13 @@ void Promotion::fill(const QueueName& name) {
     check_length_limit(name, messages);
     const QueueSync::Subject subject{name, queue, 0, {}, [] {}, blocked_};
     std::vector<TakenMessage> held;
-    QueueSync(standby_, subject, held, *wanted).fill();
+    deadlines_.begin(name,
+                     queue.limits.dead_letters ? deadlines_.live_settings(name) : QueueSettings(),
+                     messages - wanted->counts().messages);
+    QueueSync(standby_, subject, held, *wanted).fill(deadlines_);
+    if (state_.notices.size() < most_promotion_problems) {
+        std::ranges::move(deadlines_.warnings(), std::back_inserter(state_.notices));
+    }
     if (const auto found = queue.limits.max_length_bytes ? length() : messages; found < messages) {
         add_problems({describe(name) + " has " + std::to_string(found) + " of its " +
                       std::to_string(messages) +
@@ -374,6 +418,10 @@ PromotionForecast Promotion::rehearse() {
                 estimate_new_messages(name, *wanted, is_empty ? nullptr : applied);
             state_.messages += queue.type == QueueType::stream ? 0 : messages;
             check_length_limit(name, messages);
+            if (!deadlines_.keeps() && queue.limits.dead_letters && queue.limits.message_ttl &&
+                messages > 0) {
+                late_queues_.push_back(describe(name));
+            }
         } catch (const Error& error) {
             if (!concerns_one_queue(error)) {
                 throw;
@@ -381,6 +429,7 @@ PromotionForecast Promotion::rehearse() {
             add_problems({describe(name) + ": " + error.what()});
         }
     }
+    report_late_queues();
     const bool was_interrupted = !state_.applying.empty() && !look_at_standby(standby_).locked;
     const bool compares =
         may_remove_ && (was_interrupted || activity_on_standby(standby_).boots != state_.boots);

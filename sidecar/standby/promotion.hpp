@@ -8,6 +8,7 @@
 
 #include "sidecar/standby/promotion_source.hpp"
 #include "sidecar/standby/replica.hpp"
+#include "sidecar/transfer/target/deadlines.hpp"
 
 namespace hot_backup {
 
@@ -40,6 +41,7 @@ private:
     // Returns null if the local copy lacks the backup.
     BackupQueues* open_local(const std::string& backup);
     void fill(const QueueName& name);
+    void report_late_queues();
     void restore_retained();
     void finish(const RestoreDelayed& restore_delayed);
     void check_length_limit(const QueueName& name, std::uint64_t messages);
@@ -54,6 +56,8 @@ private:
     AlarmListener blocked_;
     PromotionSource source_;
     Replica replica_;
+    Deadlines deadlines_;
+    std::vector<std::string> late_queues_;  // their delays start again
     struct LocalBackup {
         BackupSet set;
         std::optional<BackupQueues> queues;

@@ -2,9 +2,9 @@
 
 #include "sidecar/rabbitmq/message/basic_properties.hpp"
 #include "sidecar/standby/standby_operations.hpp"
+#include "sidecar/transfer/messages/message_route.hpp"
 #include "sidecar/transfer/target/delivery.hpp"
 #include "sidecar/transfer/target/live_messages.hpp"
-#include "sidecar/transfer/target/queue_audit.hpp"
 
 #include <algorithm>
 
@@ -127,8 +127,14 @@ QueueChange QueueSync::defer() {
     return {.messages = order_.size()};
 }
 
-void QueueSync::fill() {
-    append(all_positions(), true);
+void QueueSync::fill(Deadlines& deadlines) {
+    deliver_once(standby_, subject_.name, subject_.blocked, [&](Delivery& delivery) {
+        for (const auto& entry : order_) {
+            auto message = wanted_.read(entry.position).value();
+            deadlines.apply(message, delivery);
+            delivery.add(std::move(message));
+        }
+    });
 }
 
 std::vector<std::uint64_t> QueueSync::all_positions() const {
@@ -239,7 +245,7 @@ void QueueSync::purge() {
     held_.clear();
 }
 
-void QueueSync::append(const std::vector<std::uint64_t>& positions, bool may_expire) {
+void QueueSync::append(const std::vector<std::uint64_t>& positions) {
     if (positions.empty()) {
         return;
     }
@@ -248,7 +254,7 @@ void QueueSync::append(const std::vector<std::uint64_t>& positions, bool may_exp
     deliver_once(standby_, subject_.name, subject_.blocked, [&](Delivery& delivery) {
         for (const auto position : positions) {
             auto message = wanted_.read(position).value();
-            has_expiring = !may_expire && ttl_of_message(message);
+            has_expiring = ttl_of_message(message).has_value();
             if (has_expiring) {
                 return;
             }

@@ -8,6 +8,7 @@
 #include "sidecar/standby/definition_sync.hpp"
 #include "sidecar/standby/queue_change.hpp"
 #include "sidecar/standby/queue_difference.hpp"
+#include "sidecar/transfer/target/deadlines.hpp"
 #include "sidecar/transfer/target/delivery.hpp"
 
 namespace hot_backup {
@@ -40,7 +41,7 @@ public:
     // Empties the queue. Call it after either function above has thrown MustBeDeferred.
     QueueChange defer();
     // For a promotion: appends all messages, whatever the queue does with them.
-    void fill();
+    void fill(Deadlines& deadlines);
 
 private:
     bool try_difference(BackupQueue& previous);
@@ -50,7 +51,7 @@ private:
     bool take_and_acknowledge(HeadRemoval& removal, std::uint64_t batch);
     void purge();
     std::vector<std::uint64_t> all_positions() const;
-    void append(const std::vector<std::uint64_t>& positions, bool may_expire = false);
+    void append(const std::vector<std::uint64_t>& positions);
     std::optional<std::uint64_t> count();
     unsigned priority_of(const Message& message) const;
 

@@ -2,6 +2,7 @@
 
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/lineage/backup_order.hpp"
+#include "sidecar/repository/lineage/skipped_backups.hpp"
 
 #include <algorithm>
 
@@ -114,13 +115,14 @@ std::vector<std::string> SourceChoice::notices() const {
 SourceChoice choose_source_backup(std::vector<BackupOrigin> backups, const StandbyState& state,
                                   std::optional<Timestamp> until) {
     sort_by_data(backups);
+    skip_partitioned(backups);
     auto of_source = backups;
     std::erase_if(of_source, [&](const auto& backup) { return !has_source_data(backup, state); });
     const TimelinePath path(of_source, state);
     SourceChoice choice;
     std::size_t best = 0;
     for (const auto& backup : backups) {
-        if (until && backup.instant > *until) {
+        if (!backup.skipped_because.empty() || (until && backup.instant > *until)) {
             continue;
         }
         if (const auto rank = has_source_data(backup, state) ? path.rank(backup) : std::nullopt) {
@@ -141,7 +143,7 @@ SourceChoice choose_source_backup(std::vector<BackupOrigin> backups, const Stand
 
 bool settles_source_choice(const BackupOrigin& backup, const StandbyState& state) {
     const auto followed = followed_timelines(state);
-    return !backup.offline && has_source_data(backup, state) &&
+    return !backup.offline && !backup.is_of_minority() && has_source_data(backup, state) &&
            (backup.timeline == followed.front().name ||
             (backup.timeline == followed.back().name && backup.id <= state.backup));
 }

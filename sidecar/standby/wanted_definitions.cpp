@@ -14,12 +14,6 @@
 namespace hot_backup {
 namespace {
 
-// Policy keys of features that RabbitMQ has removed. Any other unknown key is a plugin's.
-bool is_obsolete_key(const std::string& key) {
-    return key.starts_with("ha-") || key.starts_with("max-in-memory-") ||
-           key == "queue-master-locator" || key == "queue-mode" || key == "queue-version";
-}
-
 // With these, rabbitmq_sharding declares queues on each node.
 bool is_sharding_key(const std::string& key) {
     return key == "shards-per-node" || key == "routing-key";
@@ -95,7 +89,7 @@ private:
         }
         switch (key.category) {
             case Category::vhosts:
-                adapt_vhost(key, definition);
+                convert(key, definition);
                 return true;
             case Category::parameters:
                 return key.is_parameter("vhost-limits") || wants_parameter(key);
@@ -123,23 +117,10 @@ private:
         }
     }
 
-    // Otherwise a client that declares a converted queue without a type is refused.
-    void adapt_vhost(const DefinitionKey& key, Definition& vhost) {
-        const auto type = text_of(part_of(vhost.text, "metadata"), "default_queue_type");
-        if (wishes_.quorum && type != "quorum" && type != "stream" &&
-            RabbitmqVersion::of(standby_.rabbitmq_version) >= RabbitmqVersion{3, 12, 0}) {
-            set_default_queue_type(vhost.declaration, QueueType::quorum);
-            vhost.text["metadata"]["default_queue_type"] = "quorum";
-            notice(key,
-                   "its default queue type becomes quorum. Clients must not declare the "
-                   "converted queues with x-queue-type classic");
-        }
-    }
-
-    // One such key keeps the whole policy from a quorum queue.
-    void drop_classic_keys(const DefinitionKey& key, Definition& policy) {
-        if (const auto dropped = drop_settings(policy, is_obsolete_key); !dropped.empty()) {
-            notice(key, "without " + dropped + ", which quorum queues do not support");
+    void convert(const DefinitionKey& key, Definition& definition) {
+        if (const auto change = wishes_.quorum ? convert_to_quorum(key, definition, rules_) : "";
+            !change.empty()) {
+            notice(key, change);
         }
     }
 
@@ -155,9 +136,7 @@ private:
                                             "with --queue-type quorum has replicated queues"
                                           : ""));
         }
-        if (wishes_.quorum) {
-            drop_classic_keys(key, policy);
-        }
+        convert(key, policy);
         const auto unknown = drop_settings(
             policy, [&](const std::string& name) { return !rules_.policy_keys.contains(name); });
         if (!unknown.empty()) {
@@ -166,12 +145,9 @@ private:
         }
         const bool held =
             !wishes_.promoted && !drop_settings(policy, is_sharding_key).empty() && hold_back(key);
-        const auto text = policy_text(key, policy);
-        const auto settings = part_of(text, "definition");
+        const auto settings = part_of(policy_text(key, policy), "definition");
         if (settings.empty() && !held) {
             notice(key, "left out because no key remains; policies of lower priority may apply");
-        } else if (wishes_.quorum && text_of(text, "apply-to") == "classic_queues") {
-            notice(key, "for classic queues only, so the converted queues do not get it");
         }
         return !settings.empty();
     }
@@ -194,10 +170,8 @@ private:
             notice(key, "without " + refused + ", which " + rules_.rabbitmq + " refuses");
         }
         if (wishes_.quorum && queue_type_of(queue) == QueueType::classic) {
-            if (const auto lost = convert_to_quorum(queue, rules_); !lost.empty()) {
-                notice(key, "without " + lost +
-                                ", which quorum queues do not support; clients must omit that too");
-            }
+            convert(key, queue);
+            notice(key, quorum_client_caveats);
         }
     }
 

@@ -257,9 +257,10 @@ TEST_CASE("a queue that was converted to a quorum queue stays") {
     const auto planned = plan({classic}, {}, converting);
     CHECK(*planned.changes.at(0).declaration == tuple({atom("queue"), binary("/"), binary("q"),
                                                        binary("quorum"), atom("false"), list({})}));
-    REQUIRE(planned.wanted.notices.size() == 2);
+    REQUIRE(planned.wanted.notices.size() == 3);
     CHECK_THAT(planned.wanted.notices[0], Catch::Contains("delivery-limit"));
-    CHECK_THAT(planned.wanted.notices[1], Catch::Contains("x-overflow, x-queue-mode, auto-delete"));
+    CHECK_THAT(planned.wanted.notices[1], Catch::Contains("global QoS"));
+    CHECK_THAT(planned.wanted.notices[2], Catch::Contains("x-overflow, x-queue-mode, auto-delete"));
 }
 
 TEST_CASE("the standby's own definitions are never touched") {

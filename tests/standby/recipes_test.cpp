@@ -53,7 +53,7 @@ TEST_CASE("disaster recovery to a second site, with failback") {
     INFO("the first site is lost");
     first->kill9();
     const std::string copy =
-        expect_standby(second, {"promote", "--key-file", key}).at("local_copy");
+        expect_standby(second, {"promote", "--keep-deadlines", "--key-file", key}).at("local_copy");
     CHECK_THAT(run_cli({"list", "-r", copy}).error_output, Catch::Contains("encrypted"));
     {
         AmqpClient client(second.amqp_port());
@@ -68,7 +68,7 @@ TEST_CASE("disaster recovery to a second site, with failback") {
     // A scheduled backup may be running.
     wait_for("the last backup", 5min,
              [&] { return second.tool("rabbitmqctl", {"hot_backup"}).exit_code == 0; });
-    expect_standby(*first, {"promote", "--key-file", key});
+    expect_standby(*first, {"promote", "--keep-deadlines", "--key-file", key});
     CHECK(drain(*first, "orders") == numbers(2, 13));
 }
 
@@ -135,7 +135,7 @@ TEST_CASE("migration from mirrored queues to quorum queues of a later release") 
     publish_numbers(client, "orders", 51, 53);
     back_up(primary, {"--cluster"});
     CHECK(expect_standby(standby, {"promote", "--dry-run"}).at("omissions").empty());
-    const auto promoted = expect_standby(standby, {"promote"});
+    const auto promoted = expect_standby(standby, {"promote", "--keep-deadlines"});
     CHECK(promoted.at("messages") == 53);
     CHECK(standby.eval("[Q] = rabbit_amqqueue:list(), amqqueue:get_type(Q).")
               .is_atom("rabbit_quorum_queue"));

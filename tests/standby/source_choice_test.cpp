@@ -87,4 +87,21 @@ TEST_CASE_METHOD(Standby,
     CHECK(choice.notices().size() == 2);
 }
 
+TEST_CASE_METHOD(Standby, "a minority is followed only while the majority makes no backups") {
+    const auto side = [](std::uint64_t sequence, const std::string& nodes) {
+        auto origin = backup(sequence);
+        origin.of_cluster = true;
+        origin.members = {"a", "b", "c"};
+        origin.nodes.clear();
+        for (const char node : nodes) {
+            origin.nodes[{node}] = {"instance", sequence};
+        }
+        return origin;
+    };
+    CHECK(follow({side(1, "abc"), side(2, "ab"), side(3, "c"), side(4, "c")}).newest->id == "2");
+    CHECK_FALSE(settles_source_choice(side(4, "c"), state));
+    CHECK(follow({side(1, "abc"), side(2, "c"), side(3, "ab")}, time_of(2)).newest->id == "1");
+    CHECK(follow({side(1, "abc"), side(2, "ab"), side(3, "a")}).newest->id == "3");
+}
+
 }  // namespace source_choice_cases

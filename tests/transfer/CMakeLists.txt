@@ -10,6 +10,7 @@ add_hot_backup_test(transfer.parts
         amqp_parts_test.cpp
         chunk_builder_test.cpp
         content_filter_test.cpp
+        delay_levels_test.cpp
         foreign_storage_test.cpp
         missing_definitions_test.cpp
         missing_messages_test.cpp
@@ -54,7 +55,8 @@ add_hot_backup_test(transfer.consumed
     LIBRARIES transfer_support)
 add_hot_backup_test(transfer.model
     LABEL integration
-    SOURCES rerouting_test.cpp restore_model_test.cpp
+    TIMEOUT 600
+    SOURCES deadlines_test.cpp rerouting_test.cpp restore_model_test.cpp scope_test.cpp
     LIBRARIES transfer_support)
 add_hot_backup_test(transfer.unfinished
     LABEL integration

@@ -257,4 +257,42 @@ TEST_CASE("mutated input gives messages or an error, however it is divided into 
 
 }  // namespace
 
+TEST_CASE("null headers of the management API become null again") {
+    InputChanges changes;
+    const auto message =
+        read_message(
+            R"({"payload":"undefined","properties":{"type":"undefined","headers":{"eta":"undefined","limit":["undefined",1]}}})",
+            "queue", nullptr, &changes)
+            .value();
+    CHECK(properties_text(message) ==
+          R"({"headers":{"eta":null,"limit":[null,1]},"type":"undefined"})");
+    CHECK(changes.nulls == 2);
+}
+
+TEST_CASE("rabtap's messages are read from JSON and from its directories") {
+    const auto saved = [](const std::string& body,
+                          const std::string& time = "0001-01-01T00:00:00Z") {
+        return R"({"Headers":{"a":"undefined"},"ContentType":"","DeliveryMode":0,"Priority":0,"MessageID":"m","DeliveryTag":1,)"
+               R"("Redelivered":false,"Exchange":"x","RoutingKey":"","XRabtapReceivedTimestamp":"2026-01-01T00:00:00.5Z","Timestamp":")" +
+               time + R"(","Body":")" + body + "\"}";
+    };
+    const auto message = only_message(saved("b25l"));
+    CHECK(message.exchange + '|' + message.routing_key + '|' + message.body == "x||one");
+    CHECK(properties_text(message) ==
+          R"({"headers":{"a":"undefined"},"delivery_mode":2,"message_id":"m"})");
+    CHECK_THAT(properties_text(only_message(saved("", "1970-01-01T01:01:00+01:00"))),
+               Contains(R"("timestamp":60)"));
+    CHECK_THAT(read_json(saved("?")).error, Contains("base64"));
+    CHECK_THAT(read_json(R"({"Body":"","RoutingKey":"","Typo":1})").error, Contains("Typo"));
+
+    const harness::TempDir directory;
+    std::ofstream(directory / "rabtap-12.json") << saved("dHdv");
+    std::ofstream(directory / "rabtap-11.json") << saved("b25l");
+    CHECK(read_all(*open_dump_directory(directory.path())).bodies == Texts{"one", "two"});
+    std::ofstream(directory / "rabtap-11.dat") << "raw";
+    const auto incomplete = read_all(*open_dump_directory(directory.path()));
+    CHECK(incomplete.bodies == Texts{"raw"});
+    CHECK_THAT(incomplete.error, Contains("rabtap-12.dat"));
+}
+
 }  // namespace message_input_cases

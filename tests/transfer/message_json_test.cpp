@@ -363,22 +363,22 @@ TEST_CASE("the stored form comes back unless the line was edited") {
     CHECK(json["state"] == "dead_letter");
     CHECK(json["stored"].contains("body_at") == bytes.starts_with("before"));
 
-    std::uint64_t edited = 0;
+    hot_backup::InputChanges changes;
     const auto read_with = [&](const char* path, const OrderedJson& value) {
         auto changed = json;
         changed[OrderedJson::json_pointer(path)] = value;
         const auto sorted = nlohmann::json(changed).dump();
-        return hot_backup::read_message(sorted, "queue", nullptr, &edited).value();
+        return hot_backup::read_message(sorted, "queue", nullptr, &changes).value();
     };
     const auto same = read_with("/number", 7);
     REQUIRE(same.stored);
     CHECK(same.stored->bytes == bytes);
     CHECK(same.stored->encoding == StoredForm::Encoding::record);
-    CHECK(edited == 0);
+    CHECK(changes.edited == 0);
     for (const char* path : {"/exchange", "/routing_key", "/properties/headers/z", "/body"}) {
         CHECK_FALSE(read_with(path, "edited").stored);
     }
-    CHECK(edited == 4);
+    CHECK(changes.edited == 4);
     CHECK_THROWS_AS(read_with("/stored", 1), Error);
     CHECK_THROWS_AS(read_with("/stored/encoding", "other"), Error);
     CHECK_THROWS_AS(read_with("/stored/data", "?"), Error);

@@ -497,7 +497,7 @@ TEST_CASE("links are named without their credentials, and can be held back") {
     const auto links = find_starting_links(
         compare_definitions(backup.set, {}, {}, rules, {.parameters = true}), {});
     REQUIRE(links.size() == 2);
-    CHECK_THAT(links[0].text, Catch::Contains("from old/v immediately"));
+    CHECK_THAT(links[0].text, Catch::Contains("from old/v once the messages are restored"));
     CHECK_THAT(links[1].text,
                Catch::Contains("queue in at old/v or") && !Catch::Contains("secret"));
     const auto held =

@@ -3,7 +3,7 @@
 
 -export([run/3]).
 
--type options() :: #{dry_run => boolean(), as_is => boolean(), at => binary(), new_source => boolean()}.
+-type options() :: #{dry_run | as_is | new_source | keep_deadlines => boolean(), at => binary()}.
 -type result() :: {ok, Summary :: rabbit_hot_backup_program:object()}
                 | {error, rabbit_hot_backup_protocol:error()}.
 
@@ -20,8 +20,8 @@ run(Action, Options, Actor) ->
 
 -spec work(promote | resume, options(), rabbit_hot_backup_jobs:actor()) -> no_return().
 work(Action, Options, Actor) ->
-    Flags = [Flag || {Key, Flag} <- [{dry_run, "--dry-run"}, {as_is, "--as-is"}, {new_source, "--new-source"}],
-                     maps:get(Key, Options, false)]
+    Flags = [Flag || {Key, Flag} <- [{dry_run, "--dry-run"}, {as_is, "--as-is"}, {new_source, "--new-source"},
+                                     {keep_deadlines, "--keep-deadlines"}], maps:get(Key, Options, false)]
         ++ [["--at=", Time] || #{at := Time} <- [Options]],
     Arguments = ["standby", atom_to_list(Action), ["--into=", atom_to_binary(node())] | Flags],
     Result = result(rabbit_hot_backup_program:run_all(Arguments, ?DAY, ?DAY)),

@@ -219,10 +219,8 @@ plan(withdraw_queue, #{vhost := VHost, queue := Queue}, _)
                     {ok, #{withdrawn => rabbit_hot_backup_declaration:withdraw(VHost, Queue)}, #{}}
             end};
 plan(route, #{vhost := VHost, messages := Messages}, _) when is_binary(VHost), is_list(Messages) ->
-    case [Message || {<<_/binary>>, <<_/binary>>, <<_/binary>>} = Message <- Messages] of
-        Messages -> {later, fun() -> delivered(rabbit_hot_backup_routing:route(VHost, Messages)) end};
-        _ -> bad_arguments(route)
-    end;
+    if_valid(route, fun({<<_/binary>>, <<_/binary>>, <<_/binary>>}) -> true; (_) -> false end, Messages,
+             fun() -> rabbit_hot_backup_routing:route(VHost, Messages) end);
 plan(lock_queue, #{vhost := VHost, queue := Queue}, #{session := Session})
   when is_binary(VHost), is_binary(Queue) ->
     {later, fun() -> delivered(rabbit_hot_backup_queue_lock:acquire({VHost, Queue}, Session)) end};
@@ -235,49 +233,28 @@ plan(fingerprint_stream, #{stream := Stream, vhost := VHost, queue := Queue,
 plan(hash_ring, #{vhost := VHost, exchange := Exchange, order := Order}, _)
   when is_binary(VHost), is_binary(Exchange), is_list(Order) ->
     {later, fun() -> {ok, rabbit_hot_backup_hash_ring:arrange(VHost, Exchange, Order), #{}} end};
-plan(retain_messages, #{vhost := VHost, messages := Messages}, _)
-  when is_binary(VHost), is_list(Messages) ->
-    case lists:all(fun({Topic, _, _, _}) -> is_binary(Topic); (_) -> false end, Messages) of
-        true -> {later, fun() -> delivered(rabbit_hot_backup_retained:retain(VHost, Messages)) end};
-        false -> bad_arguments(retain_messages)
-    end;
+plan(retain_messages, #{vhost := VHost, messages := Messages}, _) when is_binary(VHost) ->
+    if_valid(retain_messages, fun({Topic, _, _, _}) -> is_binary(Topic); (_) -> false end, Messages,
+             fun() -> rabbit_hot_backup_retained:retain(VHost, Messages) end);
 plan(stream_info, #{vhost := VHost, queue := Queue, from_end := Counts}, _)
   when is_binary(VHost), is_binary(Queue), is_list(Counts) ->
-    case lists:all(fun is_offset/1, Counts) of
-        true -> {later, fun() -> delivered(rabbit_hot_backup_osiris:info(VHost, Queue, Counts)) end};
-        false -> bad_arguments(stream_info)
-    end;
+    if_valid(stream_info, fun is_offset/1, Counts, fun() -> rabbit_hot_backup_osiris:info(VHost, Queue, Counts) end);
 plan(stream_info, #{vhost := VHost, queue := Queue}, _) when is_binary(VHost), is_binary(Queue) ->
     {later, fun() -> delivered(rabbit_hot_backup_osiris:info(VHost, Queue)) end};
 plan(store_tracking, #{vhost := VHost, queue := Queue, entries := Entries, until := Until}, _)
-  when is_binary(VHost), is_binary(Queue), is_list(Entries) ->
-    case lists:all(fun is_tracking/1, Entries) andalso is_offset(Until) of
-        true ->
-            {later, fun() ->
-                            delivered(rabbit_hot_backup_osiris:update_tracking(VHost, Queue,
-                                                                               Entries, Until))
-                    end};
-        false ->
-            bad_arguments(store_tracking)
-    end;
-plan(store_tracking, #{vhost := VHost, queue := Queue, entries := Entries}, _)
-  when is_binary(VHost), is_binary(Queue), is_list(Entries) ->
-    case lists:all(fun is_tracking/1, Entries) of
-        true ->
-            {later, fun() ->
-                            delivered(rabbit_hot_backup_osiris:store_tracking(VHost, Queue, Entries))
-                    end};
-        false ->
-            bad_arguments(store_tracking)
-    end;
-plan(Operation, #{queues := Queues}, _)
-  when Operation =:= look_at_queues, is_list(Queues);
-       Operation =:= keep_queues, is_list(Queues) ->
-    case lists:all(fun is_queue/1, Queues) of
-        true when Operation =:= look_at_queues -> {later, fun() -> look_at(Queues) end};
-        true -> {later, fun() -> keep(Queues) end};
-        false -> bad_arguments(Operation)
-    end;
+  when is_binary(VHost), is_binary(Queue) ->
+    if_valid(store_tracking, fun is_tracking/1, is_offset(Until) andalso Entries,
+             fun() -> rabbit_hot_backup_osiris:update_tracking(VHost, Queue, Entries, Until) end);
+plan(store_tracking, #{vhost := VHost, queue := Queue, entries := Entries}, _) when is_binary(VHost), is_binary(Queue) ->
+    if_valid(store_tracking, fun is_tracking/1, Entries,
+             fun() -> rabbit_hot_backup_osiris:store_tracking(VHost, Queue, Entries) end);
+plan(look_at_queues, #{queues := Queues}, _) ->
+    if_valid(look_at_queues, fun is_queue/1, Queues,
+             fun() -> {ok, #{queues => rabbit_hot_backup_inventory:occupancy(Queues, ?LONGEST_INQUIRY)}} end);
+plan(keep_queues, #{queues := Queues}, _) ->
+    Renew = fun(Queue, _) -> rabbit_hot_backup_consumer_compat:renew_lease(Queue) end,
+    if_valid(keep_queues, fun is_queue/1, Queues,
+             fun() -> _ = rabbit_hot_backup_inventory:ask_all(Renew, Queues, ?LONGEST_INQUIRY), ok end);
 plan(Operation, Arguments, #{session := Session})
   when Operation =:= deliver_begin; Operation =:= deliver_part; Operation =:= deliver;
        Operation =:= deliver_end; Operation =:= deliver_status ->
@@ -392,14 +369,12 @@ declare(Definitions) ->
 is_queue({VHost, Name}) -> is_binary(VHost) andalso is_binary(Name);
 is_queue(_) -> false.
 
--spec look_at([rabbit_hot_backup_compat:queue()]) -> answer().
-look_at(Queues) ->
-    {ok, #{queues => rabbit_hot_backup_inventory:occupancy(Queues, ?LONGEST_INQUIRY)}, #{}}.
-
--spec keep([rabbit_hot_backup_compat:queue()]) -> answer().
-keep(Queues) ->
-    ok = rabbit_hot_backup_inventory:keep(Queues, ?LONGEST_INQUIRY),
-    {ok, #{}, #{}}.
+-spec if_valid(Operation :: atom(), fun((term()) -> boolean()), Items :: term(), Work :: fun(() -> term())) -> plan().
+if_valid(Operation, IsValid, Items, Work) ->
+    case is_list(Items) andalso lists:all(IsValid, Items) of
+        true -> {later, fun() -> delivered(Work()) end};
+        false -> bad_arguments(Operation)
+    end.
 
 -spec plan_delivery(atom(), rabbit_hot_backup_protocol:details(), Session :: pid()) -> plan().
 plan_delivery(Operation, Arguments, Session) ->
@@ -415,15 +390,8 @@ plan_delivery(Operation, Arguments, Session) ->
                                         Key, Session, Position, Body))
                     end};
         {deliver, {ok, Key}, #{position := Position, messages := Messages}} ->
-            case is_list(Messages) andalso lists:all(fun is_message/1, Messages) of
-                true ->
-                    {later, fun() ->
-                                    delivered(rabbit_hot_backup_delivery:deliver(
-                                                Key, Session, Position, Messages))
-                            end};
-                false ->
-                    bad_arguments(Operation)
-            end;
+            if_valid(deliver, fun is_message/1, Messages,
+                     fun() -> rabbit_hot_backup_delivery:deliver(Key, Session, Position, Messages) end);
         {deliver_status, {ok, Key}, _} ->
             {later, fun() -> delivered(rabbit_hot_backup_delivery:status(Key)) end};
         {deliver_end, {ok, Key}, _} ->

@@ -42,6 +42,7 @@ scope() ->
      {allow_eviction, boolean, "--allow-eviction"},
      {allow_minority, boolean, "--allow-minority"},
      {keep_dead_lettering, boolean, "--keep-dead-lettering"},
+     {keep_deadlines, boolean, "--keep-deadlines"},
      {hold_links, boolean, "--hold-links"},
      {rate_limit, size, "--rate-limit"},
      {vhosts, texts, "--vhost"},

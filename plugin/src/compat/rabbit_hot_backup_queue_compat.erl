@@ -2,7 +2,7 @@
 %% release. The rules stated in rabbit_hot_backup_compat apply here too.
 -module(rabbit_hot_backup_queue_compat).
 
--export([durable/0, exists/1, name/1, type/1, nodes/1, numbers/2, occupancy/2, keep/2, flush/2,
+-export([durable/0, exists/1, name/1, type/1, nodes/1, numbers/2, occupancy/2, flush/2,
          member_uid/3, depth/2, stored/0, local/0, is_local/1, server/1, leader_count/2, capacity/1,
          has_local_classic/0]).
 %% Plugins up to 1.1.0 on other nodes have this node's quorum queues call it.
@@ -242,14 +242,6 @@ lowest_limits(Queue) ->
 settings(Key, Queue) ->
     [Value || {<<"x-", Name/binary>>, _, Value} <- amqqueue:get_arguments(Queue), Name =:= Key]
         ++ [Value || Value <- [rabbit_policy:get(Key, Queue)], Value =/= undefined].
-
--spec keep(rabbit_hot_backup_compat:queue(), timeout()) -> #{}.
-%% What RabbitMQ asks of a queue that a client declares passively: a classic queue counts as used
-%% then, and expires later.
-keep({VHost, Name}, _) ->
-    {ok, Queue} = rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)),
-    {ok, _, _} = rabbit_amqqueue:stat(Queue),
-    #{}.
 
 -spec flush(rabbit_hot_backup_compat:queue(), timeout()) ->
           empty | transient | {Leader :: node(), files()}.

@@ -4,7 +4,7 @@
 %% or consumes. Each queue has a bounded time to answer, whatever it does; some are asked at once.
 -module(rabbit_hot_backup_inventory).
 
--export([run/2, occupancy/2, keep/2, ask_all/3]).
+-export([run/2, occupancy/2, ask_all/3]).
 
 %% How many queues are asked at a time.
 -define(AT_ONCE, 100).
@@ -35,12 +35,6 @@ run(Queues, Timeout, Sink) ->
 %% How many messages and consumers each of these has, or why that is not known.
 occupancy(Queues, Timeout) ->
     some_at_once(fun rabbit_hot_backup_queue_compat:occupancy/2, Queues, Timeout).
-
--spec keep([rabbit_hot_backup_compat:queue()], Timeout :: pos_integer()) -> ok.
-%% Begins the time anew after which these expire.
-keep(Queues, Timeout) ->
-    _ = some_at_once(fun rabbit_hot_backup_queue_compat:keep/2, Queues, Timeout),
-    ok.
 
 -spec ask_all(fun((Subject, pos_integer()) -> map()), [Subject], Timeout :: pos_integer()) ->
           [{Subject, map()}].

@@ -28,13 +28,15 @@ find(Objects) ->
        ++ [#{}]).
 
 -spec relate(Backups, assessment()) -> Backups when Backups :: [rabbit_hot_backup_program:object()].
-%% Sets the `relation` of each readable backup.
+%% Sets `relation` and `only_by_id` in each readable backup.
 relate(Backups, Assessment) ->
     Others = maps:from_list([{Id, Relation}
                              || {Relation, Ids} <- maps:to_list(maps:get(<<"relations">>, Assessment, #{})),
                                 Id <- Ids]),
+    Skipped = sets:from_list(maps:get(<<"skipped">>, Assessment, [])),
     [case Backup of
-         #{<<"backup">> := Id, <<"verdict">> := _} -> Backup#{<<"relation">> => maps:get(Id, Others, <<"own">>)};
+         #{<<"backup">> := Id, <<"verdict">> := _} ->
+             Backup#{<<"relation">> => maps:get(Id, Others, <<"own">>), <<"only_by_id">> => sets:is_element(Id, Skipped)};
          _ -> Backup
      end || Backup <- Backups].
 

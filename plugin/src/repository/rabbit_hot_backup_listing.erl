@@ -63,7 +63,7 @@ pause_us(_) -> none.
 index_entry(#{<<"backup">> := Id, <<"instant">> := Instant, <<"bytes">> := Bytes, <<"tags">> := Tags,
               <<"relation">> := Relation} = Backup) ->
     #{<<"backup">> => Id, <<"instant">> => Instant, <<"bytes">> => Bytes, <<"tags">> => Tags,
-      <<"relation">> => Relation,
+      <<"relation">> => Relation, <<"only_by_id">> => maps:get(<<"only_by_id">>, Backup, false),
       <<"pause_us">> => case pause_us(Backup) of
                             {ok, Microseconds} -> Microseconds;
                             none -> null

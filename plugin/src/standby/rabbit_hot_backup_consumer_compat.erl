@@ -6,7 +6,7 @@
 %% message. The consumer is cancelled at once, which leaves its messages checked out.
 -module(rabbit_hot_backup_consumer_compat).
 
--export([open/1, take/3, settle/2, purge/1, event/2, renew_leases/2]).
+-export([open/1, take/3, settle/2, purge/1, event/2, renew_leases/2, renew_lease/1]).
 %% Detection of client activity on queues.
 -export([client_calls/0, used_by_client/2, consumed_queues/0, is_durable/1]).
 
@@ -152,21 +152,22 @@ purge(#consumer{queue = Queue}) ->
 %% Keeps this node's queues with `x-expires` alive, each four times in its period. The arguments are
 %% the Unix times of the previous call and this one, in milliseconds.
 renew_leases(Last, Now) ->
-    _ = [try renew_lease(rabbit_hot_backup_queue_compat:type(Queue), Queue) catch _:_ -> ok end
+    _ = [try renew_lease(name(Queue)) catch _:_ -> ok end
          || Queue <- rabbit_amqqueue:list(),
             {<<"x-expires">>, _, Period} <- amqqueue:get_arguments(Queue),
             4 * Last div Period =/= 4 * Now div Period, amqqueue:qnode(Queue) =:= node()],
     ok.
 
--spec renew_lease(Type :: binary(), Queue :: term()) -> term().
-%% Only a consumer does that for a quorum queue on all releases; this one has no credit.
-renew_lease(<<"quorum">>, Queue) ->
+-spec renew_lease(rabbit_hot_backup_compat:queue()) -> #{}.
+%% Only a consumer does that for an unused quorum queue on all releases; this one has no credit.
+renew_lease(Name) ->
     Credit = {<<"x-credit">>, table, [{<<"credit">>, long, 0}, {<<"drain">>, bool, false}]},
-    {ok, Consumer} = open(name(Queue)),
-    {Tag, Consuming} = consume(#{mode => {credited, 0}, prefetch_count => 0, args => [Credit]}, Consumer),
-    cancel(Tag, Consuming);
-renew_lease(_, Queue) ->
-    rabbit_amqqueue:stat(Queue).
+    {ok, Queue} = rabbit_amqqueue:lookup(rabbit_misc:r(element(1, Name), queue, element(2, Name))),
+    _ = [cancel(Tag, Consuming)
+         || {ok, _, 0} <- [rabbit_amqqueue:stat(Queue)], rabbit_hot_backup_queue_compat:type(Queue) =:= <<"quorum">>,
+            {ok, Consumer} <- [open(Name)],
+            {Tag, Consuming} <- [consume(#{mode => {credited, 0}, prefetch_count => 0, args => [Credit]}, Consumer)]],
+    #{}.
 
 %% ------------------------------------------------------------------
 

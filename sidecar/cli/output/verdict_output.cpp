@@ -46,6 +46,9 @@ OrderedJson to_json(const Assessment& assessment) {
     for (const auto& [relation, ids] : assessment.relations) {
         json["relations"][std::string(relation)] = ids;
     }
+    if (!assessment.skipped.empty()) {
+        json["skipped"] = assessment.skipped;
+    }
     if (assessment.last_good) {
         json["last_good"] = judged_json(*assessment.last_good);
     }

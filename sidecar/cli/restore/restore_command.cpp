@@ -10,6 +10,7 @@
 #include "sidecar/cli/restore/dry_run.hpp"
 #include "sidecar/cli/restore/neighbour_output.hpp"
 #include "sidecar/cli/restore/proven_renaming.hpp"
+#include "sidecar/cli/restore/remaining_steps.hpp"
 #include "sidecar/cli/restore/restored_node.hpp"
 #include "sidecar/cli/restore/returning_settings.hpp"
 #include "sidecar/repository/format/names.hpp"
@@ -61,6 +62,7 @@ Restored restore(const Repository& repository, const std::string& id, const std:
                     restore_event(node.node, printable(node.data_directory.string())), output);
     }
     std::ranges::move(storage_warnings(node, machine_storage()), std::back_inserter(node.warnings));
+    std::ranges::move(missing_key_warnings(node), std::back_inserter(node.warnings));
     auto start_here = start_steps(node);
     auto coverage = repository.read_manifest(id).summary().coverage;
     auto transient_command =
@@ -105,6 +107,7 @@ void add_others(const Repository& repository, const std::string& cluster, const 
     if (neighbours.empty()) {
         return;
     }
+    print_peer_steps(neighbours, json, output);
     OtherNodes others;
     for (const auto& neighbour : neighbours) {
         if (neighbour.state != Neighbour::State::restored &&
@@ -152,6 +155,7 @@ ExitCode restore_one(const Repository& repository, const std::string& id,
     auto json = to_json(restored);
     json["source"] = to_json(origin);
     add_others(repository, cluster, restored, neighbours, json, output);
+    print_overdue_step(repository, origin, restored.node.node, arguments, json, output);
     output.summary(std::move(json));
     throw_if_lost(restored.node.lost.size());
     return exit_done;
@@ -256,6 +260,7 @@ ExitCode restore_cluster(const Repository& repository, const BackupOrigin& origi
     pins.complete();
     output.line("Start all nodes of the cluster at the same time: each waits for the others.");
     add_others(repository, cluster, *first, neighbours, json, output);
+    print_overdue_step(repository, origin, first->node.node, arguments, json, output);
     output.summary(std::move(json));
     throw_if_lost(lost);
     return exit_done;

@@ -18,6 +18,7 @@ struct RestoreArguments {
     TargetArguments target;  // a node restore uses its credentials to contact cluster members
     PeriodArguments period;
     RestoreRequest request;
+    bool overdue = false;
     // The given options that also apply to a restore of one queue from another backup with
     // --missing, quoted for a shell. None: there is no such command that is safe to print.
     std::optional<std::string> reusable_options = {};

@@ -17,7 +17,7 @@ void add_restore_period(CLI::App& restore, PeriodArguments& period) {
     add_replay_options(restore, period);
     auto* as_of = add_as_of(restore, period);
     for (const auto* other : {"--target-dir", "--at", "--tag", "--message", "--boot",
-                              "--definitions-only", "--delayed-only"}) {
+                              "--definitions-only", "--delayed-only", "--overdue"}) {
         since->excludes(restore.get_option(other));
         as_of->excludes(restore.get_option(other));
     }
@@ -49,9 +49,9 @@ void add_scope(CLI::App& restore, TransferRequest& scope, CLI::Option* into) {
     auto* everything =
         restore.add_flag("--everything", scope.definitions.everything,
                          "Restore all queues, exchanges, policies, users, permissions, "
-                         "parameters and retained MQTT messages.");
+                         "parameters and retained MQTT messages. --vhost limits that.");
     everything->needs(into);
-    for (const auto* selection : {"--queue", "--vhost", "--as", "--to-vhost"}) {
+    for (const auto* selection : {"--queue", "--as", "--to-vhost"}) {
         everything->excludes(restore.get_option(selection));
     }
 }
@@ -87,9 +87,9 @@ void add_safeguards(CLI::App& restore, RestoreRequest& request) {
                   "With --as: keep the dead lettering, TTL and length limits. The copy may then "
                   "lose messages and feed other queues.")
         ->needs("--as");
-    restore.add_flag(
-        "--hold-links", definitions.hold_links,
-        "Do not declare shovels and federation upstreams, which start consuming immediately.");
+    restore.add_flag("--hold-links", definitions.hold_links,
+                     "Do not declare shovels and federation upstreams, which start consuming after "
+                     "the restore.");
     restore
         .add_flag("--messages-only", definitions.messages_only,
                   "Restore messages into existing queues, and declare nothing.")
@@ -112,7 +112,7 @@ void add_rerouting(CLI::App& restore, std::optional<Rerouting>& rerouting) {
     exchange->expected(0, 1);
     auto* origin = restore.add_flag_callback(
         "--to-origin", [&rerouting] { rerouting = Rerouting{.to_origin = true}; },
-        "Return one queue's dead letters to the queues that they died in.");
+        "Return the messages of a dead letter or error queue to the queues that they failed in.");
     origin->excludes(exchange);
     for (auto* option : {exchange, origin}) {
         option->needs("--into")->excludes("--as", "--all", "--everything", "--definitions-only",
@@ -120,6 +120,24 @@ void add_rerouting(CLI::App& restore, std::optional<Rerouting>& rerouting) {
                                           "--permissions", "--parameters", "--queue-type",
                                           "--exclude-queue", "--exclude-vhost");
     }
+}
+
+void add_delays(CLI::App& restore, RestoreArguments& arguments) {
+    restore
+        .add_flag("--keep-deadlines", arguments.request.keep_deadlines,
+                  "In queues that dead-letter, messages expire at their original times. Otherwise "
+                  "their TTLs start again.")
+        ->needs("--into")
+        ->excludes("--via-exchange", "--to-origin");
+    restore
+        .add_flag("--overdue", arguments.overdue,
+                  "After a node restore: deliver only the expired messages that their dead letter "
+                  "targets lack.")
+        ->needs("--into")
+        ->excludes("--via-exchange", "--to-origin", "--keep-deadlines", "--as", "--to-vhost",
+                   "--everything", "--definitions-only", "--delayed", "--delayed-only", "--boot",
+                   "--users", "--permissions", "--parameters", "--queue-type", "--if-empty",
+                   "--journal", "--allow-minority", "--match-by");
 }
 
 void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
@@ -156,7 +174,7 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
     with_into(restore
                   .add_option_function<std::vector<std::string>>(
                       "--vhost", select(scope.selection.vhosts),
-                      "The vhost of --queue NAME. Without --queue, restore all its queues. "
+                      "The vhost of --queue NAME. Without --queue, restore the whole vhost. "
                       "May be repeated.")
                   ->type_name("VHOST")
                   ->expected(1)
@@ -199,6 +217,7 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
         ->needs("--into");
     add_safeguards(restore, request);
     add_rerouting(restore, request.rerouting);
+    add_delays(restore, arguments);
     add_connection(restore, arguments.target.credentials);
     add_amqp_options(restore);
     add_sandbox(restore, arguments.sandbox);
@@ -303,6 +322,10 @@ void validate_restore(const CLI::App& command, RestoreArguments& arguments) {
                     std::string(arguments.period.as_of ? "--as-of" : "--since") +
                         " cannot be combined with a backup ID",
                     "Omit the ID: the period selects the backups.");
+    }
+    if (arguments.overdue && !arguments.request.messages.is_all()) {
+        throw Error(ErrorCode::usage, "--overdue cannot be combined with --message or a filter",
+                    "Omit them: it selects the messages itself.");
     }
     arguments.request.selector = backup_selector(command, arguments.backup);
     auto& scope = arguments.request.scope;

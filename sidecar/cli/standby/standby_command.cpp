@@ -38,6 +38,7 @@ struct StandbyArguments {
     bool quorum = false;  // --queue-type quorum
     bool once = false;
     bool as_is = false;
+    bool keep_deadlines = false;
     bool new_source = false;
 };
 
@@ -46,7 +47,7 @@ void check_standby(const CLI::App& standby, const std::string& action) {
         {"--queue-type", "follow"}, {"--delay", "follow"},         {"--check-interval", "follow"},
         {"--once", "follow"},       {"--at", "promote"},           {"--as-is", "promote"},
         {"--new-source", "resume"}, {"--exclude-queue", "follow"}, {"--exclude-vhost", "follow"},
-        {"--vhost", "follow"},      {"--dry-run", "promote"}};
+        {"--vhost", "follow"},      {"--dry-run", "promote"},      {"--keep-deadlines", "promote"}};
     for (const auto& [option, owner] : owners) {
         if (standby.count(option) > 0 && owner != action) {
             throw Error(ErrorCode::usage,
@@ -114,6 +115,9 @@ void bind_standby(CLI::App& command, StandbyArguments& arguments) {
         .add_flag("--as-is", arguments.as_is,
                   "promote: apply no newer backup, and keep what clients have changed.")
         ->excludes(at);
+    command.add_flag(
+        "--keep-deadlines", arguments.keep_deadlines,
+        "promote: in queues that dead-letter, messages expire at their original times.");
     command.add_flag(
         "--new-source", arguments.new_source,
         "resume: follow the newest backup's source, which replaces the standby's data.");
@@ -298,9 +302,10 @@ void promote(const StandbyArguments& arguments, Output& output) {
     if (!is_repeated) {
         throw_if_promoted(standby, state);
     }
-    PromotionRequest request{arguments.as_is, arguments.dry_run, arguments.at, [&] {
-                                 return open_source_repositories(arguments.repository, standby);
-                             }};
+    PromotionRequest request{
+        arguments.as_is, arguments.dry_run, arguments.at,
+        [&] { return open_source_repositories(arguments.repository, standby); },
+        arguments.keep_deadlines};
     if (!arguments.repository.given || arguments.as_is) {
         use_key_of(choose_configured_repository());
     } else if (!is_same_location(arguments.repository.path, state.repository)) {
@@ -407,7 +412,7 @@ void define_standby(Commands& commands) {
         .examples =
             "  sudo rabbitmq-hot-backup standby --into rabbit@HOST --repository /mnt/backups\n"
             "  sudo rabbitmq-hot-backup standby status\n"
-            "  sudo rabbitmq-hot-backup standby promote --at 14:05\n",
+            "  sudo rabbitmq-hot-backup standby promote --keep-deadlines --at 14:05\n",
         .bind = bind_standby,
         // A standby remembers the repository that it follows, which is not its own.
         .traits = [](const auto& arguments) -> CommandTraits {

@@ -20,9 +20,10 @@ struct ImportArguments {
 
 // It reads no backup, and so has no repository.
 void bind_import(CLI::App& command, ImportArguments& arguments) {
-    command.add_option("FILE", arguments.file,
-                       "JSON from `messages`, the management API or rabbitmqadmin, or a directory "
-                       "from rabbitmq-dump-queue. Default, or -: standard input.");
+    command.add_option(
+        "FILE", arguments.file,
+        "JSON from `messages`, the management API, rabbitmqadmin or rabtap, or a directory "
+        "from rabbitmq-dump-queue or rabtap. Default, or -: standard input.");
     add_queue_option(command, arguments.queue, arguments.vhost, "The target queue.");
     add_value(command, "--from", "N", arguments.from, "Start at the Nth message of the input.")
         ->check(count_problem);
@@ -76,6 +77,10 @@ public:
                 "To make a message persistent, set \"delivery_mode\": 2 in its \"properties\"");
         }
         print_renamed(notices.renamed, queue_, output_);
+        if (notices.nulls > 0) {
+            output_.warning(plural(notices.nulls, "header value", "header values") +
+                            " \"undefined\" became null, which the management API prints that way");
+        }
         if (notices.edited > 0) {
             output_.warning(plural(notices.edited, "message was", "messages were") +
                             " edited, and delivered as AMQP 0-9-1 without the stored form");

@@ -9,6 +9,7 @@
 #include "sidecar/cli/transfer/restore_printer.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/repository/format/log_pattern.hpp"
+#include "sidecar/transfer/restore/overdue.hpp"
 
 #include <algorithm>
 
@@ -98,6 +99,14 @@ ExitCode restore_into_command(const RestoreArguments& arguments, Output& output)
     };
 
     RestorePrinter printer(request, output);
+    if (arguments.overdue) {
+        const auto result = restore_overdue(request, environment, printer);
+        if (result.queues.empty() && result.failures.empty()) {
+            output.line("no message has expired in a queue that can lose dead letters at startup");
+        }
+        printer.conclude(result, OrderedJson::object());
+        return exit_done;
+    }
     const auto result = restore_with_advice(arguments, request, environment, printer);
     auto summary = OrderedJson::object();
     if (printer.is_own_backup()) {

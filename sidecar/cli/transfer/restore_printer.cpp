@@ -18,6 +18,10 @@ void RestorePrinter::not_pinned(const std::string& reason) {
 
 void RestorePrinter::started(const BackupOrigin& origin, const BackupSet& backup,
                              const std::optional<Period>& period, const NodeIdentity& target) {
+    // --overdue runs several jobs on one backup.
+    if (backup_ == backup.id) {
+        return;
+    }
     node_ = target.node;
     is_own_backup_ = !origin.identity.empty() && origin.identity == target.data.id;
     backup_ = backup.id;

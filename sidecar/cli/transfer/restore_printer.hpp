@@ -34,6 +34,9 @@ public:
     void warning(const std::string& text) override { output_.warning(printable(text)); }
     void failed(const Failures& failures) override { print_failures(failures, output_); }
 
+    void compared(const std::vector<DefinitionFinding>& differences) override {
+        print_differences(differences, output_);
+    }
     void finished(const TransferPlan& plan) override;
     // Whether the target is the broker that was backed up.
     bool is_own_backup() const { return is_own_backup_; }

@@ -10,22 +10,25 @@ namespace hot_backup {
 namespace {
 
 // What is there already is not worth a line.
-void print_finding(const DefinitionFinding& finding, Output& output) {
+void print_finding(const DefinitionFinding& finding, bool is_planned, Output& output) {
     using State = DefinitionFinding::State;
     static const std::map<State, std::pair<const char*, const char*>> words{
         {State::missing, {"missing", "to declare"}},
         {State::same, {"same", "exists"}},
         {State::differs, {"differs", "DIFFERS, not changed"}},
         {State::withheld, {"withheld", "NOT declared"}},
-        {State::refused, {"refused", "REFUSED"}}};
+        {State::refused, {"refused", "REFUSED"}},
+        {State::extra, {"extra", "not in the backup, kept"}}};
     const auto& [word, line] = words.at(finding.state);
     if (finding.state != State::same || !finding.detail.empty()) {
         const bool has_vhost = !finding.vhost.empty() && finding.kind != "vhost";
-        output.line(std::string("  ") + line + ": " + finding.kind + " " + printable(finding.name) +
+        output.line(std::string("  ") +
+                    (is_planned || finding.state != State::missing ? line : "MISSING") + ": " +
+                    finding.kind + " " + printable(finding.name) +
                     (has_vhost ? " in vhost " + printable(finding.vhost) : "") +
                     (finding.detail.empty() ? "" : ": " + printable(finding.detail)));
     }
-    output.message({{"message_type", "definition"},
+    output.message({{"message_type", is_planned ? "definition" : "scope_difference"},
                     {"state", word},
                     {"kind", finding.kind},
                     {"vhost", finding.vhost},
@@ -130,7 +133,7 @@ void print_renamed(std::uint64_t messages, const QueueName& queue, Output& outpu
 
 void print_plan(const TransferPlan& plan, Output& output) {
     for (const auto& finding : plan.difference.findings) {
-        print_finding(finding, output);
+        print_finding(finding, true, output);
     }
     print_limitations(plan.limitations, output);
     for (const auto& left_out : plan.left_out) {
@@ -153,6 +156,12 @@ void print_plan(const TransferPlan& plan, Output& output) {
     }
     if (!plan.unmatched.empty()) {
         output.warning("nothing in the selection matches " + printable(plan.unmatched.options()));
+    }
+}
+
+void print_differences(const std::vector<DefinitionFinding>& differences, Output& output) {
+    for (const auto& difference : differences) {
+        print_finding(difference, false, output);
     }
 }
 

@@ -48,4 +48,7 @@ void print_renamed(std::uint64_t messages, const QueueName& queue, Output& outpu
 
 void print_failures(const Failures& failures, Output& output);
 
+// Those between the broker and the backup, after a restore.
+void print_differences(const std::vector<DefinitionFinding>& differences, Output& output);
+
 }  // namespace hot_backup

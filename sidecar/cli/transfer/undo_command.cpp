@@ -49,6 +49,10 @@ void bind_undo(CLI::App& command, UndoArguments& arguments) {
     add_value(command, "--as", "NAME", request.scope.as,
               "Restore the messages into a queue of this name, without bindings.")
         ->needs(queue);
+    command
+        .add_flag("--keep-dead-lettering", request.scope.definitions.keep_dead_lettering,
+                  "With --as: keep the dead lettering, TTL and length limits.")
+        ->needs("--as");
     command.add_flag(
         "--again", arguments.again,
         "Repeat an undo that was already done. Messages that the queue still has are skipped.");
@@ -58,7 +62,7 @@ void bind_undo(CLI::App& command, UndoArguments& arguments) {
                      "Restore even if a queue's limits would then drop live messages.");
     command.add_flag("--hold-links", request.scope.definitions.hold_links,
                      "Do not declare a vhost's shovels and federation upstreams, which start "
-                     "consuming immediately.");
+                     "consuming after the restore.");
     add_rate_limit(
         command, [&request](std::uint64_t rate) { request.rate_limit = rate; },
         "Maximum message bytes per second, such as 50MB. 0 is unlimited.");

@@ -47,6 +47,7 @@ public:
             backlog.message(position, life->entries.read(backlog.indexes()[position]));
         auto message = message_of_term(stored.bytes, version);
         message.state = stored.state;
+        message.expires = stored.expires;
         return message;
     }
     WorkDone work_done() const override {

@@ -281,6 +281,7 @@ std::optional<ReplayedMessage> QuorumReplay::next_of(Log& log) {
         const auto stored = log.waiting->message(position, log.entries.read(last_index_));
         auto message = message_of_term(stored.bytes, version_);
         message.state = stored.state;
+        message.expires = stored.expires;
         return ReplayedMessage{std::move(message)};
     }
     auto logged = period_.as_of ? std::nullopt : log.follower.next();
@@ -290,7 +291,9 @@ std::optional<ReplayedMessage> QuorumReplay::next_of(Log& log) {
         return std::nullopt;
     }
     last_index_ = logged->index;
-    return ReplayedMessage{message_of_term(logged->term, version_), std::move(logged->publisher)};
+    auto message = message_of_term(logged->term, version_);
+    message.enqueued = static_cast<std::uint64_t>(logged->time);
+    return ReplayedMessage{std::move(message), std::move(logged->publisher)};
 }
 
 std::optional<ReplayedMessage> QuorumReplay::next() {

@@ -8,10 +8,13 @@ namespace hot_backup {
 ReplayedMessage decode_tapped(const TappedMessage& tapped, RabbitmqVersion version) {
     const auto term = erlang::TermView::of_message(tapped.term);
     const auto sender = term[0];
-    return {message_of_term(std::string(1, erlang::version_byte).append(term.after(sender).bytes()),
-                            version),
-            sender.type() == erlang::TermView::Type::pid ? std::optional(fifo::decode_pid(sender))
-                                                         : std::nullopt};
+    auto message = message_of_term(
+        std::string(1, erlang::version_byte).append(term.after(sender).bytes()), version);
+    message.enqueued = static_cast<std::uint64_t>(
+        std::chrono::ceil<std::chrono::milliseconds>(tapped.time.time_since_epoch()).count());
+    return {std::move(message), sender.type() == erlang::TermView::Type::pid
+                                    ? std::optional(fifo::decode_pid(sender))
+                                    : std::nullopt};
 }
 
 std::string_view next_sequences(const TappedMessage& tapped) {

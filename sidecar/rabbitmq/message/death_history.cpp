@@ -86,7 +86,7 @@ std::optional<DeadLetterOrigin> find_dead_letter_origin(std::string_view propert
         return std::nullopt;
     }
     return DeadLetterOrigin{std::string(last.queue), std::string(last.exchange),
-                            std::string(last.routing_key)};
+                            std::string(last.routing_key), last.reason == "expired"};
 }
 
 std::uint64_t count_deaths_in(std::string_view queue, std::string_view properties) try {

@@ -24,6 +24,7 @@ struct DeadLetterOrigin {
     // The route by which the message had reached that queue.
     std::string exchange;
     std::string routing_key;
+    bool has_expired = false;
 };
 
 // From the most recent entry of the header x-death. None: the header is absent or malformed.

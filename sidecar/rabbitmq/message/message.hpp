@@ -47,6 +47,10 @@ struct Message {
     // that from RabbitMQ 3.13 on.
     std::optional<std::uint64_t> received = {};
     std::optional<StreamPlace> in_stream = {};  // only the queue readers know it
+    // In milliseconds since 1970: when its TTL ends, if the queue's files record that, and when it
+    // entered this queue, if that may be later than `received`.
+    std::optional<std::uint64_t> expires = {};
+    std::optional<std::uint64_t> enqueued = {};
 
     std::size_t size() const noexcept {
         return exchange.size() + routing_key.size() + properties.size() + body.size();

@@ -41,6 +41,9 @@ StableIdentity stable_identity_of(const Message& message, const IdentityRules& r
     if (!rules.queues.empty()) {
         undo_deaths(rules.queues, basic, arrival);
     }
+    if (rules.ignores_expiration) {
+        basic.expiration.reset();
+    }
     // As a restore over AMQP may have done.
     basic.rename_routing_headers();
     basic.move_user_id_to_header();

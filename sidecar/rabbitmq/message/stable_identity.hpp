@@ -19,6 +19,7 @@ struct IdentityRules {
     std::optional<MessageKey> key = {};
     // Annotations count as headers. A booted broker does not distinguish the two.
     bool keeps_annotations = false;
+    bool ignores_expiration = false;  // --keep-deadlines changes it
 };
 
 struct StableIdentity {

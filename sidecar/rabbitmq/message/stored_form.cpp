@@ -104,7 +104,7 @@ BasicProperties mqtt_properties(TermView mqtt) {
 
 // The annotation `deaths`: a list of {{Queue, Reason}, {death, Exchange, Keys, Count, Times}},
 // newest first, or in early releases of 3.13 {deaths, First, Last, Map} with the same pairs.
-std::vector<MessageDeath> deaths_of_term(TermView term) {
+std::vector<MessageDeath> deaths_of_term(TermView term, std::optional<std::uint64_t>& last_death) {
     std::vector<std::pair<std::uint64_t, MessageDeath>> timed;
     const auto add = [&](TermView key, TermView record) {
         auto& [last_time, death] = timed.emplace_back();
@@ -122,6 +122,7 @@ std::vector<MessageDeath> deaths_of_term(TermView term) {
         death.first_time = time("first_time").value_or(0);
         death.ttl = time("ttl");
         last_time = time("last_time").value_or(0);
+        last_death = std::max(last_death, time("last_time"));
     };
     if (term.is_record("deaths")) {
         term[3].for_each_pair(add);
@@ -188,7 +189,7 @@ bool apply_annotations(TermView annotations, RabbitmqVersion version, BasicPrope
             basic.priority = static_cast<std::uint8_t>(value.integer());
         } else if (name == "deaths") {
             exceeds_headers = true;
-            basic.prepend_header("x-death", deaths_field(deaths_of_term(value)));
+            basic.prepend_header("x-death", deaths_field(deaths_of_term(value, message.enqueued)));
         }
     });
     if (fills_defaults && durable && !basic.delivery_mode) {

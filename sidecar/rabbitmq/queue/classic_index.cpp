@@ -45,6 +45,7 @@ void read_v2_segment(DataDirectory& data, const DataFile& index, const ConsumeIn
         // The header has the sequence number of the first slot.
         entry.sequence = load_big_endian<8>(&content[5]) + (at - v2_header_size) / V2Slot::width;
         entry.is_persistent = slot.is_persistent;
+        entry.expiry = slot.expiry;
         consume(entry);
     }
 }
@@ -84,6 +85,7 @@ void read_v1_file(DataDirectory& data, const DataFile& file, std::optional<std::
                     : ClassicIndexEntry{ClassicIndexEntry::Store::index, &file,
                                         at + entry->header_size, entry->term_size};
             sequence.publication->is_persistent = entry->is_persistent;
+            sequence.publication->expiry = entry->expiry;
         }
         at += entry->size();
     }

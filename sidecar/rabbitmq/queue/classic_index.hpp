@@ -22,6 +22,7 @@ struct ClassicIndexEntry {
     ClassicMessageId id = {};
     std::uint64_t sequence = 0;
     bool is_persistent = true;
+    std::uint64_t expiry = 0;  // microseconds since 1970; 0: never
 };
 
 // Calls `consume`, which may read from `data`, in the order of the sequence numbers. Throws

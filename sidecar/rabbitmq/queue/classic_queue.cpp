@@ -3,6 +3,7 @@
 #include "erlang_port/term_view.hpp"
 #include "sidecar/rabbitmq/queue/classic_index.hpp"
 #include "sidecar/rabbitmq/queue/classic_store_scan.hpp"
+#include "sidecar/rabbitmq/queue/expiry_times.hpp"
 #include "sidecar/rabbitmq/queue/known_files.hpp"
 #include "sidecar/rabbitmq/queue/scan_cache.hpp"
 #include "sidecar/rabbitmq/queue/transient_export.hpp"
@@ -69,7 +70,9 @@ public:
             throw corrupt_file(file, location.offset, "a message has a wrong size or checksum");
         }
         try {
-            return {bytes->substr(0, 1 + erlang::TermView::of_message(*bytes).bytes().size())};
+            return {
+                .bytes = bytes->substr(0, 1 + erlang::TermView::of_message(*bytes).bytes().size()),
+                .expires = expiries_.find(location.key)};
         } catch (const Error&) {
             throw corrupt_file(file, location.offset, "a message is not a valid Erlang term");
         }
@@ -161,6 +164,9 @@ private:
                    queue_store_header + entry.size <= entry.file->size - entry.offset) {
             location.file = number_of(*entry.file, true);
         }
+        if (entry.expiry != 0) {
+            expiries_.add(location.key, entry.expiry / 1000 + 1);
+        }
         locations_.push_back(location);
         unresolved.is_transient.push_back(!entry.is_persistent);
     }
@@ -246,6 +252,7 @@ private:
     DataDirectory& data_;
     std::vector<MessageFile> files_;
     std::deque<Location> locations_;  // grows without a second copy
+    ExpiryTimes expiries_;
     std::uint64_t incomplete_ = 0;
     std::uint64_t in_shared_store_ = 0;
     std::uint64_t transient_ = 0;

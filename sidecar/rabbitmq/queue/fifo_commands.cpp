@@ -630,36 +630,42 @@ TermView message_in(TermView entry) {
 Backlog backlog_of(const State& state) {
     Backlog backlog;
     auto& indexes = backlog.indexes;
+    const auto add = [&](const Entry& entry) {
+        if (entry.expiry != never) {
+            backlog.expiries.add(indexes.size(), static_cast<std::uint64_t>(entry.expiry));
+        }
+        indexes.push_back(entry.index);
+    };
+    std::vector<Entry> delivered;
     for (const auto& [key, consumer] : state.consumers) {
         for (const auto& [id, delivery] : consumer.deliveries) {
-            indexes.push_back(delivery.entry.index);
+            delivered.push_back(delivery.entry);
         }
     }
-    std::ranges::sort(indexes);
+    std::ranges::sort(delivered, {}, &Entry::index);
+    std::ranges::for_each(delivered, add);
     backlog.ready_begin = indexes.size();
     indexes.reserve(indexes.size() + static_cast<std::size_t>(ready_count(state)));
     if (state.ready.size() > 1) {
         // Priorities may take turns.
         for (auto rest = state; ready_count(rest) > 0;) {
-            indexes.push_back(take_ready(rest).index);
+            add(take_ready(rest));
         }
     } else {
-        std::ranges::transform(state.returned, std::back_inserter(indexes), &Entry::index);
+        std::ranges::for_each(state.returned, add);
         for (const auto& [priority, lane] : state.ready) {
-            std::ranges::transform(lane, std::back_inserter(indexes), &Entry::index);
+            std::ranges::for_each(lane, add);
         }
     }
     backlog.delayed_begin = indexes.size();
     for (const auto& [key, entry] : state.delayed) {
-        indexes.push_back(entry.index);
+        add(entry);
     }
     backlog.dead_letters_begin = indexes.size();
     for (const auto& [id, entry] : state.dead_letters.forwarded) {
-        indexes.push_back(entry.index);
+        add(entry);
     }
-    for (const auto& entry : state.dead_letters.waiting) {
-        indexes.push_back(entry.index);
-    }
+    std::ranges::for_each(state.dead_letters.waiting, add);
     return backlog;
 }
 

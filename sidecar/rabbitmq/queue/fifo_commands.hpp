@@ -1,6 +1,7 @@
 // The commands in a quorum queue's log, applied as RabbitMQ's state machine applies them.
 #pragma once
 
+#include "sidecar/rabbitmq/queue/expiry_times.hpp"
 #include "sidecar/rabbitmq/queue/fifo_terms.hpp"
 
 namespace hot_backup::fifo {
@@ -37,6 +38,7 @@ struct Backlog {
     std::uint64_t ready_begin = 0;
     std::uint64_t delayed_begin = 0;
     std::uint64_t dead_letters_begin = 0;
+    ExpiryTimes expiries;  // by position
 };
 Backlog backlog_of(const State& state);
 

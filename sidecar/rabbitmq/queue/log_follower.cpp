@@ -12,7 +12,7 @@ constexpr std::uint64_t unknown_raft_term = UINT64_MAX;
 LogFollower::Logged logged_message(std::uint64_t index, erlang::TermView entry,
                                    std::optional<fifo::Pid> publisher = {}) {
     return {index, std::string(1, erlang::version_byte).append(fifo::message_in(entry).bytes()),
-            std::move(publisher)};
+            std::move(publisher), fifo::time_of(entry)};
 }
 
 }  // namespace

@@ -31,6 +31,7 @@ public:
         std::uint64_t index = 0;
         std::string term;  // as in StoredForm
         std::optional<fifo::Pid> publisher = {};
+        std::int64_t time = 0;
     };
 
     // `covered_until`: nothing is missing before this time. None: before the oldest entry.

@@ -51,6 +51,7 @@ struct StoredMessage {
     std::string_view bytes;  // as in StoredForm
     MessageState state = MessageState::ready;
     std::optional<StreamPlace> in_stream = {};
+    std::optional<std::uint64_t> expires = {};  // as in Message
 };
 
 // Where a message is stored. Valid as long as its QueueContents.

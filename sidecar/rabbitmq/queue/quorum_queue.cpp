@@ -145,10 +145,12 @@ StoredMessage QuorumMessages::message(std::uint64_t position, std::string_view e
     } else {
         term_ += message.bytes();
     }
-    return {term_, position < backlog_.ready_begin          ? MessageState::unacknowledged
-                   : position < backlog_.delayed_begin      ? MessageState::ready
-                   : position < backlog_.dead_letters_begin ? MessageState::delayed
-                                                            : MessageState::dead_letter};
+    return {.bytes = term_,
+            .state = position < backlog_.ready_begin          ? MessageState::unacknowledged
+                     : position < backlog_.delayed_begin      ? MessageState::ready
+                     : position < backlog_.dead_letters_begin ? MessageState::delayed
+                                                              : MessageState::dead_letter,
+            .expires = backlog_.expiries.find(position)};
 }
 
 std::optional<RaLog> newest_log(std::span<RaSystem* const> nodes, const std::string& vhost,

@@ -44,7 +44,8 @@ Contenders own_contenders(const std::vector<BackupOrigin>& origins, const Choice
         return origin.is_of(own.node) && has_identity(origin);
     });
     return contenders_among(origins, request, [&](const BackupOrigin& origin) {
-        return origin.is_of(own.node) || (!has_both && has_identity(origin));
+        return origin.skipped_because.empty() &&
+               (origin.is_of(own.node) || (!has_both && has_identity(origin)));
     });
 }
 
@@ -150,7 +151,7 @@ BackupChoice choose_for_restore(const std::vector<BackupOrigin>& origins,
                                 const ChoiceRequest& request) {
     const auto& destination = request.destination;
     auto wanted = contenders_among(origins, request, [&](const BackupOrigin& origin) {
-        return origin.matches(request.source);
+        return origin.skipped_because.empty() && origin.matches(request.source);
     });
     narrow_down(wanted, request.source.empty() ? DataIdentity() : destination.identity);
     auto own = request.source.empty() ? own_contenders(origins, request) : Contenders();

@@ -49,6 +49,8 @@ struct BackupOrigin {
     std::string head;
     std::uint64_t head_since = 0;
     std::string head_name;
+    // Why `latest` and a time do not select it; empty if they do. See skipped_backups.hpp.
+    std::string_view skipped_because = {};
 
     // Whether this is the name of its node, of its cluster, or of a member.
     bool is_of(std::string_view node) const;
@@ -57,6 +59,7 @@ struct BackupOrigin {
     // Whether the backup is known to have no identity, as opposed to an undetermined one.
     bool lacks_identity() const;
     std::vector<std::string> missing_nodes() const;
+    bool is_of_minority() const { return 2 * nodes.size() < members.size(); }
 };
 
 // Sequence numbers are on the scale of Unix time in microseconds.

@@ -4,6 +4,7 @@
 #include "sidecar/base/parallel.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/lineage/backup_order.hpp"
+#include "sidecar/repository/lineage/skipped_backups.hpp"
 #include "sidecar/repository/lineage/timeline.hpp"
 
 #include <algorithm>
@@ -136,6 +137,8 @@ void assign_lineages(const Repository& repository, std::vector<BackupOrigin>& or
     }
     inherit_identities(origins);
     follow_successions(origins, node);
+    skip_partitioned(origins);
+    skip_recovery_backups(repository, origins);
     ConnectedNames names;
     for (const BackupOrigin& origin : origins) {
         names.connect(origin);

@@ -98,6 +98,7 @@ BackupChoice choose_without_tags(const std::vector<BackupOrigin>& origins,
     if (purpose == BackupPurpose::read) {
         std::vector<const BackupOrigin*> all(origins.size());
         std::ranges::transform(origins, all.begin(), [](const auto& origin) { return &origin; });
+        std::erase_if(all, [](const auto* origin) { return !origin->skipped_because.empty(); });
         return {wanted.moment ? last_before(all, *wanted.moment)
                 : all.empty() ? nullptr
                               : all.back()};

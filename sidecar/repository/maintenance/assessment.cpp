@@ -114,6 +114,9 @@ Assessment assess(const Repository& repository, const RepositoryOrigins& origins
         const auto relation = relation_of(origin, lineages[origin.lineage], node);
         const auto foreign = foreign_sequence(origin, node);
         const auto other = timelines.find(origin.timeline);
+        if (!origin.skipped_because.empty()) {
+            assessment.skipped.push_back(origin.id);
+        }
         assessment.foreign_sequence = std::max(assessment.foreign_sequence, foreign);
         if (foreign || (origin.identity == node.data.id && other != timelines.end() &&
                         other->second.concurrent)) {

@@ -24,6 +24,7 @@ struct Assessment {
     // IDs by name_of(BackupRelation), without `own`. "inherited" backups protect the node although
     // it does not manage them, and "concurrent_timeline" is split from "other_timeline".
     std::map<std::string_view, std::vector<std::string>> relations;
+    std::vector<std::string> skipped;            // skipped_backups.hpp
     std::optional<JudgedBackup> last_good;       // the node's newest backup that is not bad
     std::optional<JudgedBackup> last_checked;    // the same among the checked ones
     std::vector<std::string> newer_bad;          // bad backups after `last_good`, newest first

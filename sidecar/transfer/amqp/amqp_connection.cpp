@@ -192,7 +192,7 @@ bool AmqpConnection::fits(std::string_view properties) const {
 }
 
 void AmqpConnection::publish(std::string_view routing_key, std::string_view properties,
-                             std::string_view body, bool mandatory) {
+                             std::string_view body, bool mandatory, std::string_view exchange) {
     recycle_amqp_pool(properties_pool_.get());
     auto header = frame_of_type(AMQP_FRAME_HEADER);
     header.payload.properties.class_id = AMQP_BASIC_CLASS;
@@ -201,13 +201,13 @@ void AmqpConnection::publish(std::string_view routing_key, std::string_view prop
                                &header.payload.properties.decoded) < 0) {
         refuse_properties();
     }
-    amqp_basic_publish_t request{0, amqp_empty_bytes, amqp_bytes_of(routing_key), mandatory ? 1 : 0,
-                                 0};
+    amqp_basic_publish_t request{0, amqp_bytes_of(exchange), amqp_bytes_of(routing_key),
+                                 mandatory ? 1 : 0, 0};
     auto method = frame_of_type(AMQP_FRAME_METHOD);
     method.payload.method = {AMQP_BASIC_PUBLISH_METHOD, &request};
 
     busy_ = true;
-    send(method, header_overhead + routing_key.size());
+    send(method, header_overhead + exchange.size() + routing_key.size());
     send(header, header_overhead + properties.size());
     const auto most = std::min(
         safe_write, static_cast<std::size_t>(amqp_get_frame_max(state_.get())) - header_overhead);

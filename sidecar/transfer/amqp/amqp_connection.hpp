@@ -85,9 +85,9 @@ public:
 
     // Whether one frame holds these properties, as the protocol demands.
     bool fits(std::string_view properties) const;
-    // Publishes to the default exchange. Does nothing once the channel is closed.
+    // Does nothing once the channel is closed.
     void publish(std::string_view routing_key, std::string_view properties, std::string_view body,
-                 bool mandatory);
+                 bool mandatory, std::string_view exchange = {});
     // While it is on, the kernel sends only full packets.
     void cork(bool on);
 

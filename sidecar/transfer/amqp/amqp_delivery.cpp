@@ -4,6 +4,7 @@
 #include "sidecar/base/random_uuid.hpp"
 #include "sidecar/rabbitmq/message/basic_properties.hpp"
 #include "sidecar/transfer/amqp/publishable_properties.hpp"
+#include "sidecar/transfer/messages/message_route.hpp"
 
 #include <algorithm>
 
@@ -43,7 +44,7 @@ void AmqpDelivery::add(Message message) {
         ++renamed_;
     }
     if (!connection_->fits(message.properties)) {
-        finish();
+        await_confirms();
         callbacks_.sending(confirmed_ + 1);
         pass_over("its properties and headers are larger than a frame");
     } else if (!is_accepted_size(message.body.size())) {
@@ -83,7 +84,7 @@ bool AmqpDelivery::is_accepted_size(std::size_t size) {
 
 // Whether the broker accepts such a message. It is routed to no queue.
 bool AmqpDelivery::probe(const std::string& properties, std::size_t size) {
-    finish();
+    await_confirms();
     channel_start_.reset();
     connection_->open_channel();
     connection_->publish(random_uuid(), properties, std::string(size, '\0'), false);
@@ -92,7 +93,7 @@ bool AmqpDelivery::probe(const std::string& properties, std::size_t size) {
 }
 
 void AmqpDelivery::add_alone(Message message) {
-    finish();
+    await_confirms();
     const auto size = message.body.size();
     batch_.push_back(std::move(message));
     publish_batch();
@@ -129,7 +130,48 @@ void AmqpDelivery::flush() {
     publish_batch();
 }
 
+// A fanout exchange ignores the key. The next attempt deletes one that a killed restore has left.
+std::string AmqpDelivery::keep_routing_keys() {
+    await_confirms();
+    channel_start_.reset();
+    connection_->open_channel();
+    const auto name = restore_exchange_of(queue_.name);
+    amqp_exchange_declare_t declare{};
+    declare.exchange = amqp_bytes_of(name);
+    declare.type = amqp_bytes_of("fanout");
+    declare.auto_delete = 1;
+    if (connection_->call(AMQP_EXCHANGE_DECLARE_METHOD, &declare) != nullptr) {
+        exchange_ = name;
+    }
+    amqp_queue_bind_t bind{};
+    bind.queue = amqp_bytes_of(queue_.name);
+    bind.exchange = declare.exchange;
+    if (connection_->call(AMQP_QUEUE_BIND_METHOD, &bind) != nullptr) {
+        return {};
+    }
+    auto reason = connection_->refusal().value().text;
+    end();
+    return reason;
+}
+
+void AmqpDelivery::end() {
+    if (const auto name = std::exchange(exchange_, {}); !name.empty()) {
+        channel_start_.reset();
+        if (connection_->refusal()) {
+            connection_->open_channel();
+        }
+        amqp_exchange_delete_t request{};
+        request.exchange = amqp_bytes_of(name);
+        connection_->call(AMQP_EXCHANGE_DELETE_METHOD, &request);
+    }
+}
+
 void AmqpDelivery::finish() {
+    await_confirms();
+    end();
+}
+
+void AmqpDelivery::await_confirms() {
     flush();
     if (!published_.empty()) {
         await_confirms(confirmed_ + published_.size());
@@ -156,7 +198,9 @@ void AmqpDelivery::publish_batch() {
     connection_->cork(true);
     for (const auto& message : std::exchange(batch_, {})) {
         published_.push_back(Verdict::none);
-        connection_->publish(queue_.name, message.properties, message.body, true);
+        const bool has_key = !exchange_.empty() && message.routing_key != queue_.name;
+        connection_->publish(has_key ? message.routing_key : queue_.name, message.properties,
+                             message.body, true, has_key ? std::string_view(exchange_) : "");
     }
     connection_->cork(false);
 }
@@ -243,6 +287,13 @@ std::optional<DeliveryExtent> AmqpDelivery::settle() {
     }
     while (!published_.empty() && published_.back() == Verdict::rejected) {
         published_.pop_back();
+    }
+    try {
+        if (connection_->usable() && connection_->alarms().empty()) {
+            end();
+        }
+    } catch (const Error&) {
+        // An interrupt ends only the wait for the reply.
     }
     return DeliveryExtent{confirmed_, confirmed_ + published_.size()};
 }

@@ -1,5 +1,5 @@
-// AMQP delivery: publishes into one queue through the default exchange, mandatory and with
-// pipelined confirms.
+// AMQP delivery: publishes into one queue through the default or a temporary exchange, mandatory
+// and with pipelined confirms.
 //
 // A broker rejects a message by closing the channel, which loses the outstanding confirms. So a
 // message that may be rejected is sent alone, after all earlier ones are confirmed. This applies to
@@ -30,10 +30,11 @@ public:
     AmqpDelivery(std::shared_ptr<AmqpConnection> connection, AcceptedMessages& accepted,
                  QueueName queue, std::uint64_t position, DeliveryCallbacks callbacks);
 
+    std::string keep_routing_keys() override;
     void add(Message message) override;
-    void await_confirms() override { finish(); }
+    void await_confirms() override;
     void finish() override;
-    void end() override {}
+    void end() override;
     std::optional<DeliveryExtent> settle() override;
 
 private:
@@ -54,6 +55,7 @@ private:
     std::shared_ptr<AmqpConnection> connection_;
     AcceptedMessages& accepted_;
     QueueName queue_;
+    std::string exchange_;  // the temporary one, while it exists
     DeliveryCallbacks callbacks_;
     std::vector<Message> batch_;
     std::size_t batch_bytes_ = 0;

@@ -54,7 +54,9 @@ public:
             exchange_types_.insert(text_of(exchange.text, "type"));
         }
         const auto rules = definition_rules();
-        const DefinitionWishes widest{.keep_dead_lettering = true};
+        const DefinitionWishes widest{
+            .keep_dead_lettering = true,
+            .whole_vhosts = scope.others ? scope.vhosts : std::set<std::string>()};
         for (const auto& needed :
              compare_definitions(backup, found, queues, rules, widest).findings) {
             const auto ours = backup.find({Category::exchanges, needed.vhost, needed.name});

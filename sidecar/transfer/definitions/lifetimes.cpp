@@ -24,7 +24,8 @@ std::string fate_of_expired(const QueueSettings& settings) {
 
 }  // namespace
 
-std::vector<QueueNotice> find_lifetimes(const std::vector<RestoredQueue>& queues) {
+std::vector<QueueNotice> find_lifetimes(const std::vector<RestoredQueue>& queues,
+                                        bool keeps_deadlines) {
     std::map<std::string, std::vector<QueueName>> by_notice;
     for (const auto& [name, settings, gets_messages] : queues) {
         if (const auto expires = settings.expires) {
@@ -33,8 +34,15 @@ std::vector<QueueNotice> find_lifetimes(const std::vector<RestoredQueue>& queues
                 .push_back(name);
         }
         if (const auto ttl = settings.limits.message_ttl; ttl && gets_messages) {
-            by_notice["its messages expire in " + seconds(std::chrono::milliseconds(*ttl)) +
-                      " and are then " + fate_of_expired(settings) + "."]
+            const bool is_delay = settings.limits.dead_letters;
+            by_notice["its messages expire " +
+                      (is_delay && keeps_deadlines
+                           ? "at their original times"
+                           : "in " + seconds(std::chrono::milliseconds(*ttl))) +
+                      " and are then " + fate_of_expired(settings) +
+                      (is_delay && !keeps_deadlines ? std::string(". Their ") + restarted_delays
+                                                    : "") +
+                      "."]
                 .push_back(name);
         }
     }

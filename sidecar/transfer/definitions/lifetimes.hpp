@@ -9,12 +9,16 @@
 
 namespace hot_backup {
 
+inline constexpr const char* restarted_delays =
+    "delays start again; --keep-deadlines keeps the due times";
+
 struct RestoredQueue {
     QueueName name;
     QueueSettings settings;
     bool gets_messages = true;
 };
 
-std::vector<QueueNotice> find_lifetimes(const std::vector<RestoredQueue>& queues);
+std::vector<QueueNotice> find_lifetimes(const std::vector<RestoredQueue>& queues,
+                                        bool keeps_deadlines = false);
 
 }  // namespace hot_backup

@@ -66,11 +66,11 @@ std::vector<StateNotice> find_starting_links(const DefinitionDifference& differe
         };
         if (key.is_parameter("shovel")) {
             add(" starts consuming from " + shovel_source(part_of(missing.text, "value")) +
-                " immediately; --hold-links holds it back");
+                " once the messages are restored; --hold-links holds it back");
         } else if (key.is_parameter("federation-upstream")) {
             add(" lets federated queues and exchanges consume from " +
                 link_addresses(part_of(missing.text, "value").value("uri", Json())) +
-                " immediately; --hold-links holds it back");
+                " once the messages are restored; --hold-links holds it back");
         } else if (key.category == Category::policies &&
                    federates_existing_upstream(missing, target)) {
             add(" may start federation links to upstreams that the target already has");

@@ -36,23 +36,6 @@ std::string_view exchange_type_plugin(std::string_view exchange_type) {
     return found == plugins.end() ? std::string_view() : found->second;
 }
 
-DefinitionFinding finding_for(const DefinitionKey& key, State state, const std::string& detail) {
-    DefinitionFinding finding{state, std::string(singular_of(key.category)), key.vhost, key.name,
-                              detail};
-    if (key.category == Category::vhosts) {
-        finding.vhost = key.name;
-    } else if (key.is_parameter("vhost-limits")) {
-        finding.kind = "limits";
-        finding.name = key.vhost;
-    } else if (is_permission(key.category)) {
-        if (key.category == Category::topic_permissions) {
-            finding.name.insert(replace_invalid_utf8(key.qualifier).size(), " for exchange");
-        }
-        finding.name = "of " + finding.name;
-    }
-    return finding;
-}
-
 // A cluster keeps its own name, tags and backup settings.
 bool is_cluster_setting(const DefinitionKey& key) {
     return key.category == Category::global_parameters &&
@@ -85,9 +68,7 @@ public:
                 collect(move);
             }
         }
-        if (wishes_.everything) {
-            collect_everything();
-        }
+        collect_whole_vhosts();
         for (const auto& name : wishes_.exchanges) {
             collect_exchange(exchange_key(name));
         }
@@ -99,19 +80,11 @@ public:
         exchanges();
         bindings();
         limits();
-        if (wishes_.users) {
-            others(Category::users);
-        }
-        if (wishes_.permissions) {
-            others(Category::permissions);
-            others(Category::topic_permissions);
-        }
-        if (wishes_.parameters) {
-            others(Category::parameters);
-        }
-        if (wishes_.parameters && wishes_.global_parameters) {
-            others(Category::global_parameters);
-        }
+        others(Category::users, wishes_.users, "--users");
+        others(Category::permissions, wishes_.permissions, "--permissions");
+        others(Category::topic_permissions, wishes_.permissions, "--permissions");
+        others(Category::parameters, wishes_.parameters, "--parameters");
+        others(Category::global_parameters, wishes_.parameters && !is_limited(), "--parameters");
         sort_missing();
         return std::move(result_);
     }
@@ -125,6 +98,17 @@ private:
     }
     static Key destination_of(const Entry& binding) {
         return as_exported(binding_destination(binding.second.declaration));
+    }
+
+    bool is_limited() const { return wishes_.everything && !wishes_.whole_vhosts.empty(); }
+
+    bool is_whole(const std::string& vhost) const {
+        return (wishes_.everything && !is_limited()) || wishes_.whole_vhosts.contains(vhost);
+    }
+
+    // Only in a whole vhost, because the change also concerns queues that are not selected.
+    std::string convert(const std::string& vhost, const Key& key, Definition& definition) const {
+        return wishes_.quorum && is_whole(vhost) ? convert_to_quorum(key, definition, rules_) : "";
     }
 
     // What applies to a queue comes before it, what is bound to it after it.
@@ -181,18 +165,29 @@ private:
         if (target_.contains(key)) {
             find(State::same, key);
         } else if (backup_.contains(key)) {
-            declare(key, backup_.at(key));
+            auto adapted = backup_.at(key);
+            const auto change = convert(name, key, adapted);
+            declare(key, std::move(adapted), change);
         }
     }
 
     // Only a vhost that the restore creates gets its limits.
     void limits() {
         for (const auto& [key, ours] : in_category(backup_, Category::parameters)) {
-            if (key.is_parameter("vhost-limits") && vhosts_.contains(key.vhost) &&
-                !target_.contains({Category::vhosts, {}, key.vhost})) {
+            if (!key.is_parameter("vhost-limits") || !vhosts_.contains(key.vhost)) {
+                continue;
+            }
+            if (!has_vhost(key.vhost)) {
                 declare(key, ours);
+            } else if (is_whole(key.vhost) && !rules_.only_amqp && !report_existing(key, ours)) {
+                find(State::withheld, key,
+                     "the vhost exists; they were " + to_line(part_of(ours.text, "value")));
             }
         }
+    }
+
+    bool has_vhost(const std::string& name) const {
+        return target_.contains({Category::vhosts, {}, name});
     }
 
     void queue(const QueueMove& move) {
@@ -225,10 +220,10 @@ private:
                 ", so that the copy keeps its messages (--keep-dead-lettering keeps the settings)";
         }
         if (wishes_.quorum && queue_type_of(adapted) == QueueType::classic) {
-            const auto lost = convert_to_quorum(adapted, rules_);
-            detail +=
-                std::string(detail.empty() ? "" : "; ") + "as a quorum queue" +
-                (lost.empty() ? "" : ", without " + lost + ", which quorum queues do not support");
+            const auto change = convert_to_quorum(queue_key(move.to), adapted, rules_);
+            result_.converted.push_back(move.to);
+            detail += std::string(detail.empty() ? "" : "; ") + "as a quorum queue" +
+                      (change.empty() ? "" : ", " + change);
         }
         if (is_isolated(move)) {
             shield(move.to, queue_type_of(adapted));
@@ -280,8 +275,11 @@ private:
         }
     }
 
-    void collect_everything() {
+    void collect_whole_vhosts() {
         for (const auto& [key, definition] : backup_) {
+            if (!is_whole(key.category == Category::vhosts ? key.name : key.vhost)) {
+                continue;
+            }
             if (key.category == Category::vhosts) {
                 vhost(key.name);
             } else if (key.category == Category::policies) {
@@ -331,9 +329,8 @@ private:
     void collect_bindings(const Key& destination) {
         for (const auto& [position, binding] : std::exchange(bindings_to_[destination], {})) {
             bindings_.push_back(binding);
-            if (const auto source = source_of(*binding); exchanges_.insert(source).second) {
-                collect_bindings(source);
-            }
+            exchanges_.insert(source_of(*binding));
+            collect_bindings(source_of(*binding));
         }
     }
 
@@ -372,6 +369,10 @@ private:
             auto adapted = ours;
             const auto unknown = drop_settings(
                 adapted, [&](const std::string& key) { return !rules_.policy_keys.contains(key); });
+            const auto live = target_.find(name);
+            const auto change = live != target_.end() && live->second.text == adapted.text
+                                    ? ""
+                                    : convert(name.vhost, name, adapted);
             if (report_existing(name, adapted)) {
                 continue;
             }
@@ -380,11 +381,15 @@ private:
                      rules_.rabbitmq + " does not support " + unknown +
                          (has_weaker(ours) ? "; policies of lower priority may apply in its place"
                                            : ""));
+            } else if (!change.empty() && adapted.text["definition"].empty()) {
+                find(State::withheld, name, "nothing is left " + change);
             } else if (const auto other = existing_match(name.vhost, PolicyMatcher(ours));
                        !other.empty()) {
                 find(State::withheld, name, "it would change " + other + ", which exists");
             } else {
-                declare(name, std::move(adapted), without(unknown, "does not support"));
+                declare(name, std::move(adapted),
+                        without(unknown, "does not support") +
+                            (unknown.empty() || change.empty() ? "" : "; ") + change);
             }
         }
     }
@@ -419,7 +424,6 @@ private:
         return exchange.is_predeclared() || target_.contains(exchange);
     }
 
-    // Internal ones are in no definitions.
     bool is_unknown(const Key& exchange) const {
         return !exists(exchange) && !backup_.contains(exchange);
     }
@@ -463,8 +467,8 @@ private:
                 find(State::withheld, key, "the backup's definitions do not have its exchange");
             } else if (is_foreign(source) || (to_exchange && is_foreign(destination))) {
                 find(State::withheld, key, "its exchange is not declared");
-            } else if (to_exchange && exists(destination) && !wishes_.everything &&
-                       wishes_.exchanges.empty()) {
+            } else if (to_exchange && exists(destination) && has_vhost(key.vhost) &&
+                       !wishes_.everything && wishes_.exchanges.empty()) {
                 // Live messages would come to whatever else is behind that exchange.
                 find(State::withheld, key,
                      "it would route messages to exchange " + destination.name + ", which exists");
@@ -477,29 +481,48 @@ private:
         }
     }
 
-    void others(Category category) {
+    void others(Category category, bool is_wanted, const std::string& option) {
         for (const auto& [key, ours] : in_category(backup_, category)) {
-            if (key.is_parameter("vhost-limits") || is_cluster_setting(key) ||
-                report_existing(key, ours)) {
+            // Links that are left behind have a notice of their own.
+            const bool is_named =
+                wishes_.whole_vhosts.contains(key.vhost) && !rules_.only_amqp && !is_link(key);
+            if (!(is_wanted || is_named) || key.is_parameter("vhost-limits") ||
+                is_cluster_setting(key) || is_unrelated_user(key) || report_existing(key, ours)) {
                 continue;
             }
-            if (const auto user = text_of(ours.text, "user");
-                is_permission(category) && !has_user(user)) {
+            if (!is_wanted) {
+                find(State::withheld, key, option + " restores it");
+            } else if (const auto user = text_of(ours.text, "user");
+                       is_permission(category) && !has_user(user)) {
                 find(State::withheld, key, "user " + user + " does not exist");
             } else if (wishes_.hold_links && is_link(key)) {
                 find(State::withheld, key,
                      "held back; to start it, restore this backup with --parameters "
                      "--definitions-only and without --hold-links");
             } else {
-                declare(key, ours);
+                auto adapted = ours;
+                const auto change = key.is_policy() ? convert(key.vhost, key, adapted) : "";
+                if (!change.empty() && adapted.text["value"]["definition"].empty()) {
+                    find(State::withheld, key, "nothing is left " + change);
+                } else {
+                    declare(key, std::move(adapted), change);
+                }
             }
         }
+    }
+
+    bool is_unrelated_user(const Key& key) const {
+        return key.category == Category::users && is_limited() &&
+               std::ranges::none_of(wishes_.whole_vhosts, [&](const std::string& vhost) {
+                   return backup_.contains({Category::permissions, vhost, key.name, key.name});
+               });
     }
 
     // Whether the target has the user after the restore.
     bool has_user(const std::string& user) const {
         const Key key{Category::users, {}, user};
-        return target_.contains(key) || (wishes_.users && backup_.contains(key));
+        return target_.contains(key) ||
+               (wishes_.users && backup_.contains(key) && !is_unrelated_user(key));
     }
 
     const DefinitionSet& backup_;
@@ -518,6 +541,23 @@ private:
 };
 
 }  // namespace
+
+DefinitionFinding finding_for(const DefinitionKey& key, State state, const std::string& detail) {
+    DefinitionFinding finding{state, std::string(singular_of(key.category)), key.vhost, key.name,
+                              detail};
+    if (key.category == Category::vhosts) {
+        finding.vhost = key.name;
+    } else if (key.is_parameter("vhost-limits")) {
+        finding.kind = "limits";
+        finding.name = key.vhost;
+    } else if (is_permission(key.category)) {
+        if (key.category == Category::topic_permissions) {
+            finding.name.insert(replace_invalid_utf8(key.qualifier).size(), " for exchange");
+        }
+        finding.name = "of " + finding.name;
+    }
+    return finding;
+}
 
 bool may_be_quorum(const QueueDefinition& queue, const DefinitionWishes& wishes) {
     return queue.is_mirrored() || (wishes.quorum && queue.type == QueueType::classic);

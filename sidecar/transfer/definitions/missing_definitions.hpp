@@ -4,8 +4,8 @@
 // queue needs: its vhost, with its limits if it is new; the exchanges it is bound to, directly or
 // indirectly, with those bindings; the dead-letter exchanges that its arguments or policies name,
 // and the alternate exchanges of all these (their definitions only); the policies that apply to it.
-// More is declared on request (DefinitionWishes). A policy that would also change an existing queue
-// or exchange is withheld.
+// A whole vhost gets everything in it. More is declared on request (DefinitionWishes). A policy
+// that would also change an existing queue or exchange is withheld.
 #pragma once
 
 #include "sidecar/definitions/policy_matching.hpp"
@@ -18,8 +18,8 @@
 namespace hot_backup {
 
 struct DefinitionFinding {
-    // `refused`: the broker did not take it.
-    enum class State { missing, same, differs, withheld, refused };
+    // `refused`: the broker did not take it. `extra`: only the broker has it.
+    enum class State { missing, same, differs, withheld, refused, extra };
     State state = State::missing;
     std::string kind;  // singular_of() its category, or "limits"
     std::string vhost;
@@ -28,6 +28,9 @@ struct DefinitionFinding {
 
     bool operator==(const DefinitionFinding&) const = default;
 };
+
+DefinitionFinding finding_for(const DefinitionKey& key, DefinitionFinding::State state,
+                              const std::string& detail);
 
 // What is to be declared, and the finding that says so.
 struct MissingDefinition {
@@ -42,7 +45,8 @@ struct DefinitionDifference {
     std::vector<DefinitionFinding> findings;
     // In the order in which it can be declared.
     std::vector<MissingDefinition> missing;
-    bool isolates_copy = false;  // a renamed queue gets other settings than its original
+    bool isolates_copy = false;             // a renamed queue gets other settings than its original
+    std::vector<QueueName> converted = {};  // to quorum queues
 };
 
 // What the broker's RabbitMQ takes. It refuses a policy that says anything else, and a queue with
@@ -55,6 +59,7 @@ struct DefinitionRules {
     std::set<std::string> exchange_types;
     std::set<std::string> quorum_arguments;  // that a quorum queue may have
     bool only_amqp = false;                  // it can neither declare policies nor list bindings
+    bool has_default_queue_type = true;      // for each vhost
 };
 
 // What is wanted besides what the queues need.
@@ -63,11 +68,14 @@ struct DefinitionWishes {
     bool users = false;
     bool permissions = false;
     bool parameters = false;
-    bool everything = false;             // also policies and exchanges that no queue needs
-    bool keep_dead_lettering = false;    // a renamed queue is not isolated (isolated_copy.hpp)
-    bool hold_links = false;             // shovels and federation upstreams are withheld
-    bool messages_only = false;          // everything that is missing is withheld
-    bool global_parameters = true;       // with `parameters`
+    bool everything = false;  // all vhosts are whole, and may get bindings to live exchanges
+    bool keep_dead_lettering = false;  // a renamed queue is not isolated (isolated_copy.hpp)
+    bool hold_links = false;           // shovels and federation upstreams are withheld
+    bool messages_only = false;        // everything that is missing is withheld
+    // These get all their policies, exchanges and bindings. If there are any, they limit
+    // `everything`
+    // to themselves and their users.
+    std::set<std::string> whole_vhosts = {};
     std::set<QueueName> exchanges = {};  // with their bindings, where the other end exists
 };
 

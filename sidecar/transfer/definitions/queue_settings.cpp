@@ -125,6 +125,10 @@ QueueSettings QueuePolicies::settings_of(const QueueName& name, const Definition
     if (const auto exchange = layers.first("dead-letter-exchange")) {
         const auto key = layers.first("dead-letter-routing-key");
         limits.dead_letters = true;
+        settings.dead_letter_exchange = *exchange;
+        settings.dead_letter_key = key;
+        settings.at_least_once = type == QueueType::quorum && layers.rejects_overflow(type) &&
+                                 layers.first("dead-letter-strategy") == "at-least-once";
         settings.dead_letter_target = exchange->empty() && key
                                           ? queue_key({name.vhost, *key})
                                           : exchange_key({name.vhost, *exchange});

@@ -15,6 +15,9 @@ struct QueueSettings {
     std::optional<DefinitionKey> dead_letter_target = {};
     DropLimits rejecting_limits = {};  // the length limits, if a full queue rejects messages
     bool has_delivery_limit = false;   // other than RabbitMQ's default
+    std::string dead_letter_exchange = {};
+    std::optional<std::string> dead_letter_key = {};  // none: each message's own
+    bool at_least_once = false;  // it keeps a dead letter until the target has confirmed it
 };
 
 class QueuePolicies {

@@ -67,6 +67,10 @@ std::string encode_identity_rules(const IdentityRules& rules) {
     for (const auto& queue : rules.queues) {
         append_long_string(bytes, queue);
     }
+    // Version 1.1.0 reads this as the name of a queue, and no queue has it.
+    if (rules.ignores_expiration) {
+        append_long_string(bytes, "");
+    }
     return to_base64(bytes);
 }
 
@@ -80,6 +84,7 @@ IdentityRules decode_identity_rules(std::string_view text) {
     while (!reader.at_end()) {
         rules.queues.emplace_back(reader.long_string());
     }
+    rules.ignores_expiration = std::erase(rules.queues, "") > 0;
     return rules;
 }
 

@@ -164,4 +164,54 @@ OrderedJson from_dump_metadata(const OrderedJson& metadata) {
     return message;
 }
 
+std::uint64_t restore_nulls(OrderedJson& headers) {
+    if (headers == "undefined") {
+        headers = nullptr;
+        return 1;
+    }
+    std::uint64_t count = 0;
+    if (headers.is_structured()) {
+        for (auto& element : headers) {
+            count += restore_nulls(element);
+        }
+    }
+    return count;
+}
+
+// A property that is not set has Go's zero value. So has the delivery mode, which rabtap does not
+// record.
+OrderedJson from_rabtap_message(const OrderedJson& saved) {
+    static const std::map<std::string, std::string> names{{"Headers", "headers"},
+                                                          {"ContentType", "content_type"},
+                                                          {"ContentEncoding", "content_encoding"},
+                                                          {"DeliveryMode", "delivery_mode"},
+                                                          {"Priority", "priority"},
+                                                          {"CorrelationID", "correlation_id"},
+                                                          {"ReplyTo", "reply_to"},
+                                                          {"Expiration", "expiration"},
+                                                          {"MessageID", "message_id"},
+                                                          {"Timestamp", "timestamp"},
+                                                          {"Type", "type"},
+                                                          {"UserID", "user_id"},
+                                                          {"AppID", "app_id"}};
+    OrderedJson message = OrderedJson::object();
+    OrderedJson properties{{"delivery_mode", 2}};
+    for (const auto& [key, value] : saved.items()) {
+        const auto seconds = key == "Timestamp" ? go_timestamp(value) : std::nullopt;
+        if (key == "Exchange" || key == "RoutingKey") {
+            message[key == "Exchange" ? "exchange" : "routing_key"] = value;
+        } else if (names.contains(key)) {
+            if (value != "" && value != 0 && seconds.value_or(0) >= 0) {
+                properties[names.at(key)] = seconds ? OrderedJson(*seconds) : value;
+            }
+        } else if (key != "Body" && key != "DeliveryTag" && key != "Redelivered" &&
+                   key != "XRabtapReceivedTimestamp") {
+            throw Error(ErrorCode::failed, "unknown field " + to_line(OrderedJson(key)),
+                        "With \"Body\", the message must have only the fields that rabtap writes.");
+        }
+    }
+    message["properties"] = from_management_properties(std::move(properties));
+    return message;
+}
+
 }  // namespace hot_backup

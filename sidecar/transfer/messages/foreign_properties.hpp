@@ -16,4 +16,10 @@ OrderedJson from_management_properties(OrderedJson properties);
 // failed: the file has another shape.
 OrderedJson from_dump_metadata(const OrderedJson& metadata);
 
+// The management API prints a null header value as "undefined". Returns how many it has replaced.
+std::uint64_t restore_nulls(OrderedJson& headers);
+
+// A message of rabtap, without its body. Error failed: it has an unknown field.
+OrderedJson from_rabtap_message(const OrderedJson& saved);
+
 }  // namespace hot_backup

@@ -23,8 +23,8 @@ public:
         return !object_.empty();
     }
 
-    std::optional<Message> read(const std::string& queue, std::uint64_t* edited) override {
-        return read_message(object_, queue, bodies_ ? &*bodies_ : nullptr, edited, frame_max_);
+    std::optional<Message> read(const std::string& queue, InputChanges* changes) override {
+        return read_message(object_, queue, bodies_ ? &*bodies_ : nullptr, changes, frame_max_);
     }
 
     void limit_properties(std::uint64_t frame_max) override { frame_max_ = frame_max; }
@@ -62,7 +62,7 @@ public:
             (end == name.size() ? bodies_ : described).push_back(name.substr(0, end));
         }
         if (bodies_.empty() && described.empty()) {
-            fail("has no files of rabbitmq-dump-queue, such as msg-0000",
+            fail("has no files of rabbitmq-dump-queue, such as msg-0000, or of rabtap",
                  "To import a JSON file, name the file itself.");
         }
         std::ranges::sort(bodies_, numerically);
@@ -86,7 +86,7 @@ public:
         return true;
     }
 
-    std::optional<Message> read(const std::string& queue, std::uint64_t* /*edited*/) override {
+    std::optional<Message> read(const std::string& queue, InputChanges*) override {
         return read_dumped_message(
             files_.read(name_),
             has_metadata_ ? std::optional(files_.read(name_ + dump_suffix)) : std::nullopt, queue);
@@ -113,6 +113,45 @@ private:
     std::string name_;
 };
 
+// rabtap-NANOSECONDS.json, and in the raw format rabtap-NANOSECONDS.dat.
+class RabtapDirectory final : public MessageInput {
+public:
+    explicit RabtapDirectory(const Path& directory) : files_(directory) {
+        for (const Path name : posix_file_system().list(directory)) {
+            if (name.native().starts_with("rabtap-") &&
+                (name.extension() == ".json" || name.extension() == ".dat")) {
+                stems_.push_back(name.stem());
+                is_raw_ = is_raw_ || name.extension() == ".dat";
+            }
+        }
+        std::ranges::sort(stems_);
+        stems_.erase(std::unique(stems_.begin(), stems_.end()), stems_.end());
+    }
+
+    bool empty() const noexcept { return stems_.empty(); }
+    bool advance() override {
+        if (next_ == stems_.size()) {
+            return false;
+        }
+        stem_ = stems_[next_++];
+        return true;
+    }
+    std::optional<Message> read(const std::string& queue, InputChanges*) override {
+        return read_rabtap_files(
+            files_.read(stem_ + ".json"),
+            is_raw_ ? std::optional(files_.read(stem_ + ".dat")) : std::nullopt, queue);
+    }
+    std::string place(std::uint64_t /*number*/) const override { return stem_; }
+    WorkDone work_done() const override { return WorkDone::messages(next_, stems_.size()); }
+
+private:
+    BodyDirectory files_;
+    std::vector<std::string> stems_;
+    bool is_raw_ = false;
+    std::size_t next_ = 0;
+    std::string stem_;
+};
+
 }  // namespace
 
 std::unique_ptr<MessageInput> open_json_input(JsonSplitter::Source source,
@@ -121,6 +160,11 @@ std::unique_ptr<MessageInput> open_json_input(JsonSplitter::Source source,
 }
 
 std::unique_ptr<MessageInput> open_dump_directory(const Path& directory) {
+    const auto is_dumped = [](const std::string& name) { return name.starts_with(dump_prefix); };
+    if (auto saved = std::make_unique<RabtapDirectory>(directory);
+        !saved->empty() && std::ranges::none_of(posix_file_system().list(directory), is_dumped)) {
+        return saved;
+    }
     return std::make_unique<DumpDirectory>(directory);
 }
 

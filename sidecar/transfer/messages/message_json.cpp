@@ -186,16 +186,35 @@ void check_payload_size(const OrderedJson& expected, std::size_t size) {
 }
 
 // As the management API's "get messages" and rabbitmqadmin print it.
-Message management_message(OrderedJson json, const std::string& text, const std::string& queue) {
+Message management_message(OrderedJson json, const std::string& text, const std::string& queue,
+                           InputChanges* changes) {
     check_fields(json, {"payload", "payload_encoding", "properties", "exchange", "routing_key"},
                  {"payload_bytes", "redelivered", "message_count"});
     if (const auto properties = json.find("properties"); properties != json.end()) {
+        const auto nulls =
+            properties->contains("headers") ? restore_nulls(properties->at("headers")) : 0;
+        if (changes != nullptr) {
+            changes->nulls += nulls;
+        }
         *properties = from_management_properties(std::move(*properties));
     }
     auto message = envelope_of(json, queue);
     message.body = within_limit(payload_of(json, text));
     if (const auto* size = find_field(json, "payload_bytes")) {
         check_payload_size(*size, message.body.size());
+    }
+    return message;
+}
+
+Message rabtap_message(const OrderedJson& json, const std::string& queue) {
+    auto message = envelope_of(from_rabtap_message(json), queue);
+    if (const auto* body = find_field(json, "Body")) {
+        auto bytes =
+            from_base64(in_field("Body", [&] { return text_of(*body, longest_json_text); }));
+        if (!bytes) {
+            throw_invalid_message("\"Body\" is not valid base64");
+        }
+        message.body = within_limit(std::move(*bytes));
     }
     return message;
 }
@@ -303,7 +322,7 @@ std::string message_line(std::uint64_t number, const Message& message,
 }
 
 std::optional<Message> read_message(const std::string& text, const std::string& queue,
-                                    const BodyDirectory* bodies, std::uint64_t* edited,
+                                    const BodyDirectory* bodies, InputChanges* changes,
                                     std::uint64_t frame_max) {
     auto json = parse_message(text, frame_max);
     check_not_an_error(json);
@@ -311,7 +330,10 @@ std::optional<Message> read_message(const std::string& text, const std::string& 
         return std::nullopt;
     }
     if (!json.contains("body") && (json.contains("payload") || json.contains("payload_bytes"))) {
-        return management_message(std::move(json), text, queue);
+        return management_message(std::move(json), text, queue, changes);
+    }
+    if (!json.contains("body") && json.contains("Body") && json.contains("RoutingKey")) {
+        return rabtap_message(json, queue);
     }
     check_fields(json, {"body", "properties", "exchange", "routing_key"},
                  {"number", "message_type", "state", "received", "stored"});
@@ -327,8 +349,8 @@ std::optional<Message> read_message(const std::string& text, const std::string& 
     }
     if (const auto stored = json.find("stored"); stored != json.end()) {
         message.stored = stored_form_of(*stored, message);
-        if (!message.stored && edited != nullptr) {
-            ++*edited;
+        if (!message.stored && changes != nullptr) {
+            ++changes->edited;
         }
     }
     return message;
@@ -346,6 +368,15 @@ Message read_dumped_message(std::string body, const std::optional<std::string>& 
     auto message = envelope_of(
         metadata ? from_dump_metadata(parse_message(*metadata)) : OrderedJson::object(), queue);
     message.body = within_limit(std::move(body));
+    return message;
+}
+
+Message read_rabtap_files(const std::string& metadata, std::optional<std::string> body,
+                          const std::string& queue) {
+    auto message = rabtap_message(parse_message(metadata), queue);
+    if (body) {
+        message.body = within_limit(std::move(*body));
+    }
     return message;
 }
 

@@ -15,18 +15,27 @@ namespace hot_backup {
 // or inline if `bodies` is null. Throws like BodyDirectory, and for malformed properties.
 std::string message_line(std::uint64_t number, const Message& message, const BodyDirectory* bodies);
 
-// Reads one JSON object, in our format or the management API's. The defaults are the default
-// exchange, `queue` as the routing key, and, without "properties", persistence. Returns nothing for
-// the other lines of `messages --json`. An edited message loses its stored form, and is counted in
-// `edited`. Error failed: the message is invalid or truncated, or the object reports an error.
-// With `frame_max`, parsing stops early at properties that are far larger.
+struct InputChanges {
+    std::uint64_t edited = 0;  // messages that have lost their stored form
+    std::uint64_t nulls = 0;   // header values that the management API printed as "undefined"
+};
+
+// Reads one JSON object, in our format, the management API's or rabtap's. The defaults are the
+// default exchange, `queue` as the routing key, and, without "properties", persistence. Returns
+// nothing for the other lines of `messages --json`. An edited message loses its stored form. Error
+// failed: the message is invalid or truncated, or the object reports an error. With `frame_max`,
+// parsing stops early at properties that are far larger.
 std::optional<Message> read_message(const std::string& text, const std::string& queue,
-                                    const BodyDirectory* bodies, std::uint64_t* edited = nullptr,
+                                    const BodyDirectory* bodies, InputChanges* changes = nullptr,
                                     std::uint64_t frame_max = 0);
 
 // The same for a message of rabbitmq-dump-queue. `metadata`: the text of its JSON file, if any.
 Message read_dumped_message(std::string body, const std::optional<std::string>& metadata,
                             const std::string& queue);
+
+// The same for rabtap, whose raw format has the body in a separate file.
+Message read_rabtap_files(const std::string& metadata, std::optional<std::string> body,
+                          const std::string& queue);
 
 [[noreturn]] void throw_properties_too_large(std::uint64_t frame_max);
 

@@ -1,5 +1,7 @@
 #include "sidecar/transfer/messages/missing_messages.hpp"
 
+#include "sidecar/transfer/messages/message_route.hpp"
+
 #include <utility>
 
 namespace hot_backup {
@@ -11,6 +13,7 @@ MissingMessages::MissingMessages(MessageSource& source, LiveMessages live,
       live_(std::move(live.fingerprints), poll_),
       rules_(std::move(live.rules)),
       direct_route_(route_digest("", live.queue)),
+      restore_exchange_(restore_exchange_of(live.queue)),
       present_{.outdated_node = !rules_} {}
 
 std::optional<Message> MissingMessages::next() {
@@ -39,10 +42,19 @@ bool MissingMessages::claim(Message& message) {
     if (claim_closest(Fingerprint::of(identity))) {
         return true;
     }
+    // A node with version 1.1.0 does not ignore the expiration.
+    if (rules_->ignores_expiration &&
+        claim_closest(Fingerprint::of(stable_identity_of(
+            message,
+            {.queues = rules_->queues, .keeps_annotations = rules_->keeps_annotations})))) {
+        return true;
+    }
     // A restore without the stored form turns annotations into headers.
     if (message.stored && message.stored->encoding == StoredForm::Encoding::term &&
         claim_closest(Fingerprint::of(
-            stable_identity_of(message, {.queues = rules_->queues, .keeps_annotations = true})))) {
+            stable_identity_of(message, {.queues = rules_->queues,
+                                         .keeps_annotations = true,
+                                         .ignores_expiration = rules_->ignores_expiration})))) {
         return true;
     }
     // A restore over AMQP replaces the route and the time of arrival. If the route was the same,
@@ -50,7 +62,10 @@ bool MissingMessages::claim(Message& message) {
     if (std::exchange(identity.route, direct_route_) == direct_route_) {
         return false;
     }
-    const bool rerouted = claim_closest(Fingerprint::of(identity).with(0, 0));
+    auto with_key = identity;
+    with_key.route = route_digest(restore_exchange_, message.routing_key);
+    const bool rerouted = claim_closest(Fingerprint::of(identity).with(0, 0)) ||
+                          claim_closest(Fingerprint::of(with_key).with(0, 0));
     present_.rerouted += rerouted ? 1U : 0U;
     return rerouted;
 }

@@ -43,6 +43,7 @@ private:
     ClaimSet<Fingerprint> live_;
     std::optional<IdentityRules> rules_;
     std::uint64_t direct_route_;  // of a message that was restored over AMQP
+    std::string restore_exchange_;
     PresentCounts present_;
 };
 

@@ -19,8 +19,16 @@ std::vector<TransferLimitation> amqp_message_limitations() {
             {"times", "the time when the broker received a message: its TTL starts again"}};
 }
 
-void limit_to_amqp(TransferPlan& plan) {
+void limit_to_amqp(TransferPlan& plan, bool keeps_deadlines) {
     plan.limitations = amqp_message_limitations();
+    if (std::ranges::any_of(plan.queues, &PlannedQueue::needs_routing_keys)) {
+        plan.limitations.front().what +=
+            ". In queues that dead-letter by routing key, they see the key and a temporary "
+            "exchange";
+    }
+    if (keeps_deadlines) {
+        plan.limitations.back().what += ", except in queues that dead-letter";
+    }
     plan.limitations.push_back(
         {"policies", "policies, and the settings, limits and permissions of vhosts"});
     if (std::ranges::find(plan.queues, QueueType::stream, &PlannedQueue::type) !=

@@ -9,6 +9,6 @@ namespace hot_backup {
 std::vector<TransferLimitation> amqp_message_limitations();
 
 // Fills the plan's limitations, and takes the delayed messages out of it.
-void limit_to_amqp(TransferPlan& plan);
+void limit_to_amqp(TransferPlan& plan, bool keeps_deadlines);
 
 }  // namespace hot_backup

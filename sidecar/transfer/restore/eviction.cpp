@@ -143,6 +143,11 @@ void plan_limits(TransferPlan& plan, const DefinitionSet& backup, const Definiti
         queue.limits_assumed = over_amqp && !queue.to_declare;
         queue.settings = queue.limits_assumed ? current : after.settings_of(name, definition);
         auto& limits = queue.settings.limits;
+        const auto router =
+            exchange_type_in(backup, {name.vhost, queue.settings.dead_letter_exchange});
+        queue.needs_routing_keys = over_amqp && limits.dead_letters &&
+                                   !queue.settings.dead_letter_key && router != "fanout" &&
+                                   router != "headers";
         if (queue.there && !over_amqp && limits == current.limits) {
             adopt_reported_limits(limits, queue.there->limits);
         } else if (queue.there && over_amqp && limits.max_length < queue.there->messages) {
@@ -156,7 +161,8 @@ void plan_limits(TransferPlan& plan, const DefinitionSet& backup, const Definiti
 }
 
 std::vector<Eviction> assess_plan(
-    TransferPlan& plan, const std::function<PendingMessages(const PlannedQueue&)>& pending) {
+    TransferPlan& plan, const std::function<PendingMessages(const PlannedQueue&)>& pending,
+    bool keeps_deadlines) {
     auto evictions = plan.policy_evictions;
     std::vector<RestoredQueue> restored;
     for (const auto& queue : plan.queues) {
@@ -168,7 +174,7 @@ std::vector<Eviction> assess_plan(
             }
         }
     }
-    plan.lifetimes = find_lifetimes(restored);
+    plan.lifetimes = find_lifetimes(restored, keeps_deadlines);
     return evictions;
 }
 

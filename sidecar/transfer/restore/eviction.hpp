@@ -20,7 +20,8 @@ struct PendingMessages {
 // Sets the plan's `lifetimes`, and returns all evictions. It measures only queues that may
 // overflow.
 std::vector<Eviction> assess_plan(
-    TransferPlan& plan, const std::function<PendingMessages(const PlannedQueue&)>& pending);
+    TransferPlan& plan, const std::function<PendingMessages(const PlannedQueue&)>& pending,
+    bool keeps_deadlines);
 std::optional<Eviction> predict_eviction(const PlannedQueue& queue, const QueueLoad& load);
 
 // Error failed: one of the evictions concerns messages that are in a queue now.

@@ -300,7 +300,7 @@ private:
                     if (number_ % 1000 == 0) {
                         poll();
                     }
-                } else if (auto message = input_->read(queue_.name, &notices_.edited)) {
+                } else if (auto message = input_->read(queue_.name, &notices_)) {
                     if (number_ - wanted_.from < delivery_.transport().position()) {
                         ++number_;  // of an earlier attempt: added() is not called
                     } else {

@@ -6,6 +6,7 @@
 
 #include "sidecar/base/work_done.hpp"
 #include "sidecar/storage/file_system.hpp"
+#include "sidecar/transfer/messages/message_json.hpp"
 #include "sidecar/transfer/target/queue_audit.hpp"
 
 namespace hot_backup {
@@ -20,9 +21,8 @@ struct ImportRequest {
 };
 
 // Messages of this attempt that the operator should know about.
-struct ImportNotices {
+struct ImportNotices : InputChanges {
     std::uint64_t transient = 0;
-    std::uint64_t edited = 0;
     std::uint64_t converted = 0;  // these two are as in QueueDelivery
     std::uint64_t renamed = 0;
 };

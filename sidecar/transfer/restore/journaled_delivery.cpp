@@ -59,6 +59,7 @@ void JournaledDelivery::run(MessageSource& messages, const std::string& source_n
         while (auto message = messages.next()) {
             listener_.adding(*message);
             advance(*message);
+            listener_.adapt(*message, *transport_);
             // The audit's first count includes the messages that the queue accepted out of order.
             if (const auto nth = current_.position - transport_->position();
                 nth == 1 || nth > 1 + transport_->ahead()) {

@@ -22,6 +22,9 @@ public:
     // Called before and after each message is added to a batch.
     virtual void adding(const Message& message) = 0;
     virtual void added() = 0;
+    // Called between the two. Its changes may differ in each attempt, because the journal ignores
+    // them.
+    virtual void adapt(Message&, QueueDelivery&) {}
     // As in DeliveryCallbacks.
     virtual void confirmed(std::uint64_t position) = 0;
     virtual void blocked(const std::vector<std::string>& alarms) = 0;

@@ -2,6 +2,7 @@
 #include "sidecar/base/plural.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/definitions/records.hpp"
+#include "sidecar/transfer/definitions/adaptation.hpp"
 #include "sidecar/transfer/definitions/isolated_copy.hpp"
 #include "sidecar/transfer/definitions/links.hpp"
 #include "sidecar/transfer/definitions/version_changes.hpp"
@@ -40,13 +41,36 @@ std::set<std::string> vhosts_of(Snapshot& backup) {
     return vhosts;
 }
 
+// For --everything, a backup or a vhost without queues is no mistake.
+ChosenQueues choose_any_queues(Snapshot& backup, Selection selection) {
+    const auto queues = restorable_queues(backup);
+    selection.all = selection.all && !queues.empty();
+    std::erase_if(selection.vhosts, [&](const std::string& vhost) {
+        return std::ranges::count(queues, vhost, &QueueName::vhost) == 0 &&
+               vhosts_of(backup).contains(vhost);
+    });
+    return choose_queues(queues, selection, QueueHome::backup);
+}
+
+// The vhosts that are restored with everything in them, by their names in the backup.
+std::set<std::string> find_whole_vhosts(const TransferPlan& plan, Snapshot& backup,
+                                        const TransferRequest& request) {
+    const auto& wishes = request.definitions;
+    auto vhosts =
+        wishes.everything && wishes.whole_vhosts.empty() ? vhosts_of(backup) : wishes.whole_vhosts;
+    if (!request.as && !request.delayed_only && !wishes.messages_only) {
+        vhosts.insert(plan.whole_vhosts.begin(), plan.whole_vhosts.end());
+    }
+    std::erase_if(vhosts, [&](const auto& vhost) { return request.exclusion.covers_vhost(vhost); });
+    return vhosts;
+}
+
 // Returns the selected queues that are not excluded.
 std::vector<QueueName> select_for_plan(TransferPlan& plan, Snapshot& backup,
                                        const TransferRequest& request) {
     const bool everything = request.definitions.everything;
-    auto chosen = everything && restorable_queues(backup).empty()
-                      ? ChosenQueues()
-                      : choose_queues(backup, request.selection);
+    auto chosen = everything ? choose_any_queues(backup, request.selection)
+                             : choose_queues(backup, request.selection);
     const auto& exclusion = request.exclusion;
     auto queues = request.queues;
     for (const auto& queue : chosen.queues) {
@@ -156,11 +180,12 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
                            TransferTarget& target, const TransferRequest& request) {
     TransferPlan plan;
     const auto selected = select_for_plan(plan, backup, request);
-    const auto& wishes = request.definitions;
-    auto vhosts = wishes.everything ? vhosts_of(backup) : std::set<std::string>();
-    std::erase_if(vhosts, [&](const auto& vhost) {
-        return request.exclusion.covers_vhost(vhost) || vhost != request.only_vhost.value_or(vhost);
-    });
+    auto vhosts = find_whole_vhosts(plan, backup, request);
+    plan.scope = request.to_vhost && !vhosts.empty() ? std::set{*request.to_vhost} : vhosts;
+    auto wishes = request.definitions;
+    if (!wishes.everything) {
+        wishes.whole_vhosts = plan.scope;
+    }
     for (const auto& queue : selected) {
         vhosts.insert(queue.vhost);
     }
@@ -169,9 +194,11 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     }
     check_names(selected, vhosts, request);
 
-    const bool others = wishes.users || wishes.permissions || wishes.parameters;
-    const auto ours =
-        read_definitions(backup, rabbitmq_version, {vhosts, others, request.to_vhost});
+    const bool others =
+        wishes.users || wishes.permissions || wishes.parameters || !plan.scope.empty();
+    plan.definitions = std::make_shared<const DefinitionSet>(
+        read_definitions(backup, rabbitmq_version, {vhosts, others, request.to_vhost}));
+    const auto& ours = *plan.definitions;
     const auto our_queues = match_policies(ours);
     std::vector<QueueMove> candidates;
     for (const auto& name : selected) {
@@ -230,6 +257,9 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     look_at_existing(plan, target);
     plan.changes =
         find_version_changes(to_declare, rabbitmq_version, target.identity().rabbitmq_version);
+    if (!plan.difference.converted.empty()) {
+        plan.changes.push_back({quorum_client_caveats, plan.difference.converted});
+    }
     plan_limits(plan, ours, theirs, target);
     if (request.delayed_only) {
         plan.queues.clear();
@@ -237,7 +267,8 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     return plan;
 }
 
-Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* journal) {
+Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* journal,
+                         DeclarationStage stage) {
     for (const auto& queue : plan.queues) {
         if (journal != nullptr && queue.to_declare && journal->find(queue.move.to).sent > 0) {
             journal->forget(queue.move.to);
@@ -251,17 +282,20 @@ Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* jo
         }
     }
     auto& findings = plan.difference.findings;
-    auto& missing = plan.difference.missing;
+    std::vector<const MissingDefinition*> missing;
     std::vector<erlang::Term> declarations;
-    for (const auto& definition : missing) {
-        declarations.push_back(definition.declaration);
+    for (const auto& definition : plan.difference.missing) {
+        if (is_link(definition.key) == (stage == DeclarationStage::links)) {
+            missing.push_back(&definition);
+            declarations.push_back(definition.declaration);
+        }
     }
     Failures failures;
     for (const auto& [number, reason] : target.declare(declarations)) {
-        auto& finding = findings[missing[number].finding];
+        auto& finding = findings[missing[number]->finding];
         finding.state = DefinitionFinding::State::refused;
         finding.detail = reason;
-        if (missing[number].may_exist && reason.find("ACCESS_REFUSED") != std::string::npos) {
+        if (missing[number]->may_exist && reason.find("ACCESS_REFUSED") != std::string::npos) {
             plan.unverified_bindings.push_back("this user may not declare binding " + finding.name +
                                                " in vhost " + finding.vhost +
                                                ": check that it exists");

@@ -9,7 +9,7 @@
 
 namespace hot_backup {
 
-// RabbitMQ offers no way to renew a quorum queue, other than consuming from it.
+// Over AMQP it cannot renew a quorum queue.
 class QueueKeeper {
 public:
     QueueKeeper(TransferTarget& target, const TransferPlan& plan);

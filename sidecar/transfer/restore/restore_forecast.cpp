@@ -106,7 +106,8 @@ void RestoreForecast::try_regex() {
 
 LiveMessages RestoreForecast::live_messages(const PlannedQueue& queue) {
     return read_live_messages(*target_.plugin(), queue.move, queue.type, backup_.rabbitmq_version,
-                              choice_.match_by, !survey_.readable.contains(queue.move.from));
+                              choice_.match_by, !survey_.readable.contains(queue.move.from),
+                              queue.settings.dead_letter_target.has_value());
 }
 
 std::uint64_t RestoreForecast::count_missing(const PlannedQueue& queue, MessageSource& chosen) {
@@ -121,8 +122,9 @@ void RestoreForecast::assess(const SandboxSource* sandbox) {
     const auto booted = sandbox != nullptr ? counts_in_sandbox(*sandbox)
                         : request_.dry_run ? estimate_from_statistics(backup_)
                                            : std::map<QueueName, ExpectedCount>();
-    const auto evictions =
-        assess_plan(plan_, [&](const PlannedQueue& queue) { return pending(queue, booted); });
+    const auto evictions = assess_plan(
+        plan_, [&](const PlannedQueue& queue) { return pending(queue, booted); },
+        request_.keep_deadlines);
     listener_.assessed(plan_, evictions);
     if (!request_.allow_eviction) {
         refuse_evictions(evictions);

@@ -8,6 +8,7 @@
 #include "sidecar/transfer/restore/restore_forecast.hpp"
 #include "sidecar/transfer/restore/retained_messages.hpp"
 #include "sidecar/transfer/restore/routed_plan.hpp"
+#include "sidecar/transfer/restore/scope_comparison.hpp"
 #include "sidecar/transfer/restore/undo_source.hpp"
 #include "sidecar/transfer/source/period_queues.hpp"
 #include "sidecar/transfer/source/queue_gaps.hpp"
@@ -238,7 +239,7 @@ private:
         plan_ = routed_ ? plan_destinations(*routed_, snapshot, backup_.rabbitmq_version, *target_)
                         : plan_transfer(snapshot, backup_.rabbitmq_version, *target_, scope_);
         if (target_->plugin() == nullptr) {
-            limit_to_amqp(plan_);
+            limit_to_amqp(plan_, request_.keep_deadlines);
         }
         planned_at_ = std::chrono::steady_clock::now();
         // The target's delayed messages cannot be compared with the backup's, nor can a dry
@@ -372,6 +373,7 @@ private:
         make_forecast().assess(nullptr);
         declare();
         restore_retained();
+        complete_scope();
     }
 
     void restore_with_journal() {
@@ -425,6 +427,22 @@ private:
             deliver(no_sandbox, forecast);
         }
         restore_retained();
+        complete_scope();
+    }
+
+    void complete_scope() {
+        if (!plan_.scope.empty() && target_->plugin() != nullptr) {
+            const auto comparison =
+                compare_scope(plan_, target_->read_definitions({plan_.scope, true}, {}, {}));
+            listener_.compared(comparison.differences);
+            // A queue that has failed is withdrawn.
+            if (result_.failures.empty()) {
+                fail(comparison.failures);
+            }
+        }
+        const auto refusals = declare_missing(plan_, *target_, nullptr, DeclarationStage::links);
+        result_.declared -= refusals.size();
+        fail(refusals);
     }
 
     void apply_non_empty_policy() {
@@ -508,7 +526,7 @@ private:
         log_restore(*target_, backup_.id, plan_, request_,
                     routed_ ? &routed_->source_queue().from : nullptr);
         changed_target_ = true;
-        fail(declare_missing(plan_, *target_, journal_.get()));
+        fail(declare_missing(plan_, *target_, journal_.get(), DeclarationStage::topology));
         for (const auto& text : plan_.unverified_bindings) {
             listener_.warning(text);
         }
@@ -545,7 +563,8 @@ private:
             plan_, sources, *target_, *journal_,
             {request_.rate_limit, choice_, only_missing(), request_.allow_eviction,
              [this](const QueueName& queue) { account_.sending(queue); },
-             [this](const QueueOutcome& outcome) { account_.delivered(outcome); }},
+             [this](const QueueOutcome& outcome) { account_.delivered(outcome); },
+             request_.keep_deadlines},
             listener_, [this](const QueueOutcome& outcome) { record(outcome); }));
         account_.end_deliveries();
     }
@@ -582,6 +601,7 @@ private:
             }
         }
         listener_.delivered(outcome);
+        std::ranges::for_each(outcome.warnings, warn_);
         if (routed_ && !request_.rerouting->to_origin && !only_missing() &&
             outcome.messages != routed_->count(outcome.move.to)) {
             fail({Error(ErrorCode::failed,

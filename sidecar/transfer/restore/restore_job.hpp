@@ -49,6 +49,8 @@ public:
     virtual void declared(const TransferPlan&, std::uint64_t /*definitions*/) {}
     virtual void delivered(const QueueOutcome&) {}
     virtual void plugin_state(const std::vector<StateNotice>&) {}
+    // For whole vhosts: the differences from the backup that the plan has not named.
+    virtual void compared(const std::vector<DefinitionFinding>&) {}
     virtual void finished(const TransferPlan&) {}
 
     // These may be called at any time. The job continues.

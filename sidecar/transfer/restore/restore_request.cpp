@@ -53,8 +53,13 @@ std::string resume_obstacle(const RestoreRequest& request, const Journal& journa
 
 TransferRequest RestoreRequest::full_scope() const {
     auto full = scope;
-    if (auto& wanted = full.definitions; wanted.everything && !full.only_vhost) {
-        full.selection.all = wanted.users = wanted.permissions = wanted.parameters = true;
+    if (auto& wanted = full.definitions; wanted.everything && wanted.whole_vhosts.empty()) {
+        wanted.users = wanted.permissions = wanted.parameters = true;
+        auto& selection = full.selection;
+        selection.all = selection.all || selection.vhosts.empty();
+        if (!selection.all) {
+            wanted.whole_vhosts = {selection.vhosts.begin(), selection.vhosts.end()};
+        }
     }
     return full;
 }

@@ -42,8 +42,9 @@ struct RequestedUndo {
 };
 
 struct RestoreRequest {
-    // Without `only_vhost`, its `definitions.everything` implies all queues, users, permissions and
-    // parameters.
+    // Unless it has `whole_vhosts`, its `definitions.everything` implies users, permissions and
+    // parameters,
+    // and all vhosts if none is selected.
     TransferRequest scope;
     MessageChoice messages = {};
     std::optional<RequestedPeriod> period = {};  // none: a single backup
@@ -61,6 +62,7 @@ struct RestoreRequest {
     std::optional<Rerouting> rerouting = {};
     bool allow_minority = false;  // read a replicated queue without a majority of its members
     std::optional<RequestedUndo> undo = {};
+    bool keep_deadlines = false;
 
     // `scope` with everything that it implies.
     TransferRequest full_scope() const;

@@ -3,10 +3,13 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/rate_limiter.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/transfer/messages/message_route.hpp"
 #include "sidecar/transfer/restore/delayed_messages.hpp"
 #include "sidecar/transfer/restore/journaled_delivery.hpp"
 #include "sidecar/transfer/restore/legacy_records.hpp"
 #include "sidecar/transfer/restore/queue_keeper.hpp"
+#include "sidecar/transfer/source/dead_letters_first.hpp"
+#include "sidecar/transfer/target/deadlines.hpp"
 #include "sidecar/transfer/target/live_messages.hpp"
 
 #include <algorithm>
@@ -24,6 +27,7 @@ public:
           target_(target),
           journal_(journal),
           keeper_(target, plan),
+          deadlines_(target, options.keep_deadlines),
           limiter_(options.rate_limit),
           options_(options),
           choice_(options.messages),
@@ -132,7 +136,17 @@ private:
                 listener_.advanced(queue, reader->work_done());
             }
         };
-        reader = source.open(queue.move.from, reading);
+        if (deadlines_.keeps() && queue.settings.at_least_once && choice_.numbers.empty() &&
+            source.kind() == QueueSource::Kind::files) {
+            reader = std::make_unique<DeadLettersFirst>(source, queue.move.from, reading);
+        } else {
+            reader = source.open(queue.move.from, reading);
+        }
+        const auto live = queue.there ? queue.there->messages : 0;
+        deadlines_.begin(
+            to, source.kind() == QueueSource::Kind::routed ? QueueSettings() : queue.settings,
+            live - std::min(live, outcome_.earlier));
+        lacks_routing_keys_ = queue.needs_routing_keys;
         outcome_.chosen |= reader->number_in_queue().has_value();
         ChosenMessages chosen(*reader, choice_, reading);
         MessageSource* messages = &chosen;
@@ -142,7 +156,8 @@ private:
                 &missing.emplace(chosen,
                                  read_live_messages(*target_.plugin(), queue.move, queue.type,
                                                     sources_.rabbitmq_version, choice_.match_by,
-                                                    source.kind() == QueueSource::Kind::sandbox),
+                                                    source.kind() == QueueSource::Kind::sandbox,
+                                                    queue.settings.dead_letter_target.has_value()),
                                  reading);
         }
         const auto stream = begin_stream(queue, source, delivery);
@@ -157,6 +172,11 @@ private:
                     : LegacyRecords(sources_.rabbitmq_version, target_.identity().rabbitmq_version);
         delivery.run(*messages, name + " of the backup", audit, stream.get());
         chosen_ = nullptr;
+        // The queue must outlive the TTL of its last message.
+        if (queue.settings.expires) {
+            target_.keep_queues({to});
+        }
+        std::ranges::move(deadlines_.warnings(), std::back_inserter(outcome_.warnings));
         if (stream) {
             auto result = stream->outcome();
             legacy_records_.add_warning_to(result.warnings);
@@ -191,6 +211,33 @@ private:
         legacy_records_.inspect(message);
         throttle(message.size());
         bytes_ += message.size();
+    }
+
+    void adapt(Message& message, QueueDelivery& delivery) override {
+        if (lacks_routing_keys_ && message.routing_key != queue_->move.to.name) {
+            lacks_routing_keys_ = false;
+            keep_routing_keys(message, delivery);
+        }
+        deadlines_.apply(message, delivery);
+    }
+
+    // Without their keys, messages that expire would be dropped, or block the queue.
+    void keep_routing_keys(const Message& first, QueueDelivery& delivery) {
+        const auto refusal = delivery.keep_routing_keys();
+        if (refusal.empty()) {
+            return;
+        }
+        const auto text =
+            describe(queue_->move.to) +
+            " dead-letters by routing key, but the exchange that keeps the keys was refused: " +
+            refusal;
+        if (queue_->settings.limits.message_ttl || queue_->settings.at_least_once ||
+            ttl_of_message(first)) {
+            throw Error(ErrorCode::failed, text,
+                        "Give the user all permissions for the queue and for ^hot-backup-restore-, "
+                        "and run the command again.");
+        }
+        outcome_.warnings.push_back(text);
     }
 
     void added() override {
@@ -245,6 +292,7 @@ private:
     TransferTarget& target_;
     Journal& journal_;
     QueueKeeper keeper_;
+    Deadlines deadlines_;
     RateLimiter limiter_;
     const TransferOptions& options_;
     const MessageChoice& choice_;
@@ -261,6 +309,7 @@ private:
     LegacyRecords legacy_records_;
     std::uint64_t confirmed_ = 0;
     bool is_sending_ = false;
+    bool lacks_routing_keys_ = false;
     std::string refusal_;  // why the target last refused a message
 };
 
@@ -296,6 +345,10 @@ Failures transfer_messages(const TransferPlan& plan, const TransferSources& sour
     // The source's connections are kept alive while the target is waited for.
     target.on_wait(sources.keep_alive);
     auto queues = plan.queues;
+    if (options.keep_deadlines) {
+        std::ranges::stable_sort(
+            queues, {}, [](const PlannedQueue& queue) { return fill_rank(queue.settings.limits); });
+    }
     std::ranges::move(delayed_queues(plan, failures), std::back_inserter(queues));
     try {
         for (const auto& queue : queues) {

@@ -51,7 +51,6 @@ struct TransferRequest {
     bool delayed_only = false;  // and nothing into any queue
     Exclusion exclusion = {};
     std::vector<QueueName> queues = {};  // by their exact names, sorted; instead of a selection
-    std::optional<std::string> only_vhost = {};  // limits `definitions.everything`
 };
 
 struct PlannedQueue {
@@ -66,6 +65,7 @@ struct PlannedQueue {
     bool limits_assumed = false;          // the target does not show all of `settings`
     // For an exchange, `move.from` is the sandbox's classic queue with the delayed messages.
     Destination destination = Destination::queue;
+    bool needs_routing_keys = false;  // it dead-letters by them, and AMQP would replace them
 };
 
 // What waits in an exchange of a type that delays messages.
@@ -111,6 +111,9 @@ struct TransferPlan {
     std::vector<Eviction> policy_evictions;
     std::vector<StateNotice> starting_links;
     std::vector<QueueName> excluded;
+    // The whole vhosts by their names in the target, and the backup's definitions for them.
+    std::set<std::string> scope;
+    std::shared_ptr<const DefinitionSet> definitions;
     Exclusion unmatched;  // the entries of the request's exclusion that have no effect
 };
 
@@ -122,10 +125,14 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
 // Why each definition or queue is missing afterwards, or a part of it.
 using Failures = std::vector<Error>;
 
+// Shovels and federation consume once they are declared, so they follow the messages.
+enum class DeclarationStage { topology, links };
+
 // The journal, where there is one, first forgets what went into earlier queues of the names that
 // are declared: a restore that is cut off right after would find the new ones. What the target
 // refuses is `refused` in the plan afterwards, and its queues are not in it any more.
-Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* journal);
+Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* journal,
+                         DeclarationStage stage);
 
 // Finds out what waits in the source's exchanges, as far as it is wanted, and makes it readable.
 void copy_delayed_messages(TransferPlan& plan, SandboxSource& sandbox);
@@ -149,6 +156,7 @@ struct TransferOptions {
     // Called before a queue gets its first message, and once it is known to have all of them.
     std::function<void(const QueueName&)> sending = [](const QueueName&) {};
     std::function<void(const QueueOutcome&)> completed = [](const QueueOutcome&) {};
+    bool keep_deadlines = false;
 };
 
 // What happened to one queue, in this run and in earlier ones of the same journal.
@@ -171,6 +179,7 @@ struct QueueOutcome {
     AuditResult audit = {};                    // of this run
     std::optional<StreamOutcome> stream = {};  // none if an earlier run has finished it
     FilterCaveats caveats = {};
+    std::vector<std::string> warnings = {};
 };
 
 class TransferListener {

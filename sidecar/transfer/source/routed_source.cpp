@@ -1,14 +1,27 @@
 #include "sidecar/transfer/source/routed_source.hpp"
 
 #include "sidecar/base/plural.hpp"
-#include "sidecar/broker/fields.hpp"
-#include "sidecar/rabbitmq/message/death_history.hpp"
+#include "sidecar/transfer/messages/message_origin.hpp"
 #include "sidecar/transfer/messages/message_route.hpp"
 
 #include <ranges>
 
 namespace hot_backup {
 namespace {
+
+void reroute(Message& message, const Rerouting& rerouting) {
+    message.in_stream.reset();
+    if (rerouting.expired_in) {
+        record_expiry(message, *rerouting.expired_in);
+    }
+    if (rerouting.exchange) {
+        set_message_route(message, *rerouting.exchange,
+                          rerouting.routing_key.value_or(message.routing_key));
+    } else if (const auto origin =
+                   rerouting.to_origin ? find_message_origin(message.properties) : std::nullopt) {
+        set_message_route(message, origin->exchange, origin->routing_key);
+    }
+}
 
 class ReroutedMessages final : public MessageSource {
 public:
@@ -21,14 +34,7 @@ public:
         if (!message) {
             return message;
         }
-        message->in_stream.reset();
-        if (rerouting_.exchange) {
-            set_message_route(*message, *rerouting_.exchange, message->routing_key);
-        } else if (const auto origin = rerouting_.to_origin
-                                           ? find_dead_letter_origin(message->properties)
-                                           : std::nullopt) {
-            set_message_route(*message, origin->exchange, origin->routing_key);
-        }
+        reroute(*message, rerouting_);
         return message;
     }
 
@@ -40,15 +46,6 @@ private:
     ChosenMessages chosen_;
     const Rerouting& rerouting_;
 };
-
-template <typename T>
-const T& route_reply_part(const erlang::Term* term) {
-    const auto* value = term == nullptr ? nullptr : term->as<T>();
-    if (value == nullptr) {
-        MapFields::throw_unexpected("answer to route", "routes");
-    }
-    return *value;
-}
 
 }  // namespace
 
@@ -89,49 +86,40 @@ RoutedSource::RoutedSource(QueueSource& source, QueueMove queue, const MessageCh
     caveats_ = chosen.caveats();
 }
 
-// An origin is addressed through the default exchange. No queue has an empty name.
+// A known origin is addressed through the default exchange. No queue has an empty name.
 RoutedSource::Address RoutedSource::address_of(Message message, std::uint64_t number) const {
     if (rerouting_.to_origin) {
-        return {number, "",
-                find_dead_letter_origin(message.properties).value_or(DeadLetterOrigin()).queue};
+        const auto origin = find_message_origin(message.properties).value_or(DeadLetterOrigin());
+        if (origin.exchange.empty() || !origin.queue.empty()) {
+            return {{"", origin.queue}, number};
+        }
     }
-    return {number, rerouting_.exchange.value_or(message.exchange), std::move(message.routing_key),
-            std::move(message.properties)};
+    reroute(message, rerouting_);
+    return {{std::move(message.exchange), std::move(message.routing_key),
+             std::move(message.properties)},
+            number};
 }
 
 void RoutedSource::route_by_plugin(const std::vector<Address>& batch, Broker& plugin) {
-    std::vector<erlang::Term> addresses;
-    addresses.reserve(batch.size());
-    for (const auto& address : batch) {
-        addresses.push_back(
-            erlang::tuple({erlang::binary(address.exchange), erlang::binary(address.routing_key),
-                           erlang::binary(address.properties)}));
-    }
-    const auto reply = plugin.call("route",
-                                   make_map({{"vhost", erlang::binary(queue_.to.vhost)},
-                                             {"messages", erlang::list(std::move(addresses))}}),
-                                   std::chrono::minutes(1));
-    for (const auto& [name, type_name] : route_reply_part<erlang::Map>(reply.find("types")).pairs) {
-        const QueueName queue{queue_.to.vhost, route_reply_part<erlang::Binary>(&name).bytes};
-        const auto type =
-            AnyQueueType::from_name(route_reply_part<erlang::Binary>(&type_name).bytes);
-        if (!type.supported()) {
-            throw Error(ErrorCode::failed,
-                        "messages would reach " + describe(queue) + ", whose type " + type.name() +
-                            " is not supported",
-                        "Nothing was restored. Name another exchange, or restore into a queue.");
-        }
-        destinations_[queue].type = *type.supported();
-    }
-    const auto& routes = route_reply_part<erlang::List>(reply.find("routes")).elements;
+    const auto routes = find_routes(plugin, queue_.to.vhost, {batch.begin(), batch.end()});
     for (std::size_t n = 0; n < batch.size(); ++n) {
-        const auto& names = route_reply_part<erlang::List>(&routes.at(n)).elements;
-        if (names.empty()) {
+        const auto& names = routes.queues.at(n);
+        if (names.empty() || (rerouting_.to_origin && names.size() > 1)) {
             reject(batch[n]);
+            continue;
         }
         for (const auto& name : names) {
-            destinations_.at({queue_.to.vhost, route_reply_part<erlang::Binary>(&name).bytes})
-                .add(batch[n].number);
+            const QueueName queue{queue_.to.vhost, name};
+            const auto& type = routes.types.at(name);
+            if (!type.supported()) {
+                throw Error(
+                    ErrorCode::failed,
+                    "messages would reach " + describe(queue) + ", whose type " + type.name() +
+                        " is not supported",
+                    "Nothing was restored. Name another exchange, or restore into a queue.");
+            }
+            destinations_[queue].type = *type.supported();
+            destinations_[queue].add(batch[n].number);
         }
     }
 }
@@ -139,7 +127,7 @@ void RoutedSource::route_by_plugin(const std::vector<Address>& batch, Broker& pl
 void RoutedSource::route_by_name(const std::vector<Address>& batch, TransferTarget& target) {
     std::set<std::string> absent{""};
     for (const auto& address : batch) {
-        const QueueName queue{queue_.to.vhost, address.routing_key};
+        const QueueName queue{queue_.to.vhost, address.exchange.empty() ? address.routing_key : ""};
         if (destinations_.contains(queue) ||
             (!absent.contains(queue.name) && target.look_at_queues({queue}).at(0))) {
             destinations_[queue].add(address.number);
@@ -171,17 +159,27 @@ std::vector<Error> RoutedSource::failures() const {
     const auto& key = first_unroutable_.routing_key;
     auto cause =
         "exchange \"" + first_unroutable_.exchange + "\" has no route for the key \"" + key + '"';
-    if (rerouting_.to_origin) {
-        cause = key.empty() ? "it has no x-death header"
-                            : "its origin, queue " + key + ", does not exist";
+    std::string hint =
+        "Declare the missing queue or binding, then restore only these messages from the same "
+        "backup ID, with --message or a filter.";
+    const auto& exchange = first_unroutable_.exchange;
+    if (rerouting_.to_origin && exchange.empty() && !key.empty()) {
+        cause = "its origin, queue " + key + ", does not exist";
+    } else if (rerouting_.to_origin) {
+        cause = exchange.empty()
+                    ? "it has no x-death header, and none of NServiceBus, MassTransit or Spring"
+                    : "its headers name only exchange \"" + exchange + "\" and the key \"" + key +
+                          "\", which are not known to lead to exactly one queue";
+        hint =
+            "Restore these messages from the same backup ID, with --message or a filter, and name "
+            "their queue with --as.";
     }
     return {Error(ErrorCode::failed,
                   describe(queue_.from) + " of the backup has " +
                       plural(unroutable_.count, "unroutable message", "unroutable messages") +
                       " (" + list + (ranges.size() > listed_ranges ? ",..." : "") + "); message " +
                       std::to_string(first_unroutable_.number) + ": " + cause,
-                  "Declare the missing queue or binding, then restore only these messages from the "
-                  "same backup ID, with --message or a filter.")};
+                  hint)};
 }
 
 std::unique_ptr<MessageSource> RoutedSource::open(const QueueName& queue, const Poll& poll) {

@@ -7,17 +7,22 @@
 
 #include "sidecar/transfer/messages/chosen_messages.hpp"
 #include "sidecar/transfer/source/queue_source.hpp"
+#include "sidecar/transfer/target/live_routes.hpp"
 #include "sidecar/transfer/target/transfer_target.hpp"
 
 namespace hot_backup {
 
 struct Rerouting {
-    bool to_origin = false;                    // otherwise through an exchange
-    std::optional<std::string> exchange = {};  // none: each message's own
+    bool to_origin = false;                       // otherwise through an exchange
+    std::optional<std::string> exchange = {};     // none: each message's own
+    std::optional<std::string> routing_key = {};  // likewise
+    std::optional<std::string> expired_in = {};   // the queue that was to dead-letter them
 
     // As on the command line.
     std::string option() const {
-        return to_origin ? "--to-origin" : "--via-exchange" + (exchange ? '=' + *exchange : "");
+        return to_origin    ? "--to-origin"
+               : expired_in ? "--overdue"
+                            : "--via-exchange" + (exchange ? '=' + *exchange : "");
     }
 };
 
@@ -51,11 +56,8 @@ public:
     std::unique_ptr<MessageSource> open(const QueueName& queue, const Poll& poll) override;
 
 private:
-    struct Address {
+    struct Address : MessageAddress {
         std::uint64_t number = 0;
-        std::string exchange = {};
-        std::string routing_key = {};
-        std::string properties = {};
     };
 
     Address address_of(Message message, std::uint64_t number) const;

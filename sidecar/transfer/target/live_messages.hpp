@@ -29,6 +29,7 @@ std::deque<Fingerprint> read_fingerprints(Broker& target, const QueueMove& queue
 // backup is read from a booted broker. Error failed: also if the node does not support `key`.
 LiveMessages read_live_messages(Broker& target, const QueueMove& queue, const AnyQueueType& type,
                                 const std::string& backup_version,
-                                const std::optional<MessageKey>& key, bool booted);
+                                const std::optional<MessageKey>& key, bool booted,
+                                bool dead_letters);
 
 }  // namespace hot_backup

@@ -1,5 +1,6 @@
 #include "sidecar/transfer/target/plugin_target.hpp"
 
+#include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/broker/broker_snapshot.hpp"
 #include "sidecar/broker/fields.hpp"
 #include "sidecar/transfer/target/delivery.hpp"
@@ -30,8 +31,13 @@ DefinitionRules PluginTarget::definition_rules() {
         const auto all = fields.texts(key);
         return std::set<std::string>(all.begin(), all.end());
     };
-    return {"RabbitMQ " + broker_.identity().rabbitmq_version, names("policy_keys"),
-            names("refused_arguments"), names("exchange_types"), names("quorum_arguments")};
+    return {"RabbitMQ " + broker_.identity().rabbitmq_version,
+            names("policy_keys"),
+            names("refused_arguments"),
+            names("exchange_types"),
+            names("quorum_arguments"),
+            false,
+            RabbitmqVersion::of(broker_.identity().rabbitmq_version) >= RabbitmqVersion{3, 12, 0}};
 }
 
 std::vector<Refusal> PluginTarget::declare(const std::vector<erlang::Term>& declarations) {

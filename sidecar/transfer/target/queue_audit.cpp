@@ -2,10 +2,9 @@
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/rabbitmq/message/basic_properties.hpp"
+#include "sidecar/transfer/messages/message_route.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <thread>
 
 namespace hot_backup {
@@ -89,17 +88,6 @@ std::optional<Occupancy> count_with_retries(TransferTarget& target, const QueueN
 }
 
 }  // namespace
-
-std::optional<std::uint64_t> ttl_of_message(const Message& message) {
-    // The lowest bit of the first flag byte spares most messages the decoding.
-    if (message.properties.empty() || (message.properties.front() & 1) == 0) {
-        return {};
-    }
-    const auto text = BasicProperties::decode(message.properties).expiration.value_or("");
-    std::uint64_t ttl = 0;
-    const auto parsed = std::from_chars(text.data(), text.data() + text.size(), ttl);
-    return parsed.ec == std::errc() ? std::optional(ttl) : std::nullopt;
-}
 
 AuditResult compare_counts(const Occupancy& before, const DeliveredTotals& delivered,
                            const Occupancy& after) {

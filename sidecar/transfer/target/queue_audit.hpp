@@ -14,9 +14,6 @@
 
 namespace hot_backup {
 
-// The message's own TTL, in milliseconds.
-std::optional<std::uint64_t> ttl_of_message(const Message& message);
-
 // Totals of the messages delivered between the two counts.
 struct DeliveredTotals {
     std::uint64_t messages = 0;

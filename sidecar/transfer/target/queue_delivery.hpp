@@ -66,6 +66,10 @@ public:
     // The number of messages in which a header or the user_id had to be renamed.
     std::uint64_t renamed() const noexcept { return renamed_; }
 
+    // Makes later messages keep their routing keys. Returns why that is impossible; empty if it is
+    // not.
+    virtual std::string keep_routing_keys() { return {}; }
+
     // Adds the next message; sends a batch when it is full. Waits while the target blocks its
     // publishers. Throws Error failed: the queue was deleted, rejects messages, or confirms none
     // for five minutes.

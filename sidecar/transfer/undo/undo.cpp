@@ -20,6 +20,7 @@ public:
           undo_(request_.undo.emplace(RequestedUndo{chosen.event.id(), chain})) {}
 
     UndoResult run(RestoreListener& listener) {
+        request_.keep_deadlines = true;
         choose_scope();
         for (const auto& removal : chosen_.queues) {
             add_queue(removal);
@@ -56,8 +57,7 @@ private:
             wishes.exchanges = {event_.name};
         } else if (event_.object == RemovalEvent::Object::vhost) {
             wishes.everything = wishes.permissions = wishes.parameters = true;
-            request_.scope.only_vhost = event_.name.vhost;
-            wishes.global_parameters = false;
+            wishes.whole_vhosts = {event_.name.vhost};
         } else {
             choose_queue_definition();
         }

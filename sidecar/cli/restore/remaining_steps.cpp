@@ -1,0 +1,131 @@
+#include "sidecar/cli/restore/remaining_steps.hpp"
+
+#include "erlang_port/tcp.hpp"
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/shell_word.hpp"
+#include "sidecar/base/text.hpp"
+#include "sidecar/broker/conf_file.hpp"
+#include "sidecar/broker/configured_repository.hpp"
+#include "sidecar/broker/node_access.hpp"
+#include "sidecar/broker/setting_table.hpp"
+#include "sidecar/cli/choose_backup.hpp"
+#include "sidecar/cli/output/printable.hpp"
+#include "sidecar/cli/suggested_command.hpp"
+#include "sidecar/rabbitmq/node_name.hpp"
+#include "sidecar/repository/stored_snapshot.hpp"
+#include "sidecar/standby/wanted_definitions.hpp"
+#include "sidecar/transfer/restore/overdue.hpp"
+
+namespace hot_backup {
+namespace {
+
+bool is_known_host(const std::string& host) try {
+    return !erlang::resolve_host(host, host_lookup()).empty();
+} catch (const Error&) {
+    return false;
+}
+
+// None: the metadata is in another node's repository, or corrupt.
+std::optional<std::map<QueueName, QueueSettings>> read_early_dead_lettering(
+    const Repository& repository, const BackupOrigin& origin) try {
+    const auto part = choose_part(repository, origin.id, "");
+    StoredSnapshot stored(repository, part);
+    Snapshot metadata(stored, SnapshotIndex::scan(stored));
+    return find_early_dead_lettering(
+        metadata, repository.read_manifest(part).summary().rabbitmq_version, origin.of_cluster);
+} catch (const Error&) {
+    throw_if_interrupted();
+    return std::nullopt;
+}
+
+}  // namespace
+
+std::vector<std::string> missing_key_warnings(const RestoredNode& node) {
+    if (!node.configuration) {
+        return {};
+    }
+    std::error_code error;
+    std::set<Path> parts(std::filesystem::directory_iterator(*node.configuration / "conf.d", error),
+                         {});
+    auto settings = read_optional_file(*node.configuration / "rabbitmq.conf").value_or("");
+    for (const auto& part : parts) {
+        settings += '\n' + read_optional_file(part).value_or("");
+    }
+    const auto terms = read_optional_file(*node.configuration / "advanced.config").value_or("");
+    std::vector<setting_table::Setting> candidates{setting_table::encryption_key_file};
+    std::ranges::copy(setting_table::store_settings, std::back_inserter(candidates));
+    std::vector<std::string> warnings;
+    for (const auto& setting : candidates) {
+        const std::string name = setting.in_settings;
+        auto path = value_in_terms(terms, setting.in_terms);
+        path = path.empty() ? value_in_settings(settings, name) : path;
+        if (name.ends_with("_file") && path.starts_with('/') &&
+            !std::filesystem::exists(path, error) && !error) {
+            warnings.push_back(
+                "the node's backups or copies will fail without " + path + " (" + name +
+                "), which no backup contains. Put it there: install -D -o rabbitmq -m 600 FILE " +
+                shell_word(path));
+        }
+    }
+    return warnings;
+}
+
+void print_peer_steps(const std::vector<Neighbour>& peers, OrderedJson& summary, Output& output) {
+    std::set<std::string> hosts;
+    for (const auto& peer : peers) {
+        if (const std::string host(host_of(peer.node));
+            peer.state == Neighbour::State::unknown && !is_known_host(host)) {
+            hosts.insert(host);
+        }
+    }
+    summary["unresolved_hosts"] = hosts;
+    if (hosts.empty()) {
+        return;
+    }
+    output.line("");
+    output.line(
+        "BEFORE you start it, give all machines the same Erlang cookie "
+        "(/var/lib/rabbitmq/.erlang.cookie), and make the other members' host names resolve to "
+        "their new machines, in DNS or with:");
+    output.line("");
+    for (const auto& host : hosts) {
+        output.line("  echo " + printable(shell_word("ADDRESS " + host)) + " >> /etc/hosts");
+    }
+}
+
+void print_overdue_step(const Repository& repository, const BackupOrigin& origin,
+                        const std::string& node, const RestoreArguments& arguments,
+                        OrderedJson& summary, Output& output) {
+    const auto queues = read_early_dead_lettering(repository, origin);
+    if (queues ? queues->empty() : !origin.of_cluster) {
+        return;
+    }
+    auto location = arguments.repository;
+    location.path = absolute_directory(repository.directory());
+    location.given = true;
+    const auto command = "rabbitmq-hot-backup restore " + origin.id + " --all --overdue" +
+                         into_options(node) + repository_options(location);
+    auto& json = summary["overdue"] = {{"queues", OrderedJson::array()}, {"restore", command}};
+    std::vector<std::string> names;
+    // Those with a TTL of their own come first.
+    for (const bool has_ttl : {true, false}) {
+        for (const auto& [queue, settings] :
+             queues.value_or(std::map<QueueName, QueueSettings>())) {
+            if (settings.limits.message_ttl.has_value() == has_ttl) {
+                names.push_back(describe(queue));
+                json["queues"].push_back({{"vhost", replace_invalid_utf8(queue.vhost)},
+                                          {"name", replace_invalid_utf8(queue.name)}});
+            }
+        }
+    }
+    output.line("");
+    output.warning("at startup, RabbitMQ may drop expired messages instead of dead-lettering them" +
+                   (names.empty() ? "" : ", in " + printable(abridged(names))));
+    output.line(
+        "To recover exactly those, run this once all nodes are running, and before consumers "
+        "connect:");
+    output.line("");
+    output.line("  " + printable(command));
+}
+
+}  // namespace hot_backup

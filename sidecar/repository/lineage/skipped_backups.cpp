@@ -1,0 +1,49 @@
+#include "sidecar/repository/lineage/skipped_backups.hpp"
+
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/repository/tags.hpp"
+
+#include <algorithm>
+#include <ranges>
+
+namespace hot_backup {
+namespace {
+
+void skip_beside_majority(auto&& origins) {
+    std::map<std::pair<std::string_view, std::string_view>, const BackupOrigin*> majorities;
+    for (BackupOrigin& origin : origins) {
+        if (!origin.of_cluster) {
+            continue;
+        }
+        auto& majority = majorities[{origin.identity, origin.timeline}];
+        const auto is_apart = [&](const auto& node) {
+            return std::ranges::count(majority->missing_nodes(), node.first) > 0;
+        };
+        if (!origin.is_of_minority()) {
+            majority = &origin;
+        } else if (majority != nullptr && std::ranges::all_of(origin.nodes, is_apart)) {
+            origin.skipped_because = "it is from the minority side of a network partition";
+        }
+    }
+}
+
+}  // namespace
+
+void skip_partitioned(std::vector<BackupOrigin>& origins) {
+    skip_beside_majority(origins);
+    skip_beside_majority(origins | std::views::reverse);
+}
+
+void skip_recovery_backups(const Repository& repository, std::vector<BackupOrigin>& origins) try {
+    for (auto& origin : origins | std::views::drop(1) | std::views::reverse) {
+        if (origin.missing_nodes().empty() ||
+            std::ranges::count(read_tags(repository, origin.id), recovery_tag) == 0) {
+            return;
+        }
+        origin.skipped_because = "`recover-cluster` created it without the lost nodes";
+    }
+} catch (const std::runtime_error&) {
+    throw_if_interrupted();  // otherwise the tags are corrupt, which must not prevent a restore
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,16 @@
+// Skipped backups: those that only their ID selects, because an earlier or concurrent one describes
+// the cluster better. docs/clusters.md, "Network partitions".
+#pragma once
+
+#include "sidecar/repository/lineage/backup_origin.hpp"
+
+namespace hot_backup {
+
+// Marks each backup of a minority whose nodes are missing from the previous or next backup of the
+// majority. Without that evidence, the other nodes may simply be down. `origins` are oldest first.
+void skip_partitioned(std::vector<BackupOrigin>& origins);
+
+// Marks the newest backups if `recover-cluster` has created them: they lack the lost nodes' queues.
+void skip_recovery_backups(const Repository& repository, std::vector<BackupOrigin>& origins);
+
+}  // namespace hot_backup

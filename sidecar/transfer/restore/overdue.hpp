@@ -1,0 +1,20 @@
+// Overdue messages: those that expire while a restored node starts. RabbitMQ dead-letters them
+// before their targets are available, and so drops them. docs/delays.md.
+#pragma once
+
+#include "sidecar/transfer/restore/restore_job.hpp"
+
+namespace hot_backup {
+
+// The queues that dead-letter at most once, where a target may start later than they do.
+std::map<QueueName, QueueSettings> find_early_dead_lettering(Snapshot& metadata,
+                                                             const std::string& rabbitmq_version,
+                                                             bool is_cluster);
+
+// Delivers each expired message of the selected queues to those dead letter targets that lack it,
+// unless its queue still has it. It runs one restore job for each queue.
+[[nodiscard]] RestoreResult restore_overdue(const RestoreRequest& request,
+                                            RestoreEnvironment environment,
+                                            RestoreListener& listener);
+
+}  // namespace hot_backup
