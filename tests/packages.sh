@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs packages on Debian 12 or 13, or Ubuntu 24.04: as root, or with sudo. Does nothing when all are there. Where there is
-# micromamba, testing also gets RabbitMQ, Erlang, SeaweedFS, MinIO and rclone from conda-forge.
+# micromamba, testing also gets RabbitMQ, Erlang, SeaweedFS, MinIO, rclone and Celery from conda-forge.
 #
 #   sh tests/packages.sh build         what `cmake --build` and `cpack` need
 #   sh tests/packages.sh release       these, and what plugin/release.sh needs
@@ -130,7 +130,7 @@ case ${1:-} in
             shift
             # clang-tidy 22 skips the libraries' headers, which makes it several times faster.
             packages="$packages erlang-dialyzer clang-19 libclang-rt-19-dev clang-tidy-22|clang-tidy-19 cppcheck git yq
-                python3-celery lintian skopeo umoci $for_release"
+                python3-celery php-cli php-amqp php-symfony-amqp-messenger php-symfony-messenger lintian skopeo umoci $for_release"
             # For the test of the alerting rules. Before Debian 13, promtool is in the package of the server.
             command -v promtool > /dev/null || packages="$packages promtool|prometheus"
         fi
@@ -166,6 +166,8 @@ install_test_programs() {
     # Debian's has no `serve s3` yet.
     try from_conda_forge rclone rclone
     [ "$tier" = extended ] || return 0
+    # Debian 12's has no native delayed delivery.
+    try from_conda_forge celery celery=5.6
     # The primary in the test of a migration.
     try install_rabbitmq 3.13.7
     # With Debian 12's own, these compile a release.

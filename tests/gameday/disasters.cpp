@@ -1,5 +1,6 @@
 #include "tests/gameday/disasters.hpp"
 
+#include "tests/harness/cluster.hpp"
 #include "tests/harness/wait.hpp"
 
 #include <catch2/catch.hpp>
@@ -13,6 +14,7 @@ using hot_backup::now;
 
 namespace {
 
+constexpr auto total_loss_recipe = "Everything is lost";
 constexpr auto one_node_recipe = "One node of a cluster is lost";
 
 bool includes_node(const Nodes& nodes, Node node) {
@@ -27,8 +29,10 @@ void set_kept_backups(Site& site, int count) {
 
 // Returns a backup that has messages of every client. The queues have newer ones too.
 Backup GameDay::begin(Location location) {
-    if (!site_.at(node_c).running()) {
-        replace_node();
+    for (const Node node : {node_c, node_b}) {
+        if (!site_.at(node).running()) {
+            replace_node(node);
+        }
     }
     for (Client& client : clients_) {
         client.start();
@@ -104,6 +108,7 @@ void GameDay::partition_network() {
     const auto before = last_complete_backup(site_, all_nodes);
     // Both sides now have a coordinator.
     attempt_backup(site_, node_c);
+    CHECK(parse_backup(site_.query(node_a, "show latest").at(0)).parts == majority.size());
     for (int round = 0; round < kept_backups; ++round) {
         next_backup(site_, majority);
     }
@@ -124,24 +129,25 @@ void GameDay::partition_network() {
     CHECK(last_complete_backup(site_, all_nodes).timeline == before.timeline);
 }
 
-// Joins an empty rabbit@c, after the cluster has forgotten the old one.
-void GameDay::replace_node() {
+// Joins an empty node, after the cluster has forgotten the old one.
+void GameDay::replace_node(Node node) {
+    const tools::Names name{{"rabbit@c", site_.at(node).node()}};
     site_.reconnect();
-    const auto joining = site_.recipe(one_node_recipe, node_c).at(1);
+    const auto joining = site_.recipe(one_node_recipe, node, name).at(1);
     for (const auto& command : joining) {
-        site_.run(node_c, command);
+        site_.run(node, command);
         if (command.starts_with("systemctl start")) {
-            site_.at(node_c).await();
+            site_.at(node).await();
         }
     }
-    const auto add_replica = site_.recipe(one_node_recipe, node_a).at(2).at(0);
+    const auto add_replica = site_.recipe(one_node_recipe, node_a, name).at(2).at(0);
     Result added;
     wait_for("the stream's replicas to catch up", time_limit, [&] {
         added = site_.attempt(node_a, add_replica);
         return added.error_output.find("out_of_sync_replica") == std::string::npos;
     });
     REQUIRE(added.exit_code == 0);
-    site_.await(all_nodes);
+    site_.await(site_.running());
 }
 
 void GameDay::lose_one_node() {
@@ -178,6 +184,7 @@ void GameDay::lose_one_node() {
     site_.run(node_a, falls.back().at("command"));
     audit();
     check_kept(site_, {node_a}, before);
+    CHECK(last_complete_backup(site_, all_nodes).timeline == before.timeline);
     check_kept(site_, {node_c}, with_orders, location);
 }
 
@@ -277,6 +284,85 @@ void GameDay::lose_most_of_cluster(const Nodes& lost) {
     audit();
     await_retention(site_);
     check_kept(site_, survivors, backup);
+}
+
+void GameDay::return_of_lost_nodes() {
+    const Nodes lost{node_c, node_b};
+    const auto backup = begin(site_.safe_location());
+    for (Client& client : clients_) {
+        client.stop();
+        client.ledger().allow_loss_since(backup.started);
+    }
+    for (const Node node : lost) {
+        site_.at(node).power_off();
+    }
+    site_.await({node_a});
+    site_.run(node_a, site_.recipe("Most of a cluster is lost for good", node_a).at(1).at(0));
+    for (const Node node : lost) {
+        write_file(site_.at(node).data_directory() / "force_load", "");
+        site_.at(node).start();
+    }
+    site_.await(lost);
+    site_.run_all(node_a, {"systemctl stop rabbitmq-server", "systemctl start rabbitmq-server"});
+    site_.await({node_a});
+    next_backup(site_, {node_a});
+    for (const Node node : lost) {
+        site_.lose_disk(node);
+    }
+    for (Client& client : clients_) {
+        if (client.is_transient()) {
+            client.ledger().allow_loss_since({});
+        }
+        if (!client.is_replicated() && includes_node(lost, client.workload().home)) {
+            restore_lost_queue(client, backup);
+        }
+    }
+    audit();
+}
+
+void GameDay::restore_into_new_cluster(const Backup& backup) {
+    for (const Node node : all_nodes) {
+        site_.at(node).start();
+    }
+    for (const Node node : all_nodes) {
+        site_.at(node).await();
+        if (node != node_c) {
+            join(site_.at(node), site_.at(node_c).node());
+        }
+    }
+    site_.await(all_nodes);
+    auto names = site_.offsite_names(node_a);
+    names.emplace_back("latest", backup.id);
+    site_.run_all(node_a, site_.recipe(total_loss_recipe, node_a, names).at(0));
+}
+
+void GameDay::lose_everything(bool restores_nodes) {
+    begin(Location::copies);
+    for (const Node node : all_nodes) {
+        site_.lose_machine(node);
+    }
+    site_.reconnect();
+    const auto backup = last_complete_backup(site_, all_nodes, Location::copies);
+    expect_state_of(backup);
+    std::ranges::for_each(clients_, &Client::stop);
+    if (restores_nodes) {
+        for (const Node node : all_nodes) {
+            auto names = site_.offsite_names(node);
+            names.insert(names.end(), {{" ID ", " " + backup.id + " "},
+                                       {"rabbit@a", site_.at(node).node()},
+                                       {"/etc/rabbitmq", site_.at(node).directory()}});
+            site_.run_all(node, site_.recipe(total_loss_recipe, node, names).at(1));
+        }
+        for (const Node node : all_nodes) {
+            site_.at(node).start();
+        }
+        site_.await(all_nodes);
+    } else {
+        restore_into_new_cluster(backup);
+    }
+    audit();
+    next_backup(site_, all_nodes, Location::copies);
+    check_kept(site_, all_nodes, backup, Location::copies);
 }
 
 }  // namespace gameday

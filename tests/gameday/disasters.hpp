@@ -22,12 +22,19 @@ public:
     // All disks are lost, and the machines of `lost` for good.
     void lose_most_of_cluster(const Nodes& lost);
 
+    // Two machines lose power, and return after the third has continued alone.
+    void return_of_lost_nodes();
+    // Only the off-site copies and their key are left. The new cluster gets the queues, or the
+    // nodes' files.
+    void lose_everything(bool restores_nodes);
+
     void await_schedule() { await_backup_by_clock(site_); }
 
 private:
     Backup begin(Location location = Location::repository);
     void await_traffic(bool replicated_only = false);
-    void replace_node();
+    void replace_node(Node node = node_c);
+    void restore_into_new_cluster(const Backup& backup);
     void restore_cluster(const Backup& backup);
     void expect_state_of(const Backup& backup);
     void restore_lost_queue(Client& client, const Backup& backup);

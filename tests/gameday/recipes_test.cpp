@@ -38,6 +38,9 @@ constexpr Disaster disasters[] = {
      [](GameDay& day) {
          day.lose_most_of_cluster({node_c, node_b});
      }},
+    {"lost nodes return", [](GameDay& day) { day.return_of_lost_nodes(); }},
+    {"everything, as nodes", [](GameDay& day) { day.lose_everything(true); }},
+    {"everything, as queues", [](GameDay& day) { day.lose_everything(false); }},
 };
 
 bool is_selected(const std::string& name) {

@@ -82,6 +82,14 @@ std::string Site::repository_option(Node node, Location location) const {
     return location == Location::copies ? " --repository " + copies(node) : "";
 }
 
+tools::Names Site::offsite_names(Node first) const {
+    const auto key = offsite_ / "key";
+    return {{"/mnt/a", copies(first)},
+            {"/mnt/b", copies(node_b)},
+            {"/mnt/c", copies(node_c)},
+            {" --key-file backup.key", fs::exists(key) ? " --key-file " + key.string() : ""}};
+}
+
 std::string Site::copies(Node node) const {
     return offsite_ / (shares_repository() ? "copies" : "copies" + std::to_string(node));
 }

@@ -48,6 +48,9 @@ public:
     // To append to a command. Empty for the node's own repository.
     std::string repository_option(Node node, Location location) const;
 
+    // For the manual's off-site copies and their key. /mnt/a becomes the copy of `first`.
+    tools::Names offsite_names(Node first) const;
+
     // The blocks of commands below a heading of restore.md, for the machine of `node`. `names`
     // are replaced before those of the nodes.
     std::vector<Commands> recipe(const std::string& heading, Node node, tools::Names names = {});
