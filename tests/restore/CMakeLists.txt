@@ -12,6 +12,7 @@ add_hot_backup_test(restore.restore
         cut_off_test.cpp
         message_store_holes_test.cpp
         message_store_repair_test.cpp
+        new_host_test.cpp
         node_directory_test.cpp
         queue_index_repair_test.cpp
         relocation_test.cpp
@@ -23,6 +24,7 @@ add_hot_backup_test(restore.restore
         stream_repair_test.cpp
         sync_test.cpp
     LIBRARIES restore_test_support message_store_double)
+add_dependencies(restore_unit rabbitmq-hot-backup)
 
 add_hot_backup_test(restore.neighbours LABEL unit SOURCES distribution_test.cpp neighbours_test.cpp LIBRARIES hot_backup_backup)
 
