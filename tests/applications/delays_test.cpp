@@ -154,6 +154,8 @@ TEST_CASE("the delayed tasks of Celery, Symfony and NServiceBus survive each kin
     const auto steps = run_cli({"restore", id, "--repository", source.repository(), "--json",
                                 "--target-dir", image / source.node()});
     require_success(steps);
+    CHECK_THAT(steps.output + steps.error_output,
+               Catch::Contains("late by up to the age of the backup, in vhost shop"));
     wait_for("tasks to be overdue", [&] { return unix_time() > sent + 8; });
     const Broker restored({.data = image.path(), .node = source.node()});
     std::list<Recovered> all;

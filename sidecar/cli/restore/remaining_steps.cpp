@@ -26,13 +26,13 @@ bool is_known_host(const std::string& host) try {
 }
 
 // None: the metadata is in another node's repository, or corrupt.
-std::optional<std::map<QueueName, QueueSettings>> read_early_dead_lettering(
-    const Repository& repository, const BackupOrigin& origin) try {
+std::optional<OverdueRisks> read_overdue_risks(const Repository& repository,
+                                               const BackupOrigin& origin) try {
     const auto part = choose_part(repository, origin.id, "");
     StoredSnapshot stored(repository, part);
     Snapshot metadata(stored, SnapshotIndex::scan(stored));
-    return find_early_dead_lettering(
-        metadata, repository.read_manifest(part).summary().rabbitmq_version, origin.of_cluster);
+    return find_overdue_risks(metadata, repository.read_manifest(part).summary().rabbitmq_version,
+                              origin.of_cluster);
 } catch (const Error&) {
     throw_if_interrupted();
     return std::nullopt;
@@ -96,8 +96,16 @@ void print_peer_steps(const std::vector<Neighbour>& peers, OrderedJson& summary,
 void print_overdue_step(const Repository& repository, const BackupOrigin& origin,
                         const std::string& node, const RestoreArguments& arguments,
                         OrderedJson& summary, Output& output) {
-    const auto queues = read_early_dead_lettering(repository, origin);
-    if (queues ? queues->empty() : !origin.of_cluster) {
+    const auto risks = read_overdue_risks(repository, origin);
+    const auto [queues, level_vhosts] = risks.value_or(OverdueRisks());
+    if (!level_vhosts.empty()) {
+        output.warning(
+            "delayed messages of Celery or NServiceBus may be late by up to the age of the backup, "
+            "in vhost " +
+            printable(abridged(level_vhosts)) +
+            ". To avoid that, restore into a new broker with --everything --keep-deadlines");
+    }
+    if (risks ? queues.empty() : !origin.of_cluster) {
         return;
     }
     auto location = arguments.repository;
@@ -109,8 +117,7 @@ void print_overdue_step(const Repository& repository, const BackupOrigin& origin
     std::vector<std::string> names;
     // Those with a TTL of their own come first.
     for (const bool has_ttl : {true, false}) {
-        for (const auto& [queue, settings] :
-             queues.value_or(std::map<QueueName, QueueSettings>())) {
+        for (const auto& [queue, settings] : queues) {
             if (settings.limits.message_ttl.has_value() == has_ttl) {
                 names.push_back(describe(queue));
                 json["queues"].push_back({{"vhost", replace_invalid_utf8(queue.vhost)},

@@ -53,6 +53,7 @@ bool was_deleted(const BackupInterval& interval) {
 // which a purge would have taken.
 std::vector<std::uint64_t> vanished_positions(BackupQueue& earlier, BackupQueue& later) {
     std::vector<std::pair<std::uint64_t, std::uint64_t>> kept;
+    kept.reserve(later.counts().messages);
     for (std::uint64_t position = 0; position < later.counts().messages; ++position) {
         kept.emplace_back(later.key(position), position);
     }

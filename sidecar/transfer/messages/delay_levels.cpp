@@ -7,13 +7,12 @@ namespace hot_backup {
 
 std::optional<std::string> shorten_delay_key(std::string key, std::uint64_t ttl,
                                              std::uint64_t overdue) {
-    constexpr std::size_t levels = 28;
     const std::uint64_t level_seconds = ttl / 1000;
-    if (key.size() <= 2 * levels || ttl % 1000 != 0 || !std::has_single_bit(level_seconds)) {
+    if (key.size() <= 2 * delay_levels || ttl % 1000 != 0 || !std::has_single_bit(level_seconds)) {
         return std::nullopt;
     }
     std::uint64_t delay = 0;
-    for (std::size_t at = 0; at < 2 * levels; at += 2) {
+    for (std::size_t at = 0; at < 2 * delay_levels; at += 2) {
         if ((key[at] != '0' && key[at] != '1') || key[at + 1] != '.') {
             return std::nullopt;
         }
@@ -23,8 +22,8 @@ std::optional<std::string> shorten_delay_key(std::string key, std::uint64_t ttl,
         return std::nullopt;
     }
     delay -= std::min(delay % level_seconds, overdue / 1000);
-    for (std::size_t bit = 0; bit < levels; ++bit) {
-        key[2 * (levels - 1 - bit)] = (delay >> bit & 1U) != 0 ? '1' : '0';
+    for (std::size_t bit = 0; bit < delay_levels; ++bit) {
+        key[2 * (delay_levels - 1 - bit)] = (delay >> bit & 1U) != 0 ? '1' : '0';
     }
     return key;
 }

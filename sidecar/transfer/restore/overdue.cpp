@@ -1,6 +1,7 @@
 #include "sidecar/transfer/restore/overdue.hpp"
 
 #include "sidecar/transfer/messages/chosen_messages.hpp"
+#include "sidecar/transfer/messages/delay_levels.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
 #include "sidecar/transfer/target/live_messages.hpp"
 
@@ -45,7 +46,7 @@ std::vector<RestoreRequest> plan_overdue(const RestoreRequest& request, const Ba
     const auto selected = choose_queues(metadata, request.scope.selection).queues;
     std::vector<RestoreRequest> jobs;
     for (const auto& [queue, settings] :
-         find_early_dead_lettering(metadata, backup.rabbitmq_version, backup.of_cluster)) {
+         find_overdue_risks(metadata, backup.rabbitmq_version, backup.of_cluster).queues) {
         if (!std::ranges::binary_search(selected, queue) || request.scope.exclusion.covers(queue)) {
             continue;
         }
@@ -74,25 +75,28 @@ std::vector<RestoreRequest> plan_overdue(const RestoreRequest& request, const Ba
 
 }  // namespace
 
-std::map<QueueName, QueueSettings> find_early_dead_lettering(Snapshot& metadata,
-                                                             const std::string& rabbitmq_version,
-                                                             bool is_cluster) {
+OverdueRisks find_overdue_risks(Snapshot& metadata, const std::string& rabbitmq_version,
+                                bool is_cluster) {
     const auto definitions = read_all_definitions(metadata, rabbitmq_version);
     const QueuePolicies policies(definitions);
     std::set<std::string> late_vhosts;
+    std::set<std::string> level_vhosts;
     std::map<QueueName, QueueSettings> queues;
     for (const auto& [key, queue] : in_category(definitions, Category::queues)) {
         if (is_cluster || queue_type_of(queue).is_replicated()) {
             late_vhosts.insert(key.vhost);
         }
-        if (auto settings = policies.settings_of(key.resource(), queue);
-            settings.dead_letter_target && !settings.at_least_once) {
+        auto settings = policies.settings_of(key.resource(), queue);
+        if (settings.limits.message_ttl == highest_delay_level_ttl) {
+            level_vhosts.insert(key.vhost);
+        }
+        if (settings.dead_letter_target && !settings.at_least_once) {
             queues.emplace(key.resource(), std::move(settings));
         }
     }
     std::erase_if(queues,
                   [&](const auto& queue) { return !late_vhosts.contains(queue.first.vhost); });
-    return queues;
+    return {std::move(queues), {level_vhosts.begin(), level_vhosts.end()}};
 }
 
 RestoreResult restore_overdue(const RestoreRequest& request, RestoreEnvironment environment,

@@ -6,10 +6,15 @@
 
 namespace hot_backup {
 
-// The queues that dead-letter at most once, where a target may start later than they do.
-std::map<QueueName, QueueSettings> find_early_dead_lettering(Snapshot& metadata,
-                                                             const std::string& rabbitmq_version,
-                                                             bool is_cluster);
+struct OverdueRisks {
+    // Those that dead-letter at most once, where a target may start later than they do.
+    std::map<QueueName, QueueSettings> queues;
+    // A message that is overdue in one delay level still waits in the lower ones.
+    std::vector<std::string> vhosts_with_delay_levels;
+};
+
+OverdueRisks find_overdue_risks(Snapshot& metadata, const std::string& rabbitmq_version,
+                                bool is_cluster);
 
 // Delivers each expired message of the selected queues to those dead letter targets that lack it,
 // unless its queue still has it. It runs one restore job for each queue.

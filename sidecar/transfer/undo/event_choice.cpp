@@ -194,6 +194,7 @@ std::vector<RemovalEvent> deleted_queues_of(BackupChain& chain, const RemovalEve
         }
     }
     std::vector<RemovalEvent> removals;
+    removals.reserve(deleted.size());
     for (auto& [queue, removal] : deleted) {
         removals.push_back(std::move(removal));
     }
@@ -246,7 +247,7 @@ std::optional<RemovalEvent> find_deletion_before(BackupChain& chain, std::size_t
     };
     for (const auto& name : subject.names) {
         const bool is_gone = std::ranges::count(deleted, name, &RemovalEvent::name) > 0;
-        const RemovalEvent candidate{
+        RemovalEvent candidate{
             .object = subject.object,
             .kind = is_gone ? RemovalEvent::Kind::deletion : RemovalEvent::Kind::drop,
             .name = name,
@@ -269,8 +270,8 @@ ChosenEvent choose_deleted_definition(BackupChain& chain, UndoSubject subject) {
         std::ranges::find_first_of(subject.names, present) != subject.names.end()) {
         subject.since = now() - recent_event_age;
     }
-    for (auto index = chain.ids().size();
-         --index > 0 && !ends_before(chain, index, subject.since.value_or(Timestamp()));) {
+    for (auto index = chain.ids().size() - 1;
+         index > 0 && !ends_before(chain, index, subject.since.value_or(Timestamp())); --index) {
         auto event = find_deletion_before(chain, index, subject);
         if (!event) {
             continue;
