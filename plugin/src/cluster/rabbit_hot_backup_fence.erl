@@ -1,20 +1,29 @@
 %% Keeps out the nodes that `recover-cluster` has fenced, after a restart too: sidecar/recovery/fence.hpp.
 -module(rabbit_hot_backup_fence).
 
--export([prelaunch/0, boot/0, start_link/0]).
+-export([prelaunch/1, boot/0, start_link/0]).
 
--spec prelaunch() -> pid().
+-spec prelaunch(DataDirectory :: file:filename()) -> pid().
 %% Khepri starts before any plugin, so the settings schema calls this, shortly before distribution starts.
-prelaunch() ->
-    spawn(fun Await() -> case is_alive() of true -> boot(); false -> timer:sleep(5), Await() end end).
+prelaunch(Directory) ->
+    spawn(fun() -> ok = net_kernel:monitor_nodes(true), guard_launch(Directory) end).
+
+-spec guard_launch(file:filename()) -> ok.
+%% The node's own start is a `nodeup` too. It starts under a temporary name first, and forgets those cookies.
+guard_launch(Directory) ->
+    receive {nodeup, _} -> _ = [enforce(Directory) || whereis(?MODULE) =:= undefined], guard_launch(Directory) after 60000 -> ok end.
 
 -spec boot() -> ok.
 boot() ->
+    enforce(rabbit_hot_backup_compat:data_dir()).
+
+-spec enforce(file:filename_all()) -> ok.
+enforce(Directory) ->
     Fence = fun(Node) ->
                     true = erlang:set_cookie(Node, binary_to_atom(base64:encode(crypto:strong_rand_bytes(24)))),
                     erlang:disconnect_node(Node)
             end,
-    rabbit_hot_backup_guard:protect(fun() -> lists:foreach(Fence, fenced()) end, ok).
+    rabbit_hot_backup_guard:protect(fun() -> lists:foreach(Fence, fenced(Directory)) end, ok).
 
 -spec start_link() -> {ok, pid()}.
 start_link() ->
@@ -23,7 +32,7 @@ start_link() ->
 -spec watch(Reviewed :: [node()]) -> no_return().
 %% The program admits nodes that are empty, and tells new members of the fence.
 watch(Reviewed) ->
-    Fenced = rabbit_hot_backup_guard:protect(fun fenced/0, []),
+    Fenced = rabbit_hot_backup_guard:protect(fun() -> fenced(rabbit_hot_backup_compat:data_dir()) end, []),
     Review = fun() ->
                      Running = lists:sort(rabbit_hot_backup_compat:running()),
                      _ = [{ok, _} = rabbit_hot_backup_program:run(["recover-cluster", "--review-fence", ["--node=", atom_to_binary(node())]], 60000)
@@ -41,7 +50,7 @@ is_listening(Node) ->
     [Name, Host] = string:split(atom_to_list(Node), "@"),
     [Port || {port, Port, _} <- [erl_epmd:port_please(Name, Host, 500)]] =/= [].
 
--spec fenced() -> [node()].
-fenced() ->
-    [binary_to_atom(Node) || {ok, Text} <- [file:read_file(<<(rabbit_hot_backup_compat:data_dir())/binary, "/hot_backup_fence">>)],
+-spec fenced(file:filename_all()) -> [node()].
+fenced(Directory) ->
+    [binary_to_atom(Node) || {ok, Text} <- [file:read_file(filename:join(Directory, "hot_backup_fence"))],
                              Line <- string:lexemes(Text, "\n"), [Node, _, <<"fenced">>] <- [string:lexemes(Line, " ")]] -- [node()].
