@@ -137,7 +137,7 @@ TEST_CASE_METHOD(RemoteQueue, "other parts: a period up to now gets a backup of 
     harness::wait_for("the log", std::chrono::minutes(1), [&] {
         return !call(api_a, "GET", "/status", 200).at("message_log").is_null();
     });
-    CHECK_FALSE(backs_up({"search", "no slice yet"}));
+    CHECK(backs_up({"search", "no slice yet"}));
     wait_until_idle(api_b);
     make_backup(api_a);
 
