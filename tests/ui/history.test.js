@@ -275,7 +275,7 @@ log_test('a quorum queue is restored as it was after the last backup', async () 
     assert.equal(await backup_count(), count);
 });
 
-log_test('a replay waits for a running backup, and continues if its own fails', async () => {
+log_test('a replay waits for a running backup, and ends with a gap if its own fails', async () => {
     const since = await next_second();
     await pass_through('logged', 'stored');
     await broker.backUp();
@@ -292,7 +292,8 @@ log_test('a replay waits for a running backup, and continues if its own fails', 
         .find(job => job.kind === 'backup' && job.id > id));
     await broker.api('DELETE', `/hot-backup/jobs/${own.id}`);
     await broker.api('PUT', '/hot-backup/settings', {rate_limit: null});
-    assert.match((await broker.finished(id)).result.warnings[0], /^cannot back up the newest messages/);
+    await assert.rejects(broker.finished(id), /may lack messages from/);
+    assert.match((await broker.api('GET', `/hot-backup/jobs/${id}`)).result.warnings[0], /^cannot back up the newest messages/);
     assert.deepEqual(await consume('replayed'), ['stored']);
 });
 
