@@ -127,8 +127,6 @@ TEST_CASE_METHOD(VhostScene, "a client declares a converted queue as before") {
 }
 
 TEST_CASE_METHOD(VhostScene, "a shovel starts only after the messages are restored") {
-    broker.rabbitmq_plugins({"enable", "rabbitmq_shovel"});
-    target_broker().rabbitmq_plugins({"enable", "rabbitmq_shovel"});
     fill(broker, vhost, "orders", "classic", 1);
     broker.eval(R"(ok = rabbit_runtime_parameters:set(<<"scene">>, <<"shovel">>, <<"feed">>,
         [{<<"src-uri">>, <<"amqp:///scene">>}, {<<"src-queue">>, <<"in">>},

@@ -21,12 +21,12 @@ namespace transfer_tests {
 using namespace std::chrono_literals;
 
 harness::Broker& source_broker() {
-    static harness::Broker broker;
+    static harness::Broker broker({.plugins = {"rabbitmq_shovel"}});
     return broker;
 }
 
 harness::Broker& target_broker() {
-    static harness::Broker broker;
+    static harness::Broker broker({.plugins = {"rabbitmq_shovel"}});
     return broker;
 }
 
