@@ -26,6 +26,7 @@ why_not() {
         *azure://* | *gs://*) echo "wants a store: clouds.azurite, clouds.stand_ins" ;;
         "cmake --preset"*) echo "the build that is tested" ;;
         *"--allow-missing "* | *"--with "*) echo "wants a cluster: integration.cluster, sandbox.cluster" ;;
+        *" /mnt/a"* | *rabbit@a-configuration*) echo "needs the copies of a cluster: gameday.recipes" ;;
         *"rabbit@c"* | *"--into rabbit@a "* | *" join_cluster "*) echo "wants a cluster: restore.beside_cluster" ;;
     esac
 }
@@ -86,7 +87,10 @@ rabbitmqctl add_user admin admin > /dev/null
 rabbitmqctl set_user_tags admin administrator > /dev/null
 rabbitmqctl set_permissions admin '.*' '.*' '.*' > /dev/null
 rabbitmqctl import_definitions > /dev/null << END
-{"queues": [{"name": "orders", "vhost": "/", "durable": true, "auto_delete": false, "arguments": {}}]}
+{"vhosts": [{"name": "shop"}],
+ "queues": [{"name": "orders", "vhost": "/", "durable": true, "auto_delete": false, "arguments": {}},
+            {"name": "delay", "vhost": "shop", "durable": true, "auto_delete": false,
+             "arguments": {"x-message-ttl": 60000, "x-dead-letter-exchange": "amq.fanout"}}]}
 END
 printf 'silent\nshow-error\nfail\n' > "$HOME/.curlrc"
 curl -u admin:admin http://localhost:15672/api/exchanges/%2f/amq.default/publish -d '{"routing_key": "orders", "payload": "one",
