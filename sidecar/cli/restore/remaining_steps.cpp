@@ -99,11 +99,13 @@ void print_overdue_step(const Repository& repository, const BackupOrigin& origin
     const auto risks = read_overdue_risks(repository, origin);
     const auto [queues, level_vhosts] = risks.value_or(OverdueRisks());
     if (!level_vhosts.empty()) {
-        output.warning(
+        const auto warning =
             "delayed messages of Celery or NServiceBus may be late by up to the age of the backup, "
             "in vhost " +
             printable(abridged(level_vhosts)) +
-            ". To avoid that, restore into a new broker with --everything --keep-deadlines");
+            ". To avoid that, restore into a new broker with --everything --keep-deadlines";
+        output.warning(warning);
+        summary["warnings"].push_back(warning);
     }
     if (risks ? queues.empty() : !origin.of_cluster) {
         return;
