@@ -12,6 +12,7 @@
 #include "sidecar/cli/output/printable.hpp"
 #include "sidecar/cli/suggested_command.hpp"
 #include "sidecar/rabbitmq/node_name.hpp"
+#include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 #include "sidecar/standby/wanted_definitions.hpp"
 #include "sidecar/transfer/restore/overdue.hpp"
