@@ -6,6 +6,7 @@
 #pragma once
 
 #include "sidecar/transfer/messages/fingerprint.hpp"
+#include "sidecar/transfer/target/held_messages.hpp"
 
 #include <deque>
 #include <map>
@@ -13,9 +14,6 @@
 #include <vector>
 
 namespace hot_backup {
-
-// The priority of a message that has none.
-inline constexpr unsigned no_priority = 256;
 
 struct KeyedPosition {
     std::uint64_t key = 0;
@@ -65,13 +63,6 @@ private:
     // Positions, sorted by content, then without or with the time of arrival. Made on demand.
     std::vector<std::uint32_t> by_content_;
     std::vector<std::uint32_t> by_arrival_;
-};
-
-// A message that the plugin holds unacknowledged.
-struct TakenMessage {
-    std::uint64_t id = 0;
-    unsigned priority = no_priority;
-    std::uint64_t received = 0;  // 0: not recorded
 };
 
 // Decides which of the messages that come from the head of a queue are acknowledged.

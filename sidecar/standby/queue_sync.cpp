@@ -219,7 +219,7 @@ bool QueueSync::take_and_acknowledge(HeadRemoval& removal, std::uint64_t batch) 
             }
         }
         if (!ids.empty()) {
-            acknowledge_messages(standby_, subject_.name, ids);
+            acknowledge_messages(standby_, MessageHolder::follower, subject_.name, ids);
         }
         change_.removed += ids.size();
         held_ = std::move(kept);
@@ -228,7 +228,7 @@ bool QueueSync::take_and_acknowledge(HeadRemoval& removal, std::uint64_t batch) 
             return removal.left_to_remove() == 0;
         }
         const auto taken =
-            take_messages(standby_, subject_.name,
+            take_messages(standby_, MessageHolder::follower, subject_.name,
                           std::clamp<std::uint64_t>(std::min(batch, removal.left_to_take()), 1,
                                                     most_taken_at_once),
                           held_.size());

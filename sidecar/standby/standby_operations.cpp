@@ -7,13 +7,6 @@ namespace {
 
 constexpr std::chrono::minutes standby_answer_time{3};
 
-erlang::Map call_on_queue(Broker& standby, const std::string& operation, const QueueName& queue,
-                          Broker::Pairs arguments) {
-    arguments.emplace_back("vhost", erlang::binary(queue.vhost));
-    arguments.emplace_back("queue", erlang::binary(queue.name));
-    return standby.call(operation, make_map(std::move(arguments)), standby_answer_time);
-}
-
 erlang::Term boolean_term(bool value) {
     return erlang::atom(value ? "true" : "false");
 }
@@ -93,35 +86,11 @@ std::vector<std::optional<std::uint64_t>> count_standby_queues(
     return counts;
 }
 
-std::vector<TakenMessage> take_messages(Broker& standby, const QueueName& queue,
-                                        std::uint64_t count, std::uint64_t held) {
-    const auto result =
-        call_on_queue(standby, "standby_take", queue,
-                      {{"count", erlang::integer(count)}, {"held", erlang::integer(held)}});
-    const MapFields fields("answer to standby_take", result);
-    std::vector<TakenMessage> taken;
-    for (const auto& message : fields.list("messages")) {
-        const auto number = [&](std::size_t element) {
-            const auto* term = message.element(element);
-            if (term == nullptr || !term->as_unsigned()) {
-                MapFields::throw_unexpected("answer to standby_take", "messages");
-            }
-            return *term->as_unsigned();
-        };
-        taken.push_back({number(0), static_cast<unsigned>(number(1)), number(2)});
-    }
-    return taken;
-}
-
-void acknowledge_messages(Broker& standby, const QueueName& queue,
-                          const std::vector<std::uint64_t>& ids) {
-    std::vector<erlang::Term> terms;
-    std::ranges::transform(ids, std::back_inserter(terms), erlang::integer);
-    call_on_queue(standby, "standby_settle", queue, {{"ids", erlang::list(std::move(terms))}});
-}
-
 void purge_standby_queue(Broker& standby, const QueueName& queue) {
-    call_on_queue(standby, "standby_purge", queue, {});
+    standby.call(
+        "standby_purge",
+        make_map({{"vhost", erlang::binary(queue.vhost)}, {"queue", erlang::binary(queue.name)}}),
+        standby_answer_time);
 }
 
 }  // namespace hot_backup

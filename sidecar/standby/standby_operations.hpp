@@ -38,11 +38,6 @@ void write_standby_state(Broker& standby, const StandbyState& state, bool reset_
 // answer.
 std::vector<std::optional<std::uint64_t>> count_standby_queues(
     Broker& standby, const std::vector<QueueName>& queues);
-// Consumes without acknowledging. `held` is how many of its messages the session holds already.
-std::vector<TakenMessage> take_messages(Broker& standby, const QueueName& queue,
-                                        std::uint64_t count, std::uint64_t held);
-void acknowledge_messages(Broker& standby, const QueueName& queue,
-                          const std::vector<std::uint64_t>& ids);
 void purge_standby_queue(Broker& standby, const QueueName& queue);
 
 }  // namespace hot_backup

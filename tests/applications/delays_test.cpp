@@ -10,7 +10,6 @@
 
 #include <catch2/catch.hpp>
 
-#include <bit>
 #include <fstream>
 #include <list>
 #include <set>
@@ -76,12 +75,8 @@ public:
         std::set<std::string> distinct;
         for (const auto& task : tasks()) {
             CAPTURE(task.application, task.delay);
-            // A node resumes its delay levels where they were, as after any restart.
-            const bool has_levels_left = name_ == "node restore" && task.application != "symfony";
-            const auto earliest =
-                ended_ + (has_levels_left ? task.delay - std::bit_floor(task.delay) : 0);
             CHECK(task.ran - task.due > -0.01);
-            CHECK(task.ran - std::max(task.due, earliest) < 5);
+            CHECK(task.ran - std::max(task.due, ended_) < 5);
             CHECK(distinct.insert(task.application + ' ' + std::to_string(task.delay)).second);
         }
         for (auto& worker : workers_) {
@@ -129,8 +124,8 @@ TEST_CASE("the delayed tasks of Celery, Symfony and NServiceBus survive each kin
     source.await();
     fresh.await();
     const Words vhosts{"shop", "undone"};
-    // By the recoveries, 8 s are overdue, and 14 s are overdue in the first of three delay levels.
-    const Words delays{"0", "8", "14", "26"};
+    // By the recoveries, 8 s are overdue, and 15 s are overdue in the first of four delay levels.
+    const Words delays{"0", "8", "15", "31"};
     Processes clients;
     for (const auto& vhost : vhosts) {
         add_vhost(source, vhost);
@@ -154,15 +149,24 @@ TEST_CASE("the delayed tasks of Celery, Symfony and NServiceBus survive each kin
     const auto steps = run_cli({"restore", id, "--repository", source.repository(), "--json",
                                 "--target-dir", image / source.node()});
     require_success(steps);
-    CHECK_THAT(steps.output + steps.error_output,
-               Catch::Contains("late by up to the age of the backup, in vhost shop"));
-    wait_for("tasks to be overdue", [&] { return unix_time() > sent + 8; });
+    wait_for("tasks to be overdue", [&] { return unix_time() > sent + 13; });
     const Broker restored({.data = image.path(), .node = source.node()});
     std::list<Recovered> all;
-    run_on(restored, steps.line("summary").at("overdue").at("restore"));
+    const std::string overdue = steps.line("summary").at("overdue").at("restore");
+    // In one vhost, a publisher comes too early.
+    require_success(
+        Process(celery_python(), {source_path("tests/applications/nservicebus_topology.py"), "send",
+                                  std::to_string(restored.amqp_port()), "undone", "4096"})
+            .wait());
+    const auto rescheduled = restored.shell(overdue, default_deadline);
     all.emplace_back("node restore", restored, "shop");
+    INFO(rescheduled.output << rescheduled.error_output);
+    CHECK(rescheduled.exit_code == 1);
+    CHECK_THAT(rescheduled.output, Catch::Contains("late messages in delay levels"));
+    CHECK_THAT(rescheduled.error_output,
+               Catch::Contains("in vhost undone: the levels also have messages") &&
+                   !Catch::Contains("vhost shop"));
 
-    wait_for("more tasks to be overdue", [&] { return unix_time() > sent + 13; });
     run_on(standby, "rabbitmq-hot-backup standby promote --keep-deadlines");
     all.emplace_back("promotion", standby, "shop");
     run_on(source, "rabbitmq-hot-backup undo --vhost undone");

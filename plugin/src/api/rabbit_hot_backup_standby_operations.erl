@@ -28,26 +28,20 @@ plan(standby_count, #{queues := Queues}, Session) when is_list(Queues) ->
                           end);
         _ -> bad_arguments
     end;
-plan(standby_take, #{vhost := VHost, queue := Name, count := Count, held := Held}, Session)
+plan(standby_take, #{vhost := VHost, queue := Name, count := Count, held := Held} = Arguments, Session)
   when is_binary(VHost), is_binary(Name), is_integer(Count), Count >= 0, Count =< ?MOST_TAKEN,
        is_integer(Held) ->
-    removing(Session,
-             fun() ->
-                     case rabbit_hot_backup_standby_queue:take(Session, {VHost, Name}, Count, Held) of
-                         {ok, Messages} -> {ok, #{messages => Messages}};
-                         {error, Error} -> {error, Error}
-                     end
-             end);
-plan(standby_settle, #{vhost := VHost, queue := Name, ids := Ids}, Session)
+    removing(Arguments, Session, fun() -> rabbit_hot_backup_standby_queue:take(Session, {VHost, Name}, Count, Held) end);
+plan(standby_settle, #{vhost := VHost, queue := Name, ids := Ids} = Arguments, Session)
   when is_binary(VHost), is_binary(Name), is_list(Ids) ->
     case lists:all(fun is_integer/1, Ids) of
-        true -> removing(Session,
+        true -> removing(Arguments, Session,
                          fun() -> rabbit_hot_backup_standby_queue:settle(Session, {VHost, Name}, Ids) end);
         false -> bad_arguments
     end;
 plan(standby_purge, #{vhost := VHost, queue := Name}, Session)
   when is_binary(VHost), is_binary(Name) ->
-    removing(Session, fun() -> rabbit_hot_backup_standby_queue:purge(Session, {VHost, Name}) end);
+    removing(#{}, Session, fun() -> rabbit_hot_backup_standby_queue:purge(Session, {VHost, Name}) end);
 plan(standby_rules, _, _) ->
     {later, fun() -> answer({ok, rabbit_hot_backup_standby_definitions:rules()}) end};
 plan(standby_remove, #{definitions := Definitions}, Session) when is_list(Definitions) ->
@@ -73,9 +67,11 @@ condition() ->
             #{}
     end.
 
--spec removing(Session :: pid(), fun(() -> ok | {ok, map()} | {error, error()})) ->
+-spec removing(Arguments :: map(), Session :: pid(), fun(() -> ok | {ok, map()} | {error, error()})) ->
           rabbit_hot_backup_session:plan().
-removing(Session, Work) ->
+removing(#{for_restore := true, vhost := VHost, queue := Name}, Session, Work) ->
+    guarded(fun(_) -> rabbit_hot_backup_queue_lock:acquire({VHost, Name}, Session) end, Session, Work);
+removing(_, Session, Work) ->
     guarded(fun rabbit_hot_backup_standby:may_remove/1, Session, Work).
 
 -spec guarded(fun((pid()) -> ok | {error, error()}), Session :: pid(),

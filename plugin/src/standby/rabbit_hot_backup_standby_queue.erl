@@ -35,7 +35,7 @@ count(Queue) ->
     end.
 
 -spec take(Session :: pid(), queue(), Count :: non_neg_integer(), Held :: non_neg_integer()) ->
-          {ok, [{id(), Priority :: non_neg_integer(), Received :: non_neg_integer()}]}
+          {ok, #{messages := [{id(), Priority :: non_neg_integer(), Received :: non_neg_integer()}]}}
           | {error, error()}.
 take(Session, Queue, Count, Held) ->
     call(Session, Queue, {take, Count, Held}).
@@ -136,7 +136,7 @@ serve({take, Count, _}, #state{held = Held, next = First} = State) ->
     Last = First + length(Messages) - 1,
     Numbered = lists:zip(lists:seq(First, Last), Messages),
     Taken = maps:from_list([{Id, Receipt} || {Id, {Receipt, _, _}} <- Numbered]),
-    {{ok, [{Id, Priority, Received} || {Id, {_, Priority, Received}} <- Numbered]},
+    {{ok, #{messages => [{Id, Priority, Received} || {Id, {_, Priority, Received}} <- Numbered]}},
      State#state{consumer = Next, held = maps:merge(Held, Taken), next = Last + 1}};
 serve({settle, Ids}, #state{queue = Queue, consumer = Consumer, held = Held} = State) ->
     case [Id || Id <- Ids, not is_map_key(Id, Held)] of

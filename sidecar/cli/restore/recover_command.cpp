@@ -135,7 +135,9 @@ ExitCode readmit(const RecoverArguments& arguments, Output& output) {
     fence.apply();
     output.line(printable(cluster_recovery::node_list(arguments.readmitted)) +
                 " may connect again. Never start a lost node with its old data.");
-    output.summary({{"readmitted", arguments.readmitted}, {"fenced", fence.fenced()}});
+    output.summary({{"readmitted", arguments.readmitted},
+                    {"fenced", fence.fenced()},
+                    {"warnings", output.warnings()}});
     return exit_done;
 }
 
@@ -202,6 +204,7 @@ ExitCode recover_command(const RecoverArguments& arguments, Output& output) {
             "may still accept messages.");
     }
     summary["lost_queues"] = report_lost_queues(outcome.lost_queues, arguments.node.name, output);
+    summary["warnings"] = output.warnings();
     output.summary(std::move(summary));
     if (!outcome.problems.empty()) {
         throw Error(ErrorCode::failed, "the recovery is incomplete: " + outcome.problems.front(),

@@ -98,17 +98,8 @@ void print_overdue_step(const Repository& repository, const BackupOrigin& origin
                         const std::string& node, const RestoreArguments& arguments,
                         OrderedJson& summary, Output& output) {
     const auto risks = read_overdue_risks(repository, origin);
-    const auto [queues, level_vhosts] = risks.value_or(OverdueRisks());
-    if (!level_vhosts.empty()) {
-        const auto warning =
-            "delayed messages of Celery or NServiceBus may be late by up to the age of the backup, "
-            "in vhost " +
-            printable(abridged(level_vhosts)) +
-            ". To avoid that, restore into a new broker with --everything --keep-deadlines";
-        output.warning(warning);
-        summary["warnings"].push_back(warning);
-    }
-    if (risks ? queues.empty() : !origin.of_cluster) {
+    const auto [queues, chains] = risks.value_or(OverdueRisks());
+    if (risks ? queues.empty() && chains.empty() : !origin.of_cluster) {
         return;
     }
     auto location = arguments.repository;
@@ -129,10 +120,17 @@ void print_overdue_step(const Repository& repository, const BackupOrigin& origin
         }
     }
     output.line("");
-    output.warning("at startup, RabbitMQ may drop expired messages instead of dead-lettering them" +
-                   (names.empty() ? "" : ", in " + printable(abridged(names))));
+    if (!risks || !queues.empty()) {
+        output.warning(
+            "at startup, RabbitMQ may drop expired messages instead of dead-lettering them" +
+            (names.empty() ? "" : ", in " + printable(abridged(names))));
+    }
+    if (!chains.empty()) {
+        output.warning(
+            "delayed messages of Celery or NServiceBus may be late by up to the age of the backup");
+    }
     output.line(
-        "To recover exactly those, run this once all nodes are running, and before consumers "
+        "To recover exactly those, run this once all nodes are running, and before clients "
         "connect:");
     output.line("");
     output.line("  " + printable(command));

@@ -104,7 +104,12 @@ ExitCode restore_into_command(const RestoreArguments& arguments, Output& output)
         if (result.queues.empty() && result.failures.empty()) {
             output.line("no message has expired in a queue that can lose dead letters at startup");
         }
-        printer.conclude(result, OrderedJson::object());
+        if (result.rescheduled > 0) {
+            output.line((request.dry_run ? "would reschedule " : "rescheduled ") +
+                        plural(result.rescheduled, "late message", "late messages") +
+                        " in delay levels");
+        }
+        printer.conclude(result, {{"rescheduled", result.rescheduled}});
         return exit_done;
     }
     const auto result = restore_with_advice(arguments, request, environment, printer);

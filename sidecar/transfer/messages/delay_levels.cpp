@@ -5,10 +5,14 @@
 
 namespace hot_backup {
 
+bool is_delay_level_ttl(std::uint64_t ttl) {
+    return ttl % 1000 == 0 && std::has_single_bit(ttl / 1000);
+}
+
 std::optional<std::string> shorten_delay_key(std::string key, std::uint64_t ttl,
                                              std::uint64_t overdue) {
     const std::uint64_t level_seconds = ttl / 1000;
-    if (key.size() <= 2 * delay_levels || ttl % 1000 != 0 || !std::has_single_bit(level_seconds)) {
+    if (key.size() <= 2 * delay_levels || !is_delay_level_ttl(ttl)) {
         return std::nullopt;
     }
     std::uint64_t delay = 0;

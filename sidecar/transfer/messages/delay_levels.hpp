@@ -10,8 +10,9 @@
 namespace hot_backup {
 
 inline constexpr std::size_t delay_levels = 28;
-// In milliseconds.
-inline constexpr std::uint64_t highest_delay_level_ttl = 1000ULL << (delay_levels - 1);
+
+// `ttl` is in milliseconds.
+bool is_delay_level_ttl(std::uint64_t ttl);
 
 // Returns the key with which the lower levels make up for the time that a message is `overdue` in
 // the level with this `ttl`. Both are in milliseconds. None: that is no such key or level.

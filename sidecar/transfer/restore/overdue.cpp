@@ -1,7 +1,7 @@
 #include "sidecar/transfer/restore/overdue.hpp"
 
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/transfer/messages/chosen_messages.hpp"
-#include "sidecar/transfer/messages/delay_levels.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
 #include "sidecar/transfer/target/live_messages.hpp"
 
@@ -39,28 +39,42 @@ MessageChoice find_expired(BackupQueues& files, const BackupSet& backup, const Q
     return expired.messages;
 }
 
-std::vector<RestoreRequest> plan_overdue(const RestoreRequest& request, const BackupSet& backup,
-                                         TransferTarget& target, Failures& failures) {
-    BackupQueues files(backup, [&](std::uint64_t) { target.poll(); });
+OverdueRisks select_risks(const TransferRequest& scope, const BackupSet& backup) {
+    BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
     auto metadata = files.metadata();
-    const auto selected = choose_queues(metadata, request.scope.selection).queues;
+    const auto selected = choose_queues(metadata, scope.selection).queues;
+    const auto is_omitted = [&](const QueueName& queue) {
+        return !std::ranges::binary_search(selected, queue) || scope.exclusion.covers(queue);
+    };
+    auto risks = find_overdue_risks(metadata, backup.rabbitmq_version, backup.of_cluster);
+    std::erase_if(risks.queues, [&](const auto& queue) { return is_omitted(queue.first); });
+    std::erase_if(risks.chains, [&](const DelayChain& chain) {
+        return std::ranges::any_of(chain, is_omitted, &DelayLevel::queue);
+    });
+    return risks;
+}
+
+// A failure that concerns only some queues does not end the command.
+void record_failure(const std::string& consequence, Failures& failures,
+                    const std::function<void()>& work) try {
+    work();
+} catch (const Error& error) {
+    if (error.code() != ErrorCode::failed && error.code() != ErrorCode::damaged) {
+        throw;
+    }
+    failures.emplace_back(error, consequence + ": " + error.what(), error.hint());
+}
+
+std::vector<RestoreRequest> plan_overdue(const RestoreRequest& request, const OverdueRisks& risks,
+                                         const BackupSet& backup, TransferTarget& target,
+                                         Failures& failures) {
+    BackupQueues files(backup, [&](std::uint64_t) { target.poll(); });
     std::vector<RestoreRequest> jobs;
-    for (const auto& [queue, settings] :
-         find_overdue_risks(metadata, backup.rabbitmq_version, backup.of_cluster).queues) {
-        if (!std::ranges::binary_search(selected, queue) || request.scope.exclusion.covers(queue)) {
-            continue;
-        }
+    for (const auto& [name, settings] : risks.queues) {
+        const auto& queue = name;
         auto job = request;
-        try {
-            job.messages = find_expired(files, backup, queue, target);
-        } catch (const Error& error) {
-            if (error.code() != ErrorCode::failed && error.code() != ErrorCode::damaged) {
-                throw;
-            }
-            failures.emplace_back(
-                error, describe(queue) + " was not checked for overdue messages: " + error.what(),
-                error.hint());
-        }
+        record_failure(describe(queue) + " was not checked for overdue messages", failures,
+                       [&] { job.messages = find_expired(files, backup, queue, target); });
         if (!job.messages.is_all()) {
             job.scope.selection = {{queue_argument(queue)}, {}};
             job.selector.clear();
@@ -80,23 +94,21 @@ OverdueRisks find_overdue_risks(Snapshot& metadata, const std::string& rabbitmq_
     const auto definitions = read_all_definitions(metadata, rabbitmq_version);
     const QueuePolicies policies(definitions);
     std::set<std::string> late_vhosts;
-    std::set<std::string> level_vhosts;
     std::map<QueueName, QueueSettings> queues;
     for (const auto& [key, queue] : in_category(definitions, Category::queues)) {
         if (is_cluster || queue_type_of(queue).is_replicated()) {
             late_vhosts.insert(key.vhost);
         }
         auto settings = policies.settings_of(key.resource(), queue);
-        if (settings.limits.message_ttl == highest_delay_level_ttl) {
-            level_vhosts.insert(key.vhost);
-        }
-        if (settings.dead_letter_target && !settings.at_least_once) {
+        if (settings.dead_letter_target) {
             queues.emplace(key.resource(), std::move(settings));
         }
     }
-    std::erase_if(queues,
-                  [&](const auto& queue) { return !late_vhosts.contains(queue.first.vhost); });
-    return {std::move(queues), {level_vhosts.begin(), level_vhosts.end()}};
+    auto chains = find_delay_chains(queues);
+    std::erase_if(queues, [&](const auto& queue) {
+        return queue.second.at_least_once || !late_vhosts.contains(queue.first.vhost);
+    });
+    return {std::move(queues), std::move(chains)};
 }
 
 RestoreResult restore_overdue(const RestoreRequest& request, RestoreEnvironment environment,
@@ -104,13 +116,14 @@ RestoreResult restore_overdue(const RestoreRequest& request, RestoreEnvironment 
     RestoreResult total{environment.choose_backup()};
     environment.choose_backup = [&] { return total.origin; };
     const auto backup = find_backup_set(environment.repositories, total.origin.id);
+    const auto risks = select_risks(request.scope, backup);
     auto target = environment.connect();
     if (target->plugin() == nullptr) {
         throw Error(ErrorCode::usage, "--overdue needs the plugin on the target",
                     "Pass a node name to --into.");
     }
     listener.started(total.origin, backup, {}, target->identity());
-    const auto jobs = plan_overdue(request, backup, *target, total.failures);
+    const auto jobs = plan_overdue(request, risks, backup, *target, total.failures);
     target.reset();
     listener.failed(total.failures);
     for (const auto& job : jobs) {
@@ -122,6 +135,22 @@ RestoreResult restore_overdue(const RestoreRequest& request, RestoreEnvironment 
         std::ranges::move(result.queues, std::back_inserter(total.queues));
         std::ranges::move(result.plan.queues, std::back_inserter(total.plan.queues));
     }
+    Failures late;
+    for (const auto& chain : risks.chains) {
+        // The end of a session releases what a failure has left held.
+        target = environment.connect();
+        BackupQueues files(backup, [&](std::uint64_t) { target->poll(); });
+        record_failure(
+            "messages may be late by up to the age of the backup in the delay levels from " +
+                describe(chain.front().queue),
+            late, [&] {
+                total.rescheduled +=
+                    reschedule(chain, files, backup.rabbitmq_version, *target, request.dry_run,
+                               [&](const std::string& text) { listener.warning(text); });
+            });
+    }
+    listener.failed(late);
+    std::ranges::move(late, std::back_inserter(total.failures));
     return total;
 }
 

@@ -2,6 +2,7 @@
 // before their targets are available, and so drops them. docs/delays.md.
 #pragma once
 
+#include "sidecar/transfer/restore/rescheduling.hpp"
 #include "sidecar/transfer/restore/restore_job.hpp"
 
 namespace hot_backup {
@@ -9,15 +10,15 @@ namespace hot_backup {
 struct OverdueRisks {
     // Those that dead-letter at most once, where a target may start later than they do.
     std::map<QueueName, QueueSettings> queues;
-    // A message that is overdue in one delay level still waits in the lower ones.
-    std::vector<std::string> vhosts_with_delay_levels;
+    std::vector<DelayChain> chains;
 };
 
 OverdueRisks find_overdue_risks(Snapshot& metadata, const std::string& rabbitmq_version,
                                 bool is_cluster);
 
 // Delivers each expired message of the selected queues to those dead letter targets that lack it,
-// unless its queue still has it. It runs one restore job for each queue.
+// unless its queue still has it. It runs one restore job for each queue. Then it reschedules
+// the delay levels.
 [[nodiscard]] RestoreResult restore_overdue(const RestoreRequest& request,
                                             RestoreEnvironment environment,
                                             RestoreListener& listener);

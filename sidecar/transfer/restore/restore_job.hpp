@@ -70,6 +70,7 @@ struct RestoreResult {
     std::uint64_t present = 0;
     std::uint64_t doubtful = 0;
     std::uint64_t unroutable = 0;
+    std::uint64_t rescheduled = 0;         // by --overdue
     std::vector<QueueResult> queues = {};  // except in an undo, a gap implies a failure
 };
 

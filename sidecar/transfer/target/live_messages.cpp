@@ -85,6 +85,11 @@ LiveMessages read_live_messages(Broker& target, const QueueMove& queue, const An
     if (type != QueueType::stream) {
         rules.queues = {queue.from.name, queue.to.name};
     }
+    return read_live_messages(target, queue, type, backup_version, rules);
+}
+
+LiveMessages read_live_messages(Broker& target, const QueueMove& queue, const AnyQueueType& type,
+                                const std::string& backup_version, const IdentityRules& rules) {
     auto all =
         request_fingerprints(target, queue, type, backup_version, encode_identity_rules(rules));
     if (all.empty()) {
@@ -94,7 +99,7 @@ LiveMessages read_live_messages(Broker& target, const QueueMove& queue, const An
         all.pop_front();
         return {queue.to.name, std::move(all), rules};
     }
-    if (key) {
+    if (rules.key) {
         throw Error(ErrorCode::failed,
                     "the plugin that reads " + describe(queue.to) + " is too old for --match-by",
                     "Upgrade the plugin on all nodes, or leave out --match-by.");

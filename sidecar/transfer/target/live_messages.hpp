@@ -31,5 +31,7 @@ LiveMessages read_live_messages(Broker& target, const QueueMove& queue, const An
                                 const std::string& backup_version,
                                 const std::optional<MessageKey>& key, bool booted,
                                 bool dead_letters);
+LiveMessages read_live_messages(Broker& target, const QueueMove& queue, const AnyQueueType& type,
+                                const std::string& backup_version, const IdentityRules& rules);
 
 }  // namespace hot_backup
