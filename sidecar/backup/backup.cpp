@@ -9,9 +9,11 @@
 #include "sidecar/backup/log_slice.hpp"
 #include "sidecar/backup/node_files.hpp"
 #include "sidecar/backup/parent_backup.hpp"
+#include "sidecar/backup/parent_repair.hpp"
 #include "sidecar/backup/part.hpp"
 #include "sidecar/backup/queue_capture.hpp"
 #include "sidecar/backup/queue_statistics_file.hpp"
+#include "sidecar/backup/replica_sharing.hpp"
 #include "sidecar/backup/repository_pin.hpp"
 #include "sidecar/backup/stopped_identity.hpp"
 #include "sidecar/backup/wal_indexes.hpp"
@@ -23,7 +25,6 @@
 #include "sidecar/definitions/snapshot_reader.hpp"
 #include "sidecar/definitions/stray_bindings.hpp"
 #include "sidecar/repository/format/names.hpp"
-#include "sidecar/repository/maintenance/repair.hpp"
 #include "sidecar/repository/ring_rollback.hpp"
 #include "sidecar/repository/tags.hpp"
 #include "sidecar/repository/write/backup_writer.hpp"
@@ -169,7 +170,8 @@ struct Work {
     Part* part;  // null: it is no cluster's
     const std::optional<OriginalNode>& original;
     const Repository& repository;
-    LogSlice* slice;  // null: the backup has none
+    LogSlice* slice;          // null: the backup has none
+    ReplicaSharing* sharing;  // likewise
 };
 
 // Streams the checkpoint into metadata/snapshot: docs/internals/format.md, "metadata/snapshot".
@@ -233,6 +235,9 @@ std::unique_ptr<LiveCopy> begin_copy(const Work& work, Pacer& pacer) {
     CopyOptions options;
     options.rate_limit = work.plan.rate_limit;
     options.poll = [&] { work.broker.poll(); };
+    if (work.sharing != nullptr) {
+        options.replicas = work.sharing->replica_store(pacer);
+    }
     options.earlier = work.parent_backup.files(work.known);
     return std::make_unique<LiveCopy>(
         work.plan.roots, single_files_of(work.plan.node),
@@ -243,16 +248,17 @@ std::unique_ptr<LiveCopy> begin_copy(const Work& work, Pacer& pacer) {
         options);
 }
 
-void write_slice(const Work& work, const std::vector<FileEntry>& image, Summary& summary) {
+void write_slice(const Work& work, std::vector<FileEntry>& image, Summary& summary) {
     RateLimiter limiter(work.plan.rate_limit);
     std::uint64_t done = 0;
-    work.slice->write(work.writer, image, summary, [&](std::uint64_t bytes) {
-        work.progress("message log", done += bytes);
-        while (bytes > 0) {
-            bytes -= limiter.take(bytes);
-            work.broker.poll();
-        }
-    });
+    work.slice->write(work.writer, work.sharing != nullptr ? work.sharing->extents() : nullptr,
+                      image, summary, [&](std::uint64_t bytes) {
+                          work.progress("message log", done += bytes);
+                          while (bytes > 0) {
+                              bytes -= limiter.take(bytes);
+                              work.broker.poll();
+                          }
+                      });
 }
 
 // The part of a backup that is of one instant: the node's files, its metadata and its counts.
@@ -327,6 +333,9 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
     if (work.slice != nullptr) {
         write_slice(work, files, summary);
     }
+    if (work.sharing != nullptr) {
+        work.sharing->resolve(files);
+    }
     for (auto& entry : files) {
         work.writer.add_entry(std::move(entry));
     }
@@ -380,31 +389,6 @@ Summary write_and_publish(const Work& work) {
     work.log.publishing();
     summary.log = work.log.take();
     return work.writer.publish(std::move(summary), now(), [&] { work.broker.keep_alive(); });
-}
-
-// Damaged packs of earlier backups get the bytes that the node still has. The new backup is intact
-// either way.
-void repair_parent(Broker& broker, const Repository& repository, const Lock& lock,
-                   const ParentBackup& parent, BackupResult& result) {
-    for (const std::string& pack : parent.damaged_packs()) {
-        const auto subject = "pack " + pack + " of earlier backups ";
-        try {
-            const auto [repaired, left] =
-                repair_pack(repository, lock, pack,
-                            supply_from_backup(repository, pack, parent.id(), result.id),
-                            [&] { broker.keep_alive(); });
-            if (repaired + left > 0) {
-                result.warnings.push_back(subject + "was missing or corrupt (extents repaired: " +
-                                          std::to_string(repaired) +
-                                          ", still corrupt: " + std::to_string(left) +
-                                          "). This backup does not use it. Check the others with "
-                                          "`rabbitmq-hot-backup verify --all`");
-            }
-        } catch (const std::exception& error) {
-            result.warnings.push_back(subject +
-                                      "is corrupt and could not be repaired: " + error.what());
-        }
-    }
 }
 
 // Without a job there is nothing to tell: it was refused, and was not the plugin's own order.
@@ -461,6 +445,7 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         options.compression = plan.compression;
         if (request.part) {
             options.cluster_backup = request.part->cluster_backup;
+            options.share = request.part->lock_share;
         }
         const auto started = now();
         BackupWriter writer(repository, *lock, started, options);
@@ -470,14 +455,19 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
             stamp_backup(broker, repository, writer, plan);
         }
 
+        std::optional<ReplicaSharing> sharing;
+        if (request.part && request.part->shares_replicas) {
+            sharing.emplace(broker, *request.part, repository, *lock, writer, parent_backup,
+                            request.full);
+        }
         BackupResult result;
         result.id = writer.id();
         result.warnings = request.original ? request.original->warnings : plan.node.warnings;
         LogSlice slice(broker, result.warnings);
-        result.summary = write_and_publish({broker, plan, writer, compatibility_check, progress,
-                                            result.warnings, log, parent_backup, job.known,
-                                            part ? &*part : nullptr, request.original, repository,
-                                            job.has_message_log ? &slice : nullptr});
+        result.summary = write_and_publish(
+            {broker, plan, writer, compatibility_check, progress, result.warnings, log,
+             parent_backup, job.known, part ? &*part : nullptr, request.original, repository,
+             job.has_message_log ? &slice : nullptr, sharing ? &*sharing : nullptr});
         listing.reset();
         if (const auto warning = writer.cleanup_warning()) {
             result.warnings.push_back(*warning);
@@ -497,7 +487,8 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
                        result.warnings);
         slice.release();
         pin_repository(broker, repository, plan.node, result.warnings);
-        repair_parent(broker, repository, *lock, parent_backup, result);
+        repair_parents({repository, *lock, [&] { broker.keep_alive(); }, result.warnings},
+                       parent_backup, writer);
         try {
             broker.end_job(job.number,
                            {result.id, writer.published().digest.hex(), result.summary.bytes,

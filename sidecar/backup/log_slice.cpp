@@ -62,7 +62,8 @@ void summarize_slice(const SliceBuilder& slice, const std::string& node, SliceSu
 
 // Returns what the node may discard; nothing if the spool is unreadable.
 std::optional<SpoolRelease> write_log_slice(
-    BackupWriter& writer, Summary& summary, std::vector<std::string>& warnings,
+    BackupWriter& writer, SharedExtents* shared, std::vector<FileEntry>& logs, Summary& summary,
+    std::vector<std::string>& warnings,
     const std::function<SealedSpool(SliceSummary&, std::unique_ptr<DataDirectory>&)>& open,
     const std::function<void(std::uint64_t)>& on_read) {
     SpoolRelease release;
@@ -70,11 +71,15 @@ std::optional<SpoolRelease> write_log_slice(
     SliceSummary described;
     std::map<std::size_t, std::vector<Extent>> extents;
     bool is_reading = true;  // other errors end the backup
-    SliceBuilder slice([&](std::size_t log, std::string_view bytes) {
-        is_reading = false;
-        extents[log].push_back(writer.store(bytes));
-        is_reading = true;
-    });
+    SliceBuilder slice(
+        [&](std::size_t log, std::string_view bytes) {
+            is_reading = false;
+            extents[log].push_back(shared != nullptr && slice.table.logs[log].is_quorum
+                                       ? shared->store({&bytes, 1}, false).front()
+                                       : writer.store(bytes));
+            is_reading = true;
+        },
+        shared != nullptr);
     try {
         std::unique_ptr<DataDirectory> files;
         auto spool = open(described, files);
@@ -106,7 +111,7 @@ std::optional<SpoolRelease> write_log_slice(
             entry.size += extent.size;
         }
         described.bytes += entry.size;
-        writer.add_entry(std::move(entry));
+        logs.push_back(std::move(entry));
     }
     auto table = writer.add_file(std::string(slice_table_path), std::string(message_log_kind));
     table.append(encode_slice_table(slice.table));
@@ -118,15 +123,15 @@ std::optional<SpoolRelease> write_log_slice(
 
 }  // namespace
 
-void LogSlice::write(BackupWriter& writer, const std::vector<FileEntry>& image, Summary& summary,
-                     const std::function<void(std::uint64_t)>& on_read) {
+void LogSlice::write(BackupWriter& writer, SharedExtents* shared, std::vector<FileEntry>& image,
+                     Summary& summary, const std::function<void(std::uint64_t)>& on_read) {
     const auto open = [&](SliceSummary& described, std::unique_ptr<DataDirectory>& files) {
         auto spool = seal_spool(broker_, described);
         spool.wal_at_instant = newest_quorum_wal(image);
         files = std::make_unique<LiveDirectory>(LiveDirectory::Roots{{"data", ""}});
         return spool;
     };
-    release_ = write_log_slice(writer, summary, warnings_, open, on_read);
+    release_ = write_log_slice(writer, shared, image, summary, warnings_, open, on_read);
 }
 
 void write_stopped_slice(BackupWriter& writer, Summary& summary,
@@ -138,8 +143,12 @@ void write_stopped_slice(BackupWriter& writer, Summary& summary,
             spool.sealed = summary.instant;
             return spool;
         };
-        write_log_slice(writer, summary, warnings, open,
+        std::vector<FileEntry> logs;
+        write_log_slice(writer, nullptr, logs, summary, warnings, open,
                         [](std::uint64_t) { throw_if_interrupted(); });
+        for (auto& log : logs) {
+            writer.add_entry(std::move(log));
+        }
     }
 }
 

@@ -7,6 +7,7 @@
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/message_log/spool.hpp"
 #include "sidecar/repository/write/backup_writer.hpp"
+#include "sidecar/repository/write/shared_extents.hpp"
 
 namespace hot_backup {
 
@@ -17,9 +18,10 @@ public:
         : broker_(broker), warnings_(warnings) {}
 
     // `image`: the node's files at `summary.instant`. `on_read` gets the number of bytes that were
-    // read since its last call, and may throw.
-    void write(BackupWriter& writer, const std::vector<FileEntry>& image, Summary& summary,
-               const std::function<void(std::uint64_t)>& on_read);
+    // read since its last call, and may throw. The slice's logs are appended to `image`. `shared`
+    // may be null.
+    void write(BackupWriter& writer, SharedExtents* shared, std::vector<FileEntry>& image,
+               Summary& summary, const std::function<void(std::uint64_t)>& on_read);
     // Lets the node delete the stored slice, once the backup is published. A failure is a warning.
     void release();
 

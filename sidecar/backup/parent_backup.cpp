@@ -47,18 +47,52 @@ std::unordered_map<std::string, bool> find_left_packs(const Repository& reposito
     return left;
 }
 
+// Another part may be the one that repairs them.
+void record_shared_damage(const Repository& repository, const std::set<std::string>& packs) {
+    for (const auto& pack : packs) {
+        if (is_shared_pack(pack) && !has_damage_record(repository, pack)) {
+            Housekeeping().attempt([&] { write_damage_record(repository, pack, {}); });
+        }
+    }
+}
+
+// The backup's missing or recorded packs, found without its file lists.
+std::set<std::string> packs_behind_damage(const Repository& repository, const std::string& id,
+                                          bool lists_are_corrupt) try {
+    auto manifest = repository.read_manifest(id);
+    std::set<std::string> packs;
+    for (const auto& list : lists_are_corrupt ? manifest.lists() : std::vector<FileList>()) {
+        packs.insert({list.extents.front().pack.text(), list.copy.front().pack.text()});
+    }
+    UsablePacks usable(repository);
+    for (const PackUse& use : manifest.uses()) {
+        if (!usable.is_usable(use.pack, 0) && !usable.is_archived(use.pack)) {
+            packs.insert(use.pack);
+        }
+    }
+    record_shared_damage(repository, packs);
+    return packs;
+} catch (const Error&) {
+    return {};
+}
+
 // Reads the parent's file list, keeping only reusable extents. Null if it is unreadable.
 std::shared_ptr<const ParentFiles> read_what_is_of_use(const Repository& repository,
                                                        ManifestReader manifest, Timestamp started,
                                                        ScrubSchedule scrub,
                                                        std::set<std::string>& damaged_packs) {
     std::shared_ptr<ParentFiles> backup;
+    const auto id = manifest.backup_id();
     try {
         backup = std::make_shared<ParentFiles>(std::move(manifest));
-    } catch (const Error&) {
+    } catch (const Error& error) {
+        if (is_damage(error)) {
+            damaged_packs = packs_behind_damage(repository, id, true);
+        }
         return nullptr;
     }
     damaged_packs = backup->leave_unusable(repository);
+    record_shared_damage(repository, damaged_packs);
     const auto left = find_left_packs(repository, *backup, started);
     backup->leave([&](const FileEntry& file, const Extent& extent) {
         const auto found = left.find(extent.pack.text());
@@ -94,11 +128,7 @@ ParentBackup::ParentBackup(const Repository& repository, const GcResult& collect
         identity_ = {*newest, manifest->digest().hex()};
         if (full ||
             was_found_damaged(repository, repository.cluster_of(*newest).value_or(*newest))) {
-            for (const PackUse& use : manifest->uses()) {
-                if (has_damage_record(repository, use.pack)) {
-                    damaged_packs_->insert(use.pack);
-                }
-            }
+            *damaged_packs_ = packs_behind_damage(repository, *newest, false);
             return;
         }
         scrub_ = ScrubSchedule(manifest->summary().started, started);

@@ -152,6 +152,8 @@ Broker::BackupOrder backup_order(const MapFields& fields) {
             }
             order.part->lock_share = {share.text("token"), share.count("rank"),
                                       share.count("parts")};
+            order.part->shares_replicas =
+                share.find("replicas") != nullptr && share.atom("replicas") == "true";
         }
     }
     return order;
@@ -203,6 +205,7 @@ Broker::Broker(std::unique_ptr<erlang::Channel> channel, std::function<void()> i
         make_map({{"program", erlang::binary("rabbitmq-hot-backup")},
                   {"version", erlang::binary(program_version)},
                   {"shares_lock", erlang::atom("true")},
+                  {"shares_replicas", erlang::atom("true")},
                   {"os_pid", erlang::integer(static_cast<std::uint64_t>(::getpid()))}}));
     identity_ = node_identity(MapFields("hello", info));
 }

@@ -178,6 +178,7 @@ struct PartOrder {
     std::string coordinator;                   // the node that was asked for it
     std::vector<std::string> missing;          // nodes of the cluster that are not in it
     std::optional<LockShare> lock_share = {};  // none if a node runs an older version
+    bool shares_replicas = false;              // implies a lock share
 };
 
 class Broker {

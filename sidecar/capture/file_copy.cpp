@@ -111,12 +111,82 @@ std::size_t block_in_place(std::uint64_t size, std::size_t most) {
     return std::min(block, most);
 }
 
+// Stores consecutive blocks: as they are, or those of a replica in its chunks.
+class NewBytes {
+public:
+    NewBytes(const CopyContext& context, const ReadPlan& plan)
+        : context_(context),
+          kind_(context.store_chunks ? plan.replica : ReplicaKind::none),
+          // Members move entries into segments at different times, and a stream's replica may catch
+          // up.
+          may_be_old_(
+              kind_ == ReplicaKind::raft_entries ||
+              (kind_ == ReplicaKind::stream && plan.size - plan.from >= context.block_size)) {}
+
+    void add(std::uint64_t offset, std::string_view bytes, bool are_last,
+             std::vector<Extent>& extents) {
+        if (kind_ == ReplicaKind::none) {
+            extents.push_back(context_.store(bytes));
+            return;
+        }
+        end_ = offset + bytes.size();
+        // Only the chunk that spans two blocks is copied.
+        auto chunks = complete_rest(bytes, are_last);
+        if (chunks.empty() && !rest_.empty()) {
+            return;
+        }
+        for (const auto chunk : cut_chunks(kind_, end_ - bytes.size(), bytes, are_last)) {
+            chunks.push_back(chunk);
+            bytes.remove_prefix(chunk.size());
+        }
+        std::ranges::move(context_.store_chunks(chunks, may_be_old_), std::back_inserter(extents));
+        rest_ = bytes;
+    }
+
+    void flush(std::vector<Extent>& extents) {
+        if (!rest_.empty()) {
+            add(end_, {}, true, extents);
+        }
+    }
+
+private:
+    // Moves the first `bytes` to the rest until its chunks cover it. None: all were not enough.
+    std::vector<std::string_view> complete_rest(std::string_view& bytes, bool are_last) {
+        constexpr std::size_t step = std::size_t{256} << 10;
+        const auto carried = rest_.size();
+        for (std::size_t taken = 0; carried > 0 && (taken == 0 || taken < bytes.size());
+             taken += step) {
+            rest_ += bytes.substr(taken, step);
+            auto chunks = cut_chunks(kind_, end_ - bytes.size() - carried, rest_,
+                                     are_last && taken + step >= bytes.size());
+            const auto covered =
+                chunks.empty()
+                    ? 0
+                    : static_cast<std::size_t>(chunks.back().end() - chunks.front().begin());
+            if (covered >= carried) {
+                bytes.remove_prefix(covered - carried);
+                return chunks;
+            }
+        }
+        return {};
+    }
+
+    const CopyContext& context_;
+    const ReplicaKind kind_;
+    const bool may_be_old_;
+    std::string rest_;
+    std::uint64_t end_ = 0;  // of the bytes that were added
+};
+
 // Stores the parts of one file and collects their extents.
 class Storing {
 public:
     Storing(CopyContext& context, const FileCopyPtr& before, const ReadPlan& plan,
             const Fetch& fetch)
-        : context_(context), blocks_(before, plan, context.block_size), fetch_(fetch) {}
+        : context_(context),
+          blocks_(before, plan, context.block_size),
+          fetch_(fetch),
+          chunks_(context, plan) {}
 
     // False when the file ends before `to`.
     bool store(std::uint64_t from, std::uint64_t to, AnchorWindow* window,
@@ -125,6 +195,7 @@ public:
             const Blocks::Block block = blocks_.at(from, to);
             const auto fetched = fetch_(from, block.size);
             if (!fetched) {
+                chunks_.flush(extents);
                 extents.push_back(*block.earlier);
                 from += block.size;
                 continue;
@@ -138,7 +209,12 @@ public:
                 head_ = bytes.substr(0, head_size);
             }
             const bool same = block.earlier != nullptr && block.earlier->digest == checksum(bytes);
-            extents.push_back(same ? *block.earlier : context_.store(bytes));
+            if (same) {
+                chunks_.flush(extents);
+                extents.push_back(*block.earlier);
+            } else {
+                chunks_.add(from, bytes, from + block.size == to, extents);
+            }
             if (window != nullptr) {
                 window->append(bytes);
             }
@@ -152,6 +228,7 @@ private:
     CopyContext& context_;
     Blocks blocks_;
     const Fetch& fetch_;
+    NewBytes chunks_;
     std::string head_;  // the first bytes of the file, if they were stored
 };
 
@@ -204,6 +281,7 @@ ReadPlan plan_read(const Descriptor& file, const NodeFileStatus& status, const C
                    std::size_t block_size) {
     ReadPlan plan;
     plan.size = status.size;
+    plan.replica = replica_kind(task.rule, task.path);
     plan.block =
         task.rule == CopyRule::in_place ? block_in_place(status.size, block_size) : block_size;
     auto window = earlier_window(file, status, task);

@@ -8,6 +8,7 @@
 #include "sidecar/base/rate_limiter.hpp"
 #include "sidecar/capture/live_copy.hpp"
 #include "sidecar/rabbitmq/file_rules.hpp"
+#include "sidecar/rabbitmq/replica_chunks.hpp"
 #include "sidecar/storage/node_file.hpp"
 
 #include <atomic>
@@ -58,6 +59,7 @@ struct ReadPlan {
     bool has_head = false;       // see FileCopy
     std::size_t block = 0;       // so much is read and stored at once
     std::string window;          // the last copied bytes before `from`, which the anchor covers
+    ReplicaKind replica = ReplicaKind::none;
 };
 // `block_size`: of a large file.
 ReadPlan plan_read(const Descriptor& file, const NodeFileStatus& status, const CopyTask& task,
@@ -101,6 +103,7 @@ using Fetch =
 // What all threads share.
 struct CopyContext {
     StoreBlock store;
+    decltype(ReplicaStore::store) store_chunks;
     std::size_t block_size = 0;
     std::size_t new_block_size = 0;  // of what copy_file() stores anew; at most `block_size`
     std::atomic<bool> ended{false};  // nobody wants what is being read any more

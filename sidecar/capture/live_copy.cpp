@@ -104,6 +104,7 @@ public:
           arena_(options.memory_budget + std::max<std::uint64_t>(cut_window, options.block_size)),
           tree_(roots, options) {
         context_.store = std::move(store);
+        context_.store_chunks = options.replicas.store;
         context_.block_size = options.block_size;
         // The files of a cut are open until their tails are read.
         raise_file_limit();
@@ -358,10 +359,14 @@ private:
         return submitted;
     }
 
-    static void wait(const Readers& readers) {
-        pollfd descriptor{readers.descriptor(), POLLIN, 0};
+    void wait(const Readers& readers) const {
+        std::array<pollfd, 2> descriptors{
+            {{readers.descriptor(), POLLIN, 0}, {options_.replicas.descriptor, POLLIN, 0}}};
         // A signal or a time without news is as good as news.
-        ::poll(&descriptor, 1, static_cast<int>(drain_interval.count()));
+        ::poll(descriptors.data(), descriptors.size(), static_cast<int>(drain_interval.count()));
+        if (descriptors[1].revents != 0) {
+            options_.replicas.serve();
+        }
     }
 
     const CopyOptions options_;

@@ -32,6 +32,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -47,6 +48,16 @@ struct CaptureRoot {
 
 // Stores a block of content (1 byte to 4 MiB) and says where. Called from several threads at once.
 using StoreBlock = std::function<Extent(std::string_view bytes)>;
+
+// Stores the chunks of replicated files instead of StoreBlock: sidecar/rabbitmq/replica_chunks.hpp.
+struct ReplicaStore {
+    // `may_be_old`: another member may have had them in an earlier backup.
+    std::function<std::vector<Extent>(std::span<const std::string_view> chunks, bool may_be_old)>
+        store;
+    // While threads read, the conducting one calls `serve` whenever this descriptor is readable.
+    int descriptor = -1;
+    std::function<void()> serve = {};
+};
 
 // What an earlier backup of the node has of its files. A file that is still as it was then is not
 // read, and of others only what differs is stored: docs/internals/consistency.md, "Incremental
@@ -85,6 +96,7 @@ struct CopyOptions {
     // How long before it is read a file must have been left alone, for its state to say later that
     // it has not changed. A file system may count whole seconds.
     std::chrono::nanoseconds settled = std::chrono::seconds(2);
+    ReplicaStore replicas = {};  // without `store`: they are files like any other
 };
 
 // What a cut would have to take now.

@@ -4,6 +4,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/diagnostics/check_message_log.hpp"
+#include "sidecar/repository/maintenance/sharing.hpp"
 
 #include <ranges>
 
@@ -25,7 +26,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(DrillFact, backup, time, passed)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(OtherIdentityFact, identity, newest_backup)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupFacts, last_good, last_checked, failure, other_identities,
                                    other_timelines, has_foreign_backup, drill, logged_period,
-                                   messages, is_shared, log_pattern, logged_queues)
+                                   format, messages, is_shared, log_pattern, logged_queues)
 
 namespace {
 
@@ -57,6 +58,13 @@ void add_manifest_facts(const Repository& repository, const BackupOrigin& newest
             facts.messages = check_coverage(manifest.summary.coverage);
             facts.is_shared =
                 std::ranges::count(manifest.parts, repository.id(), &ClusterPart::repository) > 1;
+            if (repository.version_when_opened() < sharing_repository_version &&
+                is_ready_for_sharing(repository)) {
+                facts.format = {
+                    CheckResult::ok, "each replica is stored separately",
+                    "To store them once, run `rabbitmq-hot-backup upgrade-repository -r " +
+                        shell_word(repository.directory().string()) + "`."};
+            }
         } else {
             facts.messages = check_coverage(repository.read_manifest(newest.id).summary().coverage);
         }

@@ -26,6 +26,8 @@ struct BackupFacts {
     DrillFact drill;  // of the newest backup that had one
     CheckResult logged_period = CheckResult::needs("a message log");
 
+    CheckResult format = CheckResult::needs("a cluster");
+
     // Of `last_good`.
     CheckResult messages = CheckResult::needs("a backup");
     bool is_shared = false;   // the repository has the parts of several nodes

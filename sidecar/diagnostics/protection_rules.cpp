@@ -104,6 +104,7 @@ CheckResult ProtectionRules::copies(
     newest.message = destination + ": " + newest.message;
     CheckResult result;
     result.add(newest);
+    result.add(copied->format);
     const auto instant = copied->last_good.instant;
     result.add(failure_of("copy", "off-site copy", "copy_failing", instant));
     if (result.status == CheckResult::ok && plugin_ && backups &&
@@ -329,7 +330,10 @@ CheckResult ProtectionRules::cluster() const {
     auto setup = *plugin_->member;
     setup.has_backups_elsewhere =
         is_elsewhere() || (is_configured && !settings_.value("copy_to").empty());
-    return check_member_setup(setup);
+    CheckResult result;
+    result.add(check_member_setup(setup));
+    result.add(backups->format);
+    return result;
 }
 
 bool ProtectionRules::is_standby() const {

@@ -6,6 +6,7 @@ namespace hot_backup {
 namespace {
 
 constexpr std::size_t slice_extent_size = std::size_t{1} << 20;
+constexpr std::uint64_t aligned_entries = 256;
 constexpr std::size_t max_slice_buffers = std::size_t{32} << 20;
 
 }  // namespace
@@ -42,7 +43,8 @@ void SliceBuilder::append(std::size_t log, std::uint64_t index, std::uint64_t te
     const auto before = file.buffer.size();
     append_long_string(file.buffer, entry);
     buffered_ += file.buffer.size() - before;
-    if (file.buffer.size() >= slice_extent_size) {
+    if (file.buffer.size() >= slice_extent_size ||
+        (aligned_ && table.logs[log].is_quorum && index % aligned_entries == 0)) {
         flush(log);
     } else if (buffered_ >= max_slice_buffers) {
         flush();

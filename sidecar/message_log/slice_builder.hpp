@@ -14,7 +14,9 @@ public:
     // Appends one extent to the file of a log.
     using Store = std::function<void(std::size_t log, std::string_view bytes)>;
 
-    explicit SliceBuilder(Store store) : store_(std::move(store)) {}
+    // `aligned`: the extents of a quorum queue end at the same entries on all of its members.
+    explicit SliceBuilder(Store store, bool aligned = false)
+        : store_(std::move(store)), aligned_(aligned) {}
 
     // The number of the log with this ID, which is added if it is new.
     std::size_t open(const std::string& id, const QueueName& queue);
@@ -35,6 +37,7 @@ private:
     void flush(std::size_t log);
 
     Store store_;
+    bool aligned_;
     std::map<std::string, std::size_t> numbers_;
     std::vector<File> files_;
     std::size_t buffered_ = 0;

@@ -163,6 +163,16 @@ void Lock::refuse_strangers() const {
     }
 }
 
+std::vector<std::string> Lock::holders() const {
+    const auto folder = share() ? directory_ / "lock.claims" : leases();
+    refresh_listing(file_system_, folder);
+    auto names = file_system_.list(folder);
+    std::erase_if(names, [&](const std::string& name) {
+        return share() && name.find(share()->token) == std::string::npos;
+    });
+    return names;
+}
+
 std::string Lock::begin_of_others() const {
     return has_lease() && read_leases().empty() ? std::string() : group();
 }

@@ -44,13 +44,17 @@ public:
 
     // The next three are for such steps. With a share, only the first applies, and at any time.
 
-    // The ID above which everything belongs to others of the group that are at work; empty when
+    // The ID from which everything belongs to others of the group that are at work; empty when
     // there can be none.
     std::string begin_of_others() const;
     // The highest ID that others of the group have chosen; empty: none.
     std::string last_chosen_by_others() const;
     // Makes a choice known to the others.
     void choose(std::string_view backup_id) const;
+
+    // The random names of the group's leases or claims, sorted. Parts that see the same ones write
+    // to the same storage, which a repository's UUID does not prove.
+    std::vector<std::string> holders() const;
 
     const std::string& group() const noexcept { return self_.group; }
     const std::optional<LockShare>& share() const noexcept { return self_.share; }

@@ -75,13 +75,16 @@ struct Description {
 Description parse_description(ChecksummedTextReader reader) {
     try {
         const Fields fields =
-            parse_object(read_format_line(reader, repository_format, encrypted_repository_version));
-        const bool encrypted = fields.number("version") == encrypted_repository_version;
+            parse_object(read_format_line(reader, repository_format, sharing_repository_version));
+        const auto stated = fields.number("version");
+        const bool has_contents = stated == encrypted_repository_version;
+        const bool encrypted =
+            has_contents || (stated == sharing_repository_version && fields.has("encryption"));
         if (encrypted && fields.text("encryption") != encryption_name) {
             throw BadField("\"encryption\" has an unknown value");
         }
         const auto version =
-            fields.number(encrypted ? "contents" : "version", newest_repository_version);
+            has_contents ? fields.number("contents", mixed_repository_version) : stated;
         return {static_cast<unsigned>(version),
                 encrypted,
                 {fields.text("id"), fields.time("created")},
@@ -164,12 +167,15 @@ void furnish_once(FileSystem& file_system, const Path& directory, const Reposito
 
 std::string repository_description(const RepositoryBirth& birth, unsigned version, bool encrypted,
                                    const std::string& master_id) {
+    const bool has_contents = encrypted && version < encrypted_repository_version;
     OrderedJson json{{"format", repository_format},
-                     {"version", encrypted ? encrypted_repository_version : version},
+                     {"version", has_contents ? encrypted_repository_version : version},
                      {"id", birth.id},
                      {"created", to_text(birth.created)}};
     if (encrypted) {
         json["encryption"] = encryption_name;
+    }
+    if (has_contents) {
         json["contents"] = version;
     }
     if (!master_id.empty()) {
@@ -200,6 +206,7 @@ Repository Repository::open(FileSystem& file_system, const Path& directory, cons
     }
     const Description description = fetched ? *fetched : read_description(file_system, path);
     Repository repository(file_system, path, description.birth.id);
+    repository.version_ = description.version;
     if (!fetched) {
         repository.throw_if_incomplete();
     }
@@ -276,13 +283,13 @@ unsigned Repository::version() const {
 }
 
 void Repository::raise_version(const Lock& lock, unsigned version) const {
-    if (this->version() >= version) {
+    if (version_ >= version || this->version() >= version) {
         return;
     }
     lock.exclusively([&] {
         lock.throw_unless_held();
         Description description = read_description(*file_system_, directory_);
-        description.version = version;
+        description.version = std::max(description.version, version);
         write_description(*file_system_, directory_, description);
     });
 }

@@ -48,10 +48,12 @@ struct RepositoryBirth {
 // lines of their files themselves. Version 3: the backups of a node have more than one history
 // (docs/internals/format.md, "Copies"): who removes something has to ask all of them.
 inline constexpr unsigned usual_repository_version = 2;
-inline constexpr unsigned newest_repository_version = 3;
+inline constexpr unsigned mixed_repository_version = 3;
 // What repository.json of an encrypted repository says in the place of these, which it has then
 // beside it.
 inline constexpr unsigned encrypted_repository_version = 4;
+// Encrypted or not: a backup may name extents that another node has stored.
+inline constexpr unsigned sharing_repository_version = 5;
 
 // The content of its repository.json.
 std::string repository_description(const RepositoryBirth& birth,
@@ -140,7 +142,8 @@ public:
     std::vector<std::string> parts_here(std::string_view cluster_id) const;
     // The same of all cluster backups, at the price of one: both look into every manifest.
     PartsByCluster parts_by_cluster() const;
-    // Whether just this part is here: its manifest has the named length and digest.
+    // Whether just this part is here: its manifest, or the one that it was relocated from, has
+    // the named length and digest.
     bool has_part(const ClusterPart& part) const;
     // The ID of the cluster backup that the manifest is of a part of. Nothing when it is of a
     // backup of its own, or there is none.
@@ -158,6 +161,8 @@ public:
     void raise_version(const Lock& lock, unsigned version = usual_repository_version) const;
     // As it is now.
     unsigned version() const;
+    // Costs no request. A version is never lowered.
+    unsigned version_when_opened() const noexcept { return version_; }
     // The master key of the last rotation (newest_master_id()), as repository.json has it now;
     // empty if none is recorded. It is kept outside keys/, so that an older ring is noticed.
     std::string recorded_master_id() const;
@@ -180,6 +185,7 @@ private:
     FileSystem* file_system_;
     Path directory_;
     std::string id_;
+    unsigned version_ = 0;
     std::shared_ptr<const MasterKeys> master_keys_;
     std::shared_ptr<FileSystem> encryption_;  // file_system_ is this one, where it is encrypted
 };

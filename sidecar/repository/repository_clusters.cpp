@@ -94,12 +94,22 @@ bool Repository::has_part(const ClusterPart& part) const {
         return false;
     }
     const auto file = file_system_->open(manifest_path(part.backup), OpenMode::cached);
-    if (part.manifest_bytes < seal_size || file->status().size != part.manifest_bytes) {
+    if (part.manifest_bytes >= seal_size && file->status().size == part.manifest_bytes) {
+        std::string seal(seal_size, '\0');
+        seal.resize(file->read_at(part.manifest_bytes - seal_size, seal));
+        if (parse_seal(seal) == part.manifest_digest) {
+            return true;
+        }
+    }
+    try {
+        return read_manifest(part.backup).summary().relocated ==
+               PublishedManifest{part.manifest_digest, part.manifest_bytes};
+    } catch (const Error& error) {
+        if (!is_damage(error)) {
+            throw;
+        }
         return false;
     }
-    std::string seal(seal_size, '\0');
-    seal.resize(file->read_at(part.manifest_bytes - seal_size, seal));
-    return parse_seal(seal) == part.manifest_digest;
 }
 
 std::optional<ManifestHead> Repository::read_manifest_head(std::string_view backup_id) const {

@@ -23,6 +23,7 @@ add_executable(bench
     pause.cpp
     plan.cpp
     readers.cpp
+    replicas.cpp
     replayed_backups.cpp
     standby.cpp
     start.cpp

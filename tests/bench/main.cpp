@@ -25,6 +25,7 @@ namespace page_bench { Command command; }
 namespace pause_bench { Command command; }
 namespace plan_bench { Command command; }
 namespace readers_bench { Command command; }
+namespace replicas_bench { Command command; }
 namespace standby_bench { Command command; }
 namespace start_bench { Command command; }
 namespace store_bench { Command command; }
@@ -34,17 +35,29 @@ namespace undo_bench { Command command; }
 
 int main(int argc, char** argv) {
     const std::map<std::string_view, Command*> commands{
-        {"backups", backups_bench::command},       {"changes", changes_bench::command},
-        {"cluster", cluster_bench::command},       {"copies", copies_bench::command},
-        {"encryption", encryption_bench::command}, {"dead-letters", dead_letters_bench::command},
-        {"flush", flush_bench::command},           {"full", full_bench::command},
-        {"increments", increments_bench::command}, {"indexes", indexes_bench::command},
-        {"latency", latency_bench::command},       {"message_log", message_log_bench::command},
-        {"metadata", metadata_bench::command},     {"page", page_bench::command},
-        {"pause", pause_bench::command},           {"plan", plan_bench::command},
-        {"readers", readers_bench::command},       {"standby", standby_bench::command},
-        {"start", start_bench::command},           {"store", store_bench::command},
-        {"transfer", transfer_bench::command},     {"undo", undo_bench::command},
+        {"backups", backups_bench::command},
+        {"changes", changes_bench::command},
+        {"cluster", cluster_bench::command},
+        {"copies", copies_bench::command},
+        {"encryption", encryption_bench::command},
+        {"dead-letters", dead_letters_bench::command},
+        {"flush", flush_bench::command},
+        {"full", full_bench::command},
+        {"increments", increments_bench::command},
+        {"indexes", indexes_bench::command},
+        {"latency", latency_bench::command},
+        {"message_log", message_log_bench::command},
+        {"metadata", metadata_bench::command},
+        {"page", page_bench::command},
+        {"pause", pause_bench::command},
+        {"plan", plan_bench::command},
+        {"readers", readers_bench::command},
+        {"replicas", replicas_bench::command},
+        {"standby", standby_bench::command},
+        {"start", start_bench::command},
+        {"store", store_bench::command},
+        {"transfer", transfer_bench::command},
+        {"undo", undo_bench::command},
     };
     const auto found = commands.find(argc > 1 ? argv[1] : "");
     if (found == commands.end()) {

@@ -4,7 +4,7 @@ set -eu
 export LC_ALL=C.UTF-8
 cd "$(dirname "$0")/../.."
 case ${1:-} in
-    full | increments) sh tests/packages.sh restic zstd ;;
+    full | increments | replicas) sh tests/packages.sh restic zstd ;;
     readers) sh tests/packages.sh zstd ;;
     store) sh tests/packages.sh awscli ;;
     *) sh tests/packages.sh ;;

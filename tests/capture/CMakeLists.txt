@@ -50,3 +50,4 @@ add_hot_backup_test(capture.interleavings
     TIMEOUT 900
     SOURCES interleavings.cpp interleavings_test.cpp interleavings_rules_test.cpp
     LIBRARIES capture_test_support)
+add_hot_backup_test(capture.replica_chunks LABEL unit SOURCES replica_chunks_test.cpp)

@@ -1,7 +1,7 @@
 // The repository's model on a real server. HOT_BACKUP_SOAK=1 plays more seeds; HOT_BACKUP_SEED=N
 // plays only that one.
 #include "tests/conformance/backend.hpp"
-#include "tests/safety/model.hpp"
+#include "tests/safety/sharing_model.hpp"
 
 namespace repository_model_cases {
 
@@ -20,6 +20,7 @@ TEST_CASE("no sequence of commands and faults destroys a backup on the server") 
         CAPTURE(seed);
         const auto storage = seed / 2 % 2 == 0 ? Storage::cached_objects : Storage::object_storage;
         Model(seed, storage, seed % 2 == 0, coverage, server).play(30);
+        SharingModel(seed * 9, storage, seed % 2 == 0, coverage, server).play(8);
     }
     if (only == nullptr) {
         CHECK(coverage["copied"] > 0);

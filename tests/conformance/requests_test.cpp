@@ -8,6 +8,7 @@
 #include <catch2/catch.hpp>
 
 #include <iostream>
+#include <random>
 
 namespace requests_cases {
 
@@ -91,6 +92,23 @@ public:
         return std::ranges::min({round(title), round(title), round(title)}, {}, &Count::all);
     }
 
+    // The requests of a round with this many new megabytes of replicated messages.
+    std::size_t replicated_round(bool shares, std::size_t megabytes) {
+        set_on_all("share_replicas", shares ? "true" : "false");
+        harness::AmqpClient client(cluster_.at(0).amqp_port());
+        for (const std::string type : {"quorum", "stream"}) {
+            client.declare_queue(type, {.arguments = {{"x-queue-type", {type}}}});
+            for (std::size_t n = 0; n < 10 * megabytes; ++n) {
+                std::string body(50'000, 0);
+                std::ranges::generate(body, [&] { return static_cast<char>(random_()); });
+                client.publish("", type, body);
+            }
+        }
+        return round(((shares ? "shared, " : "separate, ") + std::to_string(megabytes) + " MB")
+                         .c_str())
+            .all;
+    }
+
     // What the page and a scrape of the metrics ask for.
     void look() {
         for (std::size_t node = 0; node < cluster_.size(); ++node) {
@@ -124,6 +142,7 @@ private:
     conformance::Backend& backend_ = conformance::Backend::under_test();
     StandIn relay_{[this](const StandInRequest& request) { return backend_.forward(request); }};
     harness::Cluster cluster_;
+    std::mt19937 random_{1};
 };
 
 }  // namespace
@@ -154,6 +173,10 @@ TEST_CASE("a cluster's round takes at most 120 requests, and an older node can j
     CHECK(deletion.put_or_list <= 45);
 
     scene.keep(100);
+    for (const std::size_t megabytes : {1U, 40U}) {
+        const auto separate = scene.replicated_round(false, megabytes);
+        CHECK(scene.replicated_round(true, megabytes) <= separate * 13 / 10);
+    }
     scene.set_shares_lock(2, "false");
     CHECK(scene.round("one older node").by_subject.contains("writers"));
     scene.set_shares_lock(2, "true");

@@ -35,6 +35,7 @@ add_hot_backup_test(exactness.cluster
     LIBRARIES exactness_support)
 also_on_debian(exactness.controls exactness.cuts exactness.cluster)
 set_property(TEST exactness.cuts.debian exactness.cluster.debian APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_CUTS=2)
+set_property(TEST exactness.cluster.debian APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_STORE=minio)
 suites_cover("^(sidecar/(capture/|backup/(image|part)[.]|rabbitmq/(file_rules|raft_log)[.]|storage/node_file)|plugin/(native|src/stop|src/metadata)/)"
     exactness.cuts exactness.cluster)
 

@@ -1,10 +1,14 @@
 // The proof for clusters: a message that is on its way from one node to another is in the backup.
 #include "tests/harness/cluster.hpp"
 #include "sidecar/base/timestamp.hpp"
+#include "sidecar/repository/encryption/key_source.hpp"
+#include "sidecar/repository/encryption/key_text.hpp"
+#include "sidecar/repository/open.hpp"
 #include "tests/exactness/examination.hpp"
 #include "tests/exactness/listing.hpp"
 #include "tests/exactness/scripted_pipeline.hpp"
 #include "tests/harness/cli.hpp"
+#include "tests/harness/s3_server.hpp"
 #include "tests/harness/wait.hpp"
 
 #include <catch2/catch.hpp>
@@ -67,25 +71,56 @@ Standstill standstill_of(const json& summary, Time backup_began) {
             summary.at("coverage").at("dead_letters_validated")};
 }
 
-std::vector<tools::Image> restore(const Cluster& cluster, const std::string& backup,
-                                  const fs::path& base) {
-    std::vector<tools::Image> images;
-    for (const auto* node : nodes_of(cluster)) {
-        run({"restore", backup, "--beside-cluster", "--target-dir", base, "--repository",
-             node->repository(), "--json"},
-            {});
-        images.push_back({base, node->node()});
+// One encrypted repository for all nodes: in MinIO if HOT_BACKUP_TEST_STORE is set.
+class SharedRepository {
+public:
+    SharedRepository() {
+        hot_backup::make_key_file(key_, hot_backup::Secret::random());
+        hot_backup::keys_at_hand().key_file = key_;
+        ::setenv("RABBITMQ_HOT_BACKUP_KEY_FILE", key_.c_str(), 1);
+        if (std::getenv("HOT_BACKUP_TEST_STORE") != nullptr) {
+            harness::S3Server::skip_unless_installed(harness::S3Product::minio);
+            server_.emplace(harness::S3Product::minio).select();
+            options.environment.merge(server_->environment());
+        }
+        options.repository = server_ ? "s3://backups/cluster" : files_ / "repository";
+        options.configuration += "hot_backup.encryption.key_file = " + key_.string() + '\n';
     }
-    return images;
-}
 
-StoredBackup stored_backup(const Cluster& cluster, const std::string& id) {
-    StoredBackup backup{id, {}};
-    for (const auto* node : nodes_of(cluster)) {
-        backup.repositories.push_back(node->repository());
+    ~SharedRepository() {
+        hot_backup::keys_at_hand() = {};
+        ::unsetenv("RABBITMQ_HOT_BACKUP_KEY_FILE");
     }
-    return backup;
-}
+
+    std::vector<tools::Image> restore(const Cluster& cluster, const std::string& backup,
+                                      const fs::path& base) const {
+        run({"restore", backup, "--beside-cluster", "--target-dir", base, "--repository",
+             options.repository, "--json"},
+            {.environment = options.environment});
+        std::vector<tools::Image> images;
+        for (const auto* node : nodes_of(cluster)) {
+            images.push_back({base, node->node()});
+        }
+        return images;
+    }
+
+    bool shares(const std::string& backup) const {
+        const auto repository = hot_backup::open_repository(options.repository);
+        std::set<std::string> packs;
+        return std::ranges::any_of(repository.parts_here(backup), [&](const auto& part) {
+            return std::ranges::any_of(repository.read_manifest(part).uses(), [&](const auto& use) {
+                return !packs.insert(use.pack).second;
+            });
+        });
+    }
+
+    harness::BrokerOptions options = small_files();
+
+private:
+    TempDir files_;
+    fs::path key_ = files_ / "key";
+    std::optional<harness::S3Server> server_;
+};
 
 void print(int cut, const json& summary, const Examination& examination) {
     const auto& stop = summary.at("stop");
@@ -117,26 +152,30 @@ void wait_until_member_is_empty(const harness::Broker& node, const QueueName& qu
 }  // namespace
 
 TEST_CASE("backups of a cluster under load hold what the queues of all nodes held") {
-    const Cluster cluster(3, small_files());
+    const SharedRepository repository;
+    const Cluster cluster(3, repository.options);
     Load load(nodes_of(cluster), {.bytes_per_second = 5e5, .steady_traffic = true});
     for (int cut = 1; cut <= cut_count(); ++cut) {
         const auto moved = load.moved_leaders();
         const auto& coordinator = cluster.at(static_cast<std::size_t>(cut) % cluster.size());
         load.resume();
         load.run_for(confirms_before);
+        // The members' files diverge.
+        coordinator.eval("ra_log_wal:force_roll_over(ra_log_wal).");
+        load.run_for(confirms_after);
         const Time began = now();
         const json summary = back_up(coordinator, load);
         const Standstill standstill = standstill_of(summary, began);
         const TempDir scratch;
-        const auto images = restore(cluster, summary.at("backup"), scratch.path());
+        const auto images = repository.restore(cluster, summary.at("backup"), scratch.path());
         const Examination examination =
             examine(images, load.ledger(), load.pipelines(), standstill);
         print(cut, summary, examination);
         INFO(examination.problems());
         REQUIRE(examination.boot_failure.empty());
         CHECK(examination.exact());
-        const Listing listing = examine_listing(stored_backup(cluster, summary.at("backup")),
-                                                examination, load, standstill);
+        const Listing listing = examine_listing(
+            {summary.at("backup"), {repository.options.repository}}, examination, load, standstill);
         std::cout << "cut " << cut << ": " << listing.summary() << std::endl;
         INFO(listing.problems());
         CHECK(listing.exact());
@@ -145,6 +184,8 @@ TEST_CASE("backups of a cluster under load hold what the queues of all nodes hel
         CHECK(examination.verdict.checks > 1000);
         CHECK(listing.verdict.checks > 1000);
         CHECK(listing.expected > 0);
+        CHECK((repository.shares(summary.at("backup")) ||
+               coordinator.version() < hot_backup::RabbitmqVersion{3, 9, 0}));
         CHECK(examination.raft.entries_in_wal > 0);
         CHECK(load.moved_leaders() > moved);
     }

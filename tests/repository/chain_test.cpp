@@ -239,7 +239,7 @@ TEST_CASE("what is stored and never named takes no space") {
 
 TEST_CASE("a deletion takes nothing from a backup that cannot be read just now") {
     const bool holes = GENERATE(true, false);
-    const unsigned version = GENERATE(usual_repository_version, newest_repository_version);
+    const unsigned version = GENERATE(usual_repository_version, mixed_repository_version);
     std::mt19937 random(5);
     MemoryFileSystem disk;
     if (!holes) {

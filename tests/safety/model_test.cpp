@@ -2,6 +2,7 @@
 // HOT_BACKUP_SEED=N plays only that one.
 #include "tests/safety/model.hpp"
 #include "tests/safety/recovery_model.hpp"
+#include "tests/safety/sharing_model.hpp"
 
 namespace model_cases {
 
@@ -41,6 +42,15 @@ TEST_CASE("no sequence of commands and faults destroys a backup or publishes one
                 "empty successor", "killed", "failed on a lie"},
                [](unsigned seed, Storage storage, bool encrypted, Situations& coverage) {
                    Model(seed, storage, encrypted, coverage).play(50);
+               });
+}
+
+TEST_CASE("no sequence of commands and faults breaks a part that shares replicas") {
+    play_seeds(16,
+               {"claimed by another", "from an earlier backup", "relocated", "member failed",
+                "killed", "repaired", "trusted"},
+               [](unsigned seed, Storage storage, bool encrypted, Situations& coverage) {
+                   SharingModel(seed, storage, encrypted, coverage).play(30);
                });
 }
 

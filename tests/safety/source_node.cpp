@@ -1,6 +1,7 @@
 #include "tests/safety/source_node.hpp"
 
 #include "sidecar/backup/parent_backup.hpp"
+#include "sidecar/backup/parent_repair.hpp"
 #include "sidecar/repository/copy/copy.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
 #include "tests/definitions/snapshot_builder.hpp"
@@ -50,14 +51,8 @@ std::string SourceNode::back_up(const Repository& repository, Timestamp time, bo
     summary.counts.queues = files.size() - 1;
     summary.instant = time;
     writer.publish(summary, time);
-    for (const std::string& pack : parent.damaged_packs()) {
-        try {
-            repair_pack(repository, lock, pack,
-                        supply_from_backup(repository, pack, parent.id(), writer.id()), [] {});
-        } catch (const Error&) {
-            // `create` warns.
-        }
-    }
+    std::vector<std::string> warnings;
+    repair_parents({repository, lock, [] {}, warnings}, parent, writer);
     return writer.id();
 }
 

@@ -27,3 +27,4 @@ add_watched_test(schedule.alerts integration 120 sh ${CMAKE_CURRENT_SOURCE_DIR}/
 add_executable(schedule.upgrade upgrade_test.cpp)
 target_link_libraries(schedule.upgrade PRIVATE hot_backup_flags test_main schedule_support)
 add_dependencies(schedule.upgrade rabbitmq-hot-backup hot_backup_plugin)
+add_hot_backup_test(schedule.sharing LABEL integration TIMEOUT 900 SOURCES sharing_test.cpp LIBRARIES schedule_support)

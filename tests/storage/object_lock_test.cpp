@@ -66,7 +66,7 @@ TEST_CASE("what is locked with a backup is all that it needs") {
         for (const auto& old : std::exchange(unlocked, {})) {
             delete_backup(repository, writing, old);
         }
-        repository.raise_version(writing, newest_repository_version);
+        repository.raise_version(writing, mixed_repository_version);
         for (const auto& [each, expected] : locked) {
             REQUIRE((read_after_attack(*contents, each, locked_until(repository, each).value()) ==
                      expected));

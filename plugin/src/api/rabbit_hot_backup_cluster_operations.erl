@@ -11,7 +11,7 @@
           rabbit_hot_backup_session:plan() | bad_arguments.
 plan(Operation, _, undefined)
   when Operation =:= part_ready; Operation =:= part_prepared; Operation =:= cluster_published;
-       Operation =:= part_share; Operation =:= part_shared ->
+       Operation =:= part_share; Operation =:= part_shared; Operation =:= part_board ->
     {now, {error, rabbit_hot_backup_protocol:error(
                     failed, "~ts: the backup is not part of a cluster backup", [Operation])}};
 plan(part_ready, Arguments, Part) ->
@@ -23,6 +23,9 @@ plan(part_share, #{bytes := Bytes}, Part) when is_binary(Bytes) ->
     {later, fun() -> shared(rabbit_hot_backup_part:at(Part, {share, Bytes})) end};
 plan(part_shared, _, Part) ->
     {later, fun() -> shared(rabbit_hot_backup_part:at(Part, shared)) end};
+plan(part_board, Request, Part)
+  when length(map_get(claim, Request)) >= 0; is_binary(map_get(post, Request)); is_integer(map_get(read, Request)) ->
+    {later, fun() -> shared(rabbit_hot_backup_part:at(Part, {board, Request})) end};
 plan(part_prepared, Arguments, Part) ->
     case is_prepared(Arguments) of
         true ->
@@ -56,6 +59,7 @@ plan(_, _, _) ->
 
 -spec shared(rabbit_hot_backup_part:order() | ok) -> answer().
 shared(ok) -> {ok, #{}, #{}};
+shared({board, Answer}) -> {ok, Answer, #{}};
 shared({pieces, Pieces}) -> {ok, #{pieces => Pieces}, #{}};
 shared({fail, Error}) -> {error, Error}.
 

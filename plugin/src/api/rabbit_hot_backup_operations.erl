@@ -261,7 +261,7 @@ plan(Operation, Arguments, #{session := Session})
     plan_delivery(Operation, Arguments, Session);
 plan(Operation, Arguments, #{part := Part})
   when Operation =:= part_ready; Operation =:= part_prepared; Operation =:= cluster_published;
-       Operation =:= part_share; Operation =:= part_shared;
+       Operation =:= part_share; Operation =:= part_shared; Operation =:= part_board;
        Operation =:= cluster_begin; Operation =:= cluster_status; Operation =:= cluster_cancel ->
     case rabbit_hot_backup_cluster_operations:plan(Operation, Arguments, Part) of
         bad_arguments -> bad_arguments(Operation);

@@ -52,6 +52,7 @@
                       rabbit_hot_backup_members:plan(),
                   monitors = #{} :: #{reference() => node()},
                   job :: rabbit_hot_backup_jobs:id() | undefined,
+                  board = ets:new(board, [private]) :: ets:tid(),
                   progress = #{} :: #{node() => {binary(), non_neg_integer(), non_neg_integer()}},
                   %% What the nodes have said in this state.
                   answers = #{} :: #{node() => term()},
@@ -113,6 +114,7 @@ distribution() ->
 handle_event(enter, excluding, basing, #cluster{metadata = Node} = Data) ->
     {keep_state, Data#cluster{answers = #{Node => based}}, entered(basing, Data)};
 handle_event(enter, _, State, Data) ->
+    _ = [ets:delete_all_objects(Data#cluster.board) || State =:= ended],
     {keep_state, Data#cluster{answers = #{}}, entered(State, Data)};
 handle_event({call, From}, Question, State, Data) ->
     asked(Question, From, State, Data);
@@ -151,7 +153,7 @@ entered(State, #cluster{armed = Armed, plan = #{metadata := Metadata}}) ->
         storing -> [{state_timeout, ?STORING, over}];
         publishing -> [{state_timeout, ?STORING, over}];
         committing -> [{state_timeout, ?COMMITTING, over}];
-        ended -> [{state_timeout, ?REMEMBERING, over}]
+        ended -> [{state_timeout, ?REMEMBERING, over}, hibernate]
     end.
 
 -spec longest(rabbit_hot_backup_attempts:armed()) -> non_neg_integer().
@@ -228,11 +230,12 @@ names(Nodes) ->
 
 -spec join(#cluster{}) -> ok.
 %% All parts get a share of the lock, or none: it would lock out a part without one.
-join(#cluster{id = Id, plan = #{shares_lock := true, nodes := Nodes}} = Data) ->
+join(#cluster{id = Id, plan = #{shares_lock := true, shares_replicas := Replicas, nodes := Nodes}} = Data) ->
     Spec = spec(Data),
     Token = integer_to_binary(binary:decode_unsigned(crypto:strong_rand_bytes(16)), 36),
     lists:foreach(fun({Rank, Node}) ->
-                          Share = #{token => Token, rank => Rank, parts => length(Nodes)},
+                          Share = #{token => Token, rank => Rank, parts => length(Nodes),
+                                    replicas => Replicas andalso tl(Nodes) =/= []},
                           rabbit_hot_backup_part:tell(Node, Id, {join, Spec#{lock_share => Share}})
                   end, lists:zip(lists:seq(0, length(Nodes) - 1), [node() | Nodes -- [node()]]));
 join(Data) ->
@@ -257,6 +260,10 @@ heard({progress, Progress}, Node, State, #cluster{progress = Known} = Data) ->
      [{state_timeout, ?STORING, over} || State =:= storing orelse State =:= publishing]};
 heard({ended, Outcome, Error, IsProgramAlive}, Node, State, Data) ->
     part_ended({Outcome, Error, IsProgramAlive}, Node, State, Data);
+heard({board, From, _}, _, ended, #cluster{error = Error}) ->
+    {keep_state_and_data, [{reply, From, {fail, Error}}]};
+heard({board, From, Request}, _, _, #cluster{board = Board}) ->
+    {keep_state_and_data, [{reply, From, {board, use_board(Request, Board)}}]};
 heard({refused, Error}, Node, State, Data) when State =/= ended ->
     {next_state, ended, failed(of_node(Node, Error), Data)};
 heard(cancelled, _, State, Data)
@@ -294,6 +301,15 @@ heard(News, Node, State, #cluster{attempts = Attempts} = Data) ->
         %% News of an earlier attempt, or of what is over.
         _ -> keep_state_and_data
     end.
+
+-spec use_board(Request :: map(), ets:tid()) -> map().
+use_board(#{claim := Keys}, Board) when length(Keys) >= 0 ->
+    #{taken => [Key || Key <- Keys, is_integer(Key), not ets:insert_new(Board, {Key})]};
+use_board(#{post := <<Post/binary>>}, Board) ->
+    true = ets:insert(Board, {{post, ets:update_counter(Board, posts, 1, {posts, -1})}, Post}),
+    #{};
+use_board(#{read := Number}, Board) ->
+    #{post => iolist_to_binary([Post || {_, Post} <- ets:lookup(Board, {post, Number})])}.
 
 -spec answered(node(), term(), state(), #cluster{}) -> result().
 %% Goes on when all have answered.

@@ -34,18 +34,18 @@
                   tags => [binary()], lock_share => lock_share(),
                   lock_patience := non_neg_integer(), actor := rabbit_hot_backup_jobs:actor()}.
 
--type lock_share() :: #{token := binary(), rank := non_neg_integer(), parts := pos_integer()}.
+-type lock_share() :: #{token := binary(), rank := non_neg_integer(), parts := pos_integer(), replicas => boolean()}.
 %% Lets the parts hold a repository's lock together: docs/internals/format.md, "The shared lock".
 
 -type about() :: #{node := node(), version := binary(), members := [node()], sees := [node()],
                    is_disc := boolean(), schedules_cluster => boolean(), makes_copies => boolean(),
-                   shares_lock => boolean()}.
+                   shares_lock => boolean(), shares_replicas => boolean()}.
 
 -type attempt() :: rabbit_hot_backup_instant:attempt().
 
 -type order() :: {join, spec()}
                | {prepare, attempt(), #{lock := boolean(), nodes := [node()], share => true}}
-               | {share, Piece :: binary()} | {pieces, [binary()]}
+               | {share, Piece :: binary()} | {pieces, [binary()]} | {board, map()}
                | rabbit_hot_backup_instant:order()
                | {publish, map()}
                | {commit, Manifest :: binary()}
@@ -54,7 +54,7 @@
 
 -type step() :: {ready, map()}
               | rabbit_hot_backup_instant:step()
-              | {share, Piece :: binary()} | shared
+              | {share, Piece :: binary()} | shared | {board, map()}
               | {prepared, map()}
               | {published, Manifest :: binary()}.
 %% Where the program has got to.
@@ -75,7 +75,7 @@
               | {held, attempt(), {rabbit_hot_backup_holder:held(),
                                    rabbit_hot_backup_ping:bounds()}}
               | {prepared, map()}
-              | {share, binary()}
+              | {share, binary()} | {board, gen_server:from(), map()}
               | {published, binary()}
               | {ended, rabbit_hot_backup_jobs:state(), rabbit_hot_backup_protocol:error() | none,
                  IsProgramAlive :: boolean()}.
@@ -223,6 +223,8 @@ handle_info(_, State) ->
 
 -spec about() -> about().
 about() ->
+    Program = maps:get(program, rabbit_hot_backup_port:status(), none),
+    Has = fun(Feature) -> is_map(Program) andalso maps:get(Feature, Program, false) end,
     #{node => node(),
       version => protocol_version(),
       members => rabbit_hot_backup_compat:members(),
@@ -230,11 +232,8 @@ about() ->
       is_disc => rabbit_hot_backup_compat:is_disc_node(),
       schedules_cluster => rabbit_hot_backup_settings:schedules_cluster(),
       makes_copies => rabbit_hot_backup_settings:copy_to() =/= none,
-      shares_lock => shares_lock(rabbit_hot_backup_port:status())}.
-
--spec shares_lock(rabbit_hot_backup_port:status()) -> boolean().
-shares_lock(#{program := #{shares_lock := true}}) -> true;
-shares_lock(_) -> false.
+      shares_lock => Has(shares_lock),
+      shares_replicas => Has(shares_replicas) andalso rabbit_hot_backup_settings:share_replicas()}.
 
 %% ------------------------------------------------------------------
 %% Beginning and end
@@ -357,6 +356,8 @@ arrived({ready, _} = Step, From, #part{order = Order} = Part) ->
 arrived({share, _} = Piece, From, Part) ->
     gen_server:reply(From, ok),
     report(Piece, Part);
+arrived({board, Request}, From, Part) ->
+    report({board, From, Request}, Part);
 arrived(shared, From, Part) ->
     pass_pieces(Part#part{waiting = wait(shared, From)});
 arrived({published, Manifest}, From, Part) ->

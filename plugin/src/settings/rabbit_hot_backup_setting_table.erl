@@ -57,6 +57,8 @@ rows() ->
         "node's repository, in total. `0` is unlimited"},
        {"compression", {one_of, [zstd, none]}, zstd, runtime,
         "`zstd`, or `none` for less CPU and more disk space"},
+       {"share_replicas", ?BOOLEAN, true, file,
+        "Store the replicas of quorum queues and streams [once](clusters.md#replicas-are-stored-once). `false` keeps each node's copy"},
        {"transient_messages", ?BOOLEAN, false, runtime,
         "Include the [transient messages](backup.md#transient-messages) of durable classic queues "
         "(RabbitMQ 3.13 or later)"}]},

@@ -63,7 +63,11 @@ Archive::Archive(const Repository& repository, const std::string& backup_id)
     add_keys();
     // Last, as in a repository: what was unpacked of half an archive is none.
     add_text("repository.json",
-             repository_description({}, has_lists_ ? usual_repository_version : 1,
+             repository_description({},
+                                    !has_lists_ ? 1
+                                    : repository_.version() == sharing_repository_version
+                                        ? sharing_repository_version
+                                        : usual_repository_version,
                                     repository_.master_keys() != nullptr));
 }
 

@@ -56,6 +56,11 @@ bool has_damaged_manifest(const Repository& repository, const std::string& manif
     }
 }
 
+bool has_intact_part(const Repository& target, const ClusterPart& part) {
+    return !has_damaged_manifest(target, part.backup) && target.has_part(part) &&
+           !is_broken_relocation(target, part.backup);
+}
+
 // Runs `read`, which must only read the source, and converts its errors to NotCopied.
 template <class Read>
 auto from_source(Read&& read) {
@@ -120,8 +125,7 @@ bool has_copy(const Repository& source, const Repository& target,
     }
     const auto parts = source.read_cluster(backup_id).parts;
     return std::ranges::all_of(parts, [&](const ClusterPart& part) {
-        return (target.has_part(part) && !has_damaged_manifest(target, part.backup)) ||
-               !source.has_part(part);
+        return !source.has_part(part) || has_intact_part(target, part);
     });
 } catch (const Error& error) {
     if (!is_damage(error) && error.code() != ErrorCode::not_found) {
@@ -203,10 +207,25 @@ void BackupCopy::repair_from_source(const std::string& pack) {
             return std::nullopt;
         }
     };
+    // Another member may have copied the pack.
+    const auto equal = is_shared_pack(pack) ? index_newest_backup(source_) : ExtentIndex();
+    const auto supply = [&](const Extent& extent) {
+        auto bytes = read(piece_of(extent));
+        if (const auto* own = bytes ? nullptr : equal.find(extent);
+            own != nullptr && own->stored_digest() == extent.stored_digest()) {
+            try {
+                const auto piece = piece_of(*own);
+                bytes = SourcePack(source_, own->pack).read({&piece, 1});
+            } catch (const DamagedPack&) {
+                // Then the extent stays corrupt.
+            }
+        }
+        return bytes;
+    };
     // Damage that the source cannot repair does not cost each copy a reading of the whole pack.
     const auto recorded = read_damage_record(target_, pack).value_or(std::vector<Piece>());
     if (!recorded.empty() && std::ranges::none_of(recorded, [&](const Piece& piece) {
-            return read(piece).has_value();
+            return read(piece) || equal.has_stored(piece.digest);
         })) {
         repairs_[pack].left = recorded.size();
         return;
@@ -214,8 +233,7 @@ void BackupCopy::repair_from_source(const std::string& pack) {
     RepairResult result;
     try {
         result = repair_pack(
-            target_, lock_, pack, [&](const Extent& extent) { return read(piece_of(extent)); },
-            callbacks_.interrupt ? callbacks_.interrupt : [] {});
+            target_, lock_, pack, supply, callbacks_.interrupt ? callbacks_.interrupt : [] {});
     } catch (const Error& error) {
         // One pack that cannot be repaired does not stop the copies of other backups.
         if (error.code() != ErrorCode::damaged &&
@@ -278,24 +296,39 @@ void BackupCopy::copy_pack(PackEditor& editor, const std::string& pack, std::vec
 
 std::uint64_t BackupCopy::add(const std::string& backup_id) {
     try {
-        std::optional<std::string> cluster;
+        std::optional<std::string> text;
+        std::optional<ClusterManifest> cluster;
         if (source_.has_cluster(backup_id)) {
-            cluster = from_source(
-                [&] { return read_whole(source_.file_system(), source_.cluster_path(backup_id)); });
+            from_source([&] {
+                const auto path = source_.cluster_path(backup_id);
+                text = read_whole(source_.file_system(), path);
+                cluster = parse_cluster_manifest(*text, backup_id, path);
+            });
         }
         const auto manifests =
             cluster ? choose_parts(backup_id, *cluster) : choose_manifest(backup_id);
-        std::uint64_t bytes = 0;
+        std::optional<RelocatedPart> relocated;
+        // Of all parts together: rewriting a pack drops what no published manifest names.
+        PiecesByPack packs;
         for (const std::string& id : manifests) {
             // What is checked has to be what is copied.
             bypass_cache(source_.file_system(), source_.manifest_path(id));
             auto manifest = from_source([&] { return source_.read_manifest(id); });
-            bytes += copy_packs(id, manifest);
-            if (!manifest.lists().empty()) {
-                target_.raise_version(lock_);
+            raise_version_for(manifest);
+            if (cluster && manifests.size() == 1 && manifest.summary().shared_bytes) {
+                relocated = relocate(*cluster, id);
+            }
+            auto needed = relocated ? relocated->pieces() : read_pieces(manifest);
+            if (!mark_what_is_there(id, manifest.summary().node, needed)) {
+                target_.raise_version(lock_, mixed_repository_version);
+            }
+            for (const auto& [name, pieces] : needed) {
+                std::ranges::copy(pieces, std::back_inserter(packs[name]));
             }
         }
-        publish(backup_id, manifests, cluster);
+        sort_pieces(packs);
+        const auto bytes = copy_packs(manifests, std::move(packs));
+        publish(backup_id, manifests, text, std::move(relocated));
         return bytes;
     } catch (const NotCopied& error) {
         // A deletion removes the manifest before it gives back what the backup needed.
@@ -342,9 +375,7 @@ std::vector<std::string> BackupCopy::choose_manifest(const std::string& manifest
 
 // Returns the parts that the source has and the target lacks.
 std::vector<std::string> BackupCopy::choose_parts(const std::string& cluster_id,
-                                                  const std::string& text) const {
-    const auto cluster = from_source(
-        [&] { return parse_cluster_manifest(text, cluster_id, source_.cluster_path(cluster_id)); });
+                                                  const ClusterManifest& cluster) const {
     if (target_.has_backup(cluster_id) &&
         sealed_at(target_, target_.cluster_path(cluster_id)) !=
             sealed_at(source_, source_.cluster_path(cluster_id))) {
@@ -358,15 +389,48 @@ std::vector<std::string> BackupCopy::choose_parts(const std::string& cluster_id,
                                 "the part of " + part.node + " in cluster backup " + cluster_id +
                                     " is missing or does not match the cluster manifest");
             }
-        } else if (has_damaged_manifest(target_, part.backup) || !target_.has_part(part)) {
-            manifests.push_back(choose_manifest(part.backup).front());
+        } else if (!has_intact_part(target_, part)) {
+            // A relocated manifest has another length.
+            const bool replaces =
+                target_.has_cluster(cluster_id) &&
+                target_.version() == sharing_repository_version &&
+                (has_damaged_manifest(target_, part.backup) || target_.has_part(part));
+            manifests.push_back(replaces ? part.backup : choose_manifest(part.backup).front());
         }
     }
     std::ranges::sort(manifests);
     return manifests;
 }
 
-std::uint64_t BackupCopy::copy_packs(const std::string& manifest_id, ManifestReader& manifest) {
+void BackupCopy::raise_version_for(ManifestReader& manifest) const {
+    const auto uses = from_source(
+        [&] { return manifest.lists().empty() ? std::vector<PackUse>() : manifest.uses(); });
+    const bool is_shared = std::ranges::any_of(uses, is_shared_pack, &PackUse::pack) &&
+                           source_.version() == sharing_repository_version;
+    if (is_shared || (known_.empty() && manifest.summary().shared_bytes)) {
+        target_.raise_version(lock_, sharing_repository_version);
+    } else if (!uses.empty()) {
+        target_.raise_version(lock_);
+    }
+}
+
+std::optional<RelocatedPart> BackupCopy::relocate(const ClusterManifest& cluster,
+                                                  const std::string& part_id) const {
+    const auto is_copied_by_another = [&](const ClusterPart& part) {
+        return known_.contains(part.node) && !source_.has_part(part);
+    };
+    if (std::ranges::none_of(cluster.parts, is_copied_by_another) ||
+        target_.version() != sharing_repository_version) {
+        return std::nullopt;
+    }
+    auto part = from_source([&] {
+        return RelocatedPart(source_.read_manifest(part_id),
+                             *std::ranges::find(cluster.parts, part_id, &ClusterPart::backup));
+    });
+    return part.relocate(target_, known_, cluster) ? std::optional(std::move(part)) : std::nullopt;
+}
+
+PiecesByPack BackupCopy::read_pieces(ManifestReader& manifest) const {
     PiecesByPack packs;
     // Those that it made are in its summary, and are there even where it needs nothing of them.
     for (const PackSize& pack : manifest.summary().packs) {
@@ -377,10 +441,11 @@ std::uint64_t BackupCopy::copy_packs(const std::string& manifest_id, ManifestRea
         packs.try_emplace(pack.name);
     }
     from_source([&] { add_pieces(manifest, packs); });
-    if (!mark_what_is_there(manifest_id, manifest.summary().node, packs)) {
-        target_.raise_version(lock_, newest_repository_version);
-    }
+    return packs;
+}
 
+std::uint64_t BackupCopy::copy_packs(const std::vector<std::string>& manifests,
+                                     PiecesByPack packs) {
     distrust_damaged(packs);
 
     std::uint64_t total = 0;
@@ -412,7 +477,10 @@ std::uint64_t BackupCopy::copy_packs(const std::string& manifest_id, ManifestRea
         } catch (const PackConflict& error) {
             throw NotCopied(error, error.what(), error.hint());
         } catch (const DamagedPack& error) {
-            const auto file = file_at(manifest_id, name, error.offset());
+            std::string file;
+            for (const auto& id : manifests) {
+                file = file.empty() ? file_at(id, name, error.offset()) : file;
+            }
             throw NotCopied(ErrorCode::damaged,
                             error.what() + (file.empty() ? "" : "; " + file + " needs it"));
         }
@@ -516,12 +584,18 @@ void BackupCopy::copy_annotations(const std::string& backup_id) const {
 }
 
 void BackupCopy::publish(const std::string& backup_id, const std::vector<std::string>& manifests,
-                         const std::optional<std::string>& cluster) {
+                         const std::optional<std::string>& cluster,
+                         std::optional<RelocatedPart> relocated) {
     // All are staged first: a damaged one leaves no other part behind.
     std::vector<std::pair<ManifestReader, std::unique_ptr<NewFile>>> staged;
     for (const std::string& id : manifests) {
         auto manifest = from_source([&] { return source_.read_manifest(id); });
-        auto file = stage(manifest);
+        auto file = relocated ? relocated->stage(target_) : stage(manifest);
+        if (relocated) {
+            manifest = {
+                target_.file_system(),
+                ChecksummedTextReader(target_.manifest_path(id), read_whole(file->content())), id};
+        }
         staged.emplace_back(std::move(manifest), std::move(file));
     }
     copy_annotations(backup_id);

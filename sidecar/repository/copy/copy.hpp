@@ -4,13 +4,15 @@
 //     for (id : ids) copy.add(id);   // oldest first, so that each pack is written once
 //     copy.finish();
 //
-// Manifests are copied byte for byte, so packs keep their names and extents their offsets. Ranges
-// of a pack that no backup in the target needs are holes, which a later copy may fill. An
-// interrupted copy resumes, unless another writer has garbage-collected the target since.
+// Except for a RelocatedPart, manifests are copied byte for byte, so packs keep their names and
+// extents their offsets. Ranges of a pack that no backup in the target needs are holes, which a
+// later copy may fill. An interrupted copy resumes, unless another writer has garbage-collected the
+// target since.
 //
 // The source is only read, and may change during the copy: the caller pins what it needs.
 #pragma once
 
+#include "sidecar/repository/copy/relocated_part.hpp"
 #include "sidecar/repository/format/needed_extents.hpp"
 #include "sidecar/repository/maintenance/housekeeping.hpp"
 #include "sidecar/repository/maintenance/repair.hpp"
@@ -72,8 +74,12 @@ public:
 private:
     std::vector<std::string> choose_manifest(const std::string& manifest_id) const;
     std::vector<std::string> choose_parts(const std::string& cluster_id,
-                                          const std::string& text) const;
-    std::uint64_t copy_packs(const std::string& manifest_id, ManifestReader& manifest);
+                                          const ClusterManifest& cluster) const;
+    void raise_version_for(ManifestReader& manifest) const;
+    std::optional<RelocatedPart> relocate(const ClusterManifest& cluster,
+                                          const std::string& part_id) const;
+    PiecesByPack read_pieces(ManifestReader& manifest) const;
+    std::uint64_t copy_packs(const std::vector<std::string>& manifests, PiecesByPack packs);
     bool mark_what_is_there(const std::string& manifest_id, const std::string& node,
                             PiecesByPack& packs) const;
     void repair_from_source(const std::string& pack);
@@ -87,7 +93,7 @@ private:
     void copy_annotations(const std::string& backup_id) const;
     // `cluster`: the manifest text, for a cluster backup.
     void publish(const std::string& backup_id, const std::vector<std::string>& manifests,
-                 const std::optional<std::string>& cluster);
+                 const std::optional<std::string>& cluster, std::optional<RelocatedPart> relocated);
     // The name of a backup file that references this pack offset; empty if there is none.
     std::string file_at(const std::string& manifest_id, const std::string& pack,
                         std::uint64_t offset) const;
@@ -98,9 +104,9 @@ private:
     CopyCallbacks callbacks_;
     Housekeeping housekeeping_;
     std::map<std::string, RepairResult> repairs_;
-    bool has_repaired_ = false;                           // another pack, since repair_revealed()
-    std::set<std::string> inspected_;                     // packs checked by repair_missing()
-    std::map<std::string, std::set<std::string>> known_;  // manifests in the target, by node
+    bool has_repaired_ = false;        // another pack, since repair_revealed()
+    std::set<std::string> inspected_;  // packs checked by repair_missing()
+    ManifestsByNode known_;            // in the target
 };
 
 }  // namespace hot_backup

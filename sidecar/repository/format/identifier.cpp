@@ -80,4 +80,8 @@ std::string_view backup_of_pack(std::string_view pack_name) {
     return pack_name.substr(0, id_size);
 }
 
+bool is_shared_pack(std::string_view pack_name) {
+    return pack_name.size() >= id_size + std::string_view(".100000").size();
+}
+
 }  // namespace hot_backup

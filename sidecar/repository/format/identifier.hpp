@@ -24,4 +24,9 @@ bool is_pack_name(std::string_view text);
 // The ID of the backup that made the pack.
 std::string_view backup_of_pack(std::string_view pack_name);
 
+// A shared pack has replicated data, and is named after the cluster backup. Each rank has this many
+// numbers, from this one on.
+inline constexpr unsigned first_shared_pack = 100'000;
+bool is_shared_pack(std::string_view pack_name);
+
 }  // namespace hot_backup

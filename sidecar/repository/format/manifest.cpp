@@ -70,6 +70,12 @@ OrderedJson to_json(const Summary& summary) {
     json["bytes"] = summary.bytes;
     json["stored_bytes"] = summary.stored_bytes;
     json["packs"] = std::move(packs);
+    if (summary.shared_bytes) {
+        json["shared_bytes"] = *summary.shared_bytes;
+    }
+    if (const auto& original = summary.relocated) {
+        json["relocated"] = {{"xxh3_128", original->digest.hex()}, {"bytes", original->bytes}};
+    }
     for (const LogEvent& event : summary.log) {
         json["log"].push_back(to_json(event));
     }
@@ -167,6 +173,13 @@ Summary read_summary(const Fields& fields, std::string_view backup_id) {
         summary.not_bootable = fields.text("not_bootable");
     }
     summary.packs = read_packs(fields, backup_id);
+    if (fields.has("shared_bytes")) {
+        summary.shared_bytes = fields.number("shared_bytes");
+    }
+    if (fields.has("relocated")) {
+        const auto original = fields.object("relocated");
+        summary.relocated = {original.digest("xxh3_128"), original.number("bytes")};
+    }
     return summary;
 }
 
@@ -185,7 +198,7 @@ bool has_metadata(const Summary& summary) {
 }
 
 std::uint64_t new_bytes(const Summary& summary) {
-    std::uint64_t bytes = 0;
+    std::uint64_t bytes = summary.shared_bytes.value_or(0);
     for (const PackSize& pack : summary.packs) {
         bytes += pack.bytes - std::min(pack.bytes, pack_header_size);
     }

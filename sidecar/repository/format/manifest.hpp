@@ -117,6 +117,14 @@ struct BackupSummary {
 // transient messages that the backup omits, and may be older than that number.
 std::optional<std::uint64_t> estimate_messages(const BackupSummary& summary);
 
+// What tells a published manifest from any other.
+struct PublishedManifest {
+    Digest digest;  // in its seal
+    std::uint64_t bytes = 0;
+
+    bool operator==(const PublishedManifest&) const = default;
+};
+
 // Adds the fields of one node's manifest.
 struct Summary : BackupSummary {
     std::string kind = "full";  // of a part: part_kind
@@ -128,6 +136,9 @@ struct Summary : BackupSummary {
     std::optional<PartSummary> part;  // none: a backup of its own
     std::optional<CutSummary> cut;    // a bootable backup without one holds no messages
     std::vector<PackSize> packs;
+    // What it added to shared packs. None: it was made without them.
+    std::optional<std::uint64_t> shared_bytes = {};
+    std::optional<PublishedManifest> relocated = {};  // the original of such a copy
     bool operator==(const Summary&) const = default;
 };
 

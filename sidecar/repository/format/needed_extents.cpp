@@ -29,11 +29,18 @@ bool contains(const std::vector<Piece>& pieces, const Piece& piece) {
 void add_pieces(ManifestReader& manifest, PiecesByPack& packs) {
     read_extents(manifest,
                  [&](const Extent& extent) { packs[extent.pack].push_back(piece_of(extent)); });
+    sort_pieces(packs);
+}
+
+void sort_pieces(PiecesByPack& packs) {
+    const auto identity = [](const Piece& piece) {
+        return std::tuple(piece.offset, piece.size, piece.digest.bytes);
+    };
     for (auto& [name, pieces] : packs) {
-        std::sort(pieces.begin(), pieces.end(), [](const Piece& a, const Piece& b) {
-            return a.offset != b.offset ? a.offset < b.offset : a.size < b.size;
+        std::ranges::sort(pieces, {}, [&](const Piece& piece) {
+            return std::pair(identity(piece), !piece.done);
         });
-        pieces.erase(std::unique(pieces.begin(), pieces.end()), pieces.end());
+        pieces.erase(std::ranges::unique(pieces, {}, identity).begin(), pieces.end());
     }
 }
 

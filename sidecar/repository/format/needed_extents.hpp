@@ -34,4 +34,7 @@ using PiecesByPack = std::map<std::string, std::vector<Piece>>;
 // Merges the pieces that the manifest references into `packs`.
 void add_pieces(ManifestReader& manifest, PiecesByPack& packs);
 
+// Restores their order. Of duplicates, one that is done stays.
+void sort_pieces(PiecesByPack& packs);
+
 }  // namespace hot_backup

@@ -41,11 +41,12 @@ bool decompress_extent(std::string_view stored, const Extent& extent, std::strin
 }
 
 PackWriter::PackWriter(FileSystem& file_system, Path directory, std::string backup_id,
-                       std::uint64_t pack_size)
+                       std::uint64_t pack_size, unsigned first_number)
     : file_system_(file_system),
       directory_(std::move(directory)),
       backup_id_(std::move(backup_id)),
-      pack_size_(pack_size) {}
+      pack_size_(pack_size),
+      first_number_(first_number) {}
 
 PackWriter::Place PackWriter::store(std::string_view bytes) {
     if (file_ && packs_.back().bytes >= pack_size_) {
@@ -69,7 +70,7 @@ void PackWriter::finish(const std::function<void()>& after_sync) {
 }
 
 void PackWriter::begin_pack() {
-    name_ = pack_name(backup_id_, static_cast<unsigned>(packs_.size() + 1));
+    name_ = pack_name(backup_id_, first_number_ + static_cast<unsigned>(packs_.size()));
     packs_.push_back({name_, 0});
     const Path path = directory_ / (name_.text() + ".pack");
     file_ = file_system_.create(path);

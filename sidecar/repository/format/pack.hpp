@@ -19,7 +19,7 @@ class PackWriter {
 public:
     // A pack that has reached `pack_size` bytes takes no further extent.
     PackWriter(FileSystem& file_system, Path directory, std::string backup_id,
-               std::uint64_t pack_size = default_pack_size);
+               std::uint64_t pack_size = default_pack_size, unsigned first_number = 1);
 
     struct Place {
         PackName pack;
@@ -45,6 +45,7 @@ private:
     Path directory_;
     std::string backup_id_;
     std::uint64_t pack_size_;
+    unsigned first_number_;
     std::vector<PackSize> packs_;  // the last one is being written while file_ is open
     PackName name_;                // of that one
     std::unique_ptr<OpenFile> file_;

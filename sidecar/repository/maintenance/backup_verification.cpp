@@ -134,6 +134,9 @@ private:
                 {Finding::What::manifest, "clusters/" + id_ + ".cluster", {}, 0, 0, error.what()});
             return;
         }
+        if (trusted_.just_read == nullptr) {
+            trusted_.just_read = &read_by_parts_;
+        }
         bool any_checked = false;
         for (const PlacedPart& placed : place_parts(repositories_, id_, manifest)) {
             parts.push_back({placed.part, check_part(placed)});
@@ -178,7 +181,8 @@ private:
     const std::vector<Repository>& repositories_;
     const Repository& home_;
     const std::string& id_;
-    const TrustedExtents trusted_;
+    TrustedExtents trusted_;
+    WholeExtents read_by_parts_;
     const CallbacksOfNode& callbacks_;
     const ReportsByNode& from_peers_;
     BackupVerdict verdict_;

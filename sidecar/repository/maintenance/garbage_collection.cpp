@@ -15,10 +15,10 @@
 namespace hot_backup {
 namespace {
 
-// Whether the file belongs to a part that somebody else writes: `spared` is the ID below all of
-// these, or empty.
+// Whether the file belongs to a part that somebody else writes: `spared` is the ID of their cluster
+// backup, or empty.
 bool is_spared(std::string_view name, std::string_view spared) {
-    return !spared.empty() && name.substr(0, spared.size()) > spared;
+    return !spared.empty() && name.substr(0, spared.size()) >= spared;
 }
 
 // Removes temporary files, and returns the names of those with the suffix, without it. One listing

@@ -137,7 +137,7 @@ std::optional<std::uint64_t> PackEditor::remove_if_unused(const std::string& pac
 std::uint64_t PackEditor::free_unused(const std::map<std::string, std::uint64_t>& released,
                                       Housekeeping& housekeeping) {
     // With several histories, as many bytes may be other ones.
-    const bool one_history = repository_.version() <= usual_repository_version;
+    const bool one_history = repository_.version() != mixed_repository_version;
     std::vector<std::string> packs;
     for (const auto& [pack, used] : released) {
         const auto status = live().has_owner(pack)

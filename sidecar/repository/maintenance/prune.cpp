@@ -27,9 +27,9 @@
 namespace hot_backup {
 namespace {
 
-std::uint64_t total_pack_bytes(const std::vector<PackSize>& packs) {
+std::uint64_t total_pack_bytes(const Summary& summary) {
     return std::accumulate(
-        packs.begin(), packs.end(), std::uint64_t{0},
+        summary.packs.begin(), summary.packs.end(), summary.shared_bytes.value_or(0),
         [](std::uint64_t sum, const PackSize& pack) { return sum + pack.bytes; });
 }
 
@@ -41,7 +41,7 @@ BackupOrigin read_candidate(const Repository& repository, PruneDecision& candida
         const Summary& summary = manifest.summary();
         backup.node = summary.node;
         backup.instant = summary.instant;
-        candidate.pack_bytes = total_pack_bytes(summary.packs);
+        candidate.pack_bytes = total_pack_bytes(summary);
         candidate.manifests = {backup.id};
         return origin_of(backup.id, summary);
     }
@@ -58,9 +58,10 @@ BackupOrigin read_candidate(const Repository& repository, PruneDecision& candida
         if (state == PartState::here) {
             candidate.manifests.push_back(part.backup);
             candidate.pack_bytes +=
-                total_pack_bytes(repository.read_manifest(part.backup).summary().packs);
+                total_pack_bytes(repository.read_manifest(part.backup).summary());
         }
     }
+    backup.lacks_parts = candidate.manifests.size() < manifest.parts.size();
     return origin_of(backup.id, manifest);
 }
 

@@ -70,7 +70,8 @@ public:
         }
         keep_marked();
         keep_newest_good();
-        keep_last_complete();
+        keep_last_without(&RetentionBackup::lacks_messages);
+        keep_last_without(&RetentionBackup::lacks_parts);
         keep_damaged_unless_better_is_kept();
     }
 
@@ -148,14 +149,12 @@ private:
         found->reasons->push_back(reason);
     }
 
-    void keep_last_complete() {
-        const auto found = std::ranges::find_if(members_, [](const Member& member) {
-            return member.usable() && !member.backup->lacks_messages;
-        });
-        const auto lacks_messages = [](const Member& member) {
-            return member.backup->lacks_messages;
-        };
-        if (found != members_.end() && std::any_of(members_.begin(), found, lacks_messages)) {
+    void keep_last_without(bool RetentionBackup::*lack) {
+        const auto lacks = [&](const Member& member) { return member.backup->*lack; };
+        const auto found = std::ranges::find_if(
+            members_, [&](const Member& member) { return member.usable() && !lacks(member); });
+        if (found != members_.end() && std::any_of(members_.begin(), found, lacks) &&
+            std::ranges::count(*found->reasons, RetentionReason::last_complete) == 0) {
             found->reasons->push_back(RetentionReason::last_complete);
         }
     }

@@ -35,6 +35,7 @@ struct RetentionBackup {
     bool lacks_messages = false;
     bool is_tagged = false;    // with one of the rules' tags
     bool is_for_undo = false;  // see undo_tag
+    bool lacks_parts = false;  // in this repository, as when a node's copy is late
 };
 
 enum class RetentionReason {
@@ -50,7 +51,7 @@ enum class RetentionReason {
     is_protected,
     newest_intact,      // the newest that is known to be intact
     newest_readable,    // none is known to be intact: the newest that may be
-    last_complete,      // all newer ones may lack messages
+    last_complete,      // all newer ones may lack messages, or lack parts
     unreadable,         // nobody knows what it is
     no_intact_is_kept,  // damaged, but nothing newer is kept that is known to be intact
     locked,             // no rule keeps it, but the store does: never of apply_retention()

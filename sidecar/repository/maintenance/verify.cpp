@@ -5,6 +5,7 @@
 #include "sidecar/repository/format/decompressor.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/maintenance/extent_collector.hpp"
 #include "sidecar/repository/pack_damage.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
 #include "sidecar/repository/stored_statistics.hpp"
@@ -22,13 +23,34 @@ namespace {
 struct TrustedCheck {
     std::string backup_id;  // empty: there is none
     Timestamp begun;
+    // With sharing, a later backup may name more of these packs than that one did.
+    std::optional<PiecesByPack> named = {};
 };
+
+PiecesByPack pieces_named_by(const Repository& repository, const std::string& id) try {
+    std::vector<std::string> packs;
+    std::ranges::transform(repository.read_manifest(id).uses(), std::back_inserter(packs),
+                           &PackUse::pack);
+    ExtentCollector collector(repository, packs);
+    collector.add(id);
+    PiecesByPack named;
+    for (const auto& pack : packs) {
+        std::ranges::transform(collector.take(pack), std::back_inserter(named[pack]), piece_of);
+    }
+    return named;
+} catch (const Error& error) {
+    if (!is_damage(error) && error.code() != ErrorCode::not_found) {
+        throw;
+    }
+    return {};
+}
 
 // Of the node's backup before this one, if it was found intact since then. That backup names all
 // that this one has of its packs and earlier ones (docs/internals/format.md, invariant 4).
 TrustedCheck intact_before(const Repository& repository, const std::string& backup_id,
                            Timestamp since, std::vector<std::string>& ids) {
-    if (repository.version() > usual_repository_version ||
+    const auto version = repository.version();
+    if (version == mixed_repository_version ||
         was_found_damaged(repository, repository.cluster_of(backup_id).value_or(backup_id))) {
         return {};
     }
@@ -45,7 +67,13 @@ TrustedCheck intact_before(const Repository& repository, const std::string& back
             }
             // One that began earlier may have believed what is too old by now.
             const auto begun = check->when - std::chrono::milliseconds(check->duration_us / 1000);
-            return begun >= since ? TrustedCheck{id, begun} : TrustedCheck{};
+            if (begun < since) {
+                return {};
+            }
+            return {id, begun,
+                    version == sharing_repository_version
+                        ? std::optional(pieces_named_by(repository, id))
+                        : std::nullopt};
         }
     }
     return {};
@@ -97,6 +125,13 @@ public:
             if (just_read_ != nullptr) {
                 whole_now_ = &(*just_read_)[repository_.directory() / manifest.summary().node];
                 whole_before_.swap(*whole_now_);
+                // Members share extents.
+                for (const auto& [node, whole] : *just_read_) {
+                    if (manifest.summary().shared_bytes &&
+                        Path(node).parent_path() == repository_.directory()) {
+                        whole_before_.insert(whole_before_.end(), whole.begin(), whole.end());
+                    }
+                }
                 std::ranges::sort(whole_before_, {}, &Digest::bytes);
             }
             check_made_packs(manifest.summary().packs);
@@ -250,6 +285,8 @@ private:
         // The begin of a check is recorded only roughly, and no turn may fall between two checks.
         constexpr std::chrono::milliseconds slack{10};
         return backup_of_pack(extent.pack.text()) <= trusted_.backup_id &&
+               (!trusted_.named || (trusted_.named->contains(extent.pack) &&
+                                    contains(trusted_.named->at(extent.pack), piece_of(extent)))) &&
                !(period_ && has_turn(extent, *period_, trusted_.begun - slack, begun_)) &&
                usable_.is_usable(extent.pack, extent.offset + extent.stored_size());
     }

@@ -1,11 +1,13 @@
 #include "sidecar/repository/write/backup_writer.hpp"
 
 #include "sidecar/base/json_fields.hpp"
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/byte_ranges.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/garbage_collection.hpp"
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/pack_damage.hpp"
+#include "sidecar/repository/write/packed.hpp"
 #include "sidecar/repository/write/publication.hpp"
 #include "sidecar/storage/object/cache_control.hpp"
 
@@ -28,7 +30,8 @@ std::string first_id_of_share(std::string id, const LockShare& share) {
 
 // Of a new backup, after what earlier ones left is gone.
 std::string choose_id(const Repository& repository, const Lock& lock, Timestamp started,
-                      const std::string& cluster_backup, GcResult& collected) {
+                      const BackupWriter::Options& options, GcResult& collected) {
+    const auto& cluster_backup = options.cluster_backup;
     if (!lock.group().empty() && lock.group() != cluster_backup) {
         throw Error(ErrorCode::failed,
                     "the repository is locked for parts of cluster backup " + lock.group(),
@@ -50,7 +53,8 @@ std::string choose_id(const Repository& repository, const Lock& lock, Timestamp 
     std::string id;
     lock.exclusively([&] {
         // Leases first: who gives one up meanwhile has published its manifest by then.
-        id = first_free_id(lock.last_chosen_by_others());
+        id = first_id_of_share(first_free_id(lock.last_chosen_by_others()),
+                               options.share.value_or(LockShare()));
         lock.choose(id);
     });
     return id;
@@ -71,30 +75,6 @@ std::uint64_t extent_size_at(std::uint64_t offset, std::uint64_t size) {
     }
     return size;
 }
-
-// An extent that has no place yet, and the bytes that are to be stored for it.
-struct Packed {
-    Extent extent;
-    std::string_view bytes;  // valid until this thread compresses again
-
-    Packed(std::string_view content, Compression compression) : bytes(content) {
-        extent.size = content.size();
-        extent.digest = checksum(content);
-        const auto compressed =
-            compression == Compression::zstd ? compress(content) : std::string_view();
-        if (!compressed.empty()) {
-            bytes = compressed;
-            extent.encoding = std::make_shared<const Extent::Encoding>(
-                Extent::Encoding{std::string(zstd_codec), compressed.size(), checksum(compressed)});
-        }
-    }
-    Extent store(PackWriter& packs) && {
-        auto place = packs.store(bytes);
-        extent.pack = std::move(place.pack);
-        extent.offset = place.offset;
-        return std::move(extent);
-    }
-};
 
 }  // namespace
 
@@ -172,7 +152,7 @@ BackupWriter::BackupWriter(const Repository& repository, const Lock& lock, Times
       lock_(lock),
       started_(started),
       options_(std::move(options)),
-      id_(choose_id(repository, lock, started, options_.cluster_backup, collected_)),
+      id_(choose_id(repository, lock, started, options_, collected_)),
       packs_(file_system_, repository.packs(), id_, options_.pack_size) {}
 
 BackupWriter::~BackupWriter() {
@@ -200,7 +180,33 @@ FileWriter BackupWriter::add_file(std::string path, std::string kind,
     return {*this, std::move(entry), earlier};
 }
 
-Extent BackupWriter::store(std::string_view bytes) {
+bool BackupWriter::begin_shared() {
+    // Such a pack would look older than a backup that has never seen it.
+    if (!options_.share ||
+        (!collected_.manifests.empty() && collected_.manifests.back() >= options_.cluster_backup)) {
+        return false;
+    }
+    shared_.emplace(file_system_, repository_.packs(), options_.cluster_backup, options_.pack_size,
+                    first_shared_pack * static_cast<unsigned>(options_.share->rank + 1));
+    return true;
+}
+
+void BackupWriter::offer_shared(const std::function<void()>& after_sync) {
+    Step step(*this, State::idle);
+    shared_->finish(after_sync);
+    is_offered_ = true;
+    step.done(State::idle);
+}
+
+std::vector<PackSize> BackupWriter::private_packs() const {
+    auto packs = packs_.packs();
+    if (shared_ && !is_offered_) {
+        std::ranges::copy(shared_->packs(), std::back_inserter(packs));
+    }
+    return packs;
+}
+
+Extent BackupWriter::store_in(PackWriter& packs, std::string_view bytes) {
     Packed packed(bytes, options_.compression);
     const std::lock_guard lock(store_mutex_);
     Step step(*this, State::idle);
@@ -210,7 +216,7 @@ Extent BackupWriter::store(std::string_view bytes) {
                         "an extent cannot have " + std::to_string(bytes.size()) + " bytes",
                         bug_hint);
         }
-        Extent extent = std::move(packed).store(packs_);
+        Extent extent = std::move(packed).store(packs);
         step.done(State::idle);
         return extent;
     } catch (const Error& error) {
@@ -277,7 +283,11 @@ Summary BackupWriter::publish(Summary summary, Timestamp finished,
     Step step(*this, State::idle);
     check_kind(summary);
     try {
-        write_lists(after_sync);
+        if (shared_ && !is_offered_) {
+            shared_->end_pack();
+            after_sync();
+        }
+        lists_ = write_lists(repository_, packs_, files_, earlier_.get(), id_, after_sync);
         packs_.finish(after_sync);
         punch_unnamed(after_sync);
         summary.finished = finished;
@@ -324,50 +334,13 @@ void BackupWriter::fill_in(Summary& summary) const {
         summary.kind = part_kind;
     }
     summary.started = started_;
-    summary.files = files_.size();
-    summary.bytes = 0;
-    summary.stored_bytes = 0;
-    for (const FileEntry& entry : files_) {
-        summary.bytes += entry.size;
-        for (const Extent& extent : entry.extents) {
-            summary.stored_bytes += extent.stored_size();
-        }
-    }
+    add_up(files_, summary);
     summary.packs = packs_.packs();
-}
-
-void BackupWriter::write_lists(const std::function<void()>& after_sync) {
-    FileList list;
-    const auto next = write_next_list(files_, earlier_.get(), id_, [&](std::string_view lines) {
-        list.extents.push_back(Packed(lines, Compression::zstd).store(packs_));
-    });
-    if (earlier_) {
-        const auto& earlier = earlier_->lists();
-        lists_.assign(earlier.begin(), earlier.begin() + static_cast<std::ptrdiff_t>(next.kept));
-    }
-    list.lines = next.lines;
-    if (list.lines == 0) {
-        return;
-    }
-    packs_.end_pack();
-    after_sync();
-    for (const Extent& extent : list.extents) {
-        PackReader pack = repository_.open_pack(extent.pack.text());
-        auto place = packs_.store(pack.read(extent));
-        list.copy.push_back(extent);
-        list.copy.back().pack = std::move(place.pack);
-        list.copy.back().offset = place.offset;
-    }
-    lists_.push_back(std::move(list));
-}
-
-void BackupWriter::for_each_extent(const std::function<void(const Extent&)>& take) const {
-    for (const FileEntry& entry : files_) {
-        std::ranges::for_each(entry.extents, std::cref(take));
-    }
-    for (const FileList& list : lists_) {
-        std::ranges::for_each(list.extents, std::cref(take));
-        std::ranges::for_each(list.copy, std::cref(take));
+    if (shared_) {
+        summary.shared_bytes = 0;
+        for (const PackSize& pack : shared_->packs()) {
+            *summary.shared_bytes += pack.bytes - pack_header_size;
+        }
     }
 }
 
@@ -375,8 +348,9 @@ void BackupWriter::for_each_extent(const std::function<void(const Extent&)>& tak
 void BackupWriter::punch_unnamed(const std::function<void()>& after_each) {
     constexpr std::uint64_t disk_block = 4096;
     RangesByPack named;
-    for_each_extent([&](const Extent& extent) {
-        if (backup_of_pack(extent.pack.text()) != id_) {
+    for_each_extent(files_, lists_, [&](const Extent& extent) {
+        if (const auto owner = backup_of_pack(extent.pack.text());
+            owner != id_ && owner != options_.cluster_backup) {
             return;
         }
         auto& ranges = named[extent.pack];
@@ -387,7 +361,7 @@ void BackupWriter::punch_unnamed(const std::function<void()>& after_each) {
         }
         ranges.push_back({extent.offset, extent.stored_size()});
     });
-    for (const PackSize& pack : packs_.packs()) {
+    for (const PackSize& pack : private_packs()) {
         auto gaps = gaps_between(joined(std::move(named[pack.name])), pack_header_size, pack.bytes);
         std::erase_if(gaps, [](const ByteRange& gap) { return gap.size < disk_block; });
         if (!gaps.empty()) {
@@ -399,25 +373,15 @@ void BackupWriter::punch_unnamed(const std::function<void()>& after_each) {
     }
 }
 
-std::vector<PackUse> BackupWriter::uses() const {
-    std::map<std::string, std::uint64_t> bytes;
-    std::uint64_t* of_pack = nullptr;
-    PackName pack;
-    for_each_extent([&](const Extent& extent) {
-        if (of_pack == nullptr || extent.pack != pack) {
-            pack = extent.pack;
-            of_pack = &bytes[pack];
-        }
-        *of_pack += extent.stored_size();
-    });
-    return uses_of(bytes);
-}
-
 void BackupWriter::publish_manifest(const Summary& summary,
                                     const std::function<void()>& after_sync) {
-    const auto used = uses();
+    const auto used = uses_of(files_, lists_);
     // A verification needs no lock to record damage.
     refresh_listing(file_system_, repository_.annotations());
+    if (summary.part) {
+        std::ranges::copy(AnnotationIndex(repository_).damaged_packs(),
+                          std::back_inserter(damaged_packs_));
+    }
     for (const PackUse& use : used) {
         if (backup_of_pack(use.pack) != id_ && has_damage_record(repository_, use.pack)) {
             throw Error(ErrorCode::failed,
@@ -483,7 +447,7 @@ void BackupWriter::discard() {
         file_system_.remove(repository_.manifest_path(id_));
         file_system_.sync_directory(repository_.manifests());
     }
-    for (const PackSize& pack : packs_.packs()) {
+    for (const PackSize& pack : private_packs()) {
         file_system_.remove(repository_.pack_path(pack.name));
     }
 }

@@ -33,12 +33,6 @@ namespace hot_backup {
 
 inline constexpr std::uint64_t default_extent_size = std::uint64_t{64} << 10;
 
-// What tells a published manifest from any other.
-struct PublishedManifest {
-    Digest digest;  // in its seal
-    std::uint64_t bytes = 0;
-};
-
 class BackupWriter;
 
 // A file of the backup that is being written. Ends with close(); a file that is given up before
@@ -80,6 +74,8 @@ public:
         // The ID of the cluster backup that this is a part of; empty: it is a backup of its own.
         std::string cluster_backup = {};
         Compression compression = Compression::none;
+        // Makes the ID unique among the parts, also across repositories.
+        std::optional<LockShare> share = {};
     };
 
     // Sweeps the repository and chooses the ID, of a part one above that of the cluster backup.
@@ -109,7 +105,14 @@ public:
     // called by several threads at once, as long as none uses another function and no FileWriter is
     // open: they hash and compress side by side, the pack is written by one at a time. What is
     // stored and never named becomes a hole in the pack.
-    Extent store(std::string_view bytes);
+    Extent store(std::string_view bytes) { return store_in(packs_, bytes); }
+
+    // Returns whether this part can write shared packs, which store_shared() requires.
+    bool begin_shared();
+    Extent store_shared(std::string_view bytes) { return store_in(shared_.value(), bytes); }
+    // Makes them durable. Other parts may name them from then on, so only garbage collection
+    // removes them.
+    void offer_shared(const std::function<void()>& after_sync);
     // A file of extents that store() returned or an earlier backup has, a directory or a symbolic
     // link. Errors as of add_file(), and when the format does not allow it: problem_of().
     void add_entry(FileEntry entry);
@@ -125,6 +128,9 @@ public:
         const std::function<void()>& after_sync = [] {});
     // After publish().
     const PublishedManifest& published() const noexcept { return published_; }
+    // After publish() of a part: the packs that had a damage record then.
+    const std::vector<std::string>& damaged_packs() const noexcept { return damaged_packs_; }
+
     // After publish() of a part: removes it again. Error failed: the manifest of its cluster backup
     // is here.
     void withdraw();
@@ -139,10 +145,10 @@ private:
     void close(FileWriter& file);
     void check_kind(const Summary& summary) const;
     void fill_in(Summary& summary) const;
-    void write_lists(const std::function<void()>& after_sync);
-    void for_each_extent(const std::function<void(const Extent&)>& take) const;
+    Extent store_in(PackWriter& packs, std::string_view bytes);
+    // Those that no other part can name.
+    std::vector<PackSize> private_packs() const;
     void punch_unnamed(const std::function<void()>& after_each);
-    std::vector<PackUse> uses() const;
     void publish_manifest(const Summary& summary, const std::function<void()>& after_sync);
     // Only a manifest that this program can read is published.
     ManifestReader read_back(OpenFile& file) const;
@@ -158,6 +164,8 @@ private:
     GcResult collected_;
     std::string id_;
     PackWriter packs_;
+    std::optional<PackWriter> shared_;
+    bool is_offered_ = false;
     FileSet files_;
     FileSet::const_iterator after_last_entry_ = files_.end();  // where the next one mostly belongs
     std::vector<FileList> lists_;
@@ -166,6 +174,7 @@ private:
     // What ended store() in one thread is the error of all others too.
     std::optional<Error> store_error_;
     PublishedManifest published_;
+    std::vector<std::string> damaged_packs_;
     bool manifest_may_be_visible_ = false;
 };
 

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/json_fields.hpp"
 #include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/write/packed.hpp"
 
 #include <algorithm>
 
@@ -54,7 +55,10 @@ std::size_t lists_to_keep(const std::vector<FileList>& lists, std::uint64_t chan
     return kept;
 }
 
-}  // namespace
+struct NextList {
+    std::size_t kept = 0;     // of the earlier lists
+    std::uint64_t lines = 0;  // 0: nothing has changed
+};
 
 NextList write_next_list(const FileSet& files, const ParentFiles* earlier,
                          std::string_view backup_id,
@@ -89,6 +93,75 @@ NextList write_next_list(const FileSet& files, const ParentFiles* earlier,
         write(piece);
     }
     return next;
+}
+
+}  // namespace
+
+std::vector<FileList> write_lists(const Repository& repository, PackWriter& packs,
+                                  const FileSet& files, const ParentFiles* earlier,
+                                  std::string_view backup_id,
+                                  const std::function<void()>& after_sync) {
+    std::vector<FileList> lists;
+    FileList list;
+    const auto next = write_next_list(files, earlier, backup_id, [&](std::string_view lines) {
+        list.extents.push_back(Packed(lines, Compression::zstd).store(packs));
+    });
+    if (earlier != nullptr) {
+        lists.assign(earlier->lists().begin(),
+                     earlier->lists().begin() + static_cast<std::ptrdiff_t>(next.kept));
+    }
+    list.lines = next.lines;
+    if (list.lines == 0) {
+        return lists;
+    }
+    packs.end_pack();
+    after_sync();
+    for (const Extent& extent : list.extents) {
+        PackReader pack = repository.open_pack(extent.pack.text());
+        auto place = packs.store(pack.read(extent));
+        list.copy.push_back(extent);
+        list.copy.back().pack = std::move(place.pack);
+        list.copy.back().offset = place.offset;
+    }
+    lists.push_back(std::move(list));
+    return lists;
+}
+
+void for_each_extent(const FileSet& files, const std::vector<FileList>& lists,
+                     const std::function<void(const Extent&)>& take) {
+    for (const FileEntry& entry : files) {
+        std::ranges::for_each(entry.extents, std::cref(take));
+    }
+    for (const FileList& list : lists) {
+        std::ranges::for_each(list.extents, std::cref(take));
+        std::ranges::for_each(list.copy, std::cref(take));
+    }
+}
+
+std::vector<PackUse> uses_of(const FileSet& files, const std::vector<FileList>& lists) {
+    std::map<std::string, std::uint64_t> bytes;
+    std::uint64_t* of_pack = nullptr;
+    PackName pack;
+    for_each_extent(files, lists, [&](const Extent& extent) {
+        if (of_pack == nullptr || extent.pack != pack) {
+            pack = extent.pack;
+            of_pack = &bytes[pack];
+        }
+        *of_pack += extent.stored_size();
+    });
+    return uses_of(bytes);
+}
+
+void add_up(const FileSet& files, Summary& summary) {
+    summary.files = files.size();
+    summary.bytes = 0;
+    summary.stored_bytes = 0;
+    for (const FileEntry& entry : files) {
+        summary.bytes += entry.size;
+        for (const Extent& extent : entry.extents) {
+            summary.stored_bytes += extent.stored_size();
+        }
+    }
 }
 
 }  // namespace hot_backup

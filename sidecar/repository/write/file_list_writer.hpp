@@ -18,17 +18,19 @@ struct ByPath {
 };
 using FileSet = std::set<FileEntry, ByPath>;
 
-// The result of write_next_list(): how many earlier lists are kept before the new list, and the new
-// list's line count. No lines means that nothing changed.
-struct NextList {
-    std::size_t kept = 0;
-    std::uint64_t lines = 0;
-};
-// Passes the new list's lines to `write`, in chunks of at most a few MiB. `earlier` is null without
-// a parent. A first list from another day is rewritten, so that a corrupt list affects at most one
-// day's backups.
-NextList write_next_list(const FileSet& files, const ParentFiles* earlier,
-                         std::string_view backup_id,
-                         const std::function<void(std::string_view lines)>& write);
+// Returns the backup's lists. A new one ends the current pack, and its copy begins the next.
+// `earlier` is null without a parent. A first list from another day is rewritten, so that a corrupt
+// list affects at most one day's backups.
+std::vector<FileList> write_lists(const Repository& repository, PackWriter& packs,
+                                  const FileSet& files, const ParentFiles* earlier,
+                                  std::string_view backup_id,
+                                  const std::function<void()>& after_sync);
+
+void for_each_extent(const FileSet& files, const std::vector<FileList>& lists,
+                     const std::function<void(const Extent&)>& take);
+std::vector<PackUse> uses_of(const FileSet& files, const std::vector<FileList>& lists);
+
+// Sets `files`, `bytes` and `stored_bytes`.
+void add_up(const FileSet& files, Summary& summary);
 
 }  // namespace hot_backup

@@ -1,0 +1,130 @@
+#include "sidecar/repository/copy/relocated_part.hpp"
+
+#include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/pack_damage.hpp"
+
+#include <algorithm>
+#include <random>
+
+namespace hot_backup {
+namespace {
+
+// Nothing if they are corrupt.
+std::optional<ParentFiles> read_usable_files(const Repository& repository,
+                                             const std::string& id) try {
+    std::optional<ParentFiles> files(repository.read_manifest(id));
+    files->leave_unusable(repository);
+    return files;
+} catch (const Error& error) {
+    if (!is_damage(error) && error.code() != ErrorCode::not_found) {
+        throw;
+    }
+    return std::nullopt;
+}
+
+// Random, because another relocation of the part may have left packs that are needed, or missing.
+unsigned first_list_pack(const Repository& target, const std::string& id) {
+    std::random_device random;
+    for (;;) {
+        const auto number = 10 * std::uniform_int_distribution(first_shared_pack / 100,
+                                                               first_shared_pack / 10 - 1)(random);
+        if (!target.file_system().status(target.pack_path(pack_name(id, number))) &&
+            !target.file_system().status(target.pack_path(pack_name(id, number + 1)))) {
+            return number;
+        }
+    }
+}
+
+}  // namespace
+
+RelocatedPart::RelocatedPart(ManifestReader original, const ClusterPart& part)
+    : id_(part.backup), summary_(original.summary()) {
+    const auto uses = original.uses();
+    oldest_pack_ =
+        std::min<std::string_view>(summary_.part.value().cluster_backup,
+                                   uses.empty() ? id_ : backup_of_pack(uses.front().pack));
+    summary_.relocated = {part.manifest_digest, part.manifest_bytes};
+    while (auto file = original.next_file()) {
+        files_.insert(files_.end(), std::move(*file));
+    }
+}
+
+bool RelocatedPart::relocate(const Repository& target, const ManifestsByNode& known,
+                             const ClusterManifest& cluster) {
+    // The copy depends on nothing older than its original does, so a full backup stays one.
+    const auto accepts = [&](const std::string& pack) {
+        return pack >= oldest_pack_ && backup_of_pack(pack) <= id_;
+    };
+    const auto read_newest = [&](const std::string& node, const std::string& below) {
+        const auto ids = known.find(node);
+        return ids == known.end() || ids->second.lower_bound(below) == ids->second.begin()
+                   ? std::nullopt
+                   : read_usable_files(target, *std::prev(ids->second.lower_bound(below)));
+    };
+    ExtentIndex index;
+    parent_ = read_newest(summary_.node, id_);
+    if (parent_) {
+        index.add(*parent_, accepts);
+    }
+    for (const auto& part : cluster.parts) {
+        if (const auto files = part.node == summary_.node
+                                   ? std::nullopt
+                                   : read_newest(part.node, part.backup + '.')) {
+            index.add(*files, accepts);
+        }
+    }
+    if (oldest_pack_ == summary_.part->cluster_backup) {
+        parent_.reset();
+    }
+    bool has_moved = false;
+    for (auto original = std::exchange(files_, {}); !original.empty();) {
+        auto file = original.extract(original.begin());
+        for (Extent& extent : file.value().extents) {
+            if (const auto* there =
+                    is_shared_pack(extent.pack.text()) ? index.find(extent) : nullptr) {
+                has_moved = has_moved || *there != extent;
+                extent = *there;
+            } else {
+                pieces_[extent.pack].push_back(piece_of(extent));
+            }
+        }
+        files_.insert(files_.end(), std::move(file));
+    }
+    sort_pieces(pieces_);
+    return has_moved;
+}
+
+std::unique_ptr<NewFile> RelocatedPart::stage(const Repository& target) {
+    PackWriter packs(target.file_system(), target.packs(), id_, default_pack_size,
+                     first_list_pack(target, id_));
+    const auto lists =
+        write_lists(target, packs, files_, parent_ ? &*parent_ : nullptr, id_, [] {});
+    packs.finish([] {});
+    std::erase_if(summary_.packs,
+                  [&](const PackSize& pack) { return !pieces_.contains(pack.name); });
+    std::ranges::copy(packs.packs(), std::back_inserter(summary_.packs));
+    add_up(files_, summary_);
+    auto file = target.file_system().new_file(target.manifest_path(id_));
+    write_manifest(file->content(), id_, summary_, lists, uses_of(files_, lists));
+    return file;
+}
+
+bool is_broken_relocation(const Repository& target, const std::string& manifest_id) {
+    auto manifest = target.read_manifest(manifest_id);
+    UsablePacks usable(target);
+    return manifest.summary().relocated &&
+           std::ranges::any_of(manifest.uses(), [&](const PackUse& use) {
+               return !usable.is_usable(use.pack, 0) && !usable.is_archived(use.pack);
+           });
+}
+
+ExtentIndex index_newest_backup(const Repository& source) {
+    ExtentIndex index;
+    const auto ids = source.list_manifests();
+    if (const auto files = ids.empty() ? std::nullopt : read_usable_files(source, ids.back())) {
+        index.add(*files, [](const std::string&) { return true; });
+    }
+    return index;
+}
+
+}  // namespace hot_backup
