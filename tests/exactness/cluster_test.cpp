@@ -175,7 +175,7 @@ TEST_CASE("backups of a cluster under load hold what the queues of all nodes hel
         REQUIRE(examination.boot_failure.empty());
         CHECK(examination.exact());
         const Listing listing = examine_listing(
-            {summary.at("backup"), {repository.options.repository}}, examination, load, standstill);
+            {summary.at("backup"), repository.options.repository}, examination, load, standstill);
         std::cout << "cut " << cut << ": " << listing.summary() << std::endl;
         INFO(listing.problems());
         CHECK(listing.exact());

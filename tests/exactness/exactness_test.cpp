@@ -141,8 +141,7 @@ TEST_CASE("backups under load hold what the queues held, and nothing else") {
         INFO(examination.problems());
         REQUIRE(examination.boot_failure.empty());
         CHECK(examination.exact());
-        const Listing listing =
-            examine_listing({backup, {directory}}, examination, load, standstill);
+        const Listing listing = examine_listing({backup, directory}, examination, load, standstill);
         std::cout << "cut " << cut << ": " << listing.summary() << std::endl;
         INFO(listing.problems());
         CHECK(listing.exact());

@@ -5,7 +5,7 @@
 #include "sidecar/rabbitmq/message/stored_form.hpp"
 #include "sidecar/rabbitmq/queue/quorum_queue.hpp"
 #include "sidecar/rabbitmq/queue/stream_queue.hpp"
-#include "sidecar/repository/repository.hpp"
+#include "sidecar/repository/open.hpp"
 #include "sidecar/repository/stored_statistics.hpp"
 #include "tests/exactness/message.hpp"
 #include "tests/harness/cli.hpp"
@@ -38,13 +38,9 @@ std::vector<QueueName> established_queues(const Ledger& ledger, const Standstill
 MessageIds listed_ids(const StoredBackup& backup, const QueueName& queue, bool boots = false) {
     const harness::TempDir scratch;
     const std::filesystem::path bodies = scratch / "bodies";
-    std::vector<std::string> arguments{
-        "messages", backup.id, "--queue", queue.vhost + "/" + queue.name, "--body-dir", bodies};
-    for (const auto& repository : backup.repositories) {
-        arguments.push_back(repository == backup.repositories.front() ? "--repository" : "--with");
-        arguments.push_back(repository);
-    }
-    const harness::CliResult listed = harness::run_cli(arguments);
+    const harness::CliResult listed =
+        harness::run_cli({"messages", backup.id, "--queue", queue.vhost + "/" + queue.name,
+                          "--body-dir", bodies, "--repository", backup.repository});
     if (listed.exit_code != 0 ||
         boots != (listed.error_output.find("booted broker") != std::string::npos)) {
         throw hot_backup::Error(hot_backup::ErrorCode::failed,
@@ -72,12 +68,9 @@ std::unique_ptr<hot_backup::QueueContents> open_replica(hot_backup::DataDirector
     throw hot_backup::Error(hot_backup::ErrorCode::failed, "no replica of " + to_string(stream));
 }
 
-// What a quorum queue or a stream has if the member in this repository is elected.
-MessageIds ids_of_member(const std::filesystem::path& directory, const std::string& backup,
+// What a quorum queue or a stream has if the member in this part is elected.
+MessageIds ids_of_member(const hot_backup::Repository& repository, const std::string& part,
                          const QueueName& queue, bool is_stream) {
-    const auto repository =
-        hot_backup::Repository::open(hot_backup::posix_file_system(), directory);
-    const std::string part = repository.parts_here(backup).at(0);
     hot_backup::BackupDirectory files(repository, part, [](std::uint64_t) {});
     hot_backup::RaSystem member(files, repository.read_manifest(part).summary().node);
     const auto contents =
@@ -115,12 +108,11 @@ MessageIds comparable(MessageIds ids, const std::string& type) {
 // as a majority's, and drops what the others have beyond it, which was never confirmed.
 bool is_of_another_member(const StoredBackup& backup, const QueueName& queue,
                           const std::string& type, const MessageIds& served) {
-    const auto has_the_same = [&](const std::filesystem::path& member) {
-        return comparable(ids_of_member(member, backup.id, queue, type == "stream"), type) ==
-               served;
+    const auto repository = hot_backup::open_repository(backup.repository);
+    const auto has_the_same = [&](const std::string& part) {
+        return comparable(ids_of_member(repository, part, queue, type == "stream"), type) == served;
     };
-    return backup.repositories.size() > 1 && type != "classic" &&
-           std::ranges::any_of(backup.repositories, has_the_same);
+    return type != "classic" && std::ranges::any_of(repository.parts_here(backup.id), has_the_same);
 }
 
 bool changes_at_boot(const QueueName& queue, const std::vector<Pipeline>& pipelines) {
@@ -166,11 +158,9 @@ void compare_with_own_counts(const StoredBackup& backup, const Messages& message
                                           " expected by its own counts");
         }
     };
-    for (const auto& directory : backup.repositories) {
-        const auto repository =
-            hot_backup::Repository::open(hot_backup::posix_file_system(), directory);
-        const std::string part =
-            backup.repositories.size() > 1 ? repository.parts_here(backup.id).at(0) : backup.id;
+    const auto repository = hot_backup::open_repository(backup.repository);
+    for (const auto& part : repository.has_cluster(backup.id) ? repository.parts_here(backup.id)
+                                                              : std::vector{backup.id}) {
         hot_backup::read_statistics(repository, part, compare);
     }
 }

@@ -10,7 +10,7 @@ namespace exactness {
 
 struct StoredBackup {
     std::string id;
-    std::vector<std::filesystem::path> repositories;  // one for each node
+    std::filesystem::path repository;
 };
 
 struct Listing {

@@ -23,10 +23,12 @@ BackupSet of_node(const Repository& repository, const std::string& id) {
 void add_part_to_set(BackupSet& whole, const std::vector<Repository>& repositories,
                      const ClusterPart& part) {
     const auto what = "the part of " + part.node + " in cluster backup " + whole.id;
-    Error reason(ErrorCode::not_found, what + " is not in this repository",
-                 "It was created in " + part.path + " on host " + part.host +
-                     ". Mount or copy that repository here, and specify it with --with. If that "
-                     "node is running, run the command as root on any member instead.");
+    Error reason(
+        ErrorCode::not_found, what + " is not in this repository",
+        "It was created in " + part.path + " on host " + part.host +
+            ". Mount or copy that repository here, and specify it with --with. If that "
+            "node is running, run the command as root on any member instead. In a copy that "
+            "several nodes fill, an earlier backup may be complete: see `list --parts`.");
     for (const auto& repository : repositories) {
         bool expected = repository.id() == part.repository;
         try {
