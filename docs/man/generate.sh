@@ -10,7 +10,7 @@ page=$(dirname "$0")/rabbitmq-hot-backup.1
 generated=$(mktemp)
 trap 'rm -f "$generated"' EXIT
 
-commands=$("$program" help | sed -n '/^Commands:/,/^$/s/^  \([a-z][a-z-]*\) .*/\1/p')
+commands=$("$program" help | sed -n '/^Commands:/,/^$/s/^  \([a-z][a-z-]*\).*/\1/p')
 
 # update FILE: replaces it with $generated, or compares the two.
 update() {
@@ -57,7 +57,7 @@ function flush(    names) {
 }
 name == "" { if ($0 != "") summary = summary (summary == "" ? "" : " ") $0; next }
 /^Common options:/ { exit }
-/^Options for / { flush(); print ".PP\nOptions for \\fB" escaped(substr($3, 1, length($3) - 1)) "\\fR:" }
+/^Options for / { flush(); print ".PP\n" escaped($0) }
 END { flush(); if (listed) print ".RE" }'
 
 {
@@ -94,7 +94,7 @@ function flush(    shared) {
     label = ""
 }
 BEGIN { section = sections = 1; titles[1] = name == "" ? "Option" : "Option of `" name "`" }
-/^Options for / { flush(); titles[section = ++sections] = "Option of `" name " " substr($3, 1, length($3) - 1) "`" }
+/^Options for / { flush(); titles[section = ++sections] = "Option of `" name "`" substr($0, 8, length($0) - 8) }
 /^Common options:/ { flush(); section = 1; common = 1 }
 /^Examples:/ { exit }
 END {

@@ -19,4 +19,4 @@
 -callback output(term(), options()) -> term().
 
 %% RabbitMQ also declares switches/0 optional, but its shell completion calls it unconditionally.
--optional_callbacks([usage_additional/0, formatter/0]).
+-optional_callbacks([scopes/0, usage_additional/0, formatter/0]).

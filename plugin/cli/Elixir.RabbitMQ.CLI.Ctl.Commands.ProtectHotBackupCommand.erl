@@ -3,7 +3,7 @@
 
 -behaviour('Elixir.RabbitMQ.CLI.CommandBehaviour').
 
--export([usage/0, usage_additional/0, description/0, help_section/0, scopes/0, switches/0,
+-export([usage/0, usage_additional/0, description/0, help_section/0, switches/0,
          merge_defaults/2, validate/2, banner/2, run/2, output/2]).
 
 -spec usage() -> binary().
@@ -22,10 +22,6 @@ description() ->
 -spec help_section() -> {plugin, atom()}.
 help_section() ->
     {plugin, rabbitmq_hot_backup}.
-
--spec scopes() -> [atom()].
-scopes() ->
-    [ctl].
 
 -spec switches() -> [{atom(), atom()}].
 switches() ->

@@ -14,6 +14,8 @@
 dispatcher() ->
     [resource("/hot-backup/status", node, status),
      resource("/hot-backup/protection", node, protection),
+     resource("/hot-backup/setup", setup, setup),
+     resource("/hot-backup/run", setup, run),
      resource("/hot-backup/failure/seen", node, seen),
      resource("/hot-backup/identity/acknowledge", node, acknowledge),
      resource("/hot-backup/succession/review", node, review),
@@ -59,7 +61,7 @@ dispatcher() ->
 web_ui() ->
     [{javascript, <<"hot-backup.js">>}].
 
--spec resource(string(), node | settings | jobs | history | timeline | search | copies | backups, atom()) ->
+-spec resource(string(), node | setup | settings | jobs | history | timeline | search | copies | backups, atom()) ->
           {string(), module(), term()}.
 resource(Path, Family, Name) ->
     {Path, rabbit_hot_backup_mgmt_resource, {list_to_atom(lists:concat([?MODULE, "_", Family])), Name}}.

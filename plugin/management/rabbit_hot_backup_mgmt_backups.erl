@@ -43,8 +43,8 @@ of_one(get, backup, Backup, _) ->
     {ok, rabbit_hot_backup_json:backup(must(rabbit_hot_backup_contents:show(Backup)))};
 of_one(delete, backup, Backup, #{actor := Actor, query := Query}) ->
     case rabbit_hot_backup_mgmt_page:flag(<<"all_nodes">>, Query) of
-        true -> done(rabbit_hot_backup:delete_on_all_nodes(Backup, Actor));
-        false -> done(rabbit_hot_backup:delete(Backup, Actor))
+        true -> rabbit_hot_backup:delete_on_all_nodes(Backup, Actor);
+        false -> rabbit_hot_backup:delete(Backup, Actor)
     end;
 of_one(get, queues, Backup, #{query := Query}) ->
     page(fun(Options) -> rabbit_hot_backup_contents:list(Backup, "queues", metadata, Options) end, Query);
@@ -76,9 +76,9 @@ of_one(get, definitions, Backup, #{actor := Actor}) ->
 of_one(put, protection, Backup, #{body := Body, actor := Actor}) ->
     Fields = rabbit_hot_backup_mgmt_body:fields(Body, #{reason => text}),
     Reason = maps:get(reason, Fields, <<>>),
-    done(rabbit_hot_backup:protect(Backup, Reason, Actor));
+    rabbit_hot_backup:protect(Backup, Reason, Actor);
 of_one(delete, protection, Backup, #{actor := Actor}) ->
-    done(rabbit_hot_backup:unprotect(Backup, Actor)).
+    rabbit_hot_backup:unprotect(Backup, Actor).
 
 -spec files_of([{binary(), binary() | true}]) -> {files, Node :: binary()}.
 %% Of a cluster's backup each node has its own files.
@@ -229,7 +229,3 @@ latest([#{<<"backup">> := Newest} | _] = Backups) ->
         [] ->
             Newest
     end.
-
--spec done(ok | {error, rabbit_hot_backup_protocol:error()}) -> reply().
-done(ok) -> no_content;
-done({error, Error}) -> {error, Error}.

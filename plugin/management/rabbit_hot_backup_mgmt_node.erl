@@ -29,13 +29,13 @@ answer(get, standby, _) ->
 answer(post, seen, #{body := Body, actor := Actor}) ->
     seen(rabbit_hot_backup_mgmt_body:fields(Body, #{'when' => text}), Actor);
 answer(post, acknowledge, #{actor := Actor}) ->
-    done(rabbit_hot_backup_identity_change:acknowledge(Actor));
+    rabbit_hot_backup_identity_change:acknowledge(Actor);
 answer(post, review, #{body := Body}) ->
     Fields = rabbit_hot_backup_mgmt_body:fields(Body, #{timeline => text}),
     rabbit_hot_backup_succession:review(maps:get(timeline, Fields, earlier));
 answer(post, confirm, #{body := Body, actor := Actor}) ->
     case rabbit_hot_backup_mgmt_body:fields(Body, #{token => text}) of
-        #{token := Token} -> done(rabbit_hot_backup_succession:confirm(Token, Actor));
+        #{token := Token} -> rabbit_hot_backup_succession:confirm(Token, Actor);
         #{} -> {error, rabbit_hot_backup_protocol:error(usage, "the field \"token\" is required")}
     end;
 answer(post, promote, Request) ->
@@ -72,12 +72,7 @@ seen(#{}, Actor) ->
 -spec seen_until(UnixMilliseconds :: integer() | infinity, rabbit_hot_backup_jobs:actor()) ->
           reply().
 seen_until(Time, Actor) ->
-    ok = rabbit_hot_backup_unseen:seen(Time, Actor),
-    no_content.
-
--spec done(ok | {error, rabbit_hot_backup_protocol:error()}) -> reply().
-done(ok) -> no_content;
-done({error, Error}) -> {error, Error}.
+    rabbit_hot_backup_unseen:seen(Time, Actor).
 
 -spec health(rabbit_hot_backup_health:health()) -> reply().
 health(ok) -> {ok, #{status => ok}};

@@ -10,7 +10,7 @@
                 | {ok_text, Json :: iodata()}
                 | {created, Path :: iodata(), json()}
                 | accepted
-                | no_content
+                | ok
                 | {unhealthy, json()}
                 | {unauthorized, rabbit_hot_backup_protocol:error()}
                 | {conflict, rabbit_hot_backup_protocol:error()}
@@ -65,7 +65,7 @@ send({created, Path, Json}, Req) ->
               cowboy_req:set_resp_header(<<"location">>, Location, Req));
 send(accepted, Req) ->
     cowboy_req:reply(202, Req);
-send(no_content, Req) ->
+send(ok, Req) ->
     cowboy_req:reply(204, Req);
 send({unhealthy, Json}, Req) ->
     send_json(503, rabbit_hot_backup_compat:encode_json(Json), Req);

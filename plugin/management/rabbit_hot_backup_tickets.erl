@@ -21,12 +21,9 @@
 %% In seconds.
 -define(LIFETIME, 60).
 
--spec start_link() -> {ok, pid()} | {error, term()}.
+-spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
-    case gen_server:start_link({local, ?MODULE}, ?MODULE, [], []) of
-        ignore -> {error, ignore};
-        Started -> Started
-    end.
+    gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
 -spec issue(Backup :: binary(), rabbit_hot_backup_jobs:actor()) -> ticket().
 issue(Backup, Actor) ->

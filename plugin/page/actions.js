@@ -114,6 +114,26 @@ var actions = {
     save_settings: function(button, view) {
         return save_settings(view);
     },
+    plan_setup: function(button, view) {
+        return request_setup(view, true);
+    },
+
+    set_up: function(button, view) {
+        return request_setup(view, false);
+    },
+
+    run_now: function() {
+        return send('POST', '/run', {});
+    },
+
+    accept: function(button) {
+        return set_acceptance(button.getAttribute('data-warning'), true);
+    },
+
+    revoke: function(button) {
+        return set_acceptance(button.getAttribute('data-warning'), false);
+    },
+
     reset_settings: function() {
         return reset_settings();
     },
@@ -296,10 +316,14 @@ function read_rules() {
 function act(button) {
     if (!is_shown(page)) return;
     page.acted_at = Date.now();
+    var region = button.closest('.updatable, .hb-part') || button.parentNode;
     var promise = actions[button.getAttribute('data-action')](button, page);
+    // A disabled button cannot keep the focus.
+    if (document.activeElement === button) focus_region(region);
     button.disabled = true;
     Promise.resolve(promise).then(refresh).then(function() {
         button.disabled = false;
+        if (document.activeElement === region) button.focus({preventScroll: true});
     });
 }
 
@@ -314,6 +338,7 @@ function listen() {
     listen_to_undo();
     listen_to_messages();
     listen_to_settings();
+    listen_to_setup();
     window.addEventListener('hashchange', function() {
         if (!is_shown(page)) leave_page();
     });
@@ -329,7 +354,7 @@ function listen() {
     });
     $(document).on('change', '#main [data-control]', function() {
         if (read_controls(page.listings[this.getAttribute('data-listing')], this)) {
-            this.blur();
+            focus_region(this.closest('.updatable, .hb-part') || this.parentNode);
             update_page(page);
         }
     });

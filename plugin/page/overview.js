@@ -5,7 +5,7 @@ var deleted_interval = 30000;
 
 function open_list() {
     open_page('list', {
-        opened_at: Date.now(), metric: 'messages',
+        opened_at: Date.now(), metric: 'messages', setup_edits: 0, draw: draw_list,
         listings: {
             backups: Object.assign(make_listing('backups', '/backups', 'instant', 20), {has_times: true}),
             copies: Object.assign(make_listing('copies', '/copies', 'instant', 10), {has_times: true}),
@@ -42,12 +42,13 @@ function verdict_title(protection) {
 
 // By the code of a problem: an action, or the setting to change ('' for the whole form).
 var fixes = [
+    {codes: /^(never_copied|backup_overdue|copy_(overdue|too_old|unchecked|incomplete|failing))$/, action: 'run_now', text: 'Run now'},
     {codes: /^(no_backup$|backup_)/, action: 'create', text: 'Back up now'},
     {codes: /^(not_verified|verify_failing)$/, action: 'verify', text: 'Verify now'},
     {codes: /^(no_drill|drill_failed)$/, action: 'drill', text: 'Run a restore drill'},
-    {codes: /^no_schedule$/, setting: 'schedule', text: 'Set a schedule', replaces_hint: true},
-    {codes: /^no_retention$/, setting: 'retention.keep_within', text: 'Set retention', replaces_hint: true},
-    {codes: /^(no_copy|copy_is_repository)$/, setting: 'copy_to', text: 'Set a destination', replaces_hint: true},
+    {codes: /^(no_schedule|schedule_rare)$/, setting: 'schedule', text: 'Set a schedule', replaces_hint: true},
+    {codes: /^(no_retention|short_history)$/, setting: 'retention.keep_within', text: 'Set retention', replaces_hint: true},
+    {codes: /^(no_copy|copy_is_repository|copy_on_same_disk)$/, setting: 'copy_to', text: 'Set a destination', replaces_hint: true},
     {codes: /^needs_all_nodes$/, setting: 'schedule.allow_missing', text: 'Open settings'},
     {codes: /^space_low$/, setting: 'retention.keep_within', text: 'Change retention'},
     {codes: /^(settings_|only_local_backup$|repository_problem$)/, setting: '', text: 'Open settings'}
@@ -60,7 +61,7 @@ function fix_of(problem) {
 // A hint is omitted where it only names the command for what the button does.
 function hint_of(problem) {
     var fix = fix_of(problem) || {};
-    return fix.replaces_hint || /^(no_backup|no_drill|not_verified)$/.test(problem.code) ? '' : problem.hint;
+    return fix.replaces_hint || /^(no_backup|no_drill|not_verified|never_copied)$/.test(problem.code) ? '' : problem.hint;
 }
 
 // Without those that have a notice with buttons below the verdict.

@@ -64,6 +64,8 @@ function update_page(view) {
     if (!is_shown(view)) return;
     view.load(view);
     view.draw(view);
+    make_scroll_areas_focusable();
+    announce_results();
 }
 
 function next_beat() {
@@ -154,6 +156,7 @@ function replace_markup(region, after) {
         return control_key(one) === focused;
     });
     if (control) control.focus({preventScroll: true});
+    if (focused && has_lost_focus()) focus_region(region);
 }
 
 function control_key(element) {

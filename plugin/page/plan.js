@@ -25,7 +25,9 @@ function plan_steps(view, steps, options) {
         }
         update_page(view);
         if (is_shown(view) && !$(document.activeElement).is('input, select, textarea')) {
-            $('#main [data-action=restore], #main .hb-plan').last()[0].scrollIntoView({block: 'nearest'});
+            var last = $('#main [data-action=restore], #main .hb-plan').last()[0];
+            last.scrollIntoView({block: 'nearest'});
+            focus_region(last.closest('.updatable, .hb-part'));
         }
         return undefined;
     });

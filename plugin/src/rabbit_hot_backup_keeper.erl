@@ -20,12 +20,9 @@
                 up_since = 0 :: integer(),
                 pause = ?FIRST_PAUSE :: pos_integer()}).
 
--spec start_link() -> {ok, pid()} | {error, term()}.
+-spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
-    case gen_server:start_link({local, ?MODULE}, ?MODULE, [], []) of
-        ignore -> {error, ignore};
-        Started -> Started
-    end.
+    gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
 -spec tried() -> ok.
 %% Waits for the first start attempt. A failure is not an error: the start is retried, and must not

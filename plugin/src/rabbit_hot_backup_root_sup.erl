@@ -9,12 +9,9 @@
 -export([start_link/0, start_plugin/0, leave/0]).
 -export([init/1]).
 
--spec start_link() -> {ok, pid()} | {error, term()}.
+-spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
-    case supervisor:start_link({local, ?MODULE}, ?MODULE, []) of
-        ignore -> {error, ignore};
-        Started -> Started
-    end.
+    supervisor:start_link({local, ?MODULE}, ?MODULE, []).
 
 -spec start_plugin() -> {ok, Supervisor :: pid()} | {error, term()}.
 %% Starts the plugin's processes, unless they are already running.

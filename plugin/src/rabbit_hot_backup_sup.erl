@@ -13,12 +13,9 @@
 -export([start_link/0]).
 -export([init/1]).
 
--spec start_link() -> {ok, pid()} | {error, term()}.
+-spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
-    case supervisor:start_link({local, ?MODULE}, ?MODULE, []) of
-        ignore -> {error, ignore};
-        Started -> Started
-    end.
+    supervisor:start_link({local, ?MODULE}, ?MODULE, []).
 
 -spec init([]) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
 init([]) ->

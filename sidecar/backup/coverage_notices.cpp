@@ -52,6 +52,14 @@ std::vector<Notice> coverage_notices(const std::optional<Coverage>& coverage) {
     if (coverage->transient_omitted > 0) {
         notices.push_back(omitted_transient_notice(*coverage));
     }
+    if (coverage->non_durable > 0) {
+        notices.push_back({"non_durable_messages", false,
+                           "the backup omits about " +
+                               counted_noun(coverage->non_durable, "message") +
+                               " in non-durable or exclusive queues",
+                           "To back them up, declare those queues as durable. `rabbitmqctl "
+                           "list_queues name durable exclusive messages` shows them."});
+    }
     if (coverage->uncounted_queues > 0) {
         notices.push_back(
             {"uncounted_queues", false,

@@ -20,13 +20,16 @@ public:
     // A queue's entry, added if it is new. Only for fields that are not part of the totals.
     QueueStatistics& of(const QueueName& name);
     const MessageTotals& totals() const noexcept { return totals_; }
-    // Also sets `summary.messages`, for which `summary.counts` must be known.
+    // Also sets `summary.messages`, for which `summary.counts` must be known, and adds the
+    // non-durable queues to `summary.coverage`.
     void write(BackupWriter& writer, Summary& summary) const;
 
 private:
     // Sorted, so that unchanged parts of the file are deduplicated.
     std::map<QueueName, QueueStatistics> queues_;
     MessageTotals totals_;
+    std::uint64_t non_durable_messages_ = 0;
+    std::uint64_t uncounted_non_durable_ = 0;
 };
 
 }  // namespace hot_backup

@@ -107,6 +107,7 @@ QueueStatistics queue_statistics(const MapFields& fields) {
     queue.idle_since = fields.optional_count("idle_since");
     queue.first_offset = fields.optional_count("first_offset");
     queue.last_offset = fields.optional_count("last_offset");
+    queue.non_durable = fields.find("non_durable") != nullptr;
     return queue;
 }
 

@@ -188,8 +188,14 @@ PluginFacts NodeInquiry::plugin_facts() {
                                binary_text);
     }
     const auto retention = ask_plugin("settings", "retention");
-    const auto* rules = retention.as<erlang::List>();
-    facts.has_retention = rules != nullptr && !rules->elements.empty();
+    if (const auto* rules = retention.as<erlang::List>()) {
+        for (const auto& rule : rules->elements) {
+            if (const auto* value = rule.element(1);
+                value != nullptr && value->as<std::int64_t>() != nullptr) {
+                facts.retention[erlang::to_string(*rule.element(0))] = *value->as<std::int64_t>();
+            }
+        }
+    }
     facts.verifies = !ask_plugin("settings", "verify_after_backup").is_atom("false");
     const auto metrics = ask_plugin("monitor", "metrics");
     if (const auto* map = metrics.element(1); map != nullptr && map->as<erlang::Map>() != nullptr) {
@@ -198,6 +204,25 @@ PluginFacts NodeInquiry::plugin_facts() {
     const auto notification = ask_plugin("notifier", "failure");
     if (const auto* failure = notification.as<erlang::Map>()) {
         facts.failures["notify"] = job_failure_of(MapFields("notification", *failure));
+    }
+    return facts;
+}
+
+Json NodeInquiry::as_json(const erlang::Term& term) {
+    return Json::parse(binary_text(ask("rabbit_json", "encode", {term})), nullptr, false);
+}
+
+Json NodeInquiry::protection() {
+    const auto report =
+        connection().rpc("rabbit_hot_backup_protection", "report", {}, std::chrono::minutes(3));
+    return report.as<erlang::Map>() != nullptr ? as_json(report) : Json();
+}
+
+std::vector<std::string> NodeInquiry::facts_of_peers() {
+    const auto answer = ask_plugin("protection", "facts_of_peers");
+    std::vector<std::string> facts;
+    if (const auto* texts = answer.as<erlang::List>()) {
+        std::ranges::transform(texts->elements, std::back_inserter(facts), binary_text);
     }
     return facts;
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "erlang_port/node_connection.hpp"
+#include "sidecar/base/json.hpp"
 #include "sidecar/base/timestamp.hpp"
 #include "sidecar/broker/store_environment.hpp"
 #include "sidecar/storage/node_limits.hpp"
@@ -55,8 +56,8 @@ struct JobFailure {
 struct PluginFacts {
     std::optional<SpoolStatus> spool;
     std::optional<NodeLimits> limits;
-    std::vector<std::string> features_off;  // each with its reason
-    bool has_retention = false;
+    std::vector<std::string> features_off;          // each with its reason
+    std::map<std::string, std::int64_t> retention;  // by rule; keep_within in milliseconds
     bool verifies = true;
     // By kind of job, or "notify". No success has followed them.
     std::map<std::string, JobFailure> failures;
@@ -114,6 +115,10 @@ public:
 
     // These also work with an older plugin or none, and leave empty what the node cannot tell.
     PluginFacts plugin_facts();
+    // The answer to GET /protection; null if the plugin has none.
+    Json protection();
+    // What the other members have cached of their repositories: diagnostics/backup_facts.hpp.
+    std::vector<std::string> facts_of_peers();
     // All fields but `has_backups_elsewhere`.
     MemberSetup member_setup();
     // Nothing if the message log is off.
@@ -132,8 +137,9 @@ public:
     // Error failed: the node applies no retention now.
     std::optional<NodeRetention> retention();
 
-private:
+protected:
     erlang::NodeConnection& connection();
+    Json as_json(const erlang::Term& term);
     // Calls rabbit_hot_backup_MODULE. Returns {badrpc, Reason} if the plugin lacks the function.
     erlang::Term ask_plugin(const std::string& module, const char* function,
                             std::vector<erlang::Term> values = {});
@@ -141,6 +147,7 @@ private:
                      std::vector<erlang::Term> values = {});
     erlang::Map ask_map(const char* module, const char* function);
 
+private:
     erlang::NodeOptions options_;
     std::unique_ptr<erlang::NodeConnection> connection_;
     std::chrono::steady_clock::time_point used_ = std::chrono::steady_clock::now();

@@ -56,17 +56,18 @@ void define_help(Commands& commands) {
 
 // In the order of the help.
 constexpr std::array command_definitions{
-    define_create,      define_list,        define_show,
-    define_diff,        define_history,     define_verify,
-    define_definitions, define_undo,        define_restore,
-    define_messages,    define_search,      define_import,
-    define_journals,    define_recover,     define_standby,
-    define_archive,     define_copy,        define_delete,
-    define_protect,     define_note,        define_tag,
-    define_prune,       define_key,         define_check,
-    define_status,      define_unlock,      define_upgrade,
-    define_completion,  define_help,        define_complete_names,
-    define_relay,       define_fingerprint, define_plugin_requests};
+    define_setup,       define_check,          define_create,
+    define_list,        define_undo,           define_restore,
+    define_status,      define_run_now,        define_show,
+    define_diff,        define_history,        define_verify,
+    define_definitions, define_messages,       define_search,
+    define_import,      define_journals,       define_recover,
+    define_standby,     define_archive,        define_copy,
+    define_delete,      define_protect,        define_note,
+    define_tag,         define_prune,          define_key,
+    define_unlock,      define_upgrade,        define_completion,
+    define_help,        define_complete_names, define_relay,
+    define_fingerprint, define_plugin_requests};
 
 }  // namespace
 
@@ -108,12 +109,12 @@ void Commands::complete(CLI::App& command, const char* examples, Finisher finish
 
 ParsedCommandLine parse_command_line(std::vector<std::string> words) {
     CLI::App app("Online, incremental backup and restore for RabbitMQ.", program_name);
-    app.set_help_flag("-h,--help", "Print this help.");
+    app.set_help_flag("-h,--help", "Print this help. -h prints a summary.");
     app.set_version_flag("--version", std::string(program_version), "Print the version number.");
     app.footer(
-        help_footer("  sudo rabbitmq-hot-backup create\n"
+        help_footer("  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite\n"
                     "  sudo rabbitmq-hot-backup list\n"
-                    "  sudo rabbitmq-hot-backup verify latest\n"));
+                    "  sudo rabbitmq-hot-backup undo orders\n"));
     app.require_subcommand(1);
     app.fallthrough(false);
     const Commands commands(app, words.empty() ? "" : words.front());
@@ -124,6 +125,9 @@ ParsedCommandLine parse_command_line(std::vector<std::string> words) {
     } catch (const CLI::CallForVersion&) {
         return std::string(program_version) + '\n';
     } catch (const CLI::CallForHelp&) {
+        if (std::ranges::count(words, "--help") == 0) {
+            return short_help_for(tree, words.front());
+        }
         return help_for(tree, tree.find(words.front()) != nullptr ? words.front() : "");
     } catch (const CLI::ParseError& error) {
         throw usage_error(tree, words, error.what());

@@ -141,11 +141,12 @@ private:
 };
 
 using CommandDefinition = void(Commands&);
-CommandDefinition define_create, define_list, define_show, define_diff, define_history,
-    define_verify, define_definitions, define_undo, define_restore, define_messages, define_search,
-    define_import, define_journals, define_recover, define_standby, define_archive, define_copy,
-    define_delete, define_protect, define_note, define_tag, define_prune, define_key, define_check,
-    define_status, define_unlock, define_upgrade, define_completion, define_complete_names,
-    define_relay, define_fingerprint, define_plugin_requests;
+CommandDefinition define_setup, define_run_now, define_create, define_list, define_show,
+    define_diff, define_history, define_verify, define_definitions, define_undo, define_restore,
+    define_messages, define_search, define_import, define_journals, define_recover, define_standby,
+    define_archive, define_copy, define_delete, define_protect, define_note, define_tag,
+    define_prune, define_key, define_check, define_status, define_unlock, define_upgrade,
+    define_completion, define_complete_names, define_relay, define_fingerprint,
+    define_plugin_requests;
 
 }  // namespace hot_backup

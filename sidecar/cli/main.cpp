@@ -61,6 +61,11 @@ ExitCode run_command_line(int argc, const char* const* argv) {
     } catch (const Error& error) {
         output.error(without_passwords(error, {argv + 1, argv + argc}));
         return exit_code(error.code());
+    } catch (const std::bad_alloc&) {
+        output.error(Error(ErrorCode::failed, "out of memory",
+                           "Raise the memory limit, or split the work: fewer queues, a shorter "
+                           "period or a shorter list of IDs."));
+        return exit_failed;
     } catch (const std::exception& error) {
         output.error(Error(ErrorCode::failed, std::string("unexpected: ") + error.what(),
                            "Please report this."));

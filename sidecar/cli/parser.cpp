@@ -166,19 +166,18 @@ void add_retry_lock(CLI::App& command, std::chrono::seconds& retry_lock) {
 std::vector<CLI::Option*> add_sandbox(CLI::App& command, SandboxArguments& sandbox) {
     return {
         add_value(command, "--rabbitmq-home", "DIR", sandbox.rabbitmq_home,
-                  "RabbitMQ installation for the temporary broker (the directory with sbin "
+                  "RabbitMQ installation for the sandbox (the directory with sbin "
                   "and plugins). Default: the installed one."),
         add_value(command, "--scratch", "DIR", sandbox.scratch,
                   "Directory for temporary files. Default: $TMPDIR, then /var/tmp."),
-        command.add_flag(
-            "--any-version", sandbox.any_version,
-            "Allow a newer RabbitMQ version than the backup's for the temporary broker."),
+        command.add_flag("--any-version", sandbox.any_version,
+                         "Allow a newer RabbitMQ version than the backup's for the sandbox."),
         add_duration(
             command, "--boot-timeout", {1s, 1s, 24h, "1s to 1d", "90s or 10min"},
             [&sandbox](std::chrono::milliseconds time) {
                 sandbox.boot_timeout = std::chrono::ceil<std::chrono::seconds>(time);
             },
-            "How long the temporary broker may take to start, such as 90s or 10min. A plain number "
+            "How long the sandbox may take to start, such as 90s or 10min. A plain number "
             "is seconds. Default: 10min."),
     };
 }

@@ -35,9 +35,7 @@ ExitCode probe_command(Output& output) {
 }
 
 ExitCode notify_command(Output& output) {
-    const auto request = read_plugin_request();
-    send_notification(request.at("url"), request.at("event"));
-    output.summary(OrderedJson::object());
+    output.summary({{"sent", send_notification(read_plugin_request())}});
     return exit_done;
 }
 

@@ -30,7 +30,8 @@ struct QueueStatistics {
     std::optional<std::uint64_t> transient_omitted = {};
     std::optional<std::uint64_t> transient_included = {};
     std::optional<std::uint64_t> expected_transient = {};
-    bool unflushed = false;  // it did not respond in time
+    bool unflushed = false;    // it did not respond in time
+    bool non_durable = false;  // or exclusive: no backup has its messages. Not stored
     bool operator==(const QueueStatistics&) const = default;
 };
 

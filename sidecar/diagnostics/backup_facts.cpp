@@ -20,13 +20,17 @@ struct nlohmann::adl_serializer<hot_backup::Timestamp> {
 
 namespace hot_backup {
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(CheckResult, status, message, fix, code)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(CheckResult, status, message, fix, code, findings)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Evidence, backup, time, passed, destination)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupInspection, problem, is_archived, uncopied_parts)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupSketch, id, instant, name, plausible_from, checked, flaws)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(DrillFact, backup, time, passed)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(OtherIdentityFact, identity, newest_backup)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupFacts, last_good, last_checked, failure, other_identities,
                                    other_timelines, has_foreign_backup, drill, logged_period,
-                                   format, messages, is_shared, log_pattern, logged_queues)
+                                   format, messages, is_shared, log_pattern, logged_queues,
+                                   manual_copy, corrupt, oldest, usual_interval, inspection,
+                                   is_counted, covered_messages, omitted_messages)
 
 namespace {
 
@@ -40,10 +44,33 @@ CheckResult check_coverage(const std::optional<Coverage>& coverage) {
     }
     CheckResult all;
     for (const auto& notice : notices) {
-        all.add({notice.is_warning ? CheckResult::warning : CheckResult::ok, notice.message,
-                 notice.hint});
+        const bool is_harmless = notice.kind == "dead_letters_at_risk";
+        all.add({is_harmless ? CheckResult::ok : CheckResult::warning, notice.message, notice.hint,
+                 notice.is_warning ? "messages_omitted" : notice.kind});
     }
-    return {all.status, all.message, all.fix, "messages_omitted"};
+    return all;
+}
+
+void add_message_facts(const BackupSummary& summary, BackupFacts& facts) {
+    facts.messages = check_coverage(summary.coverage);
+    if (const auto covered = estimate_messages(summary); covered && summary.coverage) {
+        facts.is_counted = true;
+        facts.covered_messages = *covered;
+        facts.omitted_messages =
+            summary.coverage->transient_omitted + summary.coverage->non_durable;
+    }
+}
+
+// Recognizes cron: three of the last nine intervals are within 10 % of their median.
+std::int64_t find_usual_interval(const std::vector<Timestamp>& points) {
+    std::vector<std::int64_t> intervals;
+    for (auto next = points.size(); next > 1 && intervals.size() < 9; --next) {
+        intervals.push_back((points[next - 1] - points[next - 2]) / std::chrono::seconds(1));
+    }
+    std::ranges::sort(intervals);
+    const auto median = intervals.empty() ? 0 : intervals[intervals.size() / 2];
+    const auto is_close = [&](std::int64_t one) { return std::abs(one - median) <= median / 10; };
+    return median >= 55 && std::ranges::count_if(intervals, is_close) >= 3 ? median : 0;
 }
 
 void add_manifest_facts(const Repository& repository, const BackupOrigin& newest,
@@ -55,7 +82,7 @@ void add_manifest_facts(const Repository& repository, const BackupOrigin& newest
     try {
         if (newest.of_cluster) {
             const auto manifest = repository.read_cluster(newest.id);
-            facts.messages = check_coverage(manifest.summary.coverage);
+            add_message_facts(manifest.summary, facts);
             facts.is_shared =
                 std::ranges::count(manifest.parts, repository.id(), &ClusterPart::repository) > 1;
             if (repository.version_when_opened() < sharing_repository_version &&
@@ -66,7 +93,7 @@ void add_manifest_facts(const Repository& repository, const BackupOrigin& newest
                         shell_word(repository.directory().string()) + "`."};
             }
         } else {
-            facts.messages = check_coverage(repository.read_manifest(newest.id).summary().coverage);
+            add_message_facts(repository.read_manifest(newest.id).summary(), facts);
         }
     } catch (const Error& error) {
         throw_if_interrupted();
@@ -101,11 +128,23 @@ DrillFact find_last_drill(const Repository& repository, const RepositoryOrigins&
 }  // namespace
 
 BackupFacts gather_backup_facts(const Repository& repository, const RepositoryOrigins& origins,
-                                const Assessment& assessment) {
+                                const Assessment& assessment, const std::string& node,
+                                InspectionDepth depth) {
     BackupFacts facts;
+    facts.drill = find_last_drill(repository, origins, assessment);
+    facts.corrupt = assessment.corrupt;
+    facts.usual_interval = find_usual_interval(assessment.restore_points);
     if (assessment.last_good) {
         facts.last_good = sketch_of(*assessment.last_good);
-        add_manifest_facts(repository, assessment.last_good->origin, facts);
+        facts.oldest = assessment.restore_points.front();
+        const auto& newest = assessment.last_good->origin;
+        add_manifest_facts(repository, newest, facts);
+        facts.inspection = inspect_backup(repository, newest.id, node, depth);
+        facts.manual_copy = read_evidence(repository, EvidenceKind::copy, newest);
+        if (const auto drill = read_evidence(repository, EvidenceKind::drill, newest);
+            drill.backup > facts.drill.backup) {
+            facts.drill = {drill.backup, drill.time, drill.passed};
+        }
     }
     if (assessment.last_checked) {
         facts.last_checked = sketch_of(*assessment.last_checked);
@@ -118,7 +157,6 @@ BackupFacts gather_backup_facts(const Repository& repository, const RepositoryOr
         facts.other_timelines.push_back(other.newest.timeline);
     }
     facts.has_foreign_backup = assessment.foreign_sequence.has_value();
-    facts.drill = find_last_drill(repository, origins, assessment);
     if (assessment.message_log) {
         facts.logged_period = check_logged_period(*assessment.message_log);
     }
@@ -129,8 +167,10 @@ std::string encode_backup_facts(const BackupFacts& facts) {
     return to_line(Json(facts));
 }
 
-BackupFacts decode_backup_facts(const std::string& text) {
+std::optional<BackupFacts> decode_backup_facts(const std::string& text) try {
     return Json::parse(text).get<BackupFacts>();
+} catch (const Json::exception&) {
+    return std::nullopt;
 }
 
 }  // namespace hot_backup

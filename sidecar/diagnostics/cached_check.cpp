@@ -13,7 +13,7 @@ CheckResult load_cached_repository(const Json& cache, ProtectionRules& rules) {
     rules.location = location;
     rules.is_configured = true;
     if (cache.contains("facts")) {
-        rules.backups = {decode_backup_facts(cache.at("facts")),
+        rules.backups = {decode_backup_facts(cache.at("facts")).value_or(BackupFacts()),
                          rules.plugin_facts().value_or(NodeFacts()).state.value_or(NodeState())};
     } else if (const auto& error = cache.at("error"); error.at("code") != "not_found") {
         return {CheckResult::failed, error.at("message"), error.at("hint")};
@@ -25,24 +25,63 @@ CheckResult load_cached_repository(const Json& cache, ProtectionRules& rules) {
     return {};
 }
 
-std::optional<JudgedRepository> cached_copies(const Json& copy) {
-    if (copy == "unknown") {
+BackupSketch last_recorded_copy(const Json& copy) {
+    return copy.is_object() ? BackupSketch{copy.at("id"), Timestamp(std::chrono::milliseconds(
+                                                              copy.at("time").get<std::int64_t>()))}
+                            : BackupSketch();
+}
+
+bool is_directory_gone(const Path& repository) {
+    std::error_code error;
+    return repository.is_absolute() &&
+           std::filesystem::status(repository / "repository.json", error).type() ==
+               std::filesystem::file_type::not_found;
+}
+
+// The plugin lists the destination after each copy.
+std::optional<JudgedRepository> cached_copies(const Json& copy, const Path& destination,
+                                              const Json& node) {
+    if (copy == "none" || (copy.is_object() && copy.value("node", Json()) == node &&
+                           is_directory_gone(destination))) {
+        return JudgedRepository();
+    }
+    auto facts = copy.is_object() ? decode_backup_facts(copy.value("facts", "")) : std::nullopt;
+    if (!facts) {
         return std::nullopt;
     }
+    // Only the recorded copy has been verified. Another node may have begun a newer one.
+    if (const auto recorded = last_recorded_copy(copy); facts->last_good.id > recorded.id) {
+        facts->last_good = recorded;
+        facts->inspection.uncopied_parts.clear();
+    }
+    return JudgedRepository{*facts, {}};
+}
+
+JudgedRepository facts_of_manual_copy(const Evidence& copy) {
     JudgedRepository facts;
-    if (copy.is_object()) {
-        facts.last_good = {
-            copy.at("id"),
-            Timestamp(std::chrono::milliseconds(copy.at("time").get<std::int64_t>()))};
+    if (!is_directory_gone(copy.destination)) {
+        facts.last_good = {copy.backup, copy.time};
+        facts.failure = copy.passed ? "" : "packs are missing";
     }
     return facts;
 }
 
-OrderedJson newest_backup_json(const std::optional<JudgedRepository>& facts) {
-    if (!facts || !facts->last_good) {
+OrderedJson newest_backup_json(const BackupSketch& backup) {
+    if (!backup) {
         return nullptr;
     }
-    return {{"id", facts->last_good.id}, {"time", to_text(facts->last_good.instant)}};
+    return {{"id", backup.id}, {"time", to_text(backup.instant)}};
+}
+
+OrderedJson problems_json(const std::vector<CheckResult>& problems) {
+    auto json = OrderedJson::array();
+    for (const auto& problem : problems) {
+        json.push_back({{"code", problem.code},
+                        {"severity", problem.status == CheckResult::failed ? "failed" : "warning"},
+                        {"message", problem.message},
+                        {"hint", problem.fix}});
+    }
+    return json;
 }
 
 OrderedJson last_drill_json(const DrillFact& drill) {
@@ -58,19 +97,28 @@ OrderedJson last_drill_json(const DrillFact& drill) {
 
 OrderedJson check_from_cache(const Json& cache) {
     ProtectionVerdict verdict;
-    const CheckListener report = std::bind_front(&ProtectionVerdict::add, &verdict);
+    ProtectionRules rules;
+    const auto report = rules.with_acceptance(std::bind_front(&ProtectionVerdict::add, &verdict));
     const auto run = [&](const char* item, const auto& rule) {
         run_check_item(item, rule, report);
     };
-    auto copies = cached_copies(cache.at("copy"));
-    ProtectionRules rules;
+    auto last_copy = last_recorded_copy(cache.at("copy"));
+    const auto read_copies = [&](const Path& destination, bool is_manual) {
+        auto copies = is_manual ? facts_of_manual_copy(rules.backups->manual_copy)
+                                : cached_copies(cache.at("copy"), destination, cache.at("node"));
+        if (copies) {
+            copies->node = rules.plugin_facts().value_or(NodeFacts()).state.value_or(NodeState());
+            last_copy = copies->last_good;
+        }
+        return copies;
+    };
     rules.access = node_access({}, cache.at("node"));
     rules.node.emplace(rules.access);
     run("plugin", [&] { return rules.plugin(); });
     run("settings", [&] { return rules.settings(); });
     run("applied", [&] { return rules.applied(); });
     run("repository", [&] { return load_cached_repository(cache, rules); });
-    run("copies", [&] { return rules.copies([&](const Path&) { return copies; }); });
+    run("copies", [&] { return rules.copies(read_copies); });
     run("hooks", [&] { return rules.hooks(); });
     run("space", [&] {
         return rules.space({.available = cache.value("free_bytes", std::uint64_t{0}),
@@ -78,20 +126,15 @@ OrderedJson check_from_cache(const Json& cache) {
     });
     rules.report_remaining(report);
 
-    auto problems = OrderedJson::array();
-    for (const auto& problem : verdict.problems()) {
-        problems.push_back(
-            {{"code", problem.code},
-             {"severity", problem.status == CheckResult::failed ? "failed" : "warning"},
-             {"message", problem.message},
-             {"hint", problem.fix}});
-    }
     return {{"verdict", verdict.name()},
             {"standby", rules.is_standby()},
-            {"problems", std::move(problems)},
-            {"last_backup", newest_backup_json(rules.backups)},
+            {"problems", problems_json(verdict.problems())},
+            {"accepted", problems_json(verdict.accepted())},
+            {"outcome", rules.outcome()},
+            {"last_backup",
+             newest_backup_json(rules.backups ? rules.backups->last_good : BackupSketch())},
             {"last_drill", last_drill_json(rules.last_drill())},
-            {"last_copy", newest_backup_json(copies)}};
+            {"last_copy", newest_backup_json(last_copy)}};
 }
 
 }  // namespace hot_backup

@@ -43,7 +43,8 @@ CheckResult describe_setting_difference(const SettingDifference& difference) {
     if (kind == "overridden") {
         return {CheckResult::warning, contrast + "was set to " + running + " at runtime",
                 "Update the file, or return to its value with " +
-                    (is_loaded ? "`rabbitmqctl clear_hot_backup " + name + '`' : apply) + '.',
+                    (is_loaded ? "`rabbitmqctl clear_hot_backup " + name + '`' : apply) +
+                    ". If that is intended, accept this warning.",
                 "settings_overridden"};
     }
     return {CheckResult::warning, contrast + "the node runs with " + running,

@@ -1,5 +1,7 @@
 #include "sidecar/diagnostics/check_backups.hpp"
 
+#include "sidecar/base/plural.hpp"
+
 #include <algorithm>
 #include <ranges>
 
@@ -57,6 +59,14 @@ CheckResult check_backups(const JudgedRepository& facts, const AgeLimit& limit,
         return {limit.demanded ? CheckResult::failed : CheckResult::warning,
                 "no backup of this node yet", fix, limit.code_if_none};
     }
+    if (!facts.inspection.problem.empty()) {
+        return {
+            CheckResult::failed,
+            "the newest backup, " + good.id + ", cannot be restored: " + facts.inspection.problem,
+            "Check the storage and its permissions, create a new backup, and run "
+            "`rabbitmq-hot-backup verify --all`.",
+            "backup_bad"};
+    }
     if (now() < good.plausible_from) {
         return {CheckResult::failed, description, "Correct the clock, then create a new backup.",
                 "clock_wrong"};
@@ -65,16 +75,29 @@ CheckResult check_backups(const JudgedRepository& facts, const AgeLimit& limit,
         return {CheckResult::failed, description + "; the limit is " + format_age(limit.age), fix,
                 limit.code_if_old};
     }
-    if (!good.flaws.empty()) {
-        return {CheckResult::warning, description,
-                "See `rabbitmq-hot-backup show " + good.id + "`.", "backup_degraded"};
-    }
+    CheckResult result;
+    result.add(good.flaws.empty() ? CheckResult{CheckResult::ok, description}
+                                  : CheckResult{CheckResult::warning, description,
+                                                "See `rabbitmq-hot-backup show " + good.id + "`.",
+                                                "backup_degraded"});
     if (const auto others = unacknowledged_timelines(facts); !others.empty()) {
-        return {CheckResult::warning,
-                description + "; retention does not apply to timeline " + others.front(),
-                see_node_status, "timeline_changed"};
+        result.add({CheckResult::warning, "retention does not apply to timeline " + others.front(),
+                    see_node_status, "timeline_changed"});
     }
-    return {CheckResult::ok, description};
+    if (facts.corrupt > 0) {
+        result.add(
+            {CheckResult::warning,
+             plural(facts.corrupt, "older backup is", "older backups are") + " corrupt",
+             "Find out what deletes or changes files there, such as a cleanup job or a lifecycle "
+             "rule. `rabbitmq-hot-backup list` marks those backups, and `delete` removes them.",
+             "corrupt_backups"});
+    }
+    if (facts.inspection.is_archived) {
+        result.add({CheckResult::warning, "the newest backup needs data in cold storage",
+                    "Create a new backup, and change the bucket's lifecycle rule.",
+                    "backup_archived"});
+    }
+    return result;
 }
 
 }  // namespace hot_backup

@@ -13,6 +13,11 @@ void check_spool(const SpoolStatus& spool, CheckResult& result) {
                     "message_log.queues none`, which deletes the spool and the logged messages "
                     "that no backup has stored."});
     }
+    if (spool.max_bytes < 1024) {
+        result.add({CheckResult::warning,
+                    "the spool is limited to " + format_bytes(spool.max_bytes),
+                    "Set hot_backup.message_log.max_spool with a unit, such as 2GiB."});
+    }
     if (spool.dropping) {
         result.add({CheckResult::failed, "the message log is dropping messages",
                     "Create a backup now. Back up more often, free disk space, or "

@@ -44,9 +44,20 @@ std::vector<CheckResult> CheckResult::problems(const std::string& item) const {
         std::ranges::copy(finding.problems(item), std::back_inserter(all));
     }
     if (findings.empty() && (status == warning || status == failed)) {
-        all.push_back({status, message, fix, code.empty() ? item + "_problem" : code});
+        all.push_back(
+            {status, message, fix, code.empty() ? item + "_problem" : code, {}, is_accepted});
     }
     return all;
+}
+
+void CheckResult::accept(const std::string& item, const std::string& codes) {
+    for (auto& finding : findings) {
+        finding.accept(item, codes);
+    }
+    is_accepted =
+        findings.empty() && status == warning &&
+        rank_of_problem(*this) > ProblemRank::nothing_to_restore &&
+        (',' + codes + ',').find(',' + problems(item).front().code + ',') != std::string::npos;
 }
 
 void run_check_item(const char* item, const std::function<CheckResult()>& check,
@@ -63,6 +74,10 @@ void run_check_item(const char* item, const std::function<CheckResult()>& check,
 
 void ProtectionVerdict::add(const std::string& item, const CheckResult& result) {
     for (const auto& problem : result.problems(item)) {
+        if (problem.is_accepted) {
+            accepted_.push_back(problem);
+            continue;
+        }
         problems_.insert(
             std::ranges::upper_bound(problems_, rank_of_problem(problem), {}, rank_of_problem),
             problem);

@@ -15,11 +15,16 @@ struct CheckResult {
     std::string fix = {};
     std::string code = {};  // of a problem: docs/openapi.json. Empty: ITEM_problem
     std::vector<CheckResult> findings = {};
+    bool is_accepted = false;
 
     static CheckResult needs(const std::string& what) { return {skipped, "needs " + what}; }
 
     // Combines several findings into one item. Ignores a skipped one.
     void add(const CheckResult& finding);
+    // Marks the warnings whose codes are in the comma-separated list, unless they mean
+    // "unprotected".
+    void accept(const std::string& item, const std::string& codes);
+
     // Its warnings and failures, each with a code.
     std::vector<CheckResult> problems(const std::string& item) const;
 };
@@ -39,9 +44,11 @@ public:
     const char* name() const;
     // Worst first.
     const std::vector<CheckResult>& problems() const noexcept { return problems_; }
+    const std::vector<CheckResult>& accepted() const noexcept { return accepted_; }
 
 private:
     std::vector<CheckResult> problems_;
+    std::vector<CheckResult> accepted_;
 };
 
 }  // namespace hot_backup

@@ -26,7 +26,8 @@ NodeAssessment assess_for_node(const Repository& repository, const AssessedNode&
     const auto live = node.plugin ? connect_to_plugin(*node.plugin).identity().state : std::nullopt;
     const auto state = live ? *live : presumed_state(origins.readable, node);
     assign_lineages(repository, origins.readable, 0, state);
-    auto assessment = assess(repository, origins, state, BackupJudge(repository));
+    auto assessment =
+        assess(repository, origins, state, BackupJudge(repository).with_missing_packs(repository));
     return {std::move(origins), state, std::move(assessment)};
 }
 

@@ -63,21 +63,53 @@ HttpRequest notification_request(std::string address, bool has_failed) {
     return request;
 }
 
-std::string notification_body(Json event, bool has_failed) {
+// A successful backup is no heartbeat while the node is unprotected or its copies fail.
+Json judged_event(Json event, const Json& protection) {
     const auto field = [&](const char* key) { return event.at(key).get<std::string>(); };
-    const auto text =
-        "RabbitMQ Hot Backup on " + field("node") + ": the scheduled " + field("kind") +
-        (has_failed ? " failed: " + field("error") : ' ' + field("backup") + " is done");
+    event["verdict"] = protection.at("verdict");
+    auto text = "RabbitMQ Hot Backup on " + field("node") + ": the scheduled " + field("kind");
+    const auto& problems = protection.at("problems");
+    const auto failure = std::find_if(problems.begin(), problems.end(), [&](const Json& problem) {
+        return field("verdict") == "unprotected" || problem.at("code") == "copy_failing";
+    });
+    if (field("outcome") != "done") {
+        text += " failed: " + field("error");
+    } else if (failure != problems.end()) {
+        event["outcome"] = "failed";
+        event["error"] = failure->at("message");
+        text += " ran, but the node is not protected: " + field("error");
+    } else {
+        text +=
+            ' ' + field("backup") + " is done" +
+            (problems.empty() ? ""
+                              : ". Warning: " + problems.front().at("message").get<std::string>());
+    }
     // Slack and Mattermost display `text`, and Discord displays `content`.
     event["text"] = event["content"] = text.substr(0, longest_chat_text);
-    return to_line(event);
+    return event;
+}
+
+// Teams workflows display an Adaptive Card. A TextRun is not interpreted as Markdown.
+void add_teams_card(Json& event) {
+    const Json run{{"type", "TextRun"}, {"text", event.at("text")}};
+    const Json block{{"type", "RichTextBlock"}, {"inlines", Json::array({run})}};
+    const Json card{{"type", "AdaptiveCard"}, {"version", "1.2"}, {"body", Json::array({block})}};
+    event["type"] = "message";
+    event["attachments"].push_back({{"contentType", "application/vnd.microsoft.card.adaptive"},
+                                    {"contentUrl", nullptr},
+                                    {"content", card}});
 }
 
 void deliver_notification(const HttpRequest& request) {
     HttpClient client({{}, notification_silence, throw_if_interrupted, "SSL_CERT_FILE"});
     for (int attempt = 1;; ++attempt) {
         try {
-            const auto status = client.exchange(request).status;
+            const auto response = client.exchange(request);
+            const auto status = response.status;
+            // Healthchecks answers an unknown ID with status 200.
+            if (response.body.starts_with("OK (not found)")) {
+                throw HttpFailure("the server does not know this check", false);
+            }
             if (status / 100 == 2) {
                 return;
             }
@@ -92,12 +124,14 @@ void deliver_notification(const HttpRequest& request) {
     }
 }
 
-}  // namespace
-
-void send_notification(const std::string& setting, const Json& event) {
-    const bool has_failed = event.at("outcome") != "done";
-    auto request = notification_request(read_notification_url(setting), has_failed);
-    const auto body = notification_body(event, has_failed);
+void post_event(const std::string& setting, Json event) {
+    auto request =
+        notification_request(read_notification_url(setting), event.at("outcome") != "done");
+    if (const auto& target = request.url.target;
+        target.find("/triggers/manual/", target.find("/workflows/")) != target.npos) {
+        add_teams_card(event);
+    }
+    const auto body = to_line(event);
     if (request.method == "POST") {
         request.headers["content-type"] = "application/json";
         request.body = body;
@@ -110,6 +144,23 @@ void send_notification(const std::string& setting, const Json& event) {
         replace_every(message, ' ' + request.url.host, " the server's name");
         throw Error(error, message, error.hint().empty() ? notification_hint : error.hint());
     }
+}
+
+}  // namespace
+
+std::string send_notification(const Json& request) {
+    // During an upgrade, the plugin of 1.1.0 sends only `url` and `event`.
+    const Json no_verdict{{"verdict", "unknown"}, {"problems", Json::array()}};
+    const auto event = judged_event(request.at("event"), request.value("protection", no_verdict));
+    const bool has_failed = event.at("outcome") != "done";
+    std::string state = has_failed ? "failed" : event.at("verdict").get<std::string>();
+    const auto wanted = request.value("on", "always");
+    if (wanted == (has_failed ? "success" : "failure") ||
+        (wanted == "change" && request.at("previous") == state)) {
+        return {};
+    }
+    post_event(request.at("url"), event);
+    return state;
 }
 
 std::string hide_notification_url(std::string configuration) {

@@ -8,9 +8,9 @@
 
 namespace hot_backup {
 
-// `setting`: the URL, or the path of a file that contains it. `event` is from
-// rabbit_hot_backup_notifier, which also limits the total time.
-void send_notification(const std::string& setting, const Json& event);
+// `request` is from rabbit_hot_backup_notifier, which also limits the total time. Returns the state
+// to pass as `previous` next time; empty if `notify.on` suppressed the event.
+std::string send_notification(const Json& request);
 
 // Blanks out the URL in the text of a configuration file.
 std::string hide_notification_url(std::string configuration);

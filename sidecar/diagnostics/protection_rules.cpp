@@ -5,8 +5,10 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/diagnostics/check_applied.hpp"
 #include "sidecar/diagnostics/check_backups.hpp"
+#include "sidecar/diagnostics/check_copy.hpp"
 #include "sidecar/diagnostics/check_standby.hpp"
 #include "sidecar/diagnostics/check_storage.hpp"
+#include "sidecar/diagnostics/protection_outcome.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 
@@ -17,11 +19,9 @@ namespace {
 
 constexpr std::chrono::minutes overdue_backup_grace{10};
 constexpr std::chrono::minutes overdue_copy_grace{60};
-constexpr std::chrono::days manual_drill_validity{90};
+constexpr std::chrono::days drill_validity{90};
 
-constexpr const char* run_schedule_now =
-    "Run the schedule now with `rabbitmqctl eval 'rabbit_hot_backup_schedule:run_now().'`, and see "
-    "`rabbitmqctl hot_backup_status` for errors.";
+constexpr const char* run_schedule_now = "Run `rabbitmq-hot-backup run-now`.";
 
 std::string time_ago(Timestamp time) {
     return format_age(std::chrono::floor<std::chrono::seconds>(now() - time)) + " ago";
@@ -38,6 +38,15 @@ CheckResult ProtectionRules::plugin() {
     plugin_ = {node->plugin_facts(), identity.state,
                identity.members.size() > 1 ? std::optional(node->member_setup()) : std::nullopt,
                find_active_standby(broker)};
+    settings_ = node->settings();
+    // One node runs the drills of a cluster, and records them in its own repository.
+    for (const auto& text : plugin_->member ? node->facts_of_peers() : std::vector<std::string>()) {
+        if (const auto facts = decode_backup_facts(text);
+            facts && facts->drill.time > plugin_->drill.time &&
+            settings_.value("schedule.scope") == "cluster") {
+            plugin_->drill = facts->drill;
+        }
+    }
     if (const auto error = node->background_error()) {
         throw Error(*error);
     }
@@ -58,7 +67,9 @@ CheckResult ProtectionRules::settings() {
     // Another machine may have the same installation, but not this node's data directory.
     has_own_files_ = is_local && (own_access(node->boot_path("mnesia_dir")).exists ||
                                   own_access(node->boot_path("data_dir")).exists);
-    settings_ = plugin_ ? node->settings() : read_settings(files_);
+    if (!plugin_) {
+        settings_ = read_settings(files_);
+    }
     if (settings_.problems.empty()) {
         return {};
     }
@@ -74,14 +85,52 @@ CheckResult ProtectionRules::applied() {
     return check_applied_settings(files_, *node);
 }
 
-CheckResult ProtectionRules::copies(
-    const std::function<std::optional<JudgedRepository>(const Path&)>& read) {
+// The destination is not configured, so its problems are only warnings.
+CheckResult ProtectionRules::manual_copies(const CopyReader& read) {
+    const auto& last = backups->manual_copy;
+    CheckResult none{CheckResult::warning, "the backups are only on this machine",
+                     "Run `rabbitmqctl set_hot_backup copy_to LOCATION`, with a directory on "
+                     "another machine's storage or s3://BUCKET/PREFIX.",
+                     "no_copy"};
+    if (last.backup.empty() || now() - last.time > max_age()) {
+        return none;
+    }
+    try {
+        const auto copy = read(last.destination, true).value_or(JudgedRepository());
+        auto result = check_copy(last.destination, copy, {max_age()}, "");
+        if (result.status == CheckResult::ok) {
+            result.add(place_copy(last.destination, copy));
+            return result;
+        }
+        none.message = "the last copy is not usable: " + result.message;
+    } catch (const Error& error) {
+        return {CheckResult::warning,
+                "the copy in " + last.destination + " cannot be checked: " + error.what(),
+                error.hint(), "copy_unchecked"};
+    }
+    return none;
+}
+
+CheckResult ProtectionRules::place_copy(const Path& destination, const JudgedRepository& copy) {
+    auto own = plugin_ && plugin_->limits && has_own_files_ ? plugin_->limits->directories
+                                                            : std::vector<Path>();
+    own.push_back(*location);
+    if (!is_remote && shares_file_system(destination, own)) {
+        return {CheckResult::warning,
+                "the copy is on the same file system as the repository or the node's data",
+                "Set hot_backup.copy_to to another machine's storage, or s3://BUCKET/PREFIX.",
+                "copy_on_same_disk"};
+    }
+    if (is_restorable(copy) && copy.inspection.uncopied_parts.empty()) {
+        copied_ = copy.last_good.instant;
+    }
+    return {CheckResult::skipped, ""};
+}
+
+CheckResult ProtectionRules::copies(const CopyReader& read) {
     const auto destination = settings_.value("copy_to");
     if (destination.empty() && !skip_jobs() && backups && !is_elsewhere()) {
-        return {CheckResult::warning, "the backups are only on this machine",
-                "Run `rabbitmqctl set_hot_backup copy_to LOCATION`, with a directory on another "
-                "machine's storage or s3://BUCKET/PREFIX.",
-                "no_copy"};
+        return manual_copies(read);
     }
     if (destination.empty() || !is_configured) {
         return {CheckResult::skipped, "hot_backup.copy_to is not set for this repository"};
@@ -90,27 +139,31 @@ CheckResult ProtectionRules::copies(
         return {CheckResult::failed, "hot_backup.copy_to is the repository itself",
                 "Set it to a location on another machine or disk.", "copy_is_repository"};
     }
-    const auto copied = read(destination);
+    const auto copied = read(destination, false);
     if (is_standby() && !demanded_age) {
         return {CheckResult::skipped, "the node is a standby"};
     }
     if (!copied) {
-        return CheckResult::needs("the node that makes the copies");
+        const auto failure = failure_of("copy", "off-site copy", "copy_failing");
+        return failure.status == CheckResult::warning
+                   ? failure
+                   : CheckResult{CheckResult::warning,
+                                 "the state of the copy in " + destination + " is unknown",
+                                 run_schedule_now, "copy_unchecked"};
     }
-    auto newest = check_backups(
-        *copied, {max_age(), demanded_age.has_value(), "never_copied", "copy_too_old"},
+    auto result = check_copy(
+        destination, *copied, {max_age(), demanded_age.has_value(), "never_copied", "copy_too_old"},
         plugin_ ? run_schedule_now
                 : "Copy now with `rabbitmq-hot-backup copy --to " + shell_word(destination) + "`.");
-    newest.message = destination + ": " + newest.message;
-    CheckResult result;
-    result.add(newest);
-    result.add(copied->format);
     const auto instant = copied->last_good.instant;
-    result.add(failure_of("copy", "off-site copy", "copy_failing", instant));
-    if (result.status == CheckResult::ok && plugin_ && backups &&
+    const auto failure = failure_of("copy", "off-site copy", "copy_failing", instant);
+    result.add(failure);
+    if (copied->last_good && result.status != CheckResult::failed &&
+        failure.status == CheckResult::skipped && plugin_ && backups &&
         backups->last_good.id > copied->last_good.id) {
         result.add(overdue("copy", instant, overdue_copy_grace));
     }
+    result.add(place_copy(destination, *copied));
     return result;
 }
 
@@ -184,7 +237,7 @@ void ProtectionRules::report_remaining(const CheckListener& report) {
     const bool follows = is_configured && is_standby() && !demanded_age;
     const CheckResult on_standby{CheckResult::skipped, "the node is a standby"};
     run("backup", [&] { return follows ? on_standby : backup(); });
-    report("messages", backups && !follows ? backups->messages : CheckResult::needs("a backup"));
+    report("messages", backups && !follows ? messages() : CheckResult::needs("a backup"));
     run("schedule", [&] { return schedule(); });
     run("verified", [&] { return verified(); });
     run("drill", [&] { return drill(); });
@@ -216,15 +269,63 @@ CheckResult ProtectionRules::backup() const {
                       : "Run `rabbitmq-hot-backup create -r " + shell_word(*location) + "`.");
 }
 
+CheckResult ProtectionRules::messages() const {
+    if (backups->messages.status == CheckResult::skipped && backups->last_good && !skip_jobs()) {
+        return {CheckResult::warning, backups->messages.message, "Run `rabbitmqctl hot_backup`.",
+                "uncounted_queues"};
+    }
+    return backups->messages;
+}
+
+CheckResult ProtectionRules::external_schedule() const {
+    if (backups && backups->last_good) {
+        const std::chrono::seconds usual(backups->usual_interval);
+        const auto limit = usual.count() > 0 ? usual + usual / 10 + overdue_backup_grace : usual;
+        if (now() - backups->last_good.instant <= demanded_age.value_or(limit)) {
+            return {CheckResult::ok,
+                    "backups are started externally, " +
+                        (demanded_age ? "within --max-age" : "about every " + format_age(usual))};
+        }
+    }
+    return {CheckResult::warning, "no backup is scheduled",
+            "Run `rabbitmq-hot-backup setup`, or `rabbitmqctl set_hot_backup schedule @hourly`.",
+            "no_schedule"};
+}
+
+CheckResult ProtectionRules::schedule_effect() const {
+    const auto interval = longest_interval();
+    if (interval > std::chrono::days(8)) {
+        return {CheckResult::warning, "up to " + format_age(interval) + " pass between backups",
+                "Run `rabbitmqctl set_hot_backup schedule @hourly`.", "schedule_rare"};
+    }
+    auto rules = plugin_->retention;
+    const auto history = std::max(std::chrono::seconds(rules["keep_within"] / 1000),
+                                  interval * (rules["keep_last"] - 1));
+    const auto reaches_back = [](const auto& rule) {
+        return rule.first != "keep_within" && rule.first != "keep_last" && rule.second > 1;
+    };
+    if (!plugin_->retention.empty() && !plugin_->spool && history < std::chrono::hours(1) &&
+        std::ranges::none_of(rules, reaches_back)) {
+        return {CheckResult::warning,
+                "retention may leave only " + format_age(history) + " to notice a loss",
+                "Run `rabbitmqctl set_hot_backup retention.keep_within 1d`.", "short_history"};
+    }
+    return {CheckResult::skipped, ""};
+}
+
 CheckResult ProtectionRules::schedule() {
+    if (is_offline && !demanded_age) {
+        return {CheckResult::warning, "unknown with --offline",
+                "Omit --offline, or state the expected interval with --max-age.",
+                "schedule_unchecked"};
+    }
     if (auto skipped = skip_jobs()) {
         return *skipped;
     }
     CheckResult result;
     const auto& runs = settings_.next_backups;
     if (runs.empty()) {
-        result.add({CheckResult::warning, "no backup is scheduled",
-                    "Run `rabbitmqctl set_hot_backup schedule @hourly`.", "no_schedule"});
+        result.add(external_schedule());
     } else {
         result.add({CheckResult::ok,
                     settings_.value("schedule") + ", next at " +
@@ -234,7 +335,10 @@ CheckResult ProtectionRules::schedule() {
     if (result.status == CheckResult::ok && backups && backups->last_good) {
         result.add(overdue("backup", backups->last_good.instant, overdue_backup_grace));
     }
-    if (plugin_->has_retention) {
+    if (!runs.empty()) {
+        result.add(schedule_effect());
+    }
+    if (!plugin_->retention.empty()) {
         result.add(failure_of("prune", "run of the retention", "retention_failing"));
     } else if (!runs.empty() && !is_in_store(*location)) {
         result.add({CheckResult::warning,
@@ -294,16 +398,15 @@ CheckResult ProtectionRules::drill() const {
         return {CheckResult::warning, outcome, "Run " + command + ", and read its findings.",
                 "drill_failed"};
     }
-    // Retention deletes the record of a drill with its backup, so a schedule has to be enough.
-    if (const auto when = settings_.value("drill.schedule"); !when.empty() && !skip_jobs()) {
-        return {CheckResult::ok, outcome + "; scheduled for " + when};
-    }
-    if (has_run && now() - last.time <= manual_drill_validity) {
-        return {CheckResult::ok, outcome};
+    const auto when = skip_jobs() ? "" : settings_.value("drill.schedule");
+    if (has_run && std::chrono::abs(now() - last.time) <= drill_validity) {
+        return {CheckResult::ok, outcome + (when.empty() ? "" : "; scheduled for " + when)};
     }
     return {CheckResult::warning, outcome,
             "Run " + command +
-                (skip_jobs() ? "." : ", or `rabbitmqctl set_hot_backup drill.schedule @weekly`."),
+                (skip_jobs() || !when.empty()
+                     ? "."
+                     : ", and `rabbitmqctl set_hot_backup drill.schedule @weekly`."),
             "no_drill"};
 }
 
@@ -329,7 +432,7 @@ CheckResult ProtectionRules::cluster() const {
     }
     auto setup = *plugin_->member;
     setup.has_backups_elsewhere =
-        is_elsewhere() || (is_configured && !settings_.value("copy_to").empty());
+        is_elsewhere() || copied_ || (is_configured && !settings_.value("copy_to").empty());
     CheckResult result;
     result.add(check_member_setup(setup));
     result.add(backups->format);
@@ -343,6 +446,24 @@ bool ProtectionRules::is_standby() const {
 DrillFact ProtectionRules::last_drill() const {
     const auto recorded = backups ? backups->drill : DrillFact();
     return !skip_jobs() && plugin_->drill.time > recorded.time ? plugin_->drill : recorded;
+}
+
+CheckListener ProtectionRules::with_acceptance(const CheckListener& report) const {
+    return [this, report](const char* item, CheckResult result) {
+        result.accept(item, settings_.value("accepted_warnings"));
+        report(item, result);
+    };
+}
+
+OrderedJson ProtectionRules::outcome() const {
+    if (is_configured && is_standby()) {
+        return nullptr;
+    }
+    const auto facts = backups.value_or(JudgedRepository());
+    const bool has_spool = is_configured && plugin_ && plugin_->spool;
+    return describe_protection(
+        {facts, is_elsewhere() && is_restorable(facts) ? facts.last_good.instant : copied_,
+         last_drill(), has_spool && plugin_->spool->problem.empty() && !plugin_->spool->dropping});
 }
 
 // Without the plugin, the settings that were changed at runtime are unknown.
@@ -402,15 +523,20 @@ std::uint64_t ProtectionRules::min_free_bytes(std::uint64_t total) {
     return total / 100 * std::min<std::uint64_t>(percent, 100);
 }
 
-// A day, or the longest interval of the schedule, and two hours for the backup itself.
-std::chrono::seconds ProtectionRules::max_age() const {
-    std::chrono::microseconds interval = std::chrono::hours(24);
+std::chrono::seconds ProtectionRules::longest_interval() const {
+    std::chrono::microseconds interval{0};
     const auto& runs = settings_.next_backups;
     for (std::size_t run = 1; run < runs.size(); ++run) {
         interval = std::max(interval, runs[run] - runs[run - 1]);
     }
+    return std::chrono::ceil<std::chrono::seconds>(interval);
+}
+
+// A day, or the longest interval of the schedule, and two hours for the backup itself.
+std::chrono::seconds ProtectionRules::max_age() const {
     return demanded_age.value_or(
-        std::chrono::ceil<std::chrono::seconds>(interval + std::chrono::hours(2)));
+        std::max<std::chrono::seconds>(std::chrono::hours(24), longest_interval()) +
+        std::chrono::hours(2));
 }
 
 }  // namespace hot_backup

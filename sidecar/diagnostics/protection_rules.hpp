@@ -5,6 +5,7 @@
 // status of `check`, so a new rule can only be a warning.
 #pragma once
 
+#include "sidecar/base/json.hpp"
 #include "sidecar/diagnostics/check_cluster.hpp"
 #include "sidecar/diagnostics/check_message_log.hpp"
 #include "sidecar/diagnostics/check_settings.hpp"
@@ -27,6 +28,7 @@ public:
     std::optional<Path> location;
     bool is_configured = false;  // `location` is the node's own repository
     bool is_remote = false;
+    bool is_offline = false;
     std::optional<JudgedRepository> backups;
     CheckResult without_backups = CheckResult::needs("the repository");  // why they are unknown
 
@@ -34,8 +36,9 @@ public:
     CheckResult plugin();
     CheckResult settings();
     CheckResult applied();
-    // `read` returns nothing if the copies are unknown.
-    CheckResult copies(const std::function<std::optional<JudgedRepository>(const Path&)>& read);
+    // Returns nothing if the copies are unknown. `is_manual`: the CLI made them, as in a cron job.
+    using CopyReader = std::function<std::optional<JudgedRepository>(const Path&, bool is_manual)>;
+    CheckResult copies(const CopyReader& read);
     CheckResult hooks();
     CheckResult space(const Space& disk);
     // All items from "backup" on.
@@ -45,10 +48,19 @@ public:
     const SettingsFiles& files() const noexcept { return files_; }
     bool is_standby() const;
     DrillFact last_drill() const;
+    // Passes each item on, with the warnings marked that an administrator has accepted.
+    CheckListener with_acceptance(const CheckListener& report) const;
+    // After all items. Null on a standby.
+    OrderedJson outcome() const;
 
 private:
     CheckResult shared_disk(const Path& directory) const;
     CheckResult backup() const;
+    CheckResult messages() const;
+    CheckResult manual_copies(const CopyReader& read);
+    CheckResult place_copy(const Path& destination, const JudgedRepository& copy);
+    CheckResult external_schedule() const;
+    CheckResult schedule_effect() const;
     CheckResult schedule();
     CheckResult verified() const;
     CheckResult drill() const;
@@ -64,12 +76,14 @@ private:
     CheckResult overdue(const std::string& kind, Timestamp newest, std::chrono::minutes grace);
     bool is_elsewhere() const { return is_remote || (backups && backups->is_shared); }
     std::uint64_t min_free_bytes(std::uint64_t total);
+    std::chrono::seconds longest_interval() const;
     std::chrono::seconds max_age() const;
 
     std::optional<NodeFacts> plugin_;
     bool has_own_files_ = false;
     SettingsFiles files_;
     EffectiveSettings settings_;
+    std::optional<Timestamp> copied_;  // the instant of the newest usable copy on other storage
 };
 
 }  // namespace hot_backup

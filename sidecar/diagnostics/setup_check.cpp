@@ -150,11 +150,13 @@ public:
     }
 
     CheckResult copies() {
-        return rules_.copies([&](const Path& destination) {
+        return rules_.copies([&](const Path& destination, bool is_manual) {
             storage_of(destination);
             const auto location = absolute_directory(destination);
             const auto target = open_if_initialized(location);
-            check_storage(location, node_or_null());
+            if (!is_manual) {
+                check_storage(location, node_or_null());
+            }
             return read_facts(target);
         });
     }
@@ -185,7 +187,9 @@ private:
             *repository,
             {rules_.node ? rules_.node->name() : request_.node, rules_.node || request_.node_given,
              rules_.plugin_facts() ? std::optional(rules_.access) : std::nullopt});
-        return {gather_backup_facts(*repository, origins, assessment), node};
+        return {gather_backup_facts(*repository, origins, assessment, node.node,
+                                    InspectionDepth::thorough),
+                node};
     }
 
     const CheckRequest& request_;
@@ -199,11 +203,13 @@ private:
 
 }  // namespace
 
-void check_setup(const CheckRequest& request, const CheckListener& report) {
+OrderedJson check_setup(const CheckRequest& request, const CheckListener& listener) {
+    ProtectionRules rules;
+    const auto report = rules.with_acceptance(listener);
     const auto run = [&](const char* item, const auto& rule) {
         run_check_item(item, rule, report);
     };
-    ProtectionRules rules;
+    rules.is_offline = request.offline;
     rules.demanded_age = request.max_age;
     SetupCheck check(request, rules);
     run("node", [&] { return check.node(); });
@@ -219,6 +225,7 @@ void check_setup(const CheckRequest& request, const CheckListener& report) {
     run("hooks", [&] { return rules.hooks(); });
     run("space", [&] { return check.space(); });
     rules.report_remaining(report);
+    return rules.outcome();
 }
 
 }  // namespace hot_backup

@@ -1,6 +1,7 @@
 // Setup check: tests everything that backups depend on, from the node to the age of the last one.
 #pragma once
 
+#include "sidecar/base/json.hpp"
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/diagnostics/check_result.hpp"
 
@@ -20,7 +21,8 @@ struct CheckRequest {
     std::optional<std::string> rabbitmq_home;  // parses the configuration; none: the installed one
 };
 
-// Reports each item as soon as it is known. Only an interruption is thrown.
-void check_setup(const CheckRequest& request, const CheckListener& report);
+// Reports each item as soon as it is known, and returns the outcome. Only an interruption is
+// thrown.
+OrderedJson check_setup(const CheckRequest& request, const CheckListener& listener);
 
 }  // namespace hot_backup

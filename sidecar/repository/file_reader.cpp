@@ -1,6 +1,7 @@
 #include "sidecar/repository/file_reader.hpp"
 
 #include "sidecar/repository/format/codec.hpp"
+#include "sidecar/repository/pack_damage.hpp"
 
 namespace hot_backup {
 
@@ -39,6 +40,9 @@ std::string_view ExtentReader::read(const std::string& path, const Extent& exten
         // A deletion removes the manifest before it gives back what the backup needed.
         if (gone && !backup_id_.empty() && !repository_.has_backup(backup_id_)) {
             throw repository_.deleted_error(backup_id_, "read");
+        }
+        if (error.code() == ErrorCode::damaged && !backup_id_.empty()) {
+            report_damage(repository_, extent);  // a missing pack is evident without a record
         }
         if (gone) {
             throw Error(ErrorCode::damaged, path + " is corrupt: " + error.what(),

@@ -1,5 +1,6 @@
 #include "sidecar/repository/pack_damage.hpp"
 
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/repository/annotations.hpp"
 
 #include <algorithm>
@@ -68,6 +69,16 @@ void remove_damage_record(const Repository& repository, std::string_view pack) {
     if (has_damage_record(repository, pack)) {
         repository.file_system().remove(annotation_path(repository, pack, corrupt_annotation));
         repository.file_system().sync_directory(repository.annotations());
+    }
+}
+
+void report_damage(const Repository& repository, const Extent& extent) {
+    try {
+        if (!has_damage_record(repository, extent.pack.text())) {
+            write_damage_record(repository, extent.pack.text(), {piece_of(extent)});
+        }
+    } catch (const Error&) {
+        throw_if_interrupted();
     }
 }
 

@@ -23,6 +23,10 @@ void write_damage_record(const Repository& repository, std::string_view pack,
                          const std::vector<Piece>& corrupt);
 void remove_damage_record(const Repository& repository, std::string_view pack);
 
+// For a reader that has met a corrupt extent. Keeps an existing record, and ignores failures: the
+// repository may be read-only.
+void report_damage(const Repository& repository, const Extent& extent);
+
 // Older versions recorded damage per backup only. Gives each pack of such a backup a record, so
 // that nothing builds on it before it is checked. `backup_ids`: AnnotationIndex::once_damaged().
 void adopt_old_findings(const Repository& repository, const std::vector<std::string>& backup_ids);

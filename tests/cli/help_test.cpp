@@ -158,12 +158,29 @@ TEST_CASE("the help of every command fits 100 columns and has an example") {
         }
         CHECK((name.empty() ? run_cli({"help"}) : run_cli({"help", name})).output == help.output);
     }
-    CHECK_THAT(run_cli({"help", "restore"}).output,
-               Contains("Options for --into:") && Contains("--owner USER[:GROUP]") &&
-                   !Contains("Options for --as") && !Contains("Options for --amqp"));
+    CHECK_THAT(
+        run_cli({"help", "restore"}).output,
+        Contains("Options for choosing queues:\n  --queue") && Contains("--owner USER[:GROUP]"));
     const auto typo = run_cli({"help", "crate"});
     CHECK(typo.exit_code == 2);
     CHECK_THAT(typo.error_output, Contains("Did you mean create?"));
+}
+
+TEST_CASE("-h fits one screen, and has its examples first") {
+    auto names = commands();
+    names.insert("-h");
+    for (const auto& name : names) {
+        const auto help = run_cli({name, "-h"}).output;
+        INFO(help);
+        std::size_t rows = 0;
+        for (const auto& line : lines_of(help)) {
+            rows += line.size() > 80 ? 2U : 1U;
+        }
+        CHECK(rows <= 24);
+        CHECK(help.find("Examples:") < help.find("Usage:"));
+    }
+    CHECK_THAT(run_cli({"restore", "orders"}).error_output, Contains("undo orders"));
+    CHECK(run_cli({"history", "orders", "-r", "/nonexistent"}).exit_code == 10);
 }
 
 TEST_CASE("the manual page and the option reference match the help") {

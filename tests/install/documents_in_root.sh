@@ -96,11 +96,14 @@ printf 'silent\nshow-error\nfail\n' > "$HOME/.curlrc"
 curl -u admin:admin http://localhost:15672/api/exchanges/%2f/amq.default/publish -d '{"routing_key": "orders", "payload": "one",
     "payload_encoding": "string", "properties": {"delivery_mode": 2}}' > /dev/null
 
+install -d -o rabbitmq /mnt/offsite
 run_commands README.md
 is_scheduled() { curl -u admin:admin http://localhost:15672/api/hot-backup/status | jq -e .schedule.next_backup; }
 await "the README's schedule is not in effect" is_scheduled
 # A scheduled backup would hold the lock that the next commands need.
 rabbitmqctl clear_hot_backup schedule > /dev/null
+rabbitmqctl clear_hot_backup copy_to > /dev/null
+rm -r /mnt/offsite/copies
 
 # The settings that the documents show; the places that they name.
 grep -h '^hot_backup[.].* = ' docs/*.md | grep -v 's3[:.]' >> /etc/rabbitmq/conf.d/hot-backup.conf

@@ -185,6 +185,8 @@ TEST_CASE("only administrators get in") {
         {"POST", "/succession/confirm"},
         {"POST", "/standby/promote"},
         {"POST", "/standby/resume"},
+        {"POST", "/setup"},
+        {"POST", "/run"},
         {"POST", "/identity/acknowledge"}};
 
     const std::vector<harness::HttpClient> strangers{

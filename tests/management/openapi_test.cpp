@@ -223,6 +223,8 @@ TEST_CASE("every operation answers as the document says") {
         {"POST", "/identity/acknowledge", 204},
         {"POST", "/standby/promote", 400, "", {{"dry_run", true}}},
         {"POST", "/standby/resume", 400},
+        {"POST", "/setup", 200, "", {{"dry_run", true}}},
+        {"POST", "/setup", 400, "", {{"copy_to", "nowhere"}}},
         {"GET", "/standby", 200},
         {"POST", "/failure/seen", 204},
         {"POST", "/failure/seen", 400, "", {{"when", 7}}},
@@ -332,9 +334,11 @@ TEST_CASE("every operation answers as the document says") {
     broker.eval("{ok, State} = file:read_file(\"" +
                 harness::source_path("tests/standby/state_of_1.0.json") +
                 "\"), ok = rabbit_hot_backup_standby_state:write(State).");
+    api.check({"POST", "/run", 400});
     api.check({"POST", "/standby/resume", 200});
     api.check({"POST", "/standby/promote", 200, "", {{"as_is", true}, {"dry_run", true}}});
     api.check({"POST", "/standby/promote", 200, "", {{"as_is", true}}});
+    api.check({"POST", "/run", 204});
 
     auto answered = api.answered();
     answered.insert(running_job.answered().begin(), running_job.answered().end());

@@ -5,6 +5,7 @@
 #include "tests/harness/plugin_settings.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/schedule/runs.hpp"
+#include "tests/schedule/verdicts.hpp"
 #include "tests/schedule/webhook.hpp"
 
 #include <catch2/catch.hpp>
@@ -18,7 +19,6 @@ using namespace schedule_tests;
 using namespace std::chrono_literals;
 using Catch::Contains;
 using Catch::StartsWith;
-using Codes = std::set<std::string>;
 using nlohmann::json;
 
 struct WatchedNode {
@@ -41,11 +41,7 @@ struct WatchedNode {
         wait_for("the problems " + json(expected).dump(), 120s, [&] {
             const auto problems = page()["problems"];
             UNSCOPED_INFO(problems);
-            Codes codes;
-            for (const auto& problem : problems) {
-                codes.insert(problem["code"].get<std::string>());
-            }
-            return codes == expected;
+            return codes_in(problems) == expected;
         });
     }
 
@@ -92,7 +88,9 @@ struct WatchedNode {
         set_hot_backup(broker, "schedule", "1 0 29 2 *");
         set_hot_backup(broker, "drill.schedule", "0 0 29 2 *");
         set_hot_backup(broker, "copy_to", files / "copies");
-        expect("warning", {"settings_overridden", "no_retention", "never_copied", "not_verified"});
+        expect("warning", {"settings_overridden", "no_retention", "never_copied", "not_verified",
+                           "schedule_rare", "no_drill", "copy_on_same_disk"});
+        set_hot_backup(broker, "accepted_warnings", "schedule_rare,no_drill,copy_on_same_disk");
         set_hot_backup(broker, "schedule", "0 0 29 2 *");
         set_hot_backup(broker, "retention.keep_last", "5");
         REQUIRE(run_now(broker) == "done");
@@ -163,9 +161,27 @@ struct WatchedNode {
         set(broker, "notify_on", "failure");
         set_hot_backup(broker, "copy_to", files / "unmounted/copies");
         REQUIRE(run_now(broker) == "done");
-        const auto request = webhook.next();
-        CHECK_THAT(request.target, Contains("status=down"));
-        CHECK(json::parse(request.body)["kind"] == "copy");
+        wait_for("the copy's failure",
+                 [&] { return json::parse(webhook.next().body)["kind"] == "copy"; });
+        REQUIRE(run_now(broker) == "done");
+        CHECK_THAT(webhook.next().target, Contains("status=down"));
+    }
+
+    // A run that changes nothing sends nothing, so the next request is that of the next change.
+    void report_changes_to_teams() {
+        write_file(files / "url",
+                   webhook.origin() + "/workflows/s3cret/triggers/manual/paths/invoke");
+        set(broker, "notify_on", "change");
+        const auto next_card = [&] {
+            return json::parse(webhook.next().body)["attachments"].at(0)["content"]["body"].dump();
+        };
+        fail_once();
+        REQUIRE(run_now(broker) == "done");
+        CHECK_THAT(next_card(), Contains("is done"));
+        set(broker, "max_pause", "invalid");
+        REQUIRE(run_now(broker) == "done");
+        CHECK_THAT(next_card(), Contains("the node is not protected"));
+        set(broker, "max_pause", "10000");
     }
 
     void adapt_heartbeat_urls() {
@@ -193,6 +209,7 @@ TEST_CASE_METHOD(WatchedNode, "a node becomes protected, and reports its runs to
         run_cli({"show", "-r", broker.repository(), "--list", "configuration"}).output;
     CHECK_THAT(stored, Contains("notify.url = (hidden)"));
     adapt_heartbeat_urls();
+    report_changes_to_teams();
     miss_a_copy();
     report_a_failed_copy();
 

@@ -1,4 +1,4 @@
-// The upgrade of a running cluster from version 1.0.0, node by node, with its schedule on.
+// The upgrade of a running cluster and its standby, node by node, with the schedule on.
 // tests/matrix/upgrade.sh runs it, and names the two installations.
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cli.hpp"
@@ -30,26 +30,26 @@ fs::path installation(const char* variable) {
     return path;
 }
 
+std::string old_plugin() {
+    return fs::directory_iterator(installation("HOT_BACKUP_TEST_FROM") / "lib/rabbitmq/plugins")
+        ->path()
+        .filename();
+}
+
+bool has_message_log() {
+    return !old_plugin().ends_with("1.0.0") &&
+           tested_version() >= hot_backup::RabbitmqVersion{3, 13, 0};
+}
+
 // Three nodes, each with its own installation and one queue. The first runs the schedule.
 class Site {
 public:
     explicit Site(bool shares_repository) {
         write_file(files_ / "key", run_cli({"key", "generate"}).output);
         fs::permissions(files_ / "key", fs::perms::owner_read);
-        const auto epmd = std::make_shared<const Epmd>();
         for (std::size_t number = 0; number < node_count; ++number) {
-            install(number, "HOT_BACKUP_TEST_FROM");
-            nodes_.emplace_back(BrokerOptions{
-                .engine = programs(number) / "rabbitmq-hot-backup",
-                .configuration = "hot_backup.encryption.key_file = " + (files_ / "key").string() +
-                                 "\nhot_backup.copy_to = " + copies().string() + "\n",
-                .environment = {{"RABBITMQ_PLUGINS_DIR",
-                                 plugins(number).string() + ":" +
-                                     (rabbitmq_home() / "plugins").string()}},
-                .node = "upgrade" + std::to_string(number) + "@localhost",
-                .epmd = epmd,
-                .cookie = "UPGRADE",
-                .repository = shares_repository ? files_ / "shared" : fs::path()});
+            add_node("copy_to = " + copies().string(),
+                     shares_repository ? files_ / "shared" : fs::path());
             if (number > 0) {
                 join(node(number), node(0).node());
             }
@@ -59,11 +59,19 @@ public:
             AmqpClient(node(number).amqp_port())
                 .declare_queue(type, {.arguments = {{"x-queue-type", {type}}}});
         }
+        if (has_message_log()) {
+            set_hot_backup(node(0), "message_log.keep", "1min");
+            set_hot_backup(node(0), "message_log.queues", ".");
+        }
+        if (shares_repository && has_message_log()) {
+            add_node("standby.repository = " + node(0).repository().string(), {});
+        }
         set_hot_backup(node(0), "retention.keep_last", std::to_string(kept_backups));
         set_hot_backup(node(0), "schedule.allow_missing", "true");
         set_hot_backup(node(0), "schedule", "@every 10s");
     }
 
+    bool has_standby() const { return nodes_.size() > node_count; }
     Broker& node(std::size_t number) { return nodes_.at(number); }
     fs::path copies() const { return files_ / "copies"; }
 
@@ -75,7 +83,7 @@ public:
     }
 
     void remove_old_plugin(std::size_t number) {
-        REQUIRE(fs::remove_all(plugins(number) / "rabbitmq_hot_backup-1.0.0") > 0);
+        REQUIRE(fs::remove_all(plugins(number) / old_plugin()) > 0);
     }
 
     // As in docs/install.md.
@@ -86,7 +94,9 @@ public:
         node(number).rabbitmq_plugins({"enable", "rabbitmq_hot_backup"});
         CHECK(erlang::to_string(
                   node(number).eval("[M || {M, File} <- code:all_loaded(), is_list(File), "
-                                    "string:find(File, \"hot_backup-1.0.0\") =/= nomatch, "
+                                    "string:find(File, \"" +
+                                    old_plugin() +
+                                    "\") =/= nomatch, "
                                     "code:module_status(M) =/= loaded].")) == "[]");
     }
 
@@ -114,7 +124,8 @@ public:
             }
         }
         auto id = await_backup();
-        for (const auto& member : nodes_) {
+        for (std::size_t number = 0; number < node_count; ++number) {
+            const auto& member = node(number);
             wait_for("the protection of " + id, 2min, [&] {
                 return run({"protect", id, "--this-node"}, member.repository()).exit_code == 0;
             });
@@ -128,6 +139,15 @@ public:
                 }
             }
             CHECK(bodies == ledger_);
+        }
+        if (has_message_log()) {
+            expect_replay(stage);
+        }
+        if (has_standby()) {
+            wait_for("the standby", [&] {
+                return AmqpClient(node(node_count).amqp_port()).queue_length("quorum") ==
+                       ledger_.size();
+            });
         }
         return id;
     }
@@ -150,7 +170,61 @@ public:
         return all;
     }
 
+    void expect_promotion() {
+        const auto& standby = node(node_count);
+        const auto promoted =
+            run_cli({"standby", "promote", "--into", standby.node()}, standby.client_options());
+        INFO(promoted.output << promoted.error_output);
+        CHECK(promoted.exit_code == 0);
+        AmqpClient client(standby.amqp_port());
+        for (const auto* queue : {"classic", "quorum"}) {
+            std::vector<std::string> bodies;
+            while (const auto body = client.get(queue)) {
+                bodies.push_back(*body);
+            }
+            CHECK(bodies == ledger_);
+        }
+    }
+
 private:
+    void add_node(const std::string& setting, const fs::path& repository) {
+        const auto number = nodes_.size();
+        install(number, "HOT_BACKUP_TEST_FROM");
+        nodes_.emplace_back(BrokerOptions{
+            .engine = programs(number) / "rabbitmq-hot-backup",
+            .configuration = "hot_backup.encryption.key_file = " + (files_ / "key").string() +
+                             "\nhot_backup." + setting + "\n",
+            .environment = {{"RABBITMQ_PLUGINS_DIR", plugins(number).string() + ":" +
+                                                         (rabbitmq_home() / "plugins").string()}},
+            .node = "upgrade" + std::to_string(number) + "@localhost",
+            .epmd = epmd_,
+            .cookie = "UPGRADE",
+            .repository = repository});
+    }
+
+    // These messages are consumed at once, so only the message log has them.
+    void expect_replay(const std::string& stage) {
+        AmqpClient client(node(1).amqp_port());
+        const std::vector<std::string> types{"classic", "quorum"};
+        for (const auto& type : types) {
+            client.declare_queue("busy-" + type, {.arguments = {{"x-queue-type", {type}}}});
+        }
+        await_backup();
+        const auto since = hot_backup::to_text(hot_backup::now());
+        for (const auto& type : types) {
+            client.publish("", "busy-" + type, stage);
+            REQUIRE(client.get("busy-" + type) == stage);
+        }
+        const auto until = hot_backup::to_text(hot_backup::now() + 1s);
+        await_backup();
+        for (const auto& type : types) {
+            CHECK_THAT(
+                read({"messages", "--queue", "busy-" + type, "--since", since, "--until", until})
+                    .output,
+                Catch::Contains(stage));
+        }
+    }
+
     fs::path programs(std::size_t number) const {
         return files_ / std::to_string(number) / "rabbitmq-hot-backup";
     }
@@ -177,6 +251,7 @@ private:
     }
 
     TempDir files_;
+    std::shared_ptr<const Epmd> epmd_ = std::make_shared<const Epmd>();
     std::deque<Broker> nodes_;
     std::vector<std::string> ledger_;
 };
@@ -197,11 +272,11 @@ std::string crash_reports(const std::string& log) {
 
 }  // namespace
 
-TEST_CASE("a cluster is backed up throughout its upgrade from version 1.0.0") {
+TEST_CASE("a cluster is backed up throughout its upgrade from a released version") {
     const bool shares_repository = GENERATE(false, true);
     CAPTURE(shares_repository);
     Site site(shares_repository);
-    std::vector<std::string> stages{site.expect_backup("all nodes run 1.0.0")};
+    std::vector<std::string> stages{site.expect_backup("all nodes run the old version")};
 
     site.install(1, "HOT_BACKUP_TEST_INTO");
     site.restart_plugin(1);
@@ -215,6 +290,11 @@ TEST_CASE("a cluster is backed up throughout its upgrade from version 1.0.0") {
     site.restart_plugin(0);
     stages.push_back(site.expect_backup("a new node conducts an old one"));
 
+    if (site.has_standby()) {
+        site.install(node_count, "HOT_BACKUP_TEST_INTO");
+        site.restart_plugin(node_count);
+    }
+
     // A container is restarted.
     site.node(2).stop();
     site.install(2, "HOT_BACKUP_TEST_INTO");
@@ -224,6 +304,16 @@ TEST_CASE("a cluster is backed up throughout its upgrade from version 1.0.0") {
     CHECK(site.run({"show", stages.back(), "--json"}, site.node(0).repository())
               .line("summary")["coverage"]
               .is_object());
+
+    if (shares_repository) {
+        site.run({"upgrade-repository", "--retry-lock", "60"}, site.node(0).repository());
+        CHECK(nlohmann::json::parse(
+                  read_file(site.node(0).repository() / "repository.json"))["version"] == 5);
+        stages.push_back(site.expect_backup("the repository is upgraded"));
+    }
+    if (site.has_standby()) {
+        site.expect_promotion();
+    }
 
     // The upgrade starts no timeline, so retention still deletes the earlier backups. Those that
     // lack a node are retained separately.

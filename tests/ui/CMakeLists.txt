@@ -19,7 +19,7 @@ add_watched_test(ui.packages ui 300
 set_tests_properties(ui.packages PROPERTIES
     WORKING_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR} FIXTURES_SETUP ui_packages)
 
-foreach(name compiler page messages history undo timeline settings copies cluster trouble strict screenshots)
+foreach(name compiler page messages history undo timeline settings setup copies cluster trouble strict screenshots)
     add_watched_test(ui.${name} ui 1200
         ${CMAKE_COMMAND} -E env
             NODE_PATH=${CMAKE_CURRENT_BINARY_DIR}/node_modules

@@ -229,7 +229,7 @@ test('the page says why a broker was booted, and what that does not give', async
                 () => broker.api('POST', `/hot-backup/backups/${backup}/messages`, {queue: '//twice'}));
     await admin.visit(`#/hot-backup/backups/${backup}/messages/%2F/twice`);
     await admin.see('still ready');
-    await admin.see(/A temporary broker was booted.*a deleted queue with the same name/);
+    await admin.see(/A sandbox broker was booted.*a deleted queue with the same name/);
     await admin.see('Not shown: 1 dead letter that');
     assert_no_complaints(admin);
 

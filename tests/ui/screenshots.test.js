@@ -16,6 +16,7 @@ const directory = wanted || fs.mkdtempSync(path.join(os.tmpdir(), 'hot-backup-ui
 const queues = {orders: 'quorum', 'orders.retry': 'quorum', invoices: 'classic', mails: 'classic',
                 'audit-log': 'classic'};
 
+const offsite = fs.mkdtempSync('/dev/shm/offsite-');
 let broker, browser, admin;
 
 before(async () => {
@@ -41,6 +42,7 @@ before(async () => {
 after(async () => {
     await browser?.close();
     await broker?.stop();
+    fs.rmSync(offsite, {recursive: true, force: true});
     if (!wanted) fs.rmSync(directory, {recursive: true, force: true});
 });
 
@@ -71,14 +73,14 @@ test('a list of backups', async () => {
                              {reason: 'before the upgrade'});
         }
     }
-    await broker.api('PUT', '/hot-backup/settings', {copy_to: path.join(broker.directory, 'copies')});
+    await broker.api('PUT', '/hot-backup/settings', {copy_to: offsite});
     await broker.eval('rabbit_hot_backup_schedule:run_now().');
     await until('the copy', 120_000, async () => (await broker.api('GET', '/hot-backup/status')).last_copy);
     await broker.api('DELETE', '/queues/shop/invoices');
     await broker.api('DELETE', '/queues/shop/orders/contents');
     await admin.openList();
     assert.equal(await admin.page.locator('.hb-backups tbody tr').count(), 7);
-    await admin.page.click('[data-code=no_drill] button');
+    await admin.page.click('[data-code=no_drill] [data-action=drill]');
     await admin.outcome('drill', 'done').waitFor();
     await admin.page.waitForSelector('[data-protection=protected]');
     await admin.page.setViewportSize({width: 1366, height: 1040});

@@ -24,7 +24,7 @@ extraEnvVars:
 customScripts:
   initContainers:
     - name: hot-backup-plugin
-      image: registry.example.com/rabbitmq-hot-backup:1.1.0
+      image: registry.example.com/rabbitmq-hot-backup:1.2.0
       command: [cp, -R, /opt/hot-backup/., /plugin/]
       securityContext:
         allowPrivilegeEscalation: false

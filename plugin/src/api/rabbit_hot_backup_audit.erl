@@ -16,7 +16,7 @@
 
 -type action() :: back_up | verify | drill | restore | cancel | protect | unprotect | delete | prune
                 | download | read | search | configure | see | acknowledge | confirm_succession
-                | import | read_configuration | read_definitions | promote | resume.
+                | import | read_configuration | read_definitions | promote | resume | run_now.
 
 -type subject() :: #{backup => binary(), repository => binary(), job => pos_integer(),
                      queue => binary(), reason => binary(), settings => binary(), failure => binary(),
@@ -96,6 +96,7 @@ who(#{user := User}) -> ["user '", one_line(User), "'"].
 
 -spec event(action()) -> atom().
 event(back_up) -> hot_backup_started;
+event(run_now) -> hot_backup_round_started;
 event(verify) -> hot_backup_verification_started;
 event(drill) -> hot_backup_drill_started;
 event(restore) -> hot_backup_restore_started;

@@ -3,6 +3,7 @@
 -module(rabbit_hot_backup_cluster_operations).
 
 -export([plan/3]).
+-import(rabbit_hot_backup_requests, [answer_of/1]).
 
 -type answer() :: rabbit_hot_backup_requests:answer().
 
@@ -48,7 +49,7 @@ plan(cluster_begin, Arguments, _) ->
         error -> bad_arguments
     end;
 plan(cluster_status, #{job := Job}, _) when is_integer(Job) ->
-    {later, fun() -> given(rabbit_hot_backup_cluster:status(Job)) end};
+    {later, fun() -> answer_of(rabbit_hot_backup_cluster:status(Job)) end};
 plan(cluster_cancel, #{job := Job}, _) when is_integer(Job) ->
     {later, fun() ->
                     ok = rabbit_hot_backup_cluster:cancel(Job),
@@ -135,7 +136,3 @@ begun(Options) ->
         {ok, Job} -> {ok, #{job => Job}, #{}};
         {error, Error} -> {error, Error}
     end.
-
--spec given({ok, map()} | {error, rabbit_hot_backup_protocol:error()}) -> answer().
-given({ok, Status}) -> {ok, Status, #{}};
-given({error, Error}) -> {error, Error}.

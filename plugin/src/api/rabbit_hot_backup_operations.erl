@@ -7,6 +7,7 @@
 -behaviour(rabbit_hot_backup_session).
 
 -export([info/0, plan/3, not_done/2, progressed/2, unreadable/1]).
+-import(rabbit_hot_backup_requests, [answer_of/1]).
 
 -type context() :: #{session := pid(),
                      holder := pid(),
@@ -148,7 +149,7 @@ plan(stop, #{max_pause := MaxPause} = Arguments, #{checkpoint := Checkpoint} = C
     At = rabbit_hot_backup_instant:validating(at(Context), maps:get(dead_letters, Arguments, none)),
     {later, fun() -> holding(rabbit_hot_backup_instant:stop(Longest, Checkpoint, At, Context)) end};
 plan(log_warning, #{message := <<Message/binary>>}, _) ->
-    {later, fun() -> delivered(rabbit_hot_backup_compat:log(warning, "~ts", [Message])) end};
+    {later, fun() -> answer_of(rabbit_hot_backup_compat:log(warning, "~ts", [Message])) end};
 plan(checkpoint_stream, _, #{checkpoint := undefined}) ->
     failed("there is no checkpoint to stream");
 plan(checkpoint_stream, #{stream := Stream}, #{checkpoint := Checkpoint})
@@ -182,10 +183,10 @@ plan(message_log_seal, #{stream := Stream, inventories := true}, _) when is_inte
 plan(message_log_seal, #{stream := _} = Arguments, _) when not is_map_key(inventories, Arguments) ->
     failed("this program is too old for the node's spool. Use the one that comes with the plugin");
 plan(receipts, #{add := <<Receipt/binary>>}, _) ->
-    {later, fun() -> delivered(rabbit_hot_backup_receipts:exchange(Receipt)) end};
+    {later, fun() -> answer_of(rabbit_hot_backup_receipts:exchange(Receipt)) end};
 plan(message_log_release, #{files := Files, deleted_members := Uids, cursor := Cursor}, _)
   when length(Files) >= 0, length(Uids) >= 0, is_binary(Cursor) ->
-    {later, fun() -> delivered(rabbit_hot_backup_message_log:release(Files, Uids, Cursor)) end};
+    {later, fun() -> answer_of(rabbit_hot_backup_message_log:release(Files, Uids, Cursor)) end};
 plan(checkpoint_end, _, #{session := Session, checkpoint := Checkpoint}) ->
     {end_checkpoint, fun() ->
                              _ = [rabbit_hot_backup_instant:release(Checkpoint)
@@ -223,7 +224,7 @@ plan(route, #{vhost := VHost, messages := Messages}, _) when is_binary(VHost), i
              fun() -> rabbit_hot_backup_routing:route(VHost, Messages) end);
 plan(lock_queue, #{vhost := VHost, queue := Queue}, #{session := Session})
   when is_binary(VHost), is_binary(Queue) ->
-    {later, fun() -> delivered(rabbit_hot_backup_queue_lock:acquire({VHost, Queue}, Session)) end};
+    {later, fun() -> answer_of(rabbit_hot_backup_queue_lock:acquire({VHost, Queue}, Session)) end};
 plan(fingerprint_stream, #{stream := Stream, vhost := VHost, queue := Queue,
                            source_queue := Source, source_version := Version} = Request, _)
   when is_integer(Stream), Stream >= 0, is_binary(VHost), is_binary(Queue), is_binary(Source),
@@ -240,7 +241,7 @@ plan(stream_info, #{vhost := VHost, queue := Queue, from_end := Counts}, _)
   when is_binary(VHost), is_binary(Queue), is_list(Counts) ->
     if_valid(stream_info, fun is_offset/1, Counts, fun() -> rabbit_hot_backup_osiris:info(VHost, Queue, Counts) end);
 plan(stream_info, #{vhost := VHost, queue := Queue}, _) when is_binary(VHost), is_binary(Queue) ->
-    {later, fun() -> delivered(rabbit_hot_backup_osiris:info(VHost, Queue)) end};
+    {later, fun() -> answer_of(rabbit_hot_backup_osiris:info(VHost, Queue)) end};
 plan(store_tracking, #{vhost := VHost, queue := Queue, entries := Entries, until := Until}, _)
   when is_binary(VHost), is_binary(Queue) ->
     if_valid(store_tracking, fun is_tracking/1, is_offset(Until) andalso Entries,
@@ -372,7 +373,7 @@ is_queue(_) -> false.
 -spec if_valid(Operation :: atom(), fun((term()) -> boolean()), Items :: term(), Work :: fun(() -> term())) -> plan().
 if_valid(Operation, IsValid, Items, Work) ->
     case is_list(Items) andalso lists:all(IsValid, Items) of
-        true -> {later, fun() -> delivered(Work()) end};
+        true -> {later, fun() -> answer_of(Work()) end};
         false -> bad_arguments(Operation)
     end.
 
@@ -382,20 +383,20 @@ plan_delivery(Operation, Arguments, Session) ->
         {deliver_begin, {ok, Key}, #{position := Position}}
           when is_integer(Position), Position >= 0 ->
             {later, fun() ->
-                            delivered(rabbit_hot_backup_delivery:open(Key, Session, Position))
+                            answer_of(rabbit_hot_backup_delivery:open(Key, Session, Position))
                     end};
         {deliver_part, {ok, Key}, #{position := Position, body := Body}} when is_binary(Body) ->
             {later, fun() ->
-                            delivered(rabbit_hot_backup_delivery:append_part(
+                            answer_of(rabbit_hot_backup_delivery:append_part(
                                         Key, Session, Position, Body))
                     end};
         {deliver, {ok, Key}, #{position := Position, messages := Messages}} ->
             if_valid(deliver, fun is_message/1, Messages,
                      fun() -> rabbit_hot_backup_delivery:deliver(Key, Session, Position, Messages) end);
         {deliver_status, {ok, Key}, _} ->
-            {later, fun() -> delivered(rabbit_hot_backup_delivery:status(Key)) end};
+            {later, fun() -> answer_of(rabbit_hot_backup_delivery:status(Key)) end};
         {deliver_end, {ok, Key}, _} ->
-            {later, fun() -> delivered(rabbit_hot_backup_delivery:close(Key, Session)) end};
+            {later, fun() -> answer_of(rabbit_hot_backup_delivery:close(Key, Session)) end};
         _ ->
             bad_arguments(Operation)
     end.
@@ -448,8 +449,3 @@ is_message({Exchange, RoutingKey, Properties, Body}) ->
         andalso is_binary(Body);
 is_message(_) ->
     false.
-
--spec delivered(ok | {ok, map()} | {error, rabbit_hot_backup_protocol:error()}) -> answer().
-delivered(ok) -> {ok, #{}, #{}};
-delivered({ok, Result}) -> {ok, Result, #{}};
-delivered({error, Error}) -> {error, Error}.

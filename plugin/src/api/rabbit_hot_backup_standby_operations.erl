@@ -2,8 +2,8 @@
 -module(rabbit_hot_backup_standby_operations).
 
 -export([plan/3]).
+-import(rabbit_hot_backup_requests, [answer_of/1]).
 
--type answer() :: rabbit_hot_backup_requests:answer().
 -type error() :: rabbit_hot_backup_protocol:error().
 
 -define(MOST_TAKEN, 2000).
@@ -11,14 +11,14 @@
 -spec plan(atom(), rabbit_hot_backup_protocol:details(), Session :: pid()) ->
           rabbit_hot_backup_session:plan() | bad_arguments.
 plan(standby_look, _, _) ->
-    {later, fun() -> answer({ok, maps:merge(rabbit_hot_backup_standby:look(), condition())}) end};
+    {later, fun() -> answer_of({ok, maps:merge(rabbit_hot_backup_standby:look(), condition())}) end};
 plan(standby_activity, _, _) ->
-    {later, fun() -> answer(rabbit_hot_backup_standby_activity:of_cluster()) end};
+    {later, fun() -> answer_of(rabbit_hot_backup_standby_activity:of_cluster()) end};
 plan(standby_lock, #{preempt := Preempt}, Session) when is_boolean(Preempt) ->
-    {later, fun() -> answer(rabbit_hot_backup_standby:lock(Session, Preempt)) end};
+    {later, fun() -> answer_of(rabbit_hot_backup_standby:lock(Session, Preempt)) end};
 plan(standby_write, #{state := State, reset_activity := Reset}, Session)
   when is_binary(State), is_boolean(Reset) ->
-    {later, fun() -> answer(rabbit_hot_backup_standby:write(Session, State, Reset)) end};
+    {later, fun() -> answer_of(rabbit_hot_backup_standby:write(Session, State, Reset)) end};
 plan(standby_count, #{queues := Queues}, Session) when is_list(Queues) ->
     case [{VHost, Name} || {<<VHost/binary>>, <<Name/binary>>} <- Queues] of
         Queues -> guarded(fun rabbit_hot_backup_standby:has_lock/1, Session,
@@ -43,7 +43,7 @@ plan(standby_purge, #{vhost := VHost, queue := Name}, Session)
   when is_binary(VHost), is_binary(Name) ->
     removing(#{}, Session, fun() -> rabbit_hot_backup_standby_queue:purge(Session, {VHost, Name}) end);
 plan(standby_rules, _, _) ->
-    {later, fun() -> answer({ok, rabbit_hot_backup_standby_definitions:rules()}) end};
+    {later, fun() -> answer_of({ok, rabbit_hot_backup_standby_definitions:rules()}) end};
 plan(standby_remove, #{definitions := Definitions}, Session) when is_list(Definitions) ->
     %% The stand-ins for policies are the follower's own, whatever clients have done.
     Guard = case [Policy || {parameter, _, _, <<"hot_backup.standby.", _/binary>>, _} = Policy <- Definitions] of
@@ -79,12 +79,7 @@ removing(_, Session, Work) ->
 guarded(Guard, Session, Work) ->
     {later, fun() ->
                     case Guard(Session) of
-                        ok -> answer(Work());
+                        ok -> answer_of(Work());
                         {error, Error} -> {error, Error}
                     end
             end}.
-
--spec answer(ok | {ok, map()} | {error, error()}) -> answer().
-answer(ok) -> {ok, #{}, #{}};
-answer({ok, Result}) -> {ok, Result, #{}};
-answer({error, Error}) -> {error, Error}.

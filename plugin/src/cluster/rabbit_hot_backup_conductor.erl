@@ -75,12 +75,9 @@
 
 -type result() :: gen_statem:event_handler_result(state()).
 
--spec start_link(rabbit_hot_backup_cluster:options()) -> {ok, pid()} | {error, term()}.
+-spec start_link(rabbit_hot_backup_cluster:options()) -> {ok, pid()} | ignore | {error, term()}.
 start_link(Options) ->
-    case gen_statem:start_link(?MODULE, Options, []) of
-        ignore -> {error, ignore};
-        Started -> Started
-    end.
+    gen_statem:start_link(?MODULE, Options, []).
 
 %% ------------------------------------------------------------------
 

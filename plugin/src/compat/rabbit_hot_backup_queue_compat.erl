@@ -4,7 +4,7 @@
 
 -export([durable/0, exists/1, name/1, type/1, nodes/1, numbers/2, occupancy/2, flush/2,
          member_uid/3, depth/2, stored/0, local/0, is_local/1, server/1, leader_count/2, capacity/1,
-         has_local_classic/0]).
+         has_local_classic/0, non_durable/0, is_stored/1]).
 %% Plugins up to 1.1.0 on other nodes have this node's quorum queues call it.
 -export([count/1]).
 
@@ -56,12 +56,21 @@ is_local({_, Node}) -> Node =:= node();
 is_local(Pid) -> is_pid(Pid) andalso node(Pid) =:= node().
 
 -spec stored() -> [term()].
-%% rabbit_amqqueue:list/0 would wait for the other nodes. Before 3.12 the metadata is in Mnesia.
 stored() ->
-    lists:filter(fun is_stored/1, case erlang:function_exported(rabbit_db_queue, get_all, 0) of
-                                      true -> rabbit_db_queue:get_all();
-                                      false -> ets:tab2list(rabbit_queue)
-                                  end).
+    lists:filter(fun is_stored/1, all()).
+
+-spec non_durable() -> [rabbit_hot_backup_compat:queue()].
+%% This node's queues that no backup contains.
+non_durable() ->
+    [name(Queue) || Queue <- all(), not is_stored(Queue), is_local(amqqueue:get_pid(Queue))].
+
+-spec all() -> [term()].
+%% rabbit_amqqueue:list/0 would wait for the other nodes. Before 3.12 the metadata is in Mnesia.
+all() ->
+    case erlang:function_exported(rabbit_db_queue, get_all, 0) of
+        true -> rabbit_db_queue:get_all();
+        false -> ets:tab2list(rabbit_queue)
+    end.
 
 -spec is_stored(term()) -> boolean().
 is_stored(Queue) ->

@@ -1,7 +1,7 @@
-%% Parses RFC 3339 times, with the same result on every Erlang release.
+%% The monotonic clock, and a parser of RFC 3339 times with the same result on every Erlang release.
 -module(rabbit_hot_backup_time).
 
--export([parse/1, milliseconds/1]).
+-export([parse/1, milliseconds/1, now_ms/0]).
 
 %% In Gregorian seconds.
 -define(UNIX_EPOCH, 62167219200).
@@ -37,3 +37,7 @@ milliseconds(Text) ->
 -spec numbers(binary(), Separator :: binary()) -> [integer()].
 numbers(Text, Separator) ->
     [binary_to_integer(Number) || Number <- binary:split(Text, Separator, [global])].
+
+-spec now_ms() -> integer().
+now_ms() ->
+    erlang:monotonic_time(millisecond).

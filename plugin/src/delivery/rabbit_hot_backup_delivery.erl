@@ -82,12 +82,9 @@
                 deleted = false :: boolean(),
                 waiting :: #waiting{} | undefined}).
 
--spec start_link(key(), Session :: pid(), memory()) -> {ok, pid()} | {error, term()}.
+-spec start_link(key(), Session :: pid(), memory()) -> {ok, pid()} | ignore | {error, term()}.
 start_link(Key, Session, Memory) ->
-    case gen_server:start_link(?MODULE, {Key, Session, Memory}, []) of
-        ignore -> {error, ignore};
-        Started -> Started
-    end.
+    gen_server:start_link(?MODULE, {Key, Session, Memory}, []).
 
 -spec open(key(), Session :: pid(), position()) ->
           {ok, #{type := binary(), identity := binary(), position := position(),

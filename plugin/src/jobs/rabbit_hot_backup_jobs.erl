@@ -109,12 +109,9 @@
                    :: rabbit_hot_backup_log_throttle:digest(),
                subscribers = #{} :: #{pid() => Monitor :: reference()}}).
 
--spec start_link() -> {ok, pid()} | {error, term()}.
+-spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
-    case gen_server:start_link({local, ?MODULE}, ?MODULE, [], []) of
-        ignore -> {error, ignore};
-        Started -> Started
-    end.
+    gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
 -spec request(Session :: pid(), order(), Milliseconds :: pos_integer()) ->
           {ok, id()} | {error, rabbit_hot_backup_protocol:error()}.

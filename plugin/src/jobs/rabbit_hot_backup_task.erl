@@ -25,7 +25,7 @@
 -record(state, {job :: rabbit_hot_backup_jobs:id(),
                 program :: rabbit_hot_backup_program:program(),
                 cancelled = false :: boolean(),
-                heard = now_ms() :: integer(),
+                heard = erlang:monotonic_time(millisecond) :: integer(),
                 result = #{} :: map(),
                 %% The latest first.
                 findings = [] :: [map()],
@@ -44,14 +44,11 @@ start(Order, Arguments) ->
 
 -spec start_link(rabbit_hot_backup_jobs:order(), Arguments :: [iodata()],
                  Asker :: {pid(), reference()}) ->
-          {ok, pid()} | {error, term()}.
+          {ok, pid()} | ignore | {error, term()}.
 %% When it returns with ok the asker has been sent `{Reference, JobId}`: a task may be over before
 %% anybody could ask it.
 start_link(Order, Arguments, Asker) ->
-    case gen_server:start_link(?MODULE, {Order, Arguments, Asker}, []) of
-        ignore -> {error, ignore};
-        Started -> Started
-    end.
+    gen_server:start_link(?MODULE, {Order, Arguments, Asker}, []).
 
 -spec cancel(pid()) -> ok.
 %% It is over when its job says so: the program cleans up first.
@@ -101,7 +98,7 @@ handle_info({timeout, _, cancelled}, #state{program = Program} = State) ->
     ok = rabbit_hot_backup_program:kill(Program),
     finish(cancelled, State);
 handle_info({timeout, _, silence}, #state{program = Program, heard = Heard} = State) ->
-    case now_ms() - Heard > ?SILENCE of
+    case erlang:monotonic_time(millisecond) - Heard > ?SILENCE of
         true ->
             ok = rabbit_hot_backup_program:kill(Program),
             finish(failed, State#state{error = silent()});
@@ -112,9 +109,9 @@ handle_info({timeout, _, silence}, #state{program = Program, heard = Heard} = St
 handle_info(Message, #state{program = Program} = State) ->
     case rabbit_hot_backup_program:received(Message, Program) of
         {printed, #{<<"message_type">> := Type} = Object, Read} ->
-            {noreply, printed(Type, Object, State#state{program = Read, heard = now_ms()})};
+            {noreply, printed(Type, Object, State#state{program = Read, heard = erlang:monotonic_time(millisecond)})};
         {more, Read} ->
-            {noreply, State#state{program = Read, heard = now_ms()}};
+            {noreply, State#state{program = Read, heard = erlang:monotonic_time(millisecond)}};
         {broken, Error} ->
             ok = rabbit_hot_backup_program:kill(Program),
             finish(failed, State#state{error = Error});
@@ -156,10 +153,6 @@ printed(_, Object, #state{findings = Findings} = State) when length(Findings) < 
     State#state{findings = [Object | Findings]};
 printed(_, _, State) ->
     State.
-
--spec now_ms() -> integer().
-now_ms() ->
-    erlang:monotonic_time(millisecond).
 
 -spec silent() -> rabbit_hot_backup_protocol:error().
 silent() ->

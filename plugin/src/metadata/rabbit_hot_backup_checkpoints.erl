@@ -40,12 +40,9 @@
 %% How long transactions that were being committed at the activation may take.
 -define(SETTLING, 30000).
 
--spec start_link() -> {ok, pid()} | {error, term()}.
+-spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
-    case gen_server:start_link({local, ?MODULE}, ?MODULE, [], []) of
-        ignore -> {error, ignore};
-        Started -> Started
-    end.
+    gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
 -spec activate(Owner :: pid(), [rabbit_hot_backup_metadata:table()]) ->
           {ok, activated()} | {error, rabbit_hot_backup_protocol:error()}.

@@ -5,6 +5,7 @@
 -module(rabbit_hot_backup_dead_letters).
 
 -export([new/0, remember/2, offer/1, agree/1, hold/3]).
+-import(rabbit_hot_backup_time, [now_ms/0]).
 
 -export_type([offer/0]).
 
@@ -226,7 +227,3 @@ is_unanimous(Key, Votes) ->
 -spec time_left(Began :: integer()) -> pos_integer().
 time_left(Began) ->
     max(1, Began + ?LIMIT - now_ms()).
-
--spec now_ms() -> integer().
-now_ms() ->
-    erlang:monotonic_time(millisecond).

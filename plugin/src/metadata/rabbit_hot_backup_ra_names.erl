@@ -16,7 +16,7 @@
 %% second waited for until it has them all, for so many milliseconds, and then synced: what comes
 %% later shows in the first.
 flush(Patience) ->
-    [flush(Directory, now_ms() + Patience)
+    [flush(Directory, erlang:monotonic_time(millisecond) + Patience)
      || Directory <- rabbit_hot_backup_compat:ra_directories()].
 
 -spec is_unchanged(names()) -> boolean().
@@ -53,7 +53,7 @@ await_names(Names, File, Deadline) ->
         [] ->
             ok;
         Missing ->
-            case now_ms() < Deadline of
+            case erlang:monotonic_time(millisecond) < Deadline of
                 true ->
                     receive after 5 -> await_names(Missing, File, Deadline) end;
                 false ->
@@ -63,7 +63,3 @@ await_names(Names, File, Deadline) ->
                       warning, "Ra servers without an entry in ~tp: ~tp", [File, Missing])
             end
     end.
-
--spec now_ms() -> integer().
-now_ms() ->
-    erlang:monotonic_time(millisecond).

@@ -13,7 +13,8 @@
 -spec run(rabbit_hot_backup_stream:hand_over()) -> ok | {error, term()}.
 %% Hands over an item for each queue that something is known of.
 run(HandOver) ->
-    Offsets = rabbit_hot_backup_compat:stream_offsets(),
+    Offsets = maps:merge(rabbit_hot_backup_compat:stream_offsets(),
+                         maps:from_list([{Queue, non_durable} || Queue <- rabbit_hot_backup_queue_compat:non_durable()])),
     Sink = rabbit_hot_backup_metadata:sink(HandOver),
     case counted(Offsets, Sink) of
         {ok, Rest, Counted} -> finish(Rest, Counted);
@@ -49,7 +50,7 @@ finish(Items, Sink) ->
 
 -spec counted(Offsets :: map(), rabbit_hot_backup_metadata:sink()) ->
           {ok, Rest :: [map()], rabbit_hot_backup_metadata:sink()} | {error, term()}.
-%% The queues whose messages are counted. The rest are streams that are not among them.
+%% The queues whose messages are counted. The rest are streams and non-durable queues that are not among them.
 counted(Offsets, Sink) ->
     Table = queue_coarse_metrics,
     case ets:info(Table, size) of
@@ -94,6 +95,7 @@ named({VHost, Name} = Queue, Offsets) ->
     Named = #{vhost => VHost, name => Name},
     case Offsets of
         #{Queue := {First, Last}} -> Named#{first_offset => First, last_offset => Last};
+        #{Queue := non_durable} -> Named#{non_durable => true};
         _ -> Named
     end.
 

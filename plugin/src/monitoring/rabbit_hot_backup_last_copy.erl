@@ -4,9 +4,11 @@
 %% while the destination is unreachable, which is when it matters.
 -module(rabbit_hot_backup_last_copy).
 
--export([read/0, copied/2, left_to/1, take_over/1]).
+-export([read/0, copied/2, left_to/1, take_over/1, assessed/1, evidence/0]).
 
 -export_type([state/0]).
+
+-define(FACTS, <<(file())/binary, "_facts">>).
 
 -type state() :: off | none | {copied, Backup :: binary(), UnixMilliseconds :: integer()}
                | {left_to, node()}.
@@ -22,6 +24,24 @@ read() ->
         none -> off;
         Destination -> state(entry(Destination))
     end.
+
+-spec evidence() -> map() | state().
+%% Like read/0, but a copy comes with the program's facts from the last listing of the destination.
+evidence() ->
+    case read() of
+        {copied, Backup, Time} ->
+            #{id => Backup, time => Time, node => node(),
+              facts => << <<Facts/binary>> || {ok, Facts} <- [prim_file:read_file(?FACTS)] >>};
+        State ->
+            State
+    end.
+
+-spec assessed(Result :: {ok, rabbit_hot_backup_assessment:assessment()} | term()) -> ok.
+%% Earlier facts must not outlast a listing that has failed, or that cannot be saved.
+assessed(Result) ->
+    Saved = [rabbit_hot_backup_term_file:replace(?FACTS, Facts) || {ok, #{<<"facts">> := Facts}} <- [Result]],
+    _ = Saved =:= [ok] orelse prim_file:delete(?FACTS),
+    ok.
 
 -spec copied(Destination :: binary(), Backup :: binary()) -> ok.
 copied(Destination, Backup) ->

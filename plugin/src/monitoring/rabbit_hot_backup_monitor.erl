@@ -83,13 +83,10 @@
 %% The bounds of the pauses, in seconds.
 -define(BOUNDS, [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, infinity]).
 
--spec start_link(Collector :: module()) -> {ok, pid()} | {error, term()}.
+-spec start_link(Collector :: module()) -> {ok, pid()} | ignore | {error, term()}.
 %% The collector gives the metrics to Prometheus. It is registered there as soon as Prometheus runs.
 start_link(Collector) ->
-    case gen_server:start_link({local, ?MODULE}, ?MODULE, Collector, []) of
-        ignore -> {error, ignore};
-        Started -> Started
-    end.
+    gen_server:start_link({local, ?MODULE}, ?MODULE, Collector, []).
 
 -spec failed(step(), rabbit_hot_backup_protocol:error()) -> ok.
 %% Logs and counts a failure that is not the end of a job: the ends of jobs are known here.

@@ -19,6 +19,7 @@
 
 -record(state, {sender = none :: pid() | none,
                 waiting = [] :: [event()],
+                reported = <<>> :: binary(),  % the last state that was delivered
                 failure = none :: failure() | none,
                 logged = rabbit_hot_backup_log_throttle:new() :: rabbit_hot_backup_log_throttle:digest()}).
 
@@ -60,7 +61,7 @@ handle_call(failure, _, State) ->
 
 -spec handle_cast(event(), #state{}) -> {noreply, #state{}}.
 handle_cast(#{outcome := Outcome} = Event, #state{waiting = Waiting} = State) ->
-    case rabbit_hot_backup_settings:notify_url(Outcome) of
+    case rabbit_hot_backup_settings:notification() of
         none ->
             {noreply, State};
         _ ->
@@ -76,21 +77,25 @@ handle_info(_, State) ->
 
 -spec send_next(#state{}) -> #state{}.
 send_next(#state{sender = none, waiting = [Event | Later]} = State) ->
-    State#state{sender = spawn_link(erlang, apply, [fun send/1, [Event]]), waiting = Later};
+    State#state{sender = spawn_link(erlang, apply, [fun send/2, [Event, State#state.reported]]), waiting = Later};
 send_next(State) ->
     State.
 
--spec send(event()) -> no_return().
+-spec send(event(), Reported :: binary()) -> no_return().
 %% An exception is dropped, because it may contain the URL.
-send(#{outcome := Outcome} = Event) ->
-    Request = #{url => rabbit_hot_backup_settings:notify_url(Outcome), event => Event},
-    exit(try rabbit_hot_backup_program:request("notify", Request, [], ?TIMEOUT * 1000)
+send(Event, Reported) ->
+    exit(try
+             Request = #{event => Event, previous => Reported, protection => rabbit_hot_backup_protection:report()},
+             rabbit_hot_backup_program:request("notify", maps:merge(rabbit_hot_backup_settings:notification(), Request),
+                                               [], ?TIMEOUT * 1000)
          catch _:_ -> crashed
          end).
 
 -spec sent(Result :: term(), #state{}) -> #state{}.
-sent({ok, _}, State) ->
-    State#state{failure = none};
+sent({ok, #{<<"sent">> := <<>>}}, State) ->
+    State;
+sent({ok, #{<<"sent">> := Reported}}, State) ->
+    State#state{failure = none, reported = Reported};
 sent({error, #{message := Message} = Error}, #state{logged = Logged} = State) ->
     Failed = State#state{failure = #{time => os:system_time(millisecond), error => Error}},
     case rabbit_hot_backup_log_throttle:add(Message, erlang:monotonic_time(millisecond), Logged) of

@@ -5,11 +5,11 @@
 -export([report/0]).
 
 %% Called by the program.
--export([due_after/1]).
+-export([due_after/1, facts_of_peers/0]).
 
-%% In milliseconds: for the program, and for the node that makes the copies.
+%% In milliseconds: for the program, and for other nodes.
 -define(TIMEOUT, 20000).
--define(PEER_TIMEOUT, 500).
+-define(PEER_TIMEOUT, 2000).
 
 -spec report() -> map().
 %% Creates the protection report, in the caller's process.
@@ -20,7 +20,7 @@ report() ->
                 unknown -> #{}
             end,
     Cache = maps:merge(Space#{node => node(), repository => rabbit_hot_backup_settings:repository(),
-                              error => Error, copy => copy(rabbit_hot_backup_last_copy:read())},
+                              error => Error, copy => copy(rabbit_hot_backup_last_copy:evidence())},
                        maps:with([<<"facts">>], rabbit_hot_backup_catalogue:assessment())),
     case rabbit_hot_backup_program:request("protection", Cache, [], ?TIMEOUT) of
         {ok, Report} -> Report;
@@ -38,20 +38,22 @@ due_after(Time) ->
             none
     end.
 
--spec copy(rabbit_hot_backup_last_copy:state()) -> map() | none | unknown.
-copy({copied, Backup, Time}) ->
-    #{id => Backup, time => Time};
+-spec facts_of_peers() -> [binary()].
+facts_of_peers() ->
+    {Answers, _} = rpc:multicall(nodes(), rabbit_hot_backup_catalogue, assessment, [], ?PEER_TIMEOUT),
+    [Facts || #{<<"facts">> := Facts} <- Answers].
+
+-spec copy(map() | rabbit_hot_backup_last_copy:state()) -> map() | off | none | unknown.
 copy({left_to, Node}) ->
-    case rpc:call(Node, rabbit_hot_backup_last_copy, read, [], ?PEER_TIMEOUT) of
-        {copied, _, _} = Copied -> copy(Copied);
-        none -> none;
+    case rpc:call(Node, rabbit_hot_backup_last_copy, evidence, [], ?PEER_TIMEOUT) of
+        Evidence when is_map(Evidence); Evidence =:= none -> Evidence;
         _ -> unknown
     end;
-copy(_) ->
-    none.
+copy(Evidence) ->
+    Evidence.
 
 -spec without_program(Message :: binary(), Hint :: binary()) -> map().
 without_program(Message, Hint) ->
     #{verdict => unprotected, standby => rabbit_hot_backup_standby_state:is_standby(),
       problems => [#{code => plugin_problem, severity => failed, message => Message, hint => Hint}],
-      last_backup => null, last_drill => null, last_copy => null}.
+      accepted => [], outcome => null, last_backup => null, last_drill => null, last_copy => null}.

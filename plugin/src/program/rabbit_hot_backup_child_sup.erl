@@ -14,12 +14,9 @@
 %% Either a module whose start_link receives these arguments followed by the child's, or a separate
 %% specification for each child.
 
--spec start_link(Name :: atom(), kind()) -> {ok, pid()} | {error, term()}.
+-spec start_link(Name :: atom(), kind()) -> {ok, pid()} | ignore | {error, term()}.
 start_link(Name, Kind) ->
-    case supervisor:start_link({local, Name}, ?MODULE, Kind) of
-        ignore -> {error, ignore};
-        Started -> Started
-    end.
+    supervisor:start_link({local, Name}, ?MODULE, Kind).
 
 -spec start_child(Name :: atom(), Arguments :: [term()] | supervisor:child_spec()) ->
           {ok, pid()} | {error, rabbit_hot_backup_protocol:error()}.

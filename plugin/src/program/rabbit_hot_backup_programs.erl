@@ -23,12 +23,9 @@
 -record(state, {watched = #{} :: watched(),
                 is_stopping = false :: boolean()}).
 
--spec start_link() -> {ok, pid()} | {error, term()}.
+-spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
-    case gen_server:start_link({local, ?MODULE}, ?MODULE, [], []) of
-        ignore -> {error, ignore};
-        Started -> Started
-    end.
+    gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
 -spec watch(rabbit_hot_backup_os_process:os_process()) -> {ok, reference()} | stopping.
 %% The program is the caller's. `stopping`: the plugin is being stopped, or is not there.

@@ -77,12 +77,9 @@
 start_link() ->
     start_link(?MODULE).
 
--spec start_link(?MODULE | ?COPIES) -> {ok, pid()} | {error, term()}.
+-spec start_link(?MODULE | ?COPIES) -> {ok, pid()} | ignore | {error, term()}.
 start_link(Name) ->
-    case gen_server:start_link({local, Name}, ?MODULE, [], []) of
-        ignore -> {error, ignore};
-        Started -> Started
-    end.
+    gen_server:start_link({local, Name}, ?MODULE, [], []).
 
 -spec list() -> listing().
 list() ->
@@ -492,8 +489,10 @@ listed(Location, Objects, Error, #state{listing = {Known, KnownError}} = State) 
     Told = [Object || #{<<"message_type">> := <<"summary">>} = Object <- Objects],
     Names = [Ids || #{<<"message_type">> := <<"names">>, <<"backups">> := Ids} <- Objects],
     Assessment = rabbit_hot_backup_assessment:find(Objects),
+    %% A backup whose data is back is not among the changes.
+    IsRepaired = maps:get(<<"corrupt">>, Assessment, 0) < maps:get(<<"corrupt">>, State#state.assessment, 0),
     case listing(Names, Told, Known) of
-        {ok, Backups} when Names =:= []; KnownError =:= undefined, Error =:= undefined ->
+        {ok, Backups} when Names =:= []; KnownError =:= undefined, Error =:= undefined, not IsRepaired ->
             #state{stamp = case Objects of
                                [#{<<"stamp">> := Stamp} | _] -> Stamp;
                                _ -> ?NO_STAMP

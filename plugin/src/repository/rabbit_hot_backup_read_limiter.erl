@@ -20,12 +20,9 @@
 start_link() ->
     start_link(?MODULE).
 
--spec start_link(?MODULE | ?PLANS) -> {ok, pid()} | {error, term()}.
+-spec start_link(?MODULE | ?PLANS) -> {ok, pid()} | ignore | {error, term()}.
 start_link(Name) ->
-    case gen_server:start_link({local, Name}, ?MODULE, [], []) of
-        ignore -> {error, ignore};
-        Started -> Started
-    end.
+    gen_server:start_link({local, Name}, ?MODULE, [], []).
 
 -spec pass(fun(() -> Result)) -> Result | {error, rabbit_hot_backup_protocol:error()}.
 %% Has the caller do it when its turn comes. Error stalled: that would take too long.

@@ -7,7 +7,7 @@
 
 -behaviour(gen_server).
 
--export([start_link/0, copy/1, leave_to/1]).
+-export([start_link/0, copy/1, leave_to/1, is_busy/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 -type stuck() :: rabbit_hot_backup_os_process:os_process() | none.
@@ -26,12 +26,9 @@
 %% How long the verification of a copy may take.
 -define(VERIFY, 24 * 3600000).
 
--spec start_link() -> {ok, pid()} | {error, term()}.
+-spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
-    case gen_server:start_link({local, ?MODULE}, ?MODULE, [], []) of
-        ignore -> {error, ignore};
-        Started -> Started
-    end.
+    gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
 -spec copy(Backup :: binary()) -> ok.
 %% Requests the copy of a new backup, asynchronously.
@@ -43,6 +40,10 @@ copy(Backup) ->
 leave_to(Node) ->
     gen_server:cast(?MODULE, {leave_to, Node}).
 
+-spec is_busy() -> boolean().
+is_busy() ->
+    gen_server:call(?MODULE, is_busy).
+
 %% ------------------------------------------------------------------
 
 -spec init([]) -> {ok, #state{}}.
@@ -50,9 +51,9 @@ init([]) ->
     process_flag(trap_exit, true),
     {ok, #state{}}.
 
--spec handle_call(term(), gen_server:from(), #state{}) -> {noreply, #state{}}.
-handle_call(_, _, State) ->
-    {noreply, State}.
+-spec handle_call(is_busy, gen_server:from(), #state{}) -> {reply, boolean(), #state{}}.
+handle_call(is_busy, _, #state{copying = Copying, again = Again} = State) ->
+    {reply, is_pid(Copying) orelse Again =/= none, State}.
 
 -spec handle_cast({copy, binary()} | {leave_to, node()}, #state{}) -> {noreply, #state{}}.
 handle_cast({leave_to, Node}, State) ->
@@ -117,6 +118,7 @@ run(Directory, Backup, Stuck) ->
 
 -spec failed(rabbit_hot_backup_protocol:error(), rabbit_hot_backup_jobs:id() | none) -> ok.
 failed(Error, Job) ->
+    ok = rabbit_hot_backup_last_copy:assessed(unknown),
     ok = rabbit_hot_backup_notifier:ended(copy, none, [Error]),
     rabbit_hot_backup_monitor:failed(copy, Error, Job).
 
@@ -225,6 +227,7 @@ verify_and_prune(Directory, [Backup | Others], Newest) ->
             {error, Error, none}
     end;
 verify_and_prune(Directory, [], Newest) ->
+    ok = rabbit_hot_backup_last_copy:assessed(rabbit_hot_backup_catalogue:assess(Directory, ?GLANCE)),
     ok = rabbit_hot_backup_last_copy:copied(Directory, Newest),
     ok = rabbit_hot_backup_monitor:copy_recorded(),
     case prune(Directory) of

@@ -1,8 +1,8 @@
-%% Tells `prune --configured` how the schedule would run `prune` now.
+%% Tells `prune --configured` and `setup` how the schedule would run `prune`.
 -module(rabbit_hot_backup_prune_options).
 
 %% Called by the command line.
--export([configured/0]).
+-export([configured/0, preview/3]).
 
 -spec configured() -> #{options := [binary()], tz => binary()} | #{obstacle := binary()}.
 configured() ->
@@ -20,6 +20,17 @@ configured() ->
             maps:from_list([{options, [iolist_to_binary(Option) || Option <- Options]}
                             | [{tz, unicode:characters_to_binary(Zone)}
                                || Zone <- [os:getenv("TZ")], Zone =/= false]])
+    end.
+
+-spec preview(Location :: binary(), retention | copy_retention, rabbit_hot_backup_parameter:changes()) ->
+          {ok, Summary :: map()} | none | {error, rabbit_hot_backup_protocol:error()}.
+preview(Location, Key, Changes) ->
+    {Changed, []} = rabbit_hot_backup_parameter:changed(Changes, rabbit_hot_backup_parameter:read()),
+    Rules = rabbit_hot_backup_settings:retention_options(rabbit_hot_backup_settings:retention(Key, Changed)),
+    case Rules =/= [] andalso rabbit_hot_backup_catalogue:plan_prune(Location, Rules, rabbit_hot_backup_identity:current()) of
+        false -> none;
+        {ok, Objects} -> {ok, hd(rabbit_hot_backup_program:of_type(<<"summary">>, Objects))};
+        Failed -> Failed
     end.
 
 -spec unverified_part() -> none | {Node :: binary(), later | damaged}.

@@ -6,6 +6,7 @@
 
 %% Called by the coordinator of a cluster backup, which may run an older version of the plugin.
 -export([make_room/0]).
+-import(rabbit_hot_backup_time, [now_ms/0]).
 
 -type failure() :: rabbit_hot_backup_round:failure().
 -type is_missed() :: fun((Newest :: rabbit_hot_backup_cron:seconds()) -> boolean()).
@@ -412,7 +413,3 @@ pause(Milliseconds) ->
         {'EXIT', Pid, Reason} when is_pid(Pid) -> exit(Reason)
     after Milliseconds -> ok
     end.
-
--spec now_ms() -> integer().
-now_ms() ->
-    erlang:monotonic_time(millisecond).

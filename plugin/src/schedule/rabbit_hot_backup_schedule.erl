@@ -18,8 +18,9 @@
 
 -behaviour(gen_server).
 
--export([start_link/0, status/0, run_now/0]).
+-export([start_link/0, status/0, run_now/0, is_busy/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
+-import(rabbit_hot_backup_time, [now_ms/0]).
 
 -export_type([status/0]).
 
@@ -76,12 +77,9 @@
 %% How long runs may take to end when the plugin is stopped, all of them together.
 -define(END, 10000).
 
--spec start_link() -> {ok, pid()} | {error, term()}.
+-spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
-    case gen_server:start_link({local, ?MODULE}, ?MODULE, [], []) of
-        ignore -> {error, ignore};
-        Started -> Started
-    end.
+    gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
 -spec status() -> status().
 status() ->
@@ -91,6 +89,12 @@ status() ->
 %% Does now what is done by schedule, hooks and retention included.
 run_now() ->
     gen_server:call(?MODULE, run_now).
+
+-spec is_busy() -> boolean().
+%% Whether any step of a round is running here. It asks in the order in which they hand over.
+is_busy() ->
+    rabbit_hot_backup_jobs:running_in(backup) =/= none orelse gen_server:call(?MODULE, is_busy)
+        orelse rabbit_hot_backup_copies:is_busy().
 
 %% ------------------------------------------------------------------
 
@@ -103,13 +107,15 @@ init([]) ->
     self() ! look,
     {ok, State}.
 
--spec handle_call(status | run_now, gen_server:from(), #state{}) -> {reply, term(), #state{}}.
+-spec handle_call(status | is_busy | run_now, gen_server:from(), #state{}) -> {reply, term(), #state{}}.
 handle_call(status, _, Known) ->
     State = plan(Known),
     {reply, #{time_zone => rabbit_hot_backup_settings:time_zone(),
               suspended => rabbit_hot_backup_standby_state:is_standby(),
               backup => line(backup, State),
               drill => line(drill, State)}, State};
+handle_call(is_busy, _, #state{runs = Runs} = State) ->
+    {reply, maps:remove(drill, Runs) =/= #{}, State};
 handle_call(run_now, _, #state{runs = #{backup := _}} = State) ->
     {reply, {error, rabbit_hot_backup_protocol:error(
                       busy, "a scheduled backup is already running", [],
@@ -330,10 +336,6 @@ tell(#state{plans = Plans}) ->
 -spec now_s() -> rabbit_hot_backup_cron:seconds().
 now_s() ->
     os:system_time(second).
-
--spec now_ms() -> integer().
-now_ms() ->
-    erlang:monotonic_time(millisecond).
 
 %% ------------------------------------------------------------------
 %% Backups that were not made by this node's schedule

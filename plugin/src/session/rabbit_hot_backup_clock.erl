@@ -36,14 +36,14 @@ set(Mode, Limit, #clock{timer = Timer}) ->
 
 -spec heard(clock()) -> clock().
 heard(Clock) ->
-    Clock#clock{heard = now_ms()}.
+    Clock#clock{heard = erlang:monotonic_time(millisecond)}.
 
 -spec ring(Timer :: reference(), clock()) ->
           {silent, Mode :: atom(), Milliseconds :: non_neg_integer(), clock()} | {ok, clock()}.
 %% The timer has fired. After `silent` the clock stands still until a mode is set.
 ring(Timer, #clock{timer = Timer, mode = Mode, limit = Limit, heard = Heard} = Clock)
   when is_integer(Limit) ->
-    case Heard + Limit - now_ms() of
+    case Heard + Limit - erlang:monotonic_time(millisecond) of
         Left when Left > 0 -> {ok, wind(Left, Clock)};
         _ -> {silent, Mode, Limit, #clock{}}
     end;
@@ -55,7 +55,3 @@ wind(infinity, Clock) ->
     Clock;
 wind(Milliseconds, Clock) ->
     Clock#clock{timer = erlang:start_timer(Milliseconds, self(), clock)}.
-
--spec now_ms() -> integer().
-now_ms() ->
-    erlang:monotonic_time(millisecond).

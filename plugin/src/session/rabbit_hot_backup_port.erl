@@ -42,12 +42,9 @@
                 %% Who waits for a session.
                 callers = [] :: [gen_server:from()]}).
 
--spec start_link() -> {ok, pid()} | {error, term()}.
+-spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
-    case gen_server:start_link({local, ?MODULE}, ?MODULE, [], []) of
-        ignore -> {error, ignore};
-        Started -> Started
-    end.
+    gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
 -spec session() -> {ok, pid()} | {error, rabbit_hot_backup_protocol:error()}.
 %% A session with a program that has said hello. During a pause between attempts a new one is made

@@ -6,7 +6,7 @@
 %% one process, which gets the workers' `DOWN` messages and `{timeout, Timer, request}`.
 -module(rabbit_hot_backup_requests).
 
--export([new/0, take/5, next/1, start/3, finished/3, expired/2, is_busy/1, stop/1]).
+-export([answer_of/1, new/0, take/5, next/1, start/3, finished/3, expired/2, is_busy/1, stop/1]).
 
 -export_type([requests/0, request/0, answer/0]).
 
@@ -58,11 +58,11 @@ take(Id, Milliseconds, Operation, Arguments, #requests{todo = Todo, work = Work}
 
 -spec deadline(atom() | {unknown, binary()}, non_neg_integer()) -> integer() | never.
 deadline(Operation, _) when Operation =:= job_end; Operation =:= checkpoint_end -> never;
-deadline(_, Milliseconds) -> now_ms() + Milliseconds.
+deadline(_, Milliseconds) -> erlang:monotonic_time(millisecond) + Milliseconds.
 
 -spec is_awaited(request()) -> boolean().
 is_awaited(#{deadline := never}) -> true;
-is_awaited(#{deadline := Deadline}) -> now_ms() =< Deadline.
+is_awaited(#{deadline := Deadline}) -> erlang:monotonic_time(millisecond) =< Deadline.
 
 -spec next(requests()) -> {request() | none, requests()}.
 %% The next one to be done; none while one is in hand.
@@ -86,7 +86,7 @@ start(Fun, #{deadline := Deadline} = Request, #requests{work = undefined} = Requ
     {Pid, Monitor} = spawn_monitor(fun() -> exit({answer, Fun()}) end),
     Timer = case Deadline of
                 never -> undefined;
-                _ -> erlang:start_timer(max(0, Deadline - now_ms()), self(), request)
+                _ -> erlang:start_timer(max(0, Deadline - erlang:monotonic_time(millisecond)), self(), request)
             end,
     Requests#requests{work = #work{request = Request, pid = Pid, monitor = Monitor,
                                    timer = Timer}}.
@@ -124,6 +124,7 @@ stop(#requests{work = #work{pid = Pid, monitor = Monitor}}) ->
     exit(Pid, kill),
     receive {'DOWN', Monitor, process, _, _} -> ok end.
 
--spec now_ms() -> integer().
-now_ms() ->
-    erlang:monotonic_time(millisecond).
+-spec answer_of(ok | {ok, map()} | {error, rabbit_hot_backup_protocol:error()}) -> answer().
+answer_of(ok) -> {ok, #{}, #{}};
+answer_of({ok, Result}) -> {ok, Result, #{}};
+answer_of({error, Error}) -> {error, Error}.

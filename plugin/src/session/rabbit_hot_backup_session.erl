@@ -125,12 +125,9 @@ attach(Pid) when is_pid(Pid) ->
                       "Run `rabbitmq-plugins enable rabbitmq_hot_backup`.")}
     end.
 
--spec start_link(Operations :: module(), options()) -> {ok, pid()} | {error, term()}.
+-spec start_link(Operations :: module(), options()) -> {ok, pid()} | ignore | {error, term()}.
 start_link(Operations, Options) ->
-    case gen_server:start_link(?MODULE, {Operations, Options}, []) of
-        ignore -> {error, ignore};
-        Started -> Started
-    end.
+    gen_server:start_link(?MODULE, {Operations, Options}, []).
 
 -spec request(pid(), atom(), rabbit_hot_backup_protocol:details(), pos_integer()) ->
           {ok, rabbit_hot_backup_protocol:details()} | {error, rabbit_hot_backup_protocol:error()}.

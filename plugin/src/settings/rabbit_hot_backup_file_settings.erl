@@ -34,7 +34,7 @@ difference(Term, {#{settable := IsSettable} = Setting, Source, Value, Loaded}) -
     Running = text(Setting, Value),
     case rabbit_hot_backup_setting:from_configuration(Setting, Term) of
         {ok, Parsed} ->
-            case text(Setting, rabbit_hot_backup_setting:without_query(Setting, Parsed)) of
+            case text(Setting, rabbit_hot_backup_setting:without_secrets(Setting, Parsed)) of
                 Running ->
                     [];
                 _ when not IsSettable ->

@@ -6,7 +6,7 @@
 
 -export([find/1]).
 -export([read/2, from_configuration/2, write/2, must/1]).
--export([is_text/1, has_unknown_scheme/1, without_query/2, shown/2]).
+-export([is_text/1, has_unknown_scheme/1, without_secrets/2, shown/2]).
 
 -export_type([setting/0, key/0, type/0]).
 
@@ -30,6 +30,8 @@
 
 -define(HIDDEN, <<"(hidden)">>).
 
+%% Those in a URL. A secret key may contain slashes.
+-define(CREDENTIALS, "(?<=://)([^/]*:.*|[^/]*)(?=@)").
 -define(MINUTE, 60000).
 -define(DAY, 86400000).
 
@@ -53,11 +55,11 @@ read(#{name := Name, type := Type} = Setting, Written) ->
             case value(Type, Text) of
                 {ok, Value} -> {ok, Value};
                 error ->
-                    {error, refusal("~ts must be ~ts, not \"~ts\"", [Name, must(Setting), Text])};
-                {error, Reason} -> {error, refusal("~ts: ~ts", [Name, Reason])}
+                    {error, rabbit_hot_backup_protocol:text("~ts must be ~ts, not \"~ts\"", [Name, must(Setting), Text])};
+                {error, Reason} -> {error, rabbit_hot_backup_protocol:text("~ts: ~ts", [Name, Reason])}
             end;
         error ->
-            {error, refusal("~ts must be ~ts", [Name, must(Setting)])}
+            {error, rabbit_hot_backup_protocol:text("~ts must be ~ts", [Name, must(Setting)])}
     end.
 
 -spec from_configuration(setting(), term()) -> {ok, term()} | {error, Must :: iodata()}.
@@ -77,11 +79,6 @@ from_configuration(#{type := Type} = Setting, Term) ->
         {false, _} ->
             {error, must(Setting)}
     end.
-
--spec refusal(io:format(), [term()]) -> binary().
-%% Truncates the error, because the rejected value may be as long as a request.
-refusal(Format, Arguments) ->
-    unicode:characters_to_binary(io_lib:format(Format, Arguments, [{chars_limit, 1000}])).
 
 -spec text(term()) -> {ok, string()} | error.
 %% Converts a value to a string, without surrounding whitespace and quotes.
@@ -129,7 +126,7 @@ value(Type, Text) ->
 parse(Type, Text) when Type =:= place; Type =:= optional_place ->
     case has_unknown_scheme(Text) of
         %% It is not repeated: it may hold a password or a signature.
-        true -> {error, ["the scheme is unknown or the address malformed; it must be ", must(#{type => place})]};
+        true -> {error, ["the scheme is unknown or the address malformed; without credentials, it must be ", must(#{type => place})]};
         false -> fitting(is_place(Text), Text)
     end;
 parse(hook, Text) ->
@@ -231,15 +228,16 @@ has_scheme(Text) ->
 %% Whether it looks remote, and is not the address of a supported store.
 has_unknown_scheme(Place) ->
     is_text(Place) andalso has_scheme(Place)
-        andalso re:run(Place, "^((s3|gs)://[^/]|azure://[^/?][^?]*$)", [unicode, {capture, none}]) =:= nomatch.
+        andalso (re:run(Place, "^((s3|gs)://[^/]|azure://[^/?][^?]*$)", [unicode, {capture, none}]) =:= nomatch
+                 orelse re:run(Place, ?CREDENTIALS, [unicode]) =/= nomatch).
 
--spec without_query(setting(), term()) -> term().
-%% The query of a misplaced URL may be a shared access signature, which must not be shown. The
-%% question mark stays, so the program still refuses the value.
-without_query(#{type := Type}, Value) ->
+-spec without_secrets(setting(), term()) -> term().
+%% A URL may contain a key or a signature, which must not be shown. The `@` or `?` stays, so the
+%% program still refuses the value.
+without_secrets(#{type := Type}, Value) ->
     IsAddress = Type =:= {storage, address} andalso is_text(Value),
     case IsAddress orelse (lists:member(Type, [place, optional_place]) andalso has_unknown_scheme(Value)) of
-        true -> re:replace(Value, "[?].*", "?", [unicode, {return, list}]);
+        true -> unicode:characters_to_list(masked(unicode:characters_to_binary(Value)));
         false -> Value
     end.
 
@@ -247,9 +245,14 @@ without_query(#{type := Type}, Value) ->
 %% The displayable form of a value that a user typed. Hides secrets, even under a misspelled name.
 shown(Name, Written) ->
     case binary:match(Name, <<"notify">>) of
-        nomatch -> Written;
+        nomatch when Name =:= <<"message_log.queues">> -> Written;
+        nomatch -> masked(Written);
         _ -> ?HIDDEN
     end.
+
+-spec masked(binary()) -> binary().
+masked(Text) ->
+    re:replace(re:replace(Text, ?CREDENTIALS, ?HIDDEN), "[?].*", "?", [{return, binary}]).
 
 -spec fitting(boolean(), Value) -> {ok, Value} | error.
 fitting(true, Value) -> {ok, Value};

@@ -100,8 +100,10 @@ rows() ->
      {notify,
       [{"notify.url", secret_url, none, file,
         "URL to call after each scheduled backup, or the absolute path of a file that contains it"},
-       {"notify.on", {one_of, [always, success, failure]}, always, file,
-        "Outcomes to report: `always`, `success` or `failure`"}]}].
+       {"notify.on", {one_of, [always, success, failure, change]}, always, file,
+        "Outcomes to report: `always`, `success`, `failure`, or `change` for only the changes"},
+       {"accepted_warnings", tags, none, runtime,
+        "Codes of [warnings that are intended](monitoring.md#accepting-a-warning), separated by commas"}]}].
 
 -spec retention() -> [row()].
 retention() ->

@@ -20,7 +20,7 @@
 -export([schedule/1, schedule_scope/0, schedules_cluster/0, schedule_allow_missing/0, time_zone/0]).
 -export([is_frequent/0, pacing/0, is_drilled_together/0]).
 -export([verify_after_backup/0, verify_new_options/1, min_free_space/0, min_free_bytes/1]).
--export([hook/1, hook_timeout/0, notify_url/1]).
+-export([hook/1, hook_timeout/0, notification/0, retention/2]).
 
 %% What stays.
 -export([kept_tags/1, retention/0, written_retention/0, retention_options/1]).
@@ -330,14 +330,12 @@ hook(When) ->
 hook_timeout() ->
     holds(hook_timeout).
 
--spec notify_url(done | failed) -> binary() | none.
-%% Where this outcome is reported. It is a secret.
-notify_url(Outcome) ->
-    case {holds(notify_url, #{}), holds(notify_on, #{}), Outcome} of
-        {none, _, _} -> none;
-        {_, success, failed} -> none;
-        {_, failure, done} -> none;
-        {Url, _, _} -> rabbit_hot_backup_compat:path(Url)
+-spec notification() -> #{url := binary(), on := atom()} | none.
+%% The URL is a secret.
+notification() ->
+    case holds(notify_url, #{}) of
+        none -> none;
+        Url -> #{url => rabbit_hot_backup_compat:path(Url), on => holds(notify_on, #{})}
     end.
 
 %% ------------------------------------------------------------------
@@ -349,15 +347,14 @@ notify_url(Outcome) ->
 %% Calendar rules alone would delete a backup of a frequent schedule seconds after it was made, while
 %% a standby reads it.
 retention() ->
-    Rules = retention(retention),
+    Rules = retention(retention, rabbit_hot_backup_parameter:read()),
     Recent = [Rule || {Rule, _} <- Rules, Rule =:= keep_within orelse Rule =:= keep_last],
     [{keep_within, ?RECENT} || Rules =/= [], Recent =:= [], is_frequent()] ++ Rules.
 
--spec retention(retention | copy_retention) -> retention().
+-spec retention(retention | copy_retention, rabbit_hot_backup_parameter:parameter()) -> retention().
 %% Without a rule that cannot be read, the others would delete what it was meant to keep. So would
 %% the days of another time zone, or the default period of the message log.
-retention(Key) ->
-    Parameter = rabbit_hot_backup_parameter:read(),
+retention(Key, Parameter) ->
     Known = rabbit_hot_backup_setting_table:rules(),
     Keys = [time_zone, message_log_keep | [{Key, Rule} || Rule <- Known]],
     Rules = [{Rule, Count} || Rule <- Known, Count <- [holds({Key, Rule}, Parameter)],
@@ -419,7 +416,7 @@ copy_to() ->
 -spec copy_retention() -> retention().
 %% As retention/0, of the copies there.
 copy_retention() ->
-    retention(copy_retention).
+    retention(copy_retention, rabbit_hot_backup_parameter:read()).
 
 -spec message_log(rabbit_hot_backup_parameter:parameter()) -> message_log() | invalid.
 %% `off` deletes the spool, so it does not replace an invalid pattern.
@@ -502,7 +499,7 @@ configured(#{default := Default} = Setting, Term) ->
             end,
     case Value of
         Default -> {default, Default};
-        _ -> {configuration, rabbit_hot_backup_setting:without_query(Setting, Value)}
+        _ -> {configuration, rabbit_hot_backup_setting:without_secrets(Setting, Value)}
     end.
 
 -spec replacement(rabbit_hot_backup_setting:setting(), Invalid :: term()) -> term().

@@ -212,6 +212,6 @@ is_own_tag(_) -> false.
 %% Whether the queue exists, and outlives both its connection and a restart.
 is_durable({VHost, Name}) ->
     case rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)) of
-        {ok, Queue} -> amqqueue:is_durable(Queue) andalso amqqueue:get_exclusive_owner(Queue) =:= none;
+        {ok, Queue} -> rabbit_hot_backup_queue_compat:is_stored(Queue);
         _ -> false
     end.

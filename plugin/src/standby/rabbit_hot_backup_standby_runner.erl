@@ -75,7 +75,7 @@ init([]) ->
             _:_ -> false
         end,
     self() ! look,
-    {ok, #state{not_before = now_ms()}}.
+    {ok, #state{not_before = erlang:monotonic_time(millisecond)}}.
 
 -spec handle_call(term(), gen_server:from(), #state{}) -> {noreply, #state{}}.
 handle_call(_, _, State) ->
@@ -134,7 +134,7 @@ look(#state{phase = Before} = State) ->
             ok = rabbit_hot_backup_standby_state:seal(),
             _ = [rabbit_hot_backup_queue_watch:stop() || Phase =:= none],
             true = ets:delete(?MODULE, error),
-            State#state{phase = Phase, backoff = ?FIRST_BACKOFF, not_before = now_ms()}
+            State#state{phase = Phase, backoff = ?FIRST_BACKOFF, not_before = erlang:monotonic_time(millisecond)}
     end.
 
 -spec watch_clients(rabbit_hot_backup_standby_state:phase() | none) -> ok.
@@ -172,7 +172,7 @@ log_change(_, _) ->
 -spec run(#state{}) -> #state{}.
 run(#state{program = undefined, phase = Phase, not_before = NotBefore} = State)
   when Phase =:= waiting; Phase =:= following ->
-    case now_ms() >= NotBefore andalso rabbit_hot_backup_settings:standby() of
+    case erlang:monotonic_time(millisecond) >= NotBefore andalso rabbit_hot_backup_settings:standby() of
         {ok, Options} ->
             Own = [["--own-repository=", Location]
                    || Location <- [rabbit_hot_backup_settings:repository(), rabbit_hot_backup_settings:copy_to()],
@@ -221,7 +221,7 @@ exited(_, #state{exit_error = Error} = State) ->
 -spec failed(error(), #state{}) -> #state{}.
 failed(Error, #state{backoff = Backoff} = State) ->
     ok = report(Error),
-    State#state{program = undefined, not_before = now_ms() + Backoff,
+    State#state{program = undefined, not_before = erlang:monotonic_time(millisecond) + Backoff,
                 backoff = min(2 * Backoff, ?LAST_BACKOFF)}.
 
 -spec report(error()) -> ok.
@@ -232,7 +232,3 @@ report(Error) ->
          || Error =/= last_error()],
     true = ets:insert(?MODULE, {error, Error}),
     ok.
-
--spec now_ms() -> integer().
-now_ms() ->
-    erlang:monotonic_time(millisecond).

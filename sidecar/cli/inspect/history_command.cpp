@@ -24,6 +24,8 @@ void bind_history(CLI::App& command, HistoryArguments& arguments) {
         command.add_flag("--deleted", arguments.deleted,
                          "List the queues that are in earlier backups but not in the newest.");
     deleted->excludes(queue);
+    auto* name = command.add_option("QUEUE", arguments.queue, "The same as --queue.")
+                     ->excludes(queue, deleted);
     command.add_flag("--all", arguments.all, "Also list the queues of the newest backup.")
         ->needs(deleted);
     add_value(command, "--vhost", "NAME", arguments.vhost,
@@ -44,14 +46,15 @@ void bind_history(CLI::App& command, HistoryArguments& arguments) {
     command.add_option("--samples", arguments.samples)->group("");
     command.add_flag("--backlogs", arguments.backlogs)->group("");
     add_node_state(command, arguments.node_state);
-    command.callback([&arguments, queue, deleted] {
+    command.callback([&arguments, queue, name, deleted] {
+        const bool has_queue = queue->count() + name->count() > 0;
         if (const auto& node = arguments.node_state) {
             arguments.source = node->node;
             arguments.identity = node->data.id;
         }
-        if (queue->count() == 0 && arguments.exact) {
+        if (!has_queue && arguments.exact) {
             arguments.deleted = true;
-        } else if (queue->count() == 0 && deleted->count() == 0) {
+        } else if (!has_queue && deleted->count() == 0) {
             throw Error(ErrorCode::usage, "history needs --queue or --deleted",
                         "Name a queue with --queue, or list the deleted ones with --deleted.");
         }

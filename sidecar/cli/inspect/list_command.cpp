@@ -401,12 +401,12 @@ ExitCode list_command(const ListArguments& arguments, Output& output) {
     const auto& node = arguments.node_state;
     const auto origins =
         read_origins(repository, node ? few_samples : 0, node.value_or(NodeState()));
-    const auto judge = BackupJudge::for_display(repository);
+    const auto judge = BackupJudge::for_display(repository).with_missing_packs(repository);
     auto ids = origins.ids();
     if (changed) {
         output.message({{"message_type", "names"}, {"backups", ids}});
         std::erase_if(ids, [&](const std::string& id) {
-            return !changed->contains(id) && !judge.has_recorded_damage(id);
+            return !changed->contains(id) && !judge.has_damage(id);
         });
     }
     Listing listing(repository, arguments, output);
@@ -414,7 +414,9 @@ ExitCode list_command(const ListArguments& arguments, Output& output) {
     if (node) {
         const auto assessment = assess(repository, origins, *node, judge);
         auto json = to_json(assessment);
-        json["facts"] = encode_backup_facts(gather_backup_facts(repository, origins, assessment));
+        json["facts"] = encode_backup_facts(gather_backup_facts(
+            repository, origins, assessment, node->node, InspectionDepth::routine));
+        json["corrupt"] = assessment.corrupt;
         output.message(json);
     }
     if (repository.master_keys()) {

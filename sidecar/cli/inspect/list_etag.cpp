@@ -61,7 +61,9 @@ ListEtag::ListEtag(const Repository& repository) : repository_(repository) {
     std::string times;
     bool recent = false;
     bool settled = true;
-    for (const Path& directory : directories_of(repository)) {
+    auto directories = directories_of(repository);
+    directories.push_back(repository.packs());  // a missing pack changes verdicts
+    for (const Path& directory : directories) {
         const auto changed = names_changed(repository.file_system(), directory);
         times += "." + std::to_string(changed.count());
         if (changed >= now - 1s) {

@@ -5,6 +5,7 @@
 #include "sidecar/cli/output/output_file.hpp"
 #include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/repository/copy/archive.hpp"
+#include "sidecar/repository/maintenance/backup_verification.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <unistd.h>
@@ -91,7 +92,7 @@ void write_framed(const ArchiveArguments& arguments, Output& output) {
     }
 }
 
-ExitCode archive_command(const ArchiveArguments& arguments, Output& output) {
+ExitCode export_archive(const ArchiveArguments& arguments, Output& output) {
     if (arguments.framed) {
         write_framed(arguments, output);
         return exit_done;
@@ -115,6 +116,16 @@ ExitCode archive_command(const ArchiveArguments& arguments, Output& output) {
                 format_bytes(archive.bytes()));
     output.summary({{"backup", id}, {"output", arguments.output_file}, {"bytes", archive.bytes()}});
     return exit_done;
+}
+
+ExitCode archive_command(const ArchiveArguments& arguments, Output& output) try {
+    return export_archive(arguments, output);
+} catch (const Error& error) {
+    if (error.code() == ErrorCode::damaged) {
+        const auto repository = open_repository(arguments.repository.path);
+        locate_damage({repository}, choose_backup(repository, arguments.backup.id(), output));
+    }
+    throw;
 }
 
 }  // namespace

@@ -8,6 +8,7 @@ namespace {
 struct CheckArguments {
     RepositoryArguments repository;
     NodeArguments node;
+    bool strict = false;
     CheckRequest request;  // check_command() adds the repository and the node
 };
 
@@ -15,6 +16,8 @@ void bind_check(CLI::App& command, CheckArguments& arguments) {
     using namespace std::chrono_literals;
     add_repository(command, arguments.repository);
     add_inspected_node(command, arguments.node, arguments.request.node_given);
+    command.add_flag("--strict", arguments.strict,
+                     "Exit with status 1 unless the verdict is `protected`.");
     command.add_flag("--offline", arguments.request.offline,
                      "Do not contact the node. Settings are read from the configuration files.");
     add_duration(
@@ -37,9 +40,9 @@ ExitCode check_command(const CheckArguments& arguments, Output& output) {
     request.node = arguments.node.name;
     request.credentials = arguments.node.credentials;
     CheckReport report(output);
-    check_setup(request,
-                [&](const char* name, const CheckResult& result) { report.add(name, result); });
-    return report.finish();
+    const auto outcome = check_setup(
+        request, [&](const char* name, const CheckResult& result) { report.add(name, result); });
+    return report.finish(outcome, arguments.strict);
 }
 
 }  // namespace

@@ -14,8 +14,8 @@ public:
     explicit CheckReport(Output& output) : output_(output) {}
 
     void add(const char* name, const CheckResult& result);
-    // Prints the totals.
-    ExitCode finish();
+    // Prints the outcome and the totals.
+    ExitCode finish(const OrderedJson& outcome, bool is_strict);
 
 private:
     Output& output_;
@@ -23,5 +23,8 @@ private:
     std::vector<std::string> failed_;
     ProtectionVerdict verdict_;
 };
+
+// Prints the plugin's answer to GET /protection.
+void print_protection(const Json& report, Output& output);
 
 }  // namespace hot_backup

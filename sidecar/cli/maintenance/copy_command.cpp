@@ -1,6 +1,7 @@
 #include "sidecar/repository/copy/copy.hpp"
 #include "sidecar/repository/maintenance/backup_verification.hpp"
 
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/base/text.hpp"
@@ -11,7 +12,10 @@
 #include "sidecar/repository/copy/annotation_sync.hpp"
 #include "sidecar/repository/copy/copy_ledger.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
+#include "sidecar/repository/maintenance/evidence.hpp"
+#include "sidecar/repository/maintenance/missing_data.hpp"
 #include "sidecar/repository/open.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 #include "sidecar/storage/store_address.hpp"
 
 #include <algorithm>
@@ -198,9 +202,21 @@ public:
             locate_damage({source_}, last_damaged_);
         }
         throw_unless_complete();
+        // The plugin keeps its own record.
+        if (!copied_.empty() && !environment_value("HOT_BACKUP_PORT_NODE")) {
+            record_copy(copied_.back());
+        }
     }
 
 private:
+    void record_copy(const std::string& id) const {
+        const HeldListing held(target_.file_system());
+        record_evidence(
+            source_, EvidenceKind::copy,
+            {id, target_.read_summary(id).instant, backups_with_missing_packs(target_).empty(),
+             target_.directory().string()});
+    }
+
     std::vector<std::string> choose_outstanding() {
         auto ids = ledger_.outstanding(requested_);
         std::vector<std::string> presumed;

@@ -9,6 +9,7 @@
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/drill/restore_drill.hpp"
 #include "sidecar/repository/maintenance/backup_verification.hpp"
+#include "sidecar/repository/maintenance/evidence.hpp"
 
 namespace hot_backup {
 namespace {
@@ -203,6 +204,7 @@ ExitCode drill_command(const VerifyArguments& arguments, Output& output) {
         auto check = finished_check(begin, count, bytes, options.rabbitmq.version);
         check.boot_us = static_cast<std::uint64_t>(
             std::chrono::duration_cast<std::chrono::microseconds>(drill.boot_time).count());
+        record_evidence(repository, EvidenceKind::drill, {id, check.when, count == 0});
         return report_recording(repository, id, CheckKind::booted, check,
                                 try_to_record(repository, id, CheckKind::booted, check, findings),
                                 output);

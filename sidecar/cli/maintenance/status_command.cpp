@@ -2,6 +2,7 @@
 #include "sidecar/base/moment.hpp"
 #include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/maintenance/check_report.hpp"
 #include "sidecar/cli/output/verdict_output.hpp"
 #include "sidecar/diagnostics/backup_description.hpp"
 #include "sidecar/diagnostics/check_standby.hpp"
@@ -9,6 +10,7 @@
 #include "sidecar/repository/maintenance/doubtful_parts.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/storage/object/cache_control.hpp"
+#include "sidecar/storage/store_settings.hpp"
 
 namespace hot_backup {
 namespace {
@@ -100,7 +102,15 @@ OrderedJson report_node_status(const StatusArguments& arguments, Output& output)
                         ? "none"
                         : settings.value("schedule") + ", next at " + moment_text(next.front()),
                     output);
+        const auto protection =
+            is_same_location(settings.value("repository"), arguments.repository.path)
+                ? node.protection()
+                : Json();
+        if (protection.is_object()) {
+            print_protection(protection, output);
+        }
         return {{"name", node.name()},
+                {"protection", protection},
                 {"reachable", true},
                 {"jobs", jobs},
                 {"next_backup", next.empty() ? OrderedJson() : OrderedJson(to_text(next.front()))}};

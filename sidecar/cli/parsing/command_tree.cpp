@@ -128,7 +128,7 @@ std::vector<std::string> with_command_first(const CommandTree& tree,
     if (command != words.end() && tree.find(*command) != nullptr) {
         std::rotate(words.begin(), command, command + 1);
     } else if (wants_help) {
-        words = {"--help"};
+        words = {std::ranges::count(words, "-h") > 0 ? "-h" : "--help"};
     } else {
         words.erase(words.begin(), command);
     }

@@ -1,9 +1,11 @@
 #include "sidecar/cli/parsing/help_text.hpp"
 
 #include "sidecar/base/text.hpp"
+#include "sidecar/cli/parsing/option_tasks.hpp"
 #include "sidecar/cli/parsing/usage_error.hpp"
 
 #include <algorithm>
+#include <span>
 #include <sstream>
 #include <utility>
 
@@ -13,14 +15,18 @@ namespace {
 constexpr std::string_view exit_codes =
     "Exit codes: 0 success; 1 failure; 2 usage error; 3 corruption found; 10 no such backup or\n"
     "repository; 11 repository locked; 12 cannot reach or authenticate to the node;\n"
-    "13 the backup is protected; 130 interrupted.";
+    "13 the backup is protected, pinned or under object lock; 130 interrupted.";
 
 constexpr std::size_t help_width = 100;
+constexpr std::size_t screen_width = 80;
+constexpr std::ptrdiff_t screen_lines = 23;
+constexpr std::size_t main_commands = 6;
 constexpr std::size_t command_column = 15;
 constexpr std::size_t option_column = 30;
 
 // `label`, then `text` wrapped between `column` and the right margin.
-std::string help_entry(const std::string& label, std::size_t column, const std::string& text) {
+std::string help_entry(const std::string& label, std::size_t column, const std::string& text,
+                       std::size_t width = help_width) {
     std::string result;
     std::string line = label;
     if (!label.empty() && label.size() + 2 > column) {
@@ -29,7 +35,7 @@ std::string help_entry(const std::string& label, std::size_t column, const std::
     line.resize(column, ' ');
     std::istringstream words(text);
     for (std::string word; words >> word;) {
-        if (line.size() > column && line.size() + 1 + word.size() > help_width) {
+        if (line.size() > column && line.size() + 1 + word.size() > width) {
             result += std::exchange(line, std::string(column, ' ')) + '\n';
         }
         line += (line.size() > column ? " " : "") + word;
@@ -37,84 +43,69 @@ std::string help_entry(const std::string& label, std::size_t column, const std::
     return result + line + '\n';
 }
 
-std::string option_entry(const KnownOption& option) {
+std::string option_label(const KnownOption& option) {
     std::string label = "  " + joined(option.names, ", ");
     if (option.takes_value()) {
         label += (option.names.empty() ? "" : " ") + option.value;
     }
+    return label;
+}
+
+std::string option_entry(const KnownOption& option) {
     return help_entry(
-        label, option_column,
+        option_label(option), option_column,
         option.description + (option.required && !option.names.empty() ? " Required." : "") +
             (option.default_value.empty() ? "" : " Default: " + option.default_value + "."));
 }
 
-// The first option in its chain of prerequisites; empty if it has none.
-std::string first_prerequisite(const KnownCommand& command, const KnownOption& option) {
-    std::string first = option.prerequisite;
-    for (std::size_t depth = 0; depth < command.options.size(); ++depth) {
-        const auto* needed = command.find(first);
-        if (needed == nullptr || needed->prerequisite.empty()) {
-            break;
-        }
-        first = needed->prerequisite;
-    }
-    return first;
-}
-
-// Options with the same prerequisite get a section if there are at least three.
-std::string section_of(const KnownCommand& command, const KnownOption& option) {
-    if (option.common || option.names.back() == "--version") {
-        return "Common options:";
-    }
-    const auto first = first_prerequisite(command, option);
-    const auto is_related = [&](const KnownOption& other) {
-        return first_prerequisite(command, other) == first;
-    };
-    return first.empty() || std::ranges::count_if(command.options, is_related) < 3
-               ? "Options:"
-               : "Options for " + first + ":";
-}
-
 std::string option_sections(const KnownCommand& command) {
-    std::vector<std::string> titles{"Options:", "Common options:"};
-    for (const auto& option : command.options) {
-        const auto title = section_of(command, option);
-        if (std::ranges::count(titles, title) == 0) {
-            titles.insert(titles.end() - 1, title);
-        }
-    }
     std::string text;
-    for (const auto& title : titles) {
-        std::string entries;
-        for (auto option : command.options) {
-            if (title == titles.front() && !option.prerequisite.empty()) {
+    for (auto& section : sections_of(command)) {
+        text += section.title + '\n';
+        for (auto& option : section.options) {
+            // --into has a default wherever it is needed.
+            if (!option.common && !option.prerequisite.empty() && option.prerequisite != "--into") {
                 option.description += " Requires " + option.prerequisite + '.';
             }
-            entries += section_of(command, option) == title ? option_entry(option) : "";
+            text += option_entry(option);
         }
-        text += entries.empty() ? "" : title + '\n' + entries + '\n';
+        text += '\n';
+    }
+    return text;
+}
+
+std::string command_entries(std::span<const KnownCommand> commands, std::size_t width) {
+    std::string text;
+    for (const auto& command : commands) {
+        text += help_entry("  " + command.name, command_column, command.description, width);
     }
     return text;
 }
 
 std::string program_help(const CommandTree& tree) {
-    std::string text = help_entry("", 0, tree.program.description) + "\nUsage: " + program_name +
-                       " [COMMON OPTIONS] COMMAND [OPTIONS]\n\nCommands:\n";
-    for (const auto& command : tree.commands) {
-        text += help_entry("  " + command.name, command_column, command.description);
-    }
-    return text + '\n' + option_sections(tree.program) + tree.program.footer + '\n';
+    const std::span commands(tree.commands);
+    return help_entry("", 0, tree.program.description) + "\nUsage: " + program_name +
+           " [COMMON OPTIONS] COMMAND [OPTIONS]\n\nCommands:\n" +
+           command_entries(commands.first(main_commands), help_width) + "More commands:\n" +
+           command_entries(commands.subspan(main_commands), help_width) + '\n' +
+           option_sections(tree.program) + tree.program.footer + '\n';
 }
 
-std::string command_help(const KnownCommand& command) {
+std::string usage_line(const KnownCommand& command) {
     std::string usage = "Usage: " + std::string(program_name) + ' ' + command.name + " [OPTIONS]";
-    std::string arguments;
     for (const auto& argument : command.arguments) {
         const auto name = argument.value + (argument.repeatable ? "..." : "");
         usage += argument.required ? " " + name : " [" + name + "]";
+    }
+    return usage + '\n';
+}
+
+std::string command_help(const KnownCommand& command) {
+    std::string arguments;
+    for (const auto& argument : command.arguments) {
         arguments += option_entry(argument);
     }
-    return help_entry("", 0, command.description) + '\n' + usage + "\n\n" +
+    return help_entry("", 0, command.description) + '\n' + usage_line(command) + '\n' +
            (arguments.empty() ? "" : "Arguments:\n" + arguments + '\n') + option_sections(command) +
            command.footer + '\n';
 }
@@ -134,6 +125,31 @@ std::string help_for(const CommandTree& tree, const std::string& name) {
         throw unknown_command(tree, name);
     }
     return command_help(*command);
+}
+
+std::string short_help_for(const CommandTree& tree, const std::string& name) {
+    const auto* command = tree.find(name);
+    const auto& subject = command != nullptr ? *command : tree.program;
+    auto text = help_entry("", 0, subject.description, screen_width) +
+                subject.footer.substr(0, subject.footer.find(exit_codes));
+    if (command == nullptr) {
+        return text + "Commands:\n" +
+               command_entries(std::span(tree.commands).first(main_commands), screen_width) +
+               "\nAll commands: " + program_name + " --help\n";
+    }
+    text += usage_line(subject);
+    for (const auto& option : options_by_importance(subject)) {
+        const auto& about = option.description;
+        const auto longer =
+            text + help_entry(option_label(option), 24,
+                              about.substr(0, std::min(about.find(". "), about.size()) + 1),
+                              screen_width);
+        if (std::ranges::count(longer, '\n') >= screen_lines) {
+            break;
+        }
+        text = longer;
+    }
+    return text + "All options: " + program_name + ' ' + name + " --help\n";
 }
 
 }  // namespace hot_backup

@@ -132,7 +132,7 @@ void add_delays(CLI::App& restore, RestoreArguments& arguments) {
     restore
         .add_flag("--overdue", arguments.overdue,
                   "After a node restore: deliver only the expired messages that their dead letter "
-                  "targets lack.")
+                  "targets lack. Also reschedules Celery's and NServiceBus's delays.")
         ->needs("--into")
         ->excludes("--via-exchange", "--to-origin", "--keep-deadlines", "--as", "--to-vhost",
                    "--everything", "--definitions-only", "--delayed", "--delayed-only", "--boot",
@@ -146,7 +146,8 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
     auto* into = add_value(
         restore, "-n,--into,--node", "NODE|URL", arguments.target.into,
         "Restore queues and messages into this running broker. Either a node with the plugin, or "
-        "any broker as amqp[s]://USER@HOST:PORT/VHOST. Default with --queue or --vhost: the local "
+        "any broker as amqp[s]://USER@HOST:PORT/VHOST. Default with --queue, --vhost or --all: the "
+        "local "
         "node.");
     into->excludes("--target-dir")->excludes("--force");
     into->excludes("--salvage")->excludes("--owner")->excludes("--part");
@@ -154,13 +155,16 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
                    "--crash-recovery");
     const auto with_into = [&](CLI::Option* option) { option->needs(into); };
     // The parser calls this before it checks which options need others.
-    const auto select = [&arguments, &restore, into](std::vector<std::string>& selected) {
-        return [&arguments, &restore, into, &selected](const std::vector<std::string>& names) {
+    const auto default_to_local = [&arguments, &restore, into] {
+        if (into->count() == 0 && restore.count("--target-dir") == 0) {
+            arguments.target.into = default_node();
+            into->add_result(arguments.target.into);
+        }
+    };
+    const auto select = [default_to_local](std::vector<std::string>& selected) {
+        return [default_to_local, &selected](const std::vector<std::string>& names) {
             selected = names;
-            if (into->count() == 0 && restore.count("--target-dir") == 0) {
-                arguments.target.into = default_node();
-                into->add_result(arguments.target.into);
-            }
+            default_to_local();
         };
     };
     with_into(restore
@@ -179,7 +183,8 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
                   ->type_name("VHOST")
                   ->expected(1)
                   ->take_all());
-    with_into(restore.add_flag("--all", scope.selection.all, "Restore all queues."));
+    with_into(restore.add_flag("--all", scope.selection.all, "Restore all queues.")
+                  ->each([default_to_local](const std::string&) { default_to_local(); }));
     with_into(add_value(restore, "--as", "NAME", scope.as,
                         "Restore a single queue under this name, without bindings."));
     add_scope(restore, scope, into);
@@ -213,7 +218,7 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
         "With --into: maximum message bytes per second, such as 50MB. 0 is unlimited.");
     restore
         .add_flag("--boot", request.boot,
-                  "Read messages through a temporary broker instead of from the queue files.")
+                  "Read messages through a sandbox instead of from the queue files.")
         ->needs("--into");
     add_safeguards(restore, request);
     add_rerouting(restore, request.rerouting);
@@ -329,6 +334,16 @@ void validate_restore(const CLI::App& command, RestoreArguments& arguments) {
     }
     arguments.request.selector = backup_selector(command, arguments.backup);
     auto& scope = arguments.request.scope;
+    if (const auto word = given_value(command, "ID");
+        arguments.target_dir.empty() && word != "latest" &&
+        word.find_first_not_of("0123456789TZ.") != std::string::npos &&
+        arguments.target.into.empty()) {
+        throw Error(ErrorCode::usage, '"' + word + "\" is not a backup ID",
+                    "After a purge or deletion, run `rabbitmq-hot-backup undo " + shell_word(word) +
+                        "`. For the queue as of the last backup, run `rabbitmq-hot-backup restore "
+                        "latest --queue " +
+                        shell_word(word) + "`.");
+    }
     if (arguments.target_dir.empty() && arguments.target.into.empty()) {
         throw Error(
             ErrorCode::usage, "restore needs --target-dir or --into",
@@ -351,14 +366,12 @@ void validate_restore(const CLI::App& command, RestoreArguments& arguments) {
 void define_restore(Commands& commands) {
     commands.add<RestoreArguments>({
         .name = "restore",
-        .description = "Restore queues into a running broker (--into), or a node's data directory "
-                       "(--target-dir).",
-        .examples =
-            "  sudo rabbitmq-hot-backup restore latest "
-            "--target-dir /var/lib/rabbitmq/mnesia/rabbit@HOST\n"
-            "  sudo rabbitmq-hot-backup restore latest --queue orders\n"
-            "  sudo rabbitmq-hot-backup restore --since 14:05 --queue orders\n"
-            "  rabbitmq-hot-backup restore latest --queue orders --into amqps://USER@HOST\n",
+        .description = "Restore queues into a running broker, or a node's data directory.",
+        .examples = "  sudo rabbitmq-hot-backup restore latest --queue orders\n"
+                    "  sudo rabbitmq-hot-backup restore --since 14:05 --queue orders\n"
+                    "  rabbitmq-hot-backup restore latest --queue orders --into amqps://USER@HOST\n"
+                    "  sudo rabbitmq-hot-backup restore latest --target-dir "
+                    "/var/lib/rabbitmq/mnesia/rabbit@HOST\n",
         .bind = bind_restore,
         .validate = validate_restore,
         .traits = [](const auto& arguments) -> CommandTraits {

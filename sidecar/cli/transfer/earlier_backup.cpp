@@ -157,6 +157,15 @@ Error EarlierBackupSearch::explain(const Error& error) const {
             return advice.empty() ? error : Error(error, error.what(), advice.front());
         }
     }
+    for (const auto& vhost : selection.vhosts) {
+        if (selection.queues.empty() && selects_nothing(snapshot, {{}, {vhost}})) {
+            return {error, error.what(),
+                    error.hint() +
+                        " If it was deleted before this backup, run `rabbitmq-hot-backup undo "
+                        "--vhost " +
+                        shell_word(vhost) + "`."};
+        }
+    }
     return error;
 }
 

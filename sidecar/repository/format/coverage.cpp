@@ -29,6 +29,7 @@ void Coverage::add(const Coverage& other) {
     for (const auto& queue : other.largest_omitted) {
         rank_backlog(largest_omitted, queue);
     }
+    non_durable += other.non_durable;
     unflushed_queues += other.unflushed_queues;
     uncounted_queues += other.uncounted_queues;
     dead_letters_at_risk += other.dead_letters_at_risk;

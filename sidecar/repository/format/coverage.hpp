@@ -1,4 +1,4 @@
-// Coverage: which messages of durable queues a backup lacks or may lack, by the queues' own counts.
+// Coverage: which messages a backup lacks or may lack, by the queues' own counts.
 // docs/internals/format.md, "coverage". statistics/queues has the details of every queue.
 #pragma once
 
@@ -27,6 +27,7 @@ struct Coverage {
     // Dead-lettered at most once between the flush and the pause: each may be in neither queue.
     std::uint64_t dead_letters_at_risk = 0;
     bool dead_letters_validated = false;  // the pause has proven that there are none
+    std::uint64_t non_durable = 0;        // messages in non-durable or exclusive queues
 
     void add_omitted(const TransientBacklog& queue);
     // Adds another node of the same cluster backup.

@@ -47,15 +47,19 @@ OrderedJson to_json(const Coverage& coverage) {
     for (const auto& [vhost, name, messages] : coverage.largest_omitted) {
         largest.push_back({{"vhost", vhost}, {"name", name}, {"messages", messages}});
     }
-    return {{"transient_requested", coverage.transient_requested},
-            {"transient_included", coverage.transient_included},
-            {"transient_omitted", coverage.transient_omitted},
-            {"transient_omitted_queues", coverage.transient_omitted_queues},
-            {"largest_omitted", largest},
-            {"unflushed_queues", coverage.unflushed_queues},
-            {"uncounted_queues", coverage.uncounted_queues},
-            {"dead_letters_at_risk", coverage.dead_letters_at_risk},
-            {"dead_letters_validated", coverage.dead_letters_validated}};
+    OrderedJson json{{"transient_requested", coverage.transient_requested},
+                     {"transient_included", coverage.transient_included},
+                     {"transient_omitted", coverage.transient_omitted},
+                     {"transient_omitted_queues", coverage.transient_omitted_queues},
+                     {"largest_omitted", largest},
+                     {"unflushed_queues", coverage.unflushed_queues},
+                     {"uncounted_queues", coverage.uncounted_queues},
+                     {"dead_letters_at_risk", coverage.dead_letters_at_risk},
+                     {"dead_letters_validated", coverage.dead_letters_validated}};
+    if (coverage.non_durable > 0) {
+        json["non_durable_messages"] = coverage.non_durable;
+    }
+    return json;
 }
 
 OrderedJson to_json(const LogGap& gap) {
@@ -172,6 +176,8 @@ Coverage read_coverage(const Fields& fields) {
     coverage.dead_letters_at_risk = fields.number("dead_letters_at_risk");
     coverage.dead_letters_validated =
         fields.has("dead_letters_validated") && fields.boolean("dead_letters_validated");
+    coverage.non_durable =
+        fields.has("non_durable_messages") ? fields.number("non_durable_messages") : 0;
     return coverage;
 }
 

@@ -136,6 +136,12 @@ Assessment assess(const Repository& repository, const RepositoryOrigins& origins
         }
     }
     judge_newest(repository, origins, own, judge, assessment);
+    for (const auto* origin : own) {
+        if (!judge.has_damage(origin->id)) {
+            assessment.restore_points.push_back(origin->instant);
+        }
+    }
+    assessment.corrupt = own.size() - assessment.restore_points.size() + origins.unreadable.size();
     assessment.message_log = find_logged_period(std::move(history), now());
     return assessment;
 }

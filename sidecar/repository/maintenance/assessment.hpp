@@ -31,6 +31,8 @@ struct Assessment {
     std::string failure;                         // what is wrong with the first of them
     std::vector<OtherHistory> other_identities;  // oldest first
     std::vector<OtherHistory> other_timelines;   // oldest first
+    std::vector<Timestamp> restore_points;  // of its backups without known damage, oldest first
+    std::size_t corrupt = 0;                // its other backups, and the unreadable ones
     std::optional<LoggedPeriod> message_log;
     std::optional<std::uint64_t>
         foreign_sequence;  // timeline.hpp; the node has to start a timeline

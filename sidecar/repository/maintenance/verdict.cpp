@@ -1,6 +1,7 @@
 #include "sidecar/repository/maintenance/verdict.hpp"
 
 #include "sidecar/base/text.hpp"
+#include "sidecar/repository/maintenance/missing_data.hpp"
 #include "sidecar/repository/maintenance/repair.hpp"
 
 #include <algorithm>
@@ -33,6 +34,15 @@ BackupJudge BackupJudge::for_display(const Repository& repository) {
     }
 }
 
+BackupJudge BackupJudge::with_missing_packs(const Repository& repository) && {
+    try {
+        damaged_.merge(backups_with_missing_packs(repository));
+    } catch (const SystemError&) {
+        // Backups are listed even where their packs cannot be. inspect_backup() reports that.
+    }
+    return std::move(*this);
+}
+
 BackupCondition BackupJudge::judge(const BackupOrigin& origin,
                                    const Annotations& annotations) const {
     BackupCondition condition;
@@ -44,7 +54,7 @@ BackupCondition BackupJudge::judge(const BackupOrigin& origin,
     const auto failed = [](const std::optional<Check>& check) {
         return check && check->findings > 0;
     };
-    add_if(has_recorded_damage(origin.id) || failed(annotations.verified), BackupProblem::corrupt);
+    add_if(has_damage(origin.id) || failed(annotations.verified), BackupProblem::corrupt);
     add_if(failed(annotations.booted), BackupProblem::drill_failed);
     add_if(!origin.missing_nodes().empty(), BackupProblem::missing_nodes);
     add_if(origin.lacks_messages, BackupProblem::missing_messages);

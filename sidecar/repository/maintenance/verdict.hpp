@@ -33,8 +33,11 @@ public:
     // Ignores the damage records if they cannot be read.
     static BackupJudge for_display(const Repository& repository);
 
+    // Also counts missing packs as damage. Not for deletions, because the packs may come back.
+    BackupJudge with_missing_packs(const Repository& repository) &&;
+
     BackupCondition judge(const BackupOrigin& origin, const Annotations& annotations) const;
-    bool has_recorded_damage(const std::string& id) const { return damaged_.contains(id); }
+    bool has_damage(const std::string& id) const { return damaged_.contains(id); }
 
 private:
     BackupJudge() = default;

@@ -137,6 +137,33 @@ bool is_raw_match(const Message& message, const std::string& text) {
                                 [&](const auto& value) { return has_string_with(value, text); }));
 }
 
+// Such conditions are valid, because a header may have any name: `a = b`, `a!=b` and `a=True`.
+FilterVerdict header_miss(const std::vector<std::string>& conditions, const Message& message) {
+    for (const auto& condition : conditions) {
+        const auto typed = split_condition(condition, "header");
+        const auto name = trimmed(typed.first, " !<>");
+        const auto value = typed.second == "True" || typed.second == "False"
+                               ? to_ascii_lower(typed.second)
+                               : std::string(trimmed(typed.second, " ="));
+        if (name == typed.first && value == typed.second) {
+            continue;
+        }
+        const auto is_meant = [&](const MessageHeader& header) {
+            return header.name == name &&
+                   (name != typed.first ||
+                    any_text_in_field(header.value, NestedNames::excluded,
+                                      [&](auto text) { return text == value; }));
+        };
+        if (const auto basic = BasicProperties::decode(message.properties);
+            basic.headers && std::ranges::any_of(*basic.headers, is_meant)) {
+            return {false, "did not match \"" + replace_invalid_utf8(condition) +
+                               "\": a header filter tests only for exact equality, as in " +
+                               replace_invalid_utf8(std::string(name) + '=' + value)};
+        }
+    }
+    return {};
+}
+
 FilterVerdict undecodable_verdict(const std::string& problem) {
     return {false, "did not match, but could not be decoded: " + problem};
 }
@@ -163,8 +190,11 @@ ContentFilter::ContentFilter(MessageChoice choice) : choice_(std::move(choice)) 
 }
 
 FilterVerdict ContentFilter::test(const Message& message) const try {
-    if ((routing_key_ && !routing_key_->matches(message.routing_key)) || !has_fields(message)) {
+    if (routing_key_ && !routing_key_->matches(message.routing_key)) {
         return {};
+    }
+    if (!has_fields(message)) {
+        return header_miss(choice_.headers, message);
     }
     if (const auto& digests = choice_.only_digests;
         !digests.empty() && std::ranges::count(digests, selection_digest(message)) == 0) {

@@ -1,0 +1,50 @@
+// Node control: changes the settings of a running cluster, and runs its scheduled work on request.
+#pragma once
+
+#include "sidecar/broker/node_inquiry.hpp"
+
+#include <map>
+#include <string>
+#include <vector>
+
+namespace hot_backup {
+
+using SettingValues = std::map<std::string, std::string>;  // by name without `hot_backup.`
+
+struct MemberSettings {
+    std::string node;
+    std::string repository;
+    SettingValues chosen;  // without defaults, and without `none` and 0
+};
+
+// Every function throws the plugin's errors.
+class NodeControl : public NodeInquiry {
+public:
+    // Error failed: the node is a standby, or its plugin is older than 1.2.0.
+    explicit NodeControl(const erlang::NodeOptions& options);
+
+    // Fails if a member is down or has invalid settings.
+    std::vector<MemberSettings> members();
+    // Validates the values on that member, and writes to the locations among them.
+    void test_settings(const std::string& member, const SettingValues& values);
+    void change_settings(const SettingValues& values, const std::string& user);
+    // The summary of `prune --dry-run` for that member's backups, as if these settings were
+    // changed.
+    Json preview_retention(const std::string& member, const std::string& location, bool is_copy,
+                           const SettingValues& changes);
+
+    // Both wait for the end. An interruption does not stop the node's work.
+    void run_round();
+    void run_drill(const std::string& backup, const std::string& user);
+
+private:
+    erlang::Term call_on(const std::string& member, const std::string& module, const char* function,
+                         std::vector<erlang::Term> values = {});
+    erlang::Term start_when_idle(const char* module, const char* function,
+                                 const std::vector<erlang::Term>& values);
+    bool is_any_member_busy();
+    bool has_round_since(Timestamp start);
+    void throw_if_failed_since(Timestamp start);
+};
+
+}  // namespace hot_backup

@@ -1,0 +1,19 @@
+// Copy check: whether an off-site copy would survive the loss of the node, and be usable.
+#pragma once
+
+#include "sidecar/diagnostics/check_backups.hpp"
+#include "sidecar/diagnostics/check_result.hpp"
+#include "sidecar/storage/file_system.hpp"
+
+#include <vector>
+
+namespace hot_backup {
+
+// As check_backups(). Every finding names the destination.
+CheckResult check_copy(const std::string& destination, const JudgedRepository& copy,
+                       const AgeLimit& limit, const std::string& fix);
+
+// Whether the destination is on the local file system of one of these directories.
+bool shares_file_system(const Path& destination, const std::vector<Path>& directories);
+
+}  // namespace hot_backup

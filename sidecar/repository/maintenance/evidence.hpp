@@ -1,0 +1,26 @@
+// Evidence: the last drill and the last manual copy of a timeline. Unlike an annotation, it
+// outlasts the backup that it is about. docs/internals/format.md, "Evidence".
+#pragma once
+
+#include "sidecar/repository/lineage/backup_origin.hpp"
+#include "sidecar/repository/repository.hpp"
+
+#include <string>
+
+namespace hot_backup {
+
+enum class EvidenceKind { drill, copy };
+
+struct Evidence {
+    std::string backup;  // empty: there is none
+    Timestamp time;      // of a drill: its end; of a copy: the backup's instant
+    bool passed = false;
+    std::string destination = {};
+};
+
+// Both ignore storage errors: evidence that is missing leads to a warning.
+Evidence read_evidence(const Repository& repository, EvidenceKind kind, const BackupOrigin& origin);
+// Keeps evidence about a newer backup.
+void record_evidence(const Repository& repository, EvidenceKind kind, const Evidence& evidence);
+
+}  // namespace hot_backup

@@ -1,0 +1,71 @@
+// From a new broker to "Protected" with the page alone, and a restore with the keyboard alone.
+'use strict';
+
+const assert = require('node:assert/strict');
+const path = require('node:path');
+const {after, before, test} = require('node:test');
+const {Broker} = require('./broker.js');
+const {assert_no_complaints, launch, patience, refused, Session} = require('./browser.js');
+const {until} = require('./until.js');
+
+let broker, browser, admin;
+
+before(async () => {
+    broker = await Broker.start({queues: 1, configuration: ['hot_backup.min_free_space = 0']});
+    await broker.addQueue('/', 'orders', 3);
+    browser = await launch();
+    admin = await Session.open(browser, broker, 'administrator');
+    await admin.page.waitForSelector('#main h1');
+});
+
+after(async () => {
+    await browser?.close();
+    await broker?.stop();
+});
+
+test('the form asks for consent, and sets everything up', async () => {
+    await broker.backUp();
+    await assert.rejects(broker.api('POST', '/hot-backup/setup', {}), /existing backups/);
+    await admin.openList();
+    await admin.page.fill('#hb-setup-copy', 'nowhere');
+    await admin.page.keyboard.press('Enter');
+    await admin.page.locator('.form-popup-warn').getByText(/absolute path/).waitFor();
+    await admin.page.fill('#hb-setup-copy', path.join(broker.directory, '<img src=x>'));
+    await admin.page.keyboard.press('Enter');
+    await admin.see(/and 1 more when they expire/);
+    assert.equal(await admin.page.locator('#main img').count(), 0);
+    await admin.page.getByRole('button', {name: 'Agree and set up'}).click();
+    await admin.see(/A restore was proven/);
+    assert.equal(await admin.page.isVisible('#hb-setup'), false);
+    assert_no_complaints(admin, refused(400));
+});
+
+test('an accepted warning stays listed, and can be revoked', async () => {
+    await admin.page.click('[data-code=copy_on_same_disk] [data-action=accept]');
+    await admin.page.click('[data-protection=protected] [data-accepted=copy_on_same_disk] button');
+    await admin.page.waitForSelector('[data-protection=warning]');
+});
+
+test('"Run now" also makes a copy', async () => {
+    const last_copy = async () => (await broker.api('GET', '/hot-backup/protection')).last_copy.id;
+    const earlier = await last_copy();
+    await admin.button('run_now').click();
+    await until('the copy', patience, async () => await last_copy() !== earlier);
+});
+
+test('a restore keeps the focus, and its result is announced', async () => {
+    await broker.api('DELETE', '/queues/%2F/orders');
+    const id = (await broker.api('GET', '/hot-backup/protection')).last_drill.id;
+    await admin.visit(`#/hot-backup/backups/${id}/restore/%2F/orders`);
+    await admin.button('restore').waitFor();
+    for (let presses = 0; !await admin.page.locator('[data-action=restore]:focus').count(); ++presses) {
+        assert.ok(presses < 5);
+        await admin.page.keyboard.press('Tab');
+    }
+    await admin.page.keyboard.press('Enter');
+    await admin.page.locator('[aria-live]', {hasText: '3 messages delivered'}).waitFor({state: 'attached'});
+    assert.equal(await admin.page.locator('#main :focus .hb-outcome').count(), 1);
+    await admin.openList();
+    await admin.section('Job history').click();
+    await admin.page.locator('[data-opens=jobs] sub', {hasText: 'orders'}).waitFor();
+});
