@@ -26,8 +26,6 @@ job_in_list(#{id := Id, kind := Kind, state := State, repository := Repository} 
       address => maps:get(address, Actor, null),
       repository => Repository,
       backup => maps:get(backup, Job, null),
-      queues => lists:sublist([Name || #{<<"message_type">> := <<"queue">>, <<"queue">> := Name}
-                                           <- maps:get(findings, Job, [])], 5),
       requested => time(requested, Job),
       started => time(started, Job),
       finished => time(finished, Job),

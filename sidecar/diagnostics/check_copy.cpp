@@ -1,5 +1,6 @@
 #include "sidecar/diagnostics/check_copy.hpp"
 
+#include "sidecar/base/shell_word.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/diagnostics/check_cluster.hpp"
 
@@ -35,6 +36,13 @@ CheckResult check_copy(const std::string& destination, const JudgedRepository& c
     CheckResult result;
     for (auto& finding : findings) {
         finding.message.insert(0, destination + ": ");
+        if (finding.code == "backup_bad" || finding.code == "corrupt_backups") {
+            finding.fix =
+                "Stop whatever deletes or changes files there, such as a lifecycle rule. Then "
+                "repair the copy with `rabbitmq-hot-backup copy --to " +
+                shell_word(destination) +
+                "`, run `verify --all` on it, and `delete` the backups that remain corrupt.";
+        }
         result.add(finding);
     }
     result.add(copy.format);

@@ -104,7 +104,9 @@ struct Victim {
     void restore_from_both() {
         for (const auto& place : {broker.repository(), copy}) {
             const TempDir target;
-            const auto node = run_in(place, {"restore", "latest", "--target-dir", target / "node"});
+            const auto node =
+                run_in(place, {"restore", "latest", "--owner", std::to_string(::geteuid()),
+                               "--target-dir", target / "node"});
             const auto queue = run_in(place, {"restore", "latest", "--queue", "orders", "--as",
                                               "restored", "--into", broker.node()});
             INFO(place << node.line("error") << queue.line("error"));
@@ -243,7 +245,8 @@ TEST_CASE_METHOD(Victim, "a green verdict implies that the repository and the co
 
     // Only a reader finds a flipped bit, but any reader does.
     harm(files_in(broker.repository() / "packs"), flip);
-    CHECK(run_in(broker.repository(), {"restore", "latest", "--target-dir", files / "node"})
+    CHECK(run_in(broker.repository(), {"restore", "latest", "--owner", std::to_string(::geteuid()),
+                                       "--target-dir", files / "node"})
               .exit_code == 3);
     CHECK_FALSE(passes_check());
     CHECK_FALSE(is_page_green());

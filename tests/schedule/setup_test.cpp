@@ -138,6 +138,13 @@ struct NewBroker {
         CHECK(has_bad_backup());
         fs::rename(broker.directory() / "packs", packs);
         CHECK_FALSE(has_bad_backup());
+
+        // The repair that the hint names.
+        fs::remove(copy + "/packs/" + page_of(broker)["last_copy"]["id"].get<std::string>() +
+                   ".0001.pack");
+        CHECK_THAT(run_on(broker, {"check"}).output, Catch::Contains("copy --to " + copy));
+        REQUIRE(run_cli({"copy", "-r", broker.repository(), "--to", copy}).exit_code == 0);
+        summary_of(broker, {"check", "--strict"});
     }
 };
 

@@ -1,5 +1,6 @@
 // The upgrade of a running cluster and its standby, node by node, with the schedule on.
 // tests/matrix/upgrade.sh runs it, and names the two installations.
+#include "sidecar/base/timestamp.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/cluster.hpp"

@@ -31,7 +31,7 @@ test('the form asks for consent, and sets everything up', async () => {
     await admin.page.keyboard.press('Enter');
     await admin.page.locator('.form-popup-warn').getByText(/absolute path/).waitFor();
     await admin.page.fill('#hb-setup-copy', path.join(broker.directory, '<img src=x>'));
-    await admin.page.keyboard.press('Enter');
+    await admin.button('plan_setup').click();
     await admin.see(/and 1 more when they expire/);
     assert.equal(await admin.page.locator('#main img').count(), 0);
     await admin.page.getByRole('button', {name: 'Agree and set up'}).click();

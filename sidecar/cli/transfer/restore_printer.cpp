@@ -156,6 +156,9 @@ void RestorePrinter::conclude(const RestoreResult& result, const OrderedJson& su
                         {"not_restored", result.failures.size()},
                         {"complete", result.failures.empty() && complete == result.queues.size()},
                         {"warnings", output_.warnings()}});
+    if (!result.plan.queues.empty()) {
+        totals["first_queue"] = result.plan.queues.front().move.to.name;
+    }
     totals.update(summary);
     output_.summary(std::move(totals));
     throw_if_incomplete(result.failures, complete);

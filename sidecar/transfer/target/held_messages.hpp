@@ -3,6 +3,7 @@
 #pragma once
 
 #include "sidecar/broker/broker.hpp"
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
 
 #include <cstdint>
 #include <vector>
