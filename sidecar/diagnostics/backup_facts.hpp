@@ -48,6 +48,7 @@ struct BackupFacts {
 // The facts, and the present state of the node that they were gathered for.
 struct JudgedRepository : BackupFacts {
     NodeState node;
+    bool is_listed = true;  // false: only `last_good` is known, from an earlier time
 };
 
 BackupFacts gather_backup_facts(const Repository& repository, const RepositoryOrigins& origins,

@@ -45,9 +45,15 @@ std::optional<JudgedRepository> cached_copies(const Json& copy, const Path& dest
                            is_directory_gone(destination))) {
         return JudgedRepository();
     }
-    auto facts = copy.is_object() ? decode_backup_facts(copy.value("facts", "")) : std::nullopt;
-    if (!facts) {
+    if (!copy.is_object()) {
         return std::nullopt;
+    }
+    auto facts = decode_backup_facts(copy.value("facts", ""));
+    if (!facts) {
+        JudgedRepository earlier;
+        earlier.last_good = last_recorded_copy(copy);
+        earlier.is_listed = false;
+        return earlier;
     }
     // Only the recorded copy has been verified. Another node may have begun a newer one.
     if (const auto recorded = last_recorded_copy(copy); facts->last_good.id > recorded.id) {

@@ -34,7 +34,8 @@ std::string read_notification_url(const std::string& setting) {
 
 // Healthchecks and Uptime Kuma ignore the body, and would take a failure for a heartbeat if the URL
 // were used as they display it.
-HttpRequest notification_request(std::string address, bool has_failed) {
+HttpRequest notification_request(std::string address, const Json& event) {
+    const bool has_failed = event.at("outcome") != "done";
     const bool has_code = replace_every(address, "{exit_status}", has_failed ? "1" : "0");
     const bool has_status = replace_every(address, "{status}", has_failed ? "down" : "up");
     const auto url = parse_http_url(address);
@@ -51,7 +52,9 @@ HttpRequest notification_request(std::string address, bool has_failed) {
     const bool is_healthchecks = url->host == "hc-ping.com" || path.starts_with("/ping/");
     if (has_failed && !has_code && !has_status) {
         if (is_kuma) {
-            target = path + "?status=down&msg=failed";
+            target = path + "?status=down&msg=" +
+                     percent_encode(
+                         replace_invalid_utf8(event.at("error").get<std::string>().substr(0, 200)));
         } else if (is_healthchecks && !path.ends_with("/fail")) {
             target.insert(path.size(), path.ends_with('/') ? "fail" : "/fail");
         }
@@ -125,8 +128,7 @@ void deliver_notification(const HttpRequest& request) {
 }
 
 void post_event(const std::string& setting, Json event) {
-    auto request =
-        notification_request(read_notification_url(setting), event.at("outcome") != "done");
+    auto request = notification_request(read_notification_url(setting), event);
     if (const auto& target = request.url.target;
         target.find("/triggers/manual/", target.find("/workflows/")) != target.npos) {
         add_teams_card(event);

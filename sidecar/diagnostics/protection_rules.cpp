@@ -121,7 +121,7 @@ CheckResult ProtectionRules::place_copy(const Path& destination, const JudgedRep
                 "Set hot_backup.copy_to to another machine's storage, or s3://BUCKET/PREFIX.",
                 "copy_on_same_disk"};
     }
-    if (is_restorable(copy) && copy.inspection.uncopied_parts.empty()) {
+    if (copy.is_listed && is_restorable(copy) && copy.inspection.uncopied_parts.empty()) {
         copied_ = copy.last_good.instant;
     }
     return {CheckResult::skipped, ""};
@@ -143,13 +143,11 @@ CheckResult ProtectionRules::copies(const CopyReader& read) {
     if (is_standby() && !demanded_age) {
         return {CheckResult::skipped, "the node is a standby"};
     }
+    CheckResult unchecked{CheckResult::warning,
+                          "the state of the copy in " + destination + " is unknown",
+                          run_schedule_now, "copy_unchecked"};
     if (!copied) {
-        const auto failure = failure_of("copy", "off-site copy", "copy_failing");
-        return failure.status == CheckResult::warning
-                   ? failure
-                   : CheckResult{CheckResult::warning,
-                                 "the state of the copy in " + destination + " is unknown",
-                                 run_schedule_now, "copy_unchecked"};
+        return unchecked;
     }
     auto result = check_copy(
         destination, *copied, {max_age(), demanded_age.has_value(), "never_copied", "copy_too_old"},
@@ -157,7 +155,7 @@ CheckResult ProtectionRules::copies(const CopyReader& read) {
                 : "Copy now with `rabbitmq-hot-backup copy --to " + shell_word(destination) + "`.");
     const auto instant = copied->last_good.instant;
     const auto failure = failure_of("copy", "off-site copy", "copy_failing", instant);
-    result.add(failure);
+    result.add(copied->is_listed || failure.status == CheckResult::warning ? failure : unchecked);
     if (copied->last_good && result.status != CheckResult::failed &&
         failure.status == CheckResult::skipped && plugin_ && backups &&
         backups->last_good.id > copied->last_good.id) {

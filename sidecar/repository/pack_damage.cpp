@@ -27,6 +27,14 @@ std::vector<std::string> packs_used_by(const Repository& repository, const std::
     return packs;
 }
 
+// Retention may delete a corrupt backup, so one bad read is not enough.
+bool is_corrupt_in_storage(const Repository& repository, const Extent& extent) try {
+    repository.open_pack(extent.pack.text(), PackReader::From::disk).check(extent);
+    return false;
+} catch (const Error& error) {
+    return error.code() == ErrorCode::damaged;
+}
+
 }  // namespace
 
 bool has_damage_record(const Repository& repository, std::string_view pack) {
@@ -74,7 +82,8 @@ void remove_damage_record(const Repository& repository, std::string_view pack) {
 
 void report_damage(const Repository& repository, const Extent& extent) {
     try {
-        if (!has_damage_record(repository, extent.pack.text())) {
+        if (!has_damage_record(repository, extent.pack.text()) &&
+            is_corrupt_in_storage(repository, extent)) {
             write_damage_record(repository, extent.pack.text(), {piece_of(extent)});
         }
     } catch (const Error&) {

@@ -174,7 +174,8 @@ TEST_CASE("check looks at copies and free space") {
     machine.back_up(1h);
     CHECK_THAT(check_item(machine.check(), "copies"), StartsWith("failed") && Contains("30 h old"));
     REQUIRE(machine.run({"copy", "--to", copies}).exit_code == 0);
-    CHECK_THAT(check_item(machine.check(), "copies"), StartsWith("ok"));
+    CHECK_THAT(check_item(machine.check(), "copies"),
+               StartsWith("warning") && Contains("1 h old") && Contains("the same file system"));
 }
 
 TEST_CASE("status works with the node down") {
@@ -217,6 +218,8 @@ TEST_CASE("unlock removes only locks that are provably stale") {
 
 TEST_CASE("check fails for a message log that loses messages, and warns of one that will") {
     SpoolStatus spool{.pattern = "^orders", .bytes = 1, .max_bytes = 2};
+    CHECK_THAT(check_message_log({spool, true, false}, {}).fix, Contains("with a unit"));
+    spool.max_bytes = 2'000'000;
     CHECK(check_message_log({spool, true, false}, {}).status == CheckResult::ok);
     CHECK_THAT(check_message_log({spool, false, false}, {}).message, Contains("no schedule"));
     CHECK_THAT(check_message_log({spool, true, true}, {}).fix, Contains("allow_missing"));
@@ -228,6 +231,31 @@ TEST_CASE("check fails for a message log that loses messages, and warns of one t
     spool.dropping = false;
     spool.problem = "cannot link";
     CHECK(check_message_log({spool}, {}).status == CheckResult::failed);
+}
+
+TEST_CASE("regular backups are recognized, also with a manual one among them") {
+    const Machine machine;
+    const auto repository = Repository::open_or_create(posix_file_system(), machine.repository);
+    const auto interval_of = [&](std::initializer_list<int> minutes) {
+        Assessment assessment;
+        for (const int minute : minutes) {
+            assessment.restore_points.emplace_back(minute * 1min);
+        }
+        return gather_backup_facts(repository, {}, assessment, "", InspectionDepth::routine)
+            .usual_interval;
+    };
+    CHECK(interval_of({0, 60, 75, 120, 180, 240}) == 3600);
+    CHECK(interval_of({0, 60, 120}) == 0);
+    CHECK(interval_of({0, 5, 60, 500, 520}) == 0);
+}
+
+TEST_CASE("neither a failure nor a missing backup can be accepted") {
+    for (CheckResult result : {CheckResult{CheckResult::failed, "", "", "space_low"},
+                               {CheckResult::warning, "", "", "no_backup"},
+                               {CheckResult::warning, "", "", "space"}}) {
+        result.accept("item", "no_backup,space_low");
+        CHECK_FALSE(result.is_accepted);
+    }
 }
 
 }  // namespace check_cases

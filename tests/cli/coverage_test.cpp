@@ -77,7 +77,9 @@ TEST_CASE("--transient is not recommended for a backup that was created with it"
     CHECK_THAT(backup.run({"list"}).output, Contains("~0 "));
 }
 
-TEST_CASE("unflushed queues are a warning; uncounted queues and dead letters are notes") {
+TEST_CASE(
+    "unflushed queues are a warning; dead letters are notes, and so are uncounted queues except in "
+    "check") {
     const Covered unflushed(Coverage{.unflushed_queues = 1});
     CHECK_THAT(unflushed.run({"show"}).output, Contains("WARNING") && Contains("1 queue that"));
     CHECK_THAT(unflushed.check(), StartsWith("warning") && Contains("flush"));
@@ -87,7 +89,7 @@ TEST_CASE("unflushed queues are a warning; uncounted queues and dead letters are
                                                Contains("collect_statistics") &&
                                                Contains("3 messages dead-lettered") &&
                                                Contains("at-least-once") && !Contains("WARNING"));
-    CHECK_THAT(noted.check(), StartsWith("ok: 2 idle queues"));
+    CHECK_THAT(noted.check(), StartsWith("warning: 2 idle queues"));
 }
 
 TEST_CASE("a complete backup has no notices, and an older one claims nothing") {

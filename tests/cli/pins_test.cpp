@@ -60,6 +60,7 @@ TEST_CASE_METHOD(TwoSites, "a failed restore keeps its backup until it completes
                                                        "xx");
     run_in(source, restore, 3);
     std::ofstream(pack) << intact;
+    run_in(source, {"verify", "--all"});  // the restore has recorded the damage
     CHECK(run_in(source, {"prune", "--keep-last", "1"}).line("decision")["reasons"] ==
           Words{"pinned"});
     CHECK_THAT(run_in(source, {"delete", first}, 13).output,

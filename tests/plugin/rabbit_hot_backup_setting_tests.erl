@@ -84,7 +84,7 @@ an_unknown_scheme_does_not_stop_the_boot_test_() ->
         [begin
              ?assertEqual({ok, Text}, in_schema(Schema, Setting, Text)),
              ?assertEqual({ok, Text}, rabbit_hot_backup_setting:from_configuration(Setting, Text)),
-             Shown = rabbit_hot_backup_setting:without_query(Setting, Text),
+             Shown = rabbit_hot_backup_setting:without_secrets(Setting, Text),
              ?assert(rabbit_hot_backup_setting:has_unknown_scheme(Shown)),
              {error, Reason} = rabbit_hot_backup_setting:read(Setting, list_to_binary(Text)),
              ?assertNotEqual(nomatch, string:find(Reason, "scheme is unknown")),

@@ -82,10 +82,10 @@ TEST_CASE("a newer repository is refused with a hint to upgrade") {
     MemoryFileSystem disk;
     Repository::open_or_create(disk, "/r");
     disk.put("/r/repository.json",
-             sealed("{\"format\":\"rabbitmq-hot-backup repository\",\"version\":5}\n"));
+             sealed("{\"format\":\"rabbitmq-hot-backup repository\",\"version\":6}\n"));
     const Error error = open_error(disk);
     CHECK(error.code() == ErrorCode::failed);
-    CHECK(has(error.what(), "/r/repository.json has format version 5"));
+    CHECK(has(error.what(), "/r/repository.json has format version 6"));
     CHECK(has(error.hint(), "Upgrade rabbitmq-hot-backup"));
 }
 

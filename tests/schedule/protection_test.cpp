@@ -188,12 +188,17 @@ struct WatchedNode {
         set(broker, "notify_url", '"' + (files / "url").string() + '"');
         for (const auto& [path, line] :
              {std::pair{"/ping/s3cret?a=1", "POST /ping/s3cret/fail?a=1"},
-              {"/api/push/s3cret?status=up&msg=OK", "GET /api/push/s3cret?status=down&"}}) {
+              {"/api/push/s3cret?status=up&msg=OK",
+               "GET /api/push/s3cret?status=down&msg=the%20hook"}}) {
             write_file(files / "url", webhook.origin() + path + '\n');
             fail_once();
             const auto request = webhook.next();
             CHECK_THAT(request.method + ' ' + request.target, StartsWith(line));
         }
+        write_file(files / "url", webhook.origin() + "/ping/unknown");
+        fail_once();
+        webhook.next();
+        await_page({"backup_failing", "notify_failing"});
     }
 };
 
@@ -213,7 +218,7 @@ TEST_CASE_METHOD(WatchedNode, "a node becomes protected, and reports its runs to
     miss_a_copy();
     report_a_failed_copy();
 
-    const std::string warning = "a notification failed";
+    const std::string warning = "(logged once an hour): the server answered";
     wait_for("the log", 60s, [&] { return broker.log().find(warning) != std::string::npos; });
     const auto log = broker.log();
     CHECK(log.find(warning) == log.rfind(warning));

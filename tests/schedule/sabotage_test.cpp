@@ -171,6 +171,8 @@ struct Victim {
             victims = {scope == 1 ? victims.back() : victims.at(random() % victims.size())};
         }
         CAPTURE(scope, victims.front());
+        // Packs that lose their manifest are collected, so heal() needs them too.
+        harm(files_in(place / "packs"), [](const auto&) {});
         harm(victims, action);
         CHECK((judge() || scope > 0));
         heal();

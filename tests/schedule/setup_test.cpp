@@ -160,6 +160,9 @@ TEST_CASE_METHOD(NewBroker, "setup protects a node, and keeps its settings and b
     const auto report = summary_of(broker, {"run-now"})["protection"];
     CHECK(codes_in(report["problems"]) == Codes{"copy_on_same_disk"});
     CHECK(report["outcome"]["machine_loss_seconds"].is_null());
+    set_hot_backup(broker, "retention.keep_daily", "none");
+    set_hot_backup(broker, "retention.keep_within", "5min");
+    CHECK(problems_of(broker).contains("short_history"));
     CHECK_THAT(broker.log(), !Catch::Contains("s3/cret"));
 }
 

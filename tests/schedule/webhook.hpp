@@ -24,9 +24,12 @@ public:
 private:
     std::size_t taken_ = 0;
     std::atomic<int> status_ = 200;
-    StandIn server_{[this](const StandInRequest&) {
+    StandIn server_{[this](const StandInRequest& request) {
         const int status = status_;
-        return StandInAnswer{.status = status, .is_silent = status == hang};
+        return StandInAnswer{
+            .status = status,
+            .body = request.target.starts_with("/ping/unknown") ? "OK (not found)" : "",
+            .is_silent = status == hang};
     }};
 };
 

@@ -73,6 +73,11 @@ TEST_CASE("filter: headers of every type are compared as text") {
         CAPTURE(condition);
         CHECK_FALSE(selects({.headers = {"c=true", condition}}, message));
     }
+    for (const char* condition : {"a = 771234", "a!=1", "a==771234", "c=True"}) {
+        CHECK_THAT(ContentFilter({.headers = {condition}}).test(message).caveat,
+                   Contains("exact equality"));
+    }
+    CHECK(ContentFilter({.headers = {"c=False"}}).test(message).caveat.empty());
     CHECK(ContentFilter({.text = "7712"}).excerpt(message).field == "header a: 771234");
     CHECK_THROWS_WITH(validate_filter({.headers = {"a"}}), Contains("header filter \"a\""));
 }

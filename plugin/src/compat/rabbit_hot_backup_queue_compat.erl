@@ -60,9 +60,10 @@ stored() ->
     lists:filter(fun is_stored/1, all()).
 
 -spec non_durable() -> [rabbit_hot_backup_compat:queue()].
-%% This node's queues that no backup contains.
+%% This node's queues that no backup contains. Statistics must not fail a backup.
 non_durable() ->
-    [name(Queue) || Queue <- all(), not is_stored(Queue), is_local(amqqueue:get_pid(Queue))].
+    try [name(Queue) || Queue <- all(), not is_stored(Queue), is_local(amqqueue:get_pid(Queue))]
+    catch error:_ -> [] end.
 
 -spec all() -> [term()].
 %% rabbit_amqqueue:list/0 would wait for the other nodes. Before 3.12 the metadata is in Mnesia.

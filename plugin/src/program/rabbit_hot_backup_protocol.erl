@@ -5,7 +5,7 @@
 -module(rabbit_hot_backup_protocol).
 
 %% Messages.
--export([text/2, encode/1, decode/1, check/1]).
+-export([encode/1, decode/1, check/1]).
 
 %% Frames of the stdio carrier.
 -export([frame/1, unframe/1]).

@@ -55,11 +55,11 @@ read(#{name := Name, type := Type} = Setting, Written) ->
             case value(Type, Text) of
                 {ok, Value} -> {ok, Value};
                 error ->
-                    {error, rabbit_hot_backup_protocol:text("~ts must be ~ts, not \"~ts\"", [Name, must(Setting), Text])};
-                {error, Reason} -> {error, rabbit_hot_backup_protocol:text("~ts: ~ts", [Name, Reason])}
+                    {error, refusal("~ts must be ~ts, not \"~ts\"", [Name, must(Setting), Text])};
+                {error, Reason} -> {error, refusal("~ts: ~ts", [Name, Reason])}
             end;
         error ->
-            {error, rabbit_hot_backup_protocol:text("~ts must be ~ts", [Name, must(Setting)])}
+            {error, refusal("~ts must be ~ts", [Name, must(Setting)])}
     end.
 
 -spec from_configuration(setting(), term()) -> {ok, term()} | {error, Must :: iodata()}.
@@ -79,6 +79,11 @@ from_configuration(#{type := Type} = Setting, Term) ->
         {false, _} ->
             {error, must(Setting)}
     end.
+
+-spec refusal(io:format(), [term()]) -> binary().
+%% Truncates the error, because the rejected value may be as long as a request.
+refusal(Format, Arguments) ->
+    unicode:characters_to_binary(io_lib:format(Format, Arguments, [{chars_limit, 1000}])).
 
 -spec text(term()) -> {ok, string()} | error.
 %% Converts a value to a string, without surrounding whitespace and quotes.
