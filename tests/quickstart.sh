@@ -59,10 +59,12 @@ expect_confirmed() {
 }
 
 # place_orders FIRST LAST: returns when the broker has counted them, which it does every five seconds. The drill compares with that.
+# The publisher stays connected until then: RabbitMQ can drop unconfirmed messages for a busy quorum queue when their channel closes.
 place_orders() {
-    seq -f 'order %.0f' "$1" "$2" | tee -a "$work/expected" |
-        typed amqp-publish --server 127.0.0.1 --port "$amqp_port" --routing-key order --persistent --line-buffered
-    until api GET queues/%2F/order '' | grep -q "\"messages\":$2,"; do sleep 0.1; done
+    {
+        seq -f 'order %.0f' "$1" "$2" | tee -a "$work/expected"
+        until api GET queues/%2F/order '' | grep -q "\"messages\":$2,"; do sleep 0.1; done
+    } | typed amqp-publish --server 127.0.0.1 --port "$amqp_port" --routing-key order --persistent --line-buffered
 }
 
 build() {

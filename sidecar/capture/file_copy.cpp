@@ -162,7 +162,8 @@ private:
             const auto covered =
                 chunks.empty()
                     ? 0
-                    : static_cast<std::size_t>(chunks.back().end() - chunks.front().begin());
+                    : static_cast<std::size_t>(chunks.back().data() - chunks.front().data()) +
+                          chunks.back().size();
             if (covered >= carried) {
                 bytes.remove_prefix(covered - carried);
                 return chunks;

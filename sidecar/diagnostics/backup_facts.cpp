@@ -2,6 +2,7 @@
 
 #include "sidecar/backup/coverage_notices.hpp"
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/shell_word.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/diagnostics/check_message_log.hpp"
 #include "sidecar/repository/maintenance/sharing.hpp"

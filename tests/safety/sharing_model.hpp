@@ -271,7 +271,7 @@ private:
         auto ids = store.site.open().clusters();
         std::ranges::copy(repository_test::in_doubt(store.site.open()), std::back_inserter(ids));
         if (!ids.empty()) {
-            const auto id = ids[pick(ids.size())];
+            const auto& id = ids[pick(ids.size())];
             run(store, "delete " + id,
                 [&](const Repository& repository) { delete_one(repository, id); });
         }

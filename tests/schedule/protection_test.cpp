@@ -198,7 +198,7 @@ struct WatchedNode {
         write_file(files / "url", webhook.origin() + "/ping/unknown");
         fail_once();
         webhook.next();
-        await_page({"backup_failing", "notify_failing"});
+        await_page({"backup_failing", "notify_failing", "settings_unapplied"});
     }
 };
 

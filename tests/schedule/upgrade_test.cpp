@@ -173,8 +173,7 @@ public:
 
     void expect_promotion() {
         const auto& standby = node(node_count);
-        const auto promoted =
-            run_cli({"standby", "promote", "--into", standby.node()}, standby.client_options());
+        const auto promoted = standby.shell("rabbitmq-hot-backup standby promote", 5min);
         INFO(promoted.output << promoted.error_output);
         CHECK(promoted.exit_code == 0);
         AmqpClient client(standby.amqp_port());
@@ -257,14 +256,15 @@ private:
     std::vector<std::string> ledger_;
 };
 
-// Omits stream replicas that failed to start, as they do on RabbitMQ 3.10 when a node is stopped.
+// Omits stream replicas that failed to start, as they do when a node is stopped.
 std::string crash_reports(const std::string& log) {
     std::string reports;
     for (auto at = log.find("crasher:"); at != std::string::npos;
          at = log.find("crasher:", at + 1)) {
         const auto report = log.substr(at, log.find("ancestors:", at) - at);
         if (report.find("initial call: osiris_replica:init/1") == std::string::npos ||
-            report.find("gen_server:init_it") == std::string::npos) {
+            (report.find("gen_server:init_it") == std::string::npos &&
+             report.find("{badrpc,") == std::string::npos)) {
             reports += report + "\n";
         }
     }
@@ -307,9 +307,9 @@ TEST_CASE("a cluster is backed up throughout its upgrade from a released version
               .is_object());
 
     if (shares_repository) {
-        site.run({"upgrade-repository", "--retry-lock", "60"}, site.node(0).repository());
-        CHECK(nlohmann::json::parse(
-                  read_file(site.node(0).repository() / "repository.json"))["version"] == 5);
+        CHECK(site.run({"upgrade-repository", "--retry-lock", "60", "--json"},
+                       site.node(0).repository())
+                  .line("summary")["upgraded"] == true);
         stages.push_back(site.expect_backup("the repository is upgraded"));
     }
     if (site.has_standby()) {

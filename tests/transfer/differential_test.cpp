@@ -281,7 +281,9 @@ TEST_CASE("the files of a cluster's backup give the messages that a boot serves"
     run_steps(traffic, 250);
     change_leaders(first);
     run_steps(traffic, 100);
-    REQUIRE(create_backup(first, first.repository(), {"--cluster"}).exit_code == 0);
+    const auto parent = create_backup(first, first.repository(), {"--cluster"});
+    INFO(parent.line("error"));
+    REQUIRE(parent.exit_code == 0);
     run_steps(traffic, 50);
     traffic.settle();
     wait_until_logs_rest(first);

@@ -257,10 +257,9 @@ heard({progress, Progress}, Node, State, #cluster{progress = Known} = Data) ->
      [{state_timeout, ?STORING, over} || State =:= storing orelse State =:= publishing]};
 heard({ended, Outcome, Error, IsProgramAlive}, Node, State, Data) ->
     part_ended({Outcome, Error, IsProgramAlive}, Node, State, Data);
-heard({board, From, _}, _, ended, #cluster{error = Error}) ->
-    {keep_state_and_data, [{reply, From, {fail, Error}}]};
-heard({board, From, Request}, _, _, #cluster{board = Board}) ->
-    {keep_state_and_data, [{reply, From, {board, use_board(Request, Board)}}]};
+heard({board, Request}, Node, State, #cluster{id = Id, board = Board}) when State =/= ended ->
+    ok = rabbit_hot_backup_part:tell(Node, Id, {board, use_board(Request, Board)}),
+    keep_state_and_data;
 heard({refused, Error}, Node, State, Data) when State =/= ended ->
     {next_state, ended, failed(of_node(Node, Error), Data)};
 heard(cancelled, _, State, Data)

@@ -75,7 +75,7 @@
               | {held, attempt(), {rabbit_hot_backup_holder:held(),
                                    rabbit_hot_backup_ping:bounds()}}
               | {prepared, map()}
-              | {share, binary()} | {board, gen_server:from(), map()}
+              | {share, binary()} | {board, map()}
               | {published, binary()}
               | {ended, rabbit_hot_backup_jobs:state(), rabbit_hot_backup_protocol:error() | none,
                  IsProgramAlive :: boolean()}.
@@ -353,8 +353,8 @@ arrived({ready, _} = Step, From, #part{order = Order} = Part) ->
 arrived({share, _} = Piece, From, Part) ->
     gen_server:reply(From, ok),
     report(Piece, Part);
-arrived({board, Request}, From, Part) ->
-    report({board, From, Request}, Part);
+arrived({board, _} = Request, From, Part) ->
+    report(Request, Part#part{waiting = wait(Request, From)});
 arrived(shared, From, Part) ->
     pass_pieces(Part#part{waiting = wait(shared, From)});
 arrived({published, Manifest}, From, Part) ->
@@ -476,13 +476,15 @@ ordered({verdict, Attempt, _} = Order, #part{attempt = Attempt} = Part) ->
     case Part of
         #part{waiting = #waiting{step = {ready, _}}} -> Part;
         #part{waiting = #waiting{step = {prepared, _}}} -> Part;
-        #part{waiting = #waiting{}} -> answer(Order, Part);
+        #part{waiting = #waiting{step = Step}} when is_atom(Step); element(1, Step) =/= board -> answer(Order, Part);
         #part{order = {prepare, _, _}} -> Part#part{order = undefined};
         #part{} -> Part#part{order = Order}
     end;
 ordered(Order, #part{waiting = #waiting{step = {prepared, _}}} = Part)
   when Order =:= in_doubt; element(1, Order) =:= publish; element(1, Order) =:= commit ->
     answer(Order, Part#part{is_decided = true});
+ordered({board, _} = Answer, #part{waiting = #waiting{step = {board, _}}} = Part) ->
+    answer(Answer, Part);
 ordered({share, Piece}, #part{pieces = Pieces} = Part) ->
     pass_pieces(Part#part{pieces = [Piece | Pieces]});
 ordered({fail, Error}, Part) ->

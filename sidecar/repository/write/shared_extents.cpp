@@ -43,7 +43,7 @@ std::vector<Extent> SharedExtents::store(std::span<const std::string_view> chunk
         }
     }
     std::ranges::sort(keys);
-    keys.erase(std::ranges::unique(keys).begin(), keys.end());
+    keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
     const auto taken = keys.empty() ? keys : peers_->claim(keys);
     for (std::size_t n = 0; n < chunks.size(); ++n) {
         if (extents[n].pack.text().empty() &&
