@@ -28,16 +28,12 @@ answer(post, setup, #{body := Body, actor := #{user := User}}) ->
         #{dry_run := true} ->
             {ok, Plan};
         _ when Affected =:= []; map_get(yes, Fields) ->
-            _ = spawn(fun() -> set_up(Arguments) end),
+            _ = spawn(fun() -> [rabbit_hot_backup_compat:log(error, "setup failed: ~ts", [Message])
+                                || {error, #{message := Message}} <- [rabbit_hot_backup_program:run(Arguments, ?WEEK)]] end),
             {ok, Plan#{<<"dry_run">> := false}};
         _ ->
             refusal("retention would apply to existing backups", "Review the dry run, and agree with \"yes\": true.")
     end.
-
--spec set_up([iodata()]) -> [ok].
-set_up(Arguments) ->
-    [rabbit_hot_backup_compat:log(error, "setup failed: ~ts", [rabbit_hot_backup_protocol:format_error(Error)])
-     || {error, Error} <- [rabbit_hot_backup_program:run(Arguments, ?WEEK)]].
 
 -spec refusal(string(), string()) -> {error, rabbit_hot_backup_protocol:error()}.
 refusal(Message, Hint) ->
