@@ -235,4 +235,14 @@ TEST_CASE("what the last verification found is kept, and latest passes over what
     CHECK_THAT(verified.output, Contains("\"what\":\"manifest\"") && Contains(older));
 }
 
+TEST_CASE("show calls a backup corrupt if it lacks a pack") {
+    const harness::TempDir directory;
+    const auto repository = directory.path() / "repository";
+    const auto id = make_backup(repository);
+    const auto shown = [&] { return run_cli({"show", id, "-r", repository}).output; };
+    CHECK_THAT(shown(), Contains("verdict     good"));
+    REQUIRE(std::filesystem::remove(repository / "packs" / (id + ".0001.pack")));
+    CHECK_THAT(shown(), Contains("verdict     bad"));
+}
+
 }  // namespace show_list_cases

@@ -54,7 +54,9 @@ void show_condition(const Repository& repository, const std::string& id,
         output.line("identity    " + printable(origin.identity));
         output.line("timeline    " + printable(origin.timeline));
     }
-    const auto condition = BackupJudge::for_display(repository).judge(origin, annotations);
+    const auto condition = BackupJudge::for_display(repository)
+                               .with_missing_packs(repository, id)
+                               .judge(origin, annotations);
     output.line("verdict     " + printable(describe_verdict({origin, condition})));
     if (repository.master_keys()) {
         output.line("encrypted   " + std::string(encryption_name));

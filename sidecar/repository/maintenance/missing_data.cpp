@@ -28,6 +28,19 @@ std::vector<std::string> sample_of_manifests(const std::vector<std::string>& ids
     return sample;
 }
 
+std::vector<std::string> manifests_of(const Repository& repository, const std::string& backup) {
+    if (!repository.has_cluster(backup)) {
+        return {backup};
+    }
+    std::vector<std::string> ids;
+    for (const auto& part : repository.read_cluster(backup).parts) {
+        if (repository.has_part(part)) {
+            ids.push_back(part.backup);
+        }
+    }
+    return ids;
+}
+
 // `ids` were listed before this call, and a manifest is published after its packs.
 std::vector<std::string> manifests_without_packs(const Repository& repository,
                                                  const std::vector<std::string>& ids) {
@@ -101,8 +114,9 @@ void inspect_parts(const Repository& repository, const std::vector<ClusterPart>&
 
 }  // namespace
 
-std::set<std::string> backups_with_missing_packs(const Repository& repository) {
-    const auto ids = repository.list_manifests();
+std::set<std::string> backups_with_missing_packs(const Repository& repository,
+                                                 const std::string& only) {
+    const auto ids = only.empty() ? repository.list_manifests() : manifests_of(repository, only);
     if (manifests_without_packs(repository, sample_of_manifests(ids)).empty()) {
         return {};
     }
@@ -113,7 +127,7 @@ std::set<std::string> backups_with_missing_packs(const Repository& repository) {
     std::set<std::string> backups;
     for (const auto& id : suspects) {
         if (repository.has_manifest(id)) {
-            backups.insert(repository.cluster_of(id).value_or(id));
+            backups.insert(only.empty() ? repository.cluster_of(id).value_or(id) : only);
         }
     }
     return backups;

@@ -11,7 +11,9 @@
 namespace hot_backup {
 
 // By one listing. Compares at most 1,000 manifests with it, unless one of them lacks a pack.
-std::set<std::string> backups_with_missing_packs(const Repository& repository);
+// `only`: the ID of the one backup to examine, or empty for all.
+std::set<std::string> backups_with_missing_packs(const Repository& repository,
+                                                 const std::string& only = "");
 
 enum class InspectionDepth {
     routine,   // opens the packs on a disk; costs no request in object storage

@@ -34,9 +34,10 @@ BackupJudge BackupJudge::for_display(const Repository& repository) {
     }
 }
 
-BackupJudge BackupJudge::with_missing_packs(const Repository& repository) && {
+BackupJudge BackupJudge::with_missing_packs(const Repository& repository,
+                                            const std::string& only) && {
     try {
-        damaged_.merge(backups_with_missing_packs(repository));
+        damaged_.merge(backups_with_missing_packs(repository, only));
     } catch (const SystemError&) {
         // Backups are listed even where their packs cannot be. inspect_backup() reports that.
     }

@@ -34,7 +34,7 @@ public:
     static BackupJudge for_display(const Repository& repository);
 
     // Also counts missing packs as damage. Not for deletions, because the packs may come back.
-    BackupJudge with_missing_packs(const Repository& repository) &&;
+    BackupJudge with_missing_packs(const Repository& repository, const std::string& only = "") &&;
 
     BackupCondition judge(const BackupOrigin& origin, const Annotations& annotations) const;
     bool has_damage(const std::string& id) const { return damaged_.contains(id); }
