@@ -49,9 +49,10 @@ OrderedJson describe_protection(const OutcomeFacts& facts) {
         lines = {"No backup in the repository is known to be restorable."};
     }
     if (facts.elsewhere) {
-        const auto age = elapsed_since(*facts.elsewhere);
+        const auto age = elapsed_since(facts.elsewhere->instant);
         json["machine_loss_seconds"] = age.count();
-        lines.push_back("Losing this machine loses the last " + format_age(age) + '.');
+        lines.push_back("Losing this machine loses the last " + format_age(age) +
+                        (facts.elsewhere->is_remote ? "." : ", if the backup volume survives."));
     } else {
         lines.emplace_back("No backup is known to survive the loss of this machine.");
     }

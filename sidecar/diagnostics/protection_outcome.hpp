@@ -8,9 +8,15 @@
 
 namespace hot_backup {
 
+// The newest restorable backup that is not on the node's own file systems.
+struct OffsiteBackup {
+    Timestamp instant;
+    bool is_remote = false;  // otherwise it may be on another disk of the same machine
+};
+
 struct OutcomeFacts {
     BackupFacts backups;
-    std::optional<Timestamp> elsewhere;  // the instant of the newest backup on other storage
+    std::optional<OffsiteBackup> elsewhere;
     DrillFact drill;
     bool is_logging = false;
 };

@@ -8,7 +8,6 @@
 #include "sidecar/diagnostics/check_copy.hpp"
 #include "sidecar/diagnostics/check_standby.hpp"
 #include "sidecar/diagnostics/check_storage.hpp"
-#include "sidecar/diagnostics/protection_outcome.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 
@@ -122,7 +121,7 @@ CheckResult ProtectionRules::place_copy(const Path& destination, const JudgedRep
                 "copy_on_same_disk"};
     }
     if (copy.is_listed && is_restorable(copy) && copy.inspection.uncopied_parts.empty()) {
-        copied_ = copy.last_good.instant;
+        copied_ = {copy.last_good.instant, is_remote_storage(destination)};
     }
     return {CheckResult::skipped, ""};
 }
@@ -459,9 +458,12 @@ OrderedJson ProtectionRules::outcome() const {
     }
     const auto facts = backups.value_or(JudgedRepository());
     const bool has_spool = is_configured && plugin_ && plugin_->spool;
+    const auto offsite = is_elsewhere() && is_restorable(facts)
+                             ? OffsiteBackup{facts.last_good.instant, is_remote}
+                             : copied_;
     return describe_protection(
-        {facts, is_elsewhere() && is_restorable(facts) ? facts.last_good.instant : copied_,
-         last_drill(), has_spool && plugin_->spool->problem.empty() && !plugin_->spool->dropping});
+        {facts, offsite, last_drill(),
+         has_spool && plugin_->spool->problem.empty() && !plugin_->spool->dropping});
 }
 
 // Without the plugin, the settings that were changed at runtime are unknown.

@@ -9,6 +9,7 @@
 #include "sidecar/diagnostics/check_cluster.hpp"
 #include "sidecar/diagnostics/check_message_log.hpp"
 #include "sidecar/diagnostics/check_settings.hpp"
+#include "sidecar/diagnostics/protection_outcome.hpp"
 #include "sidecar/standby/standby_operations.hpp"
 
 namespace hot_backup {
@@ -83,7 +84,7 @@ private:
     bool has_own_files_ = false;
     SettingsFiles files_;
     EffectiveSettings settings_;
-    std::optional<Timestamp> copied_;  // the instant of the newest usable copy on other storage
+    std::optional<OffsiteBackup> copied_;
 };
 
 }  // namespace hot_backup

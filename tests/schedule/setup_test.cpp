@@ -117,6 +117,8 @@ struct NewBroker {
             CHECK(report["outcome"]["messages_covered"] == 1);
             CHECK(report["outcome"]["messages_total"] == 3);
             CHECK(report["outcome"]["machine_loss_seconds"].is_number());
+            CHECK_THAT(report["outcome"]["lines"].dump(),
+                       Catch::Contains("if the backup volume survives"));
         }
         CHECK(run_on(broker, {"check", "--strict"}).exit_code == 1);
         set_hot_backup(broker, "accepted_warnings", "non_durable_messages,backup_bad");
@@ -197,6 +199,10 @@ TEST_CASE("setup on one node protects a cluster, which is restored from the copy
     for (const auto* queue : {"classic", "quorum"}) {
         CHECK(AmqpClient(replacement.amqp_port()).get(queue) == "first");
     }
+
+    fs::remove_all(disk.path / "packs");
+    fs::create_directory(disk.path / "packs");
+    CHECK_THAT(run_cli({"show", "-r", disk.path}).output, Catch::Contains("verdict     bad"));
 }
 
 }  // namespace setup_cases
