@@ -57,6 +57,8 @@ run_suites() {
     name=$1 directory=$2
     shift 2
     run "$name" "$@"
+    # A filter may select no suite of this step.
+    [ "$filter" = . ] || grep -qs '^[0-9/]* Test: ' "$directory/Testing/Temporary/LastTest.log" || return 0
     summaries="$summaries
 == $name
 $(sh "$project/tests/summary.sh" "$directory/Testing/Temporary/LastTest.log" || true)"

@@ -215,7 +215,8 @@ TEST_CASE("queues of every type come back over AMQP, and the plan says what does
     CHECK(restored.line("queue")["renamed"] == 2);
     CHECK(count(scene.target(), "all", "bystander") == 0);
     check_bodies(consume_all(scene.target(), "all", "shop.quorum"), 0, 0, 300);
-    check_bodies(consume_all(scene.target(), "all", "shop.stream", 300), 0, 0, 300);
+    const auto in_stream = harness::has_streams() ? std::optional<std::size_t>(300) : std::nullopt;
+    check_bodies(consume_all(scene.target(), "all", "shop.stream", in_stream), 0, 0, 300);
 
     const auto orders = consume_all(scene.target(), "all", "shop.orders");
     REQUIRE(orders.size() == 3);
