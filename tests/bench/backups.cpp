@@ -193,7 +193,9 @@ void measure_periods(const harness::Broker& broker, const fs::path& repository) 
 }
 
 void measure_backups(const Options& options) {
-    const harness::Broker broker({.plugins = {"rabbitmq_management"}});
+    // The replay needs a single write-ahead log. Ra ends its first one at 50 to 100 % of this size.
+    const harness::Broker broker({.plugins = {"rabbitmq_management"},
+                                  .configuration = "raft.wal_max_size_bytes = 2000000000\n"});
     const harness::TempDir files;
     const auto repository = files / "repository";
     write_repository(broker, repository, options);
