@@ -62,8 +62,11 @@ stored() ->
 -spec non_durable() -> [rabbit_hot_backup_compat:queue()].
 %% This node's queues that no backup contains. Statistics must not fail a backup.
 non_durable() ->
-    try [name(Queue) || Queue <- all(), not is_stored(Queue), is_local(amqqueue:get_pid(Queue))]
-    catch error:_ -> [] end.
+    try
+        [name(Queue) || Queue <- all(), not is_stored(Queue), is_local(amqqueue:get_pid(Queue))]
+    catch
+        error:_ -> []
+    end.
 
 -spec all() -> [term()].
 %% rabbit_amqqueue:list/0 would wait for the other nodes. Before 3.12 the metadata is in Mnesia.
@@ -79,10 +82,29 @@ is_stored(Queue) ->
 
 -spec dead_letter_route(term()) -> {binary(), binary() | any} | none.
 dead_letter_route(Queue) ->
-    Strategy = fun() -> {type(Queue), lists:usort(settings(<<"dead-letter-strategy">>, Queue) ++ settings(<<"overflow">>, Queue))} end,
-    hd([{Exchange, hd(settings(<<"dead-letter-routing-key">>, Queue) ++ [any])}
-        || Exchange <- settings(<<"dead-letter-exchange">>, Queue),
-           Strategy() =/= {<<"quorum">>, [<<"at-least-once">>, <<"reject-publish">>]}] ++ [none]).
+    case settings(<<"dead-letter-exchange">>, Queue) of
+        [] ->
+            none;
+        [Exchange | _] ->
+            case dead_letters_at_least_once(Queue) of
+                true -> none;
+                false -> {Exchange, dead_letter_routing_key(Queue)}
+            end
+    end.
+
+-spec dead_letters_at_least_once(term()) -> boolean().
+%% False also if the queue's arguments and its policy disagree.
+dead_letters_at_least_once(Queue) ->
+    type(Queue) =:= <<"quorum">>
+        andalso lists:usort(settings(<<"dead-letter-strategy">>, Queue)) =:= [<<"at-least-once">>]
+        andalso lists:usort(settings(<<"overflow">>, Queue)) =:= [<<"reject-publish">>].
+
+-spec dead_letter_routing_key(term()) -> binary() | any.
+dead_letter_routing_key(Queue) ->
+    case settings(<<"dead-letter-routing-key">>, Queue) of
+        [Key | _] -> Key;
+        [] -> any
+    end.
 
 -spec server(rabbit_hot_backup_compat:queue()) -> pid().
 %% The process of a classic queue. Exits if there is no such queue.
@@ -106,7 +128,8 @@ leader_count({Name, _} = Server, WholeLog) ->
 -spec count_at({atom(), node()}, non_neg_integer()) -> {non_neg_integer(), non_neg_integer()}.
 count_at(Server, Least) ->
     case rabbit_hot_backup_guard:quorum_overview(Server, infinity) of
-        {Index, #{num_ready_messages := Ready, num_checked_out := Unacknowledged}, Server} when Index >= Least ->
+        {Index, #{num_ready_messages := Ready, num_checked_out := Unacknowledged}, Server}
+          when Index >= Least ->
             {Index, Ready + Unacknowledged};
         {Index, _, Server} when Index < Least ->
             receive after 5 -> count_at(Server, Least) end
@@ -182,19 +205,23 @@ segment_bytes(Stream, Timeout) ->
     #{name := Name} = amqqueue:get_type_state(Stream),
     {ok, Root} = Call(application, get_env, [osiris, data_dir]),
     Directory = unicode:characters_to_list(filename:join(Root, Name)),
-    Files = [filename:join(Directory, File) || File <- Call(filelib, wildcard, ["*.segment", Directory])],
+    Files = [filename:join(Directory, File)
+             || File <- Call(filelib, wildcard, ["*.segment", Directory])],
     lists:sum(Call(lists, map, [fun filelib:file_size/1, Files])).
 
 -spec occupancy(Type :: binary(), term(), timeout()) -> map().
 occupancy(<<"quorum">>, Queue, Timeout) ->
     %% The leader confirms a message only after it has applied it.
-    {_, #{num_ready_messages := Ready, num_checked_out := Unacknowledged, enqueue_message_bytes := Bytes,
-          num_consumers := Consumers} = Overview, _} =
-        rabbit_hot_backup_guard:quorum_overview(amqqueue:get_pid(Queue), Timeout),
-    #{messages => Ready + Unacknowledged, consumers => maps:get(num_active_consumers, Overview, Consumers), bytes => Bytes};
+    {_, Overview, _} = rabbit_hot_backup_guard:quorum_overview(amqqueue:get_pid(Queue), Timeout),
+    #{num_ready_messages := Ready, num_checked_out := Unacknowledged,
+      enqueue_message_bytes := Bytes, num_consumers := Consumers} = Overview,
+    #{messages => Ready + Unacknowledged,
+      consumers => maps:get(num_active_consumers, Overview, Consumers),
+      bytes => Bytes};
 occupancy(<<"stream">>, Queue, Timeout) ->
     Leader = node(amqqueue:get_pid(Queue)),
-    [{consumers, Consumers}] = erpc:call(Leader, rabbit_amqqueue, info, [Queue, [consumers]], Timeout),
+    [{consumers, Consumers}] =
+        erpc:call(Leader, rabbit_amqqueue, info, [Queue, [consumers]], Timeout),
     %% The counters of a writer that has stopped or is still starting are wrong.
     ok = rabbit_hot_backup_guard:ping(amqqueue:get_pid(Queue), Timeout),
     ok = rabbit_hot_backup_guard:await_retention(Leader, Timeout),
@@ -209,14 +236,16 @@ occupancy(_, Queue, _) ->
 
 -spec depth(rabbit_hot_backup_compat:queue(), timeout()) ->
           {Ready :: non_neg_integer(), Unacknowledged :: non_neg_integer()}.
-%% Exact, and cheap enough to poll: it writes nothing. A queue that does not serve raises an exception.
+%% Exact, and cheap enough to poll: it writes nothing. A queue that does not serve raises an
+%% exception.
 depth({VHost, Name}, Timeout) ->
     {ok, Queue} = rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)),
     #{ready := Ready, unacknowledged := Unacknowledged} =
         case type(Queue) of
             <<"classic">> -> classic(Queue);
             <<"quorum">> -> quorum(Queue, committed, Timeout);
-            Type -> #{ready => map_get(messages, occupancy(Type, Queue, Timeout)), unacknowledged => 0}
+            Type ->
+                #{ready => map_get(messages, occupancy(Type, Queue, Timeout)), unacknowledged => 0}
         end,
     true = is_integer(Ready),
     {Ready, Unacknowledged}.
@@ -226,7 +255,8 @@ limits(<<"stream">>, Queue) ->
     Retention = settings(<<"max-length-bytes">>, Queue) ++ settings(<<"max-age">>, Queue),
     (maps:with([max_length_bytes], lowest_limits(Queue)))#{retention => Retention =/= []};
 limits(_, Queue) ->
-    DeadLetters = maps:from_list([{dead_letters, true} || _ <- settings(<<"dead-letter-exchange">>, Queue)]),
+    DeadLetters = maps:from_list([{dead_letters, true}
+                                  || _ <- settings(<<"dead-letter-exchange">>, Queue)]),
     maps:merge(DeadLetters, maps:without(maps:keys(capacity(Queue)), lowest_limits(Queue))).
 
 -spec capacity(term()) -> limits().
@@ -234,7 +264,8 @@ limits(_, Queue) ->
 capacity(Queue) ->
     case {type(Queue), lists:usort(settings(<<"overflow">>, Queue))} of
         %% A quorum queue treats reject-publish-dlx as drop-head.
-        {Type, [<<"reject-publish", Suffix/binary>>]} when Suffix =:= <<>>; Type =:= <<"classic">> ->
+        {Type, [<<"reject-publish", Suffix/binary>>]}
+          when Suffix =:= <<>>; Type =:= <<"classic">> ->
             maps:remove(message_ttl, lowest_limits(Queue));
         _ ->
             #{}
@@ -244,7 +275,8 @@ capacity(Queue) ->
 %% Of an argument and a policy, the lower limit applies.
 lowest_limits(Queue) ->
     maps:from_list([{Limit, lists:min(Set)}
-                    || {Limit, Key} <- [{message_ttl, <<"message-ttl">>}, {max_length, <<"max-length">>},
+                    || {Limit, Key} <- [{message_ttl, <<"message-ttl">>},
+                                        {max_length, <<"max-length">>},
                                         {max_length_bytes, <<"max-length-bytes">>}],
                        [_ | _] = Set <- [lists:filter(fun is_integer/1, settings(Key, Queue))]]).
 
@@ -276,7 +308,8 @@ flush(<<"classic">>, Queue, Pid, Timeout) ->
     case {classic(Queue), lists:keyfind(<<"x-max-priority">>, 1, amqqueue:get_arguments(Queue))} of
         {#{ready := 0, unacknowledged := 0}, _} -> empty;
         {#{ready := Ready}, false} when is_integer(Ready) -> {node(Pid), #{}};
-        {#{ready := Ready}, {_, _, Max}} when is_integer(Ready) -> {node(Pid), #{max_priority => Max}}
+        {#{ready := Ready}, {_, _, Max}} when is_integer(Ready) ->
+            {node(Pid), #{max_priority => Max}}
     end;
 flush(<<"quorum">>, _, Server, Timeout) ->
     {ok, _, Leader} = rabbit_hot_backup_guard:quorum_barrier(Server, logged, Timeout),
@@ -308,15 +341,18 @@ classic(Queue) ->
     #{state => <<"running">>, ready => Ready, unacknowledged => Unacknowledged}.
 
 -spec quorum(term(), committed | logged, timeout()) -> numbers().
-%% What rabbit_quorum_queue:info/2 says is as old as its last tick. Right after a boot, only `logged`
-%% waits until the new leader has applied its log. At-least-once dead lettering exists from 3.10.
+%% What rabbit_quorum_queue:info/2 says is as old as its last tick. Right after a boot, only
+%% `logged` waits until the new leader has applied its log. At-least-once dead lettering exists from
+%% 3.10.
 quorum(Queue, Barrier, Timeout) ->
     case rabbit_hot_backup_guard:quorum_barrier(amqqueue:get_pid(Queue), Barrier, Timeout) of
         {ok, _, Leader} ->
-            {_, #{num_ready_messages := Ready, num_checked_out := Unacknowledged} = Overview, _} =
-                rabbit_hot_backup_guard:quorum_overview(Leader, Timeout),
+            {_, Overview, _} = rabbit_hot_backup_guard:quorum_overview(Leader, Timeout),
+            #{num_ready_messages := Ready, num_checked_out := Unacknowledged} = Overview,
+            DeadLetters = maps:get(num_discarded, Overview, 0)
+                + maps:get(num_discard_checked_out, Overview, 0),
             #{state => <<"running">>, ready => Ready, unacknowledged => Unacknowledged,
-              dead_letters => maps:get(num_discarded, Overview, 0) + maps:get(num_discard_checked_out, Overview, 0)};
+              dead_letters => DeadLetters};
         {timeout, _} ->
             #{state => <<"no_leader">>};
         {error, _} ->
@@ -325,7 +361,10 @@ quorum(Queue, Barrier, Timeout) ->
 
 -spec count(term()) -> {Ready :: non_neg_integer(), Unacknowledged :: non_neg_integer()} | unknown.
 count(Machine) ->
-    Count = fun() -> {rabbit_fifo:query_messages_ready(Machine), rabbit_fifo:query_messages_checked_out(Machine)} end,
+    Count = fun() ->
+                    {rabbit_fifo:query_messages_ready(Machine),
+                     rabbit_fifo:query_messages_checked_out(Machine)}
+            end,
     rabbit_hot_backup_guard:protect(Count, unknown).
 
 -spec stream(term(), timeout()) -> numbers().

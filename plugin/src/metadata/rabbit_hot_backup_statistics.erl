@@ -13,8 +13,8 @@
 -spec run(rabbit_hot_backup_stream:hand_over()) -> ok | {error, term()}.
 %% Hands over an item for each queue that something is known of.
 run(HandOver) ->
-    Offsets = maps:merge(rabbit_hot_backup_compat:stream_offsets(),
-                         maps:from_list([{Queue, non_durable} || Queue <- rabbit_hot_backup_queue_compat:non_durable()])),
+    NonDurable = [{Queue, non_durable} || Queue <- rabbit_hot_backup_queue_compat:non_durable()],
+    Offsets = maps:merge(rabbit_hot_backup_compat:stream_offsets(), maps:from_list(NonDurable)),
     Sink = rabbit_hot_backup_metadata:sink(HandOver),
     case counted(Offsets, Sink) of
         {ok, Rest, Counted} -> finish(Rest, Counted);
@@ -50,7 +50,8 @@ finish(Items, Sink) ->
 
 -spec counted(Offsets :: map(), rabbit_hot_backup_metadata:sink()) ->
           {ok, Rest :: [map()], rabbit_hot_backup_metadata:sink()} | {error, term()}.
-%% The queues whose messages are counted. The rest are streams and non-durable queues that are not among them.
+%% The queues whose messages are counted. The rest are streams and non-durable queues that are not
+%% among them.
 counted(Offsets, Sink) ->
     Table = queue_coarse_metrics,
     case ets:info(Table, size) of

@@ -1,4 +1,5 @@
-%% The approved value of the global parameter `hot_backup`: the last one that an administrator wrote.
+%% The approved value of the global parameter `hot_backup`: the last one that an administrator
+%% wrote.
 %%
 %% A policymaker can write any global parameter, so the approved value cannot be kept in one. Each
 %% node has it in memory and in a file of its data directory, so that it is backed up and restored
@@ -88,7 +89,8 @@ set(Approval) ->
     case load() =:= [Approval] orelse save(Approval) of
         {error, Reason} ->
             rabbit_hot_backup_compat:log(
-              warning, "cannot write ~ts: ~ts. After a restart, this node may need an administrator "
+              warning,
+              "cannot write ~ts: ~ts. After a restart, this node may need an administrator "
               "to confirm the settings", [file(), file:format_error(Reason)]);
         _ ->
             ok

@@ -17,7 +17,8 @@ compare(Names, Values, AdvancedConfig) ->
     All = rabbit_hot_backup_settings:all(rabbit_hot_backup_parameter:read()),
     #{differences => [Difference#{name => Name}
                       || {#{name := Name} = Setting, _, _, _} = Running <- All,
-                         Term <- written(Setting, Conf, Advanced), Difference <- difference(Term, Running)]}.
+                         Term <- written(Setting, Conf, Advanced),
+                         Difference <- difference(Term, Running)]}.
 
 -spec written(rabbit_hot_backup_setting:setting(), #{binary() => binary()}, list()) -> [term()].
 %% An entry of advanced.config takes precedence, and replaces a whole list of retention rules.
@@ -28,7 +29,8 @@ written(#{name := Name, key := Key}, Conf, Advanced) ->
         _ -> [Text || {ok, Text} <- [maps:find(<<"hot_backup.", Name/binary>>, Conf)]]
     end.
 
--spec difference(term(), {rabbit_hot_backup_setting:setting(), rabbit_hot_backup_settings:source(), term(), term()}) ->
+-spec difference(term(), {rabbit_hot_backup_setting:setting(), rabbit_hot_backup_settings:source(),
+                          term(), term()}) ->
           [map()].
 difference(Term, {#{settable := IsSettable} = Setting, Source, Value, Loaded}) ->
     Running = text(Setting, Value),
@@ -41,7 +43,8 @@ difference(Term, {#{settable := IsSettable} = Setting, Source, Value, Loaded}) -
                     [#{kind => needs_restart}];
                 Written ->
                     [#{kind => case Source of parameter -> overridden; _ -> unapplied end,
-                       written => Written, running => Running, is_loaded => Written =:= text(Setting, Loaded)}]
+                       written => Written, running => Running,
+                       is_loaded => Written =:= text(Setting, Loaded)}]
             end;
         {error, _} ->
             [#{kind => invalid}]

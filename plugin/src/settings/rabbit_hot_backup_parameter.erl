@@ -106,7 +106,8 @@ setting_name(Name) -> Name.
 changed(Changes, nonsense) ->
     changed(Changes, #{});
 changed(Changes, Parameter) ->
-    Named = maps:from_list([{setting_name(Name), Written} || {Name, Written} <- maps:to_list(Changes)]),
+    Named =
+        maps:from_list([{setting_name(Name), Written} || {Name, Written} <- maps:to_list(Changes)]),
     applied(Named, maps:without(maps:keys(Changes) -- maps:keys(Named), Parameter)).
 
 -spec applied(changes(), parameter()) -> {parameter(), [problem()]}.
@@ -147,7 +148,8 @@ change(Name, Written) ->
 -spec problems(parameter()) -> [problem()].
 %% The errors of the parameter's rejected entries.
 problems(nonsense) ->
-    [{null, <<"the global parameter hot_backup must be a JSON object of settings and their values">>}];
+    [{null,
+      <<"the global parameter hot_backup must be a JSON object of settings and their values">>}];
 problems(Parameter) ->
     {_, Problems} = applied(Parameter, #{}),
     Problems.
@@ -167,11 +169,16 @@ difference(Old, New) ->
 %% Formats changes for the log: `max_pause = 100ms, schedule cleared`.
 describe(Changes) ->
     Parts = [case Written of
-                 null -> [Name, " cleared"];
-                 _ when is_binary(Written) -> [Name, " = ", rabbit_hot_backup_setting:shown(Name, Written)];
-                 _ when is_integer(Written) -> [Name, " = ", integer_to_list(Written)];
-                 _ when is_boolean(Written) -> [Name, " = ", atom_to_list(Written)];
-                 _ -> [Name, " = (invalid value)"]
+                 null ->
+                     [Name, " cleared"];
+                 _ when is_binary(Written) ->
+                     [Name, " = ", rabbit_hot_backup_setting:shown(Name, Written)];
+                 _ when is_integer(Written) ->
+                     [Name, " = ", integer_to_list(Written)];
+                 _ when is_boolean(Written) ->
+                     [Name, " = ", atom_to_list(Written)];
+                 _ ->
+                     [Name, " = (invalid value)"]
              end || {Name, Written} <- lists:sort(maps:to_list(Changes))],
     unicode:characters_to_binary(io_lib:format("~ts", [lists:join(", ", Parts)],
                                                [{chars_limit, 1000}])).

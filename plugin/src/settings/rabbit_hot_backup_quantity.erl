@@ -1,5 +1,5 @@
-%% Durations and sizes as text. The grammar is that of the CLI (sidecar/base/quantity.hpp); the tests
-%% of both read tests/cli/quantities.txt.
+%% Durations and sizes as text. The grammar is that of the CLI (sidecar/base/quantity.hpp); the
+%% tests of both read tests/cli/quantities.txt.
 -module(rabbit_hot_backup_quantity).
 
 -export([duration/2, is_ambiguous/1, size/1]).
@@ -38,7 +38,8 @@ is_ambiguous(Text) ->
 %% Parses a size into bytes, rounded down. KB, MB and GB are powers of 1024 here, unlike on the
 %% command line, because existing settings rely on it. All other units are the same in both.
 size(Text) ->
-    case [fraction(Number, Factor) || [{Number, Unit}] <- [parts(Text)], Factor <- size_unit(Unit)] of
+    case [fraction(Number, Factor)
+          || [{Number, Unit}] <- [parts(Text)], Factor <- size_unit(Unit)] of
         [{Numerator, Denominator}] -> bounded(Numerator div Denominator);
         [] -> error
     end.
@@ -54,7 +55,8 @@ parts(Text) ->
         _ -> []
     end.
 
--spec fraction(Number :: string(), Factor :: non_neg_integer()) -> {non_neg_integer(), pos_integer()}.
+-spec fraction(Number :: string(), Factor :: non_neg_integer()) ->
+          {non_neg_integer(), pos_integer()}.
 fraction(Number, Factor) ->
     [Whole | Rest] = string:split(Number, "."),
     Digits = lists:append(Rest),

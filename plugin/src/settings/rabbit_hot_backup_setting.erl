@@ -1,5 +1,5 @@
-%% Setting values: parses, validates and formats each type of rabbit_hot_backup_setting_table, both in
-%% rabbitmq.conf and in the runtime parameter.
+%% Setting values: parses, validates and formats each type of rabbit_hot_backup_setting_table, both
+%% in rabbitmq.conf and in the runtime parameter.
 %%
 %% The schema passes the values of rabbitmq.conf on as text, so this is their only parser.
 -module(rabbit_hot_backup_setting).
@@ -18,9 +18,9 @@
                      section := atom(), description := string()}.
 %% `settable`: by the runtime parameter, that is, by every administrator.
 
--type type() :: place | optional_place | hook | pause | hook_timeout | age | bytes | space | schedule
-              | zone | count | tags | vhosts | period | delay | pattern | capacity | secret_url
-              | {one_of, [atom()]} | {storage, storage_type()}.
+-type type() :: place | optional_place | hook | pause | hook_timeout | age | bytes | space
+              | schedule | zone | count | tags | vhosts | period | delay | pattern | capacity
+              | secret_url | {one_of, [atom()]} | {storage, storage_type()}.
 
 -type storage_type() :: path | address | region | days | word | sse | storage_class.
 %% The program receives these as text, and reads "none" as not set.
@@ -30,8 +30,9 @@
 
 -define(HIDDEN, <<"(hidden)">>).
 
-%% Those in a URL. A secret key may contain slashes.
+%% The credentials in a URL. A secret key may contain slashes.
 -define(CREDENTIALS, "(?<=://)([^/]*:.*|[^/]*)(?=@)").
+
 -define(MINUTE, 60000).
 -define(DAY, 86400000).
 
@@ -66,13 +67,15 @@ read(#{name := Name, type := Type} = Setting, Written) ->
 %% rabbitmq.conf gives text; advanced.config may also give the value itself, or any other term. The
 %% error does not repeat the value, which may hold a secret.
 from_configuration(#{type := Type} = Setting, Term) ->
-    case {is_verbatim(Type, Term), is_text(Term) andalso text(unicode:characters_to_binary(Term))} of
+    case {is_verbatim(Type, Term),
+          is_text(Term) andalso text(unicode:characters_to_binary(Term))} of
         {true, _} ->
             {ok, Term};
         {false, {ok, Text}} ->
             case value(Type, Text) of
                 {ok, Value} -> {ok, Value};
-                {error, Reason} when Type =:= schedule; Type =:= zone; Type =:= age; Type =:= pattern ->
+                {error, Reason}
+                  when Type =:= schedule; Type =:= zone; Type =:= age; Type =:= pattern ->
                     {error, ["corrected: ", Reason]};
                 _ -> {error, must(Setting)}
             end;
@@ -131,8 +134,12 @@ value(Type, Text) ->
 parse(Type, Text) when Type =:= place; Type =:= optional_place ->
     case has_unknown_scheme(Text) of
         %% It is not repeated: it may hold a password or a signature.
-        true -> {error, ["the scheme is unknown or the address malformed; without credentials, it must be ", must(#{type => place})]};
-        false -> fitting(is_place(Text), Text)
+        true ->
+            {error,
+             ["the scheme is unknown or the address malformed; without credentials, it must be ",
+              must(#{type => place})]};
+        false ->
+            fitting(is_place(Text), Text)
     end;
 parse(hook, Text) ->
     fitting(filename:pathtype(Text) =:= absolute, Text);
@@ -165,8 +172,10 @@ parse(capacity, Text) ->
 parse(pattern, Text) ->
     Pattern = unicode:characters_to_binary(Text),
     case re:compile(Pattern) of
-        {ok, _} -> fitting(Text =/= "", Pattern);
-        {error, {Reason, At}} -> {error, io_lib:format("invalid regular expression: ~s at offset ~b", [Reason, At])}
+        {ok, _} ->
+            fitting(Text =/= "", Pattern);
+        {error, {Reason, At}} ->
+            {error, io_lib:format("invalid regular expression: ~s at offset ~b", [Reason, At])}
     end;
 parse(space, Text) ->
     case re:run(Text, "^([0-9]{1,2}) *%$", [unicode, {capture, all_but_first, list}]) of
@@ -187,7 +196,9 @@ parse(count, Text) ->
     end;
 parse(tags, Text) ->
     Tags = [string:trim(Tag) || Tag <- string:split(Text, ",", all)],
-    IsTag = fun(Tag) -> re:run(Tag, "^[^\\x00-\\x20\\x7f-\\xa0]{1,64}\\z", [unicode]) =/= nomatch end,
+    IsTag = fun(Tag) ->
+                    re:run(Tag, "^[^\\x00-\\x20\\x7f-\\xa0]{1,64}\\z", [unicode]) =/= nomatch
+            end,
     fitting(lists:all(IsTag, Tags), unicode:characters_to_binary(lists:join(",", Tags)));
 parse(vhosts, Text) ->
     Names = [string:trim(Name) || Name <- string:split(Text, ",", all)],
@@ -203,8 +214,8 @@ parse({storage, days}, Text) ->
         error -> error
     end;
 parse({storage, Type}, Text) ->
-    Patterns = #{path => "^/", address => "^https?://[^/]", region => "^[A-Za-z0-9-]+$", word => "^\\S+$",
-                 sse => "^(AES256|aws:kms|aws:kms:dsse)$",
+    Patterns = #{path => "^/", address => "^https?://[^/]", region => "^[A-Za-z0-9-]+$",
+                 word => "^\\S+$", sse => "^(AES256|aws:kms|aws:kms:dsse)$",
                  storage_class => "^(?!(GLACIER|DEEP_ARCHIVE)$)[A-Z0-9_-]+$"},
     fitting(re:run(Text, maps:get(Type, Patterns), [unicode, {capture, none}]) =:= match, Text).
 
@@ -232,16 +243,21 @@ has_scheme(Text) ->
 -spec has_unknown_scheme(term()) -> boolean().
 %% Whether it looks remote, and is not the address of a supported store.
 has_unknown_scheme(Place) ->
-    is_text(Place) andalso has_scheme(Place)
-        andalso (re:run(Place, "^((s3|gs)://[^/]|azure://[^/?][^?]*$)", [unicode, {capture, none}]) =:= nomatch
-                 orelse re:run(Place, ?CREDENTIALS, [unicode]) =/= nomatch).
+    is_text(Place) andalso has_scheme(Place) andalso not is_store_address(Place).
+
+-spec is_store_address(unicode:chardata()) -> boolean().
+is_store_address(Place) ->
+    IsSupported = re:run(Place, "^((s3|gs)://[^/]|azure://[^/?][^?]*$)", [unicode]) =/= nomatch,
+    HasCredentials = re:run(Place, ?CREDENTIALS, [unicode]) =/= nomatch,
+    IsSupported andalso not HasCredentials.
 
 -spec without_secrets(setting(), term()) -> term().
 %% A URL may contain a key or a signature, which must not be shown. The `@` or `?` stays, so the
 %% program still refuses the value.
 without_secrets(#{type := Type}, Value) ->
     IsAddress = Type =:= {storage, address} andalso is_text(Value),
-    case IsAddress orelse (lists:member(Type, [place, optional_place]) andalso has_unknown_scheme(Value)) of
+    IsPlace = Type =:= place orelse Type =:= optional_place,
+    case IsAddress orelse (IsPlace andalso has_unknown_scheme(Value)) of
         true -> unicode:characters_to_list(masked(unicode:characters_to_binary(Value)));
         false -> Value
     end.
@@ -257,7 +273,8 @@ shown(Name, Written) ->
 
 -spec masked(binary()) -> binary().
 masked(Text) ->
-    re:replace(re:replace(Text, ?CREDENTIALS, ?HIDDEN), "[?].*", "?", [{return, binary}]).
+    WithoutCredentials = re:replace(Text, ?CREDENTIALS, ?HIDDEN),
+    re:replace(WithoutCredentials, "[?].*", "?", [{return, binary}]).
 
 -spec fitting(boolean(), Value) -> {ok, Value} | error.
 fitting(true, Value) -> {ok, Value};
@@ -265,7 +282,8 @@ fitting(false, _) -> error.
 
 -spec must(#{type := type(), _ => _}) -> iodata().
 %% The valid values, to follow "must be".
-must(#{type := place}) -> "an absolute path, s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or gs://BUCKET/PREFIX";
+must(#{type := place}) ->
+    "an absolute path, s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or gs://BUCKET/PREFIX";
 must(#{type := optional_place}) -> [must(#{type => place}), ", or none"];
 must(#{type := Type}) when Type =:= hook; Type =:= {storage, path} -> "an absolute path, or none";
 must(#{type := {storage, address}}) -> "a URL that starts with https:// or http://, or none";
@@ -273,17 +291,21 @@ must(#{type := {storage, region}}) -> "a region name, such as eu-central-1, or n
 must(#{type := {storage, days}}) -> "a whole number of days from 1d to 9999d, such as 30d, or none";
 must(#{type := {storage, word}}) -> "a name without spaces, or none";
 must(#{type := {storage, sse}}) -> "AES256, aws:kms, aws:kms:dsse or none";
-must(#{type := {storage, storage_class}}) -> "a storage class with instant retrieval, such as STANDARD_IA, or none";
-must(#{type := secret_url}) -> "an https:// or http:// URL, the absolute path of a file with one, or none";
+must(#{type := {storage, storage_class}}) ->
+    "a storage class with instant retrieval, such as STANDARD_IA, or none";
+must(#{type := secret_url}) ->
+    "an https:// or http:// URL, the absolute path of a file with one, or none";
 must(#{type := period}) -> "a duration from 1min to 9999d, such as 30d, or none";
 must(#{type := delay}) -> "a duration from 0 to 30d, such as 30s, 90min or 1h";
 must(#{type := pause}) -> "from 1ms to 10s";
 must(#{type := hook_timeout}) -> "a duration from 1s to 1d";
-must(#{type := age}) -> "a duration from 1min to 3650d, such as 90min, 2h, 7d, 4w, 6mo or 1y, or none";
+must(#{type := age}) ->
+    "a duration from 1min to 3650d, such as 90min, 2h, 7d, 4w, 6mo or 1y, or none";
 must(#{type := bytes}) -> "a number of bytes, such as 50MiB";
 must(#{type := capacity}) -> "a size above 0, such as 2GiB";
 must(#{type := pattern}) -> "a regular expression, such as ^orders, or none";
-must(#{type := space}) -> "a size, such as 20GiB, or a percentage of the file system from 0% to 99%";
+must(#{type := space}) ->
+    "a size, such as 20GiB, or a percentage of the file system from 0% to 99%";
 must(#{type := count}) -> "a number of backups to keep, from 0 to 100000, or none";
 must(#{type := tags}) -> "tags of 1 to 64 characters without spaces, separated by commas, or none";
 must(#{type := vhosts}) -> "vhost names or shell patterns, separated by commas, or none";
@@ -324,7 +346,8 @@ is_verbatim(Type, none) when is_atom(Type) ->
 is_verbatim(capacity, Bytes) -> is_integer(Bytes) andalso Bytes >= 1;
 is_verbatim(Type, Milliseconds) when Type =:= pause; Type =:= hook_timeout ->
     is_integer(Milliseconds) andalso Milliseconds >= 1;
-is_verbatim(space, {percent, Percent}) -> is_integer(Percent) andalso Percent >= 0 andalso Percent < 100;
+is_verbatim(space, {percent, Percent}) ->
+    is_integer(Percent) andalso Percent >= 0 andalso Percent < 100;
 is_verbatim(Type, Number) when Type =:= bytes; Type =:= space; Type =:= age; Type =:= count ->
     is_integer(Number) andalso Number >= 0;
 is_verbatim(zone, Zone) -> Zone =:= local orelse Zone =:= utc;

@@ -12,9 +12,9 @@
 %% The description is Markdown. A row without one is omitted from the reference.
 
 -type access() :: runtime | file | {store, Variable :: string()}.
-%% Any administrator can change a `runtime' setting. Settings that run programs or expose secrets are
-%% restricted to the configuration `file'. So are `store' settings, which decide where credentials
-%% are sent; the program receives each of them in an environment variable.
+%% Any administrator can change a `runtime' setting. Settings that run programs or expose secrets
+%% are restricted to the configuration `file'. So are `store' settings, which decide where
+%% credentials are sent; the program receives each of them in an environment variable.
 
 -define(BOOLEAN, {one_of, [true, false]}).
 
@@ -34,9 +34,11 @@ rows() ->
        {"schedule.allow_missing", ?BOOLEAN, false, runtime,
         "Back up a cluster even if some nodes cannot take part. Recommended for clusters"},
        {"drill.schedule", schedule, none, runtime,
-        "When to run a [restore drill](verify.md#restore-drill), a test restore of the newest verified backup"},
+        "When to run a [restore drill](verify.md#restore-drill), a test restore of the newest "
+        "verified backup"},
        {"time_zone", zone, local, runtime,
-        "[Time zone](#time-zones) of schedules and retention: `local`, `UTC` or a name such as `Europe/Berlin`"}]},
+        "[Time zone](#time-zones) of schedules and retention: `local`, `UTC` or a name such as "
+        "`Europe/Berlin`"}]},
      {retention, retention()},
      {copies,
       [{"copy_to", optional_place, none, runtime,
@@ -46,34 +48,38 @@ rows() ->
       [{"verify_after_backup", ?BOOLEAN, true, runtime,
         "Verify the checksums of each backup that the node creates"},
        {"verify_period", period, none, file,
-        "Period over which the schedule [spreads the re-reading](verify.md#verify) of old data. With `none`: "
-        "`30d` in object storage; a directory is read once an hour, or over `1d` with a schedule below a minute"},
+        "Period over which the schedule [spreads the re-reading](verify.md#verify) of old data. "
+        "With `none`: `30d` in object storage; a directory is read once an hour, or over `1d` with "
+        "a schedule below a minute"},
        {"max_pause", pause, 250, runtime, "Longest pause of the node, from `1ms` to `10s`"},
        {"rate_limit", bytes, 0, runtime,
-        "Bytes per second that a backup may read, such as `50MiB`. `0` is unlimited, except that scheduled "
-        "backups are [paced](schedule.md#pacing)"},
+        "Bytes per second that a backup may read, such as `50MiB`. `0` is unlimited, except that "
+        "scheduled backups are [paced](schedule.md#pacing)"},
        {"relay_rate_limit", bytes, 32 * 1024 * 1024, file,
-        "Bytes per second that [other nodes may read](clusters.md#reading-the-parts-of-other-nodes) from this "
-        "node's repository, in total. `0` is unlimited"},
+        "Bytes per second that [other nodes may "
+        "read](clusters.md#reading-the-parts-of-other-nodes) from this node's repository, in "
+        "total. `0` is unlimited"},
        {"compression", {one_of, [zstd, none]}, zstd, runtime,
         "`zstd`, or `none` for less CPU and more disk space"},
        {"share_replicas", ?BOOLEAN, true, file,
-        "Store the replicas of quorum queues and streams [once](clusters.md#replicas-are-stored-once). `false` keeps each node's copy"},
+        "Store the replicas of quorum queues and streams "
+        "[once](clusters.md#replicas-are-stored-once). `false` keeps each node's copy"},
        {"transient_messages", ?BOOLEAN, false, runtime,
         "Include the [transient messages](backup.md#transient-messages) of durable classic queues "
         "(RabbitMQ 3.13 or later)"}]},
      {schedule,
       [{"min_free_space", space, {percent, 5}, runtime,
-        "Free space that a scheduled backup needs on the repository's file system: a size such as `20GiB`, "
-        "or a percentage"}]},
+        "Free space that a scheduled backup needs on the repository's file system: a size such as "
+        "`20GiB`, or a percentage"}]},
      {message_log,
       [{"message_log.queues", pattern, none, runtime,
-        "Log every message that enters a classic or quorum queue whose name matches this regular expression, "
-        "in any vhost (RabbitMQ 3.13 or later)"},
-       {"message_log.keep", age, 86400000, runtime, "How long retention keeps the backups that hold the log"},
+        "Log every message that enters a classic or quorum queue whose name matches this regular "
+        "expression, in any vhost (RabbitMQ 3.13 or later)"},
+       {"message_log.keep", age, 86400000, runtime,
+        "How long retention keeps the backups that hold the log"},
        {"message_log.max_spool", capacity, 2 * 1024 * 1024 * 1024, runtime,
-        "Disk space on each node for logged messages that no backup has stored yet. At half of it, the node "
-        "starts a backup"}]},
+        "Disk space on each node for logged messages that no backup has stored yet. At half of it, "
+        "the node starts a backup"}]},
      {s3, s3()},
      {copies, for_copies(s3())},
      {azure, azure()},
@@ -82,20 +88,26 @@ rows() ->
      {general,
       [{"secrets", ?BOOLEAN, false, file,
         "Include the certificates, keys and password files that the configuration names"},
-       {"encryption.key_file", hook, none, file, "Absolute path of the [encryption](encryption.md) key"}]},
+       {"encryption.key_file", hook, none, file,
+        "Absolute path of the [encryption](encryption.md) key"}]},
      {standby,
       [{"standby.repository", optional_place, none, file,
-        "Repository that this broker follows as a warm standby. It is opened with `encryption.key_file`, "
-        "`s3.*`, `azure.*` and `gs.*`"},
-       {"standby.delay", delay, "0", file, "Age that a backup must reach before it is applied, up to `30d`"},
+        "Repository that this broker follows as a warm standby. It is opened with "
+        "`encryption.key_file`, `s3.*`, `azure.*` and `gs.*`"},
+       {"standby.delay", delay, "0", file,
+        "Age that a backup must reach before it is applied, up to `30d`"},
        {"standby.queue_type", {one_of, [unchanged, quorum]}, unchanged, file,
         "`quorum` converts classic queues to quorum queues"},
-       {"standby.vhosts", vhosts, none, file, "Follow only these vhosts or shell patterns, separated by commas"},
+       {"standby.vhosts", vhosts, none, file,
+        "Follow only these vhosts or shell patterns, separated by commas"},
        {"standby.local_copy", hook, none, file,
-        "Directory for the [local copy](standby.md#the-local-copy) of the backup. Default: beside the data directory"}]},
+        "Directory for the [local copy](standby.md#the-local-copy) of the backup. Default: beside "
+        "the data directory"}]},
      {hooks,
-      [{"hook.before", hook, none, file, "Absolute path of a program to run before a scheduled backup"},
-       {"hook.after", hook, none, file, "Absolute path of a program to run after a scheduled backup"},
+      [{"hook.before", hook, none, file,
+        "Absolute path of a program to run before a scheduled backup"},
+       {"hook.after", hook, none, file,
+        "Absolute path of a program to run after a scheduled backup"},
        {"hook.timeout", hook_timeout, 60000, file, "Time limit of each hook, from `1s` to `1d`"}]},
      {notify,
       [{"notify.url", secret_url, none, file,
@@ -103,11 +115,13 @@ rows() ->
        {"notify.on", {one_of, [always, success, failure, change]}, always, file,
         "Outcomes to report: `always`, `success`, `failure`, or `change` for only the changes"},
        {"accepted_warnings", tags, none, runtime,
-        "Codes of [warnings that are intended](monitoring.md#accepting-a-warning), separated by commas"}]}].
+        "Codes of [warnings that are intended](monitoring.md#accepting-a-warning), separated "
+        "by commas"}]}].
 
 -spec retention() -> [row()].
 retention() ->
-    [{"retention.keep_within", age, none, runtime, "Keep every backup newer than this, from `1min` to `3650d`"},
+    [{"retention.keep_within", age, none, runtime,
+      "Keep every backup newer than this, from `1min` to `3650d`"},
      {"retention.keep_last", count, none, runtime, "Number of most recent backups to keep"},
      {"retention.keep_hourly", count, none, runtime, "Number of hourly backups to keep"},
      {"retention.keep_daily", count, none, runtime, "Number of daily backups to keep"},
@@ -115,22 +129,26 @@ retention() ->
      {"retention.keep_monthly", count, none, runtime, "Number of monthly backups to keep"},
      {"retention.keep_yearly", count, none, runtime, "Number of yearly backups to keep"},
      {"retention.keep_tag", tags, none, runtime,
-      "Also keep every backup with one of these tags, separated by commas. On its own, it deletes nothing"}].
+      "Also keep every backup with one of these tags, separated by commas. On its own, it deletes "
+      "nothing"}].
 
 -spec s3() -> [row()].
 s3() ->
     [{"s3.endpoint", {storage, address}, none, {store, "AWS_ENDPOINT_URL_S3"},
-      "Endpoint, such as `https://s3.example.com:9000`. With `none`: the AWS endpoint of the region"},
-     {"s3.region", {storage, region}, none, {store, "AWS_REGION"}, "Region; AWS requires that of the bucket"},
+      "Endpoint, such as `https://s3.example.com:9000`. With `none`: the AWS endpoint of "
+      "the region"},
+     {"s3.region", {storage, region}, none, {store, "AWS_REGION"},
+      "Region; AWS requires that of the bucket"},
      {"s3.path_style", {one_of, [true, false, virtual]}, false, {store, "HOT_BACKUP_S3_PATH_STYLE"},
-      "`true`: path-style URLs. `virtual`: the bucket is in the host name. `false`: path-style only with an "
-      "endpoint or a bucket name with dots"},
-     {"s3.ca_file", {storage, path}, none, {store, "AWS_CA_BUNDLE"}, "Absolute path of a private CA certificate"},
+      "`true`: path-style URLs. `virtual`: the bucket is in the host name. `false`: path-style "
+      "only with an endpoint or a bucket name with dots"},
+     {"s3.ca_file", {storage, path}, none, {store, "AWS_CA_BUNDLE"},
+      "Absolute path of a private CA certificate"},
      {"s3.profile", {storage, word}, none, {store, "AWS_PROFILE"},
       "[AWS profile](s3.md#credentials), if not `default`"},
      {"s3.sse", {storage, sse}, none, {store, "HOT_BACKUP_S3_SSE"},
-      "[Server-side encryption](s3.md#server-side-encryption-and-storage-class): `AES256`, `aws:kms` or "
-      "`aws:kms:dsse`"},
+      "[Server-side encryption](s3.md#server-side-encryption-and-storage-class): `AES256`, "
+      "`aws:kms` or `aws:kms:dsse`"},
      {"s3.kms_key_id", {storage, word}, none, {store, "HOT_BACKUP_S3_KMS_KEY_ID"},
       "KMS key for server-side encryption"},
      {"s3.storage_class", {storage, storage_class}, none, {store, "HOT_BACKUP_S3_STORAGE_CLASS"},
@@ -141,18 +159,21 @@ s3() ->
 -spec azure() -> [row()].
 azure() ->
     [{"azure.account", {storage, word}, none, {store, "AZURE_STORAGE_ACCOUNT"}, "Storage account"},
-     {"azure.endpoint", {storage, address}, none, {store, "HOT_BACKUP_AZURE_ENDPOINT"}, "Custom endpoint"},
+     {"azure.endpoint", {storage, address}, none, {store, "HOT_BACKUP_AZURE_ENDPOINT"},
+      "Custom endpoint"},
      {"azure.ca_file", {storage, path}, none, {store, "HOT_BACKUP_AZURE_CA_FILE"},
       "Absolute path of a private CA certificate"},
      {"azure.key_file", {storage, path}, none, {store, "HOT_BACKUP_AZURE_KEY_FILE"},
       "File with the [shared key](azure.md#credentials)"},
      {"azure.sas_file", {storage, path}, none, {store, "HOT_BACKUP_AZURE_SAS_FILE"},
       "File with a shared access signature (SAS)"},
-     {"azure.client_id", {storage, word}, none, {store, "AZURE_CLIENT_ID"}, "Client ID of the managed identity"}].
+     {"azure.client_id", {storage, word}, none, {store, "AZURE_CLIENT_ID"},
+      "Client ID of the managed identity"}].
 
 -spec google() -> [row()].
 google() ->
-    [{"gs.endpoint", {storage, address}, none, {store, "HOT_BACKUP_GS_ENDPOINT"}, "Custom endpoint"},
+    [{"gs.endpoint", {storage, address}, none, {store, "HOT_BACKUP_GS_ENDPOINT"},
+      "Custom endpoint"},
      {"gs.ca_file", {storage, path}, none, {store, "HOT_BACKUP_GS_CA_FILE"},
       "Absolute path of a private CA certificate"},
      {"gs.hmac_file", {storage, path}, none, {store, "HOT_BACKUP_GS_HMAC_FILE"},
@@ -161,7 +182,8 @@ google() ->
       "File with a service account key"}].
 
 -spec other_store_variables() -> [{Variable :: string(), word | path}].
-%% Variables without a setting that the CLI also takes from the node's environment. Never add a secret.
+%% Variables without a setting that the CLI also takes from the node's environment. Never add a
+%% secret.
 other_store_variables() ->
     [{"AWS_ENDPOINT_URL", word}, {"AWS_ENDPOINT_URL_STS", word}, {"AWS_DEFAULT_REGION", word},
      {"AWS_USE_FIPS_ENDPOINT", word}, {"AWS_USE_DUALSTACK_ENDPOINT", word},

@@ -14,7 +14,8 @@
 
 %% How backups are made.
 -export([executable/0, environment/0, repository/0, key_file/0, max_pause/0, rate_limit/0,
-         compression/0, secrets/0, share_replicas/0, transient_messages/0, stall_timeout/0, relay_rate_limit/0]).
+         compression/0, secrets/0, share_replicas/0, transient_messages/0, stall_timeout/0,
+         relay_rate_limit/0]).
 
 %% When, and what else happens then.
 -export([schedule/1, schedule_scope/0, schedules_cluster/0, schedule_allow_missing/0, time_zone/0]).

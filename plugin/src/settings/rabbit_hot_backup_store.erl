@@ -25,7 +25,8 @@ copy_variables() ->
 -spec copy_variables(Repository :: binary(), Destination :: binary() | none) -> [variable()].
 copy_variables(Repository, Destination) ->
     Set = configured(copy),
-    case Set =/= [] orelse lists:any(fun(Entry) -> lists:prefix(?COPY_PREFIX, Entry) end, os:getenv()) of
+    case Set =/= []
+        orelse lists:any(fun(Entry) -> lists:prefix(?COPY_PREFIX, Entry) end, os:getenv()) of
         true -> with_destination(Repository, Destination, Set);
         false -> []
     end.
@@ -36,15 +37,17 @@ copy_variables(Repository, Destination) ->
 with_destination(_, none, _) ->
     [];
 with_destination(Repository, Destination, Set) ->
-    case string:equal(string:trim(Destination, trailing, "/"), string:trim(Repository, trailing, "/")) of
+    case string:equal(string:trim(Destination, trailing, "/"),
+                      string:trim(Repository, trailing, "/")) of
         true -> [];
         false -> [{?COPY_PREFIX "TO", unicode:characters_to_list(Destination)} | Set]
     end.
 
 -spec configured(repository | copy) -> [variable()].
 configured(Role) ->
-    [{Name, Value} || #{variable := {Owner, Name}} = Setting <- rabbit_hot_backup_setting_table:all(),
-                      Owner =:= Role, Value <- written(Setting)].
+    [{Name, Value}
+     || #{variable := {Owner, Name}} = Setting <- rabbit_hot_backup_setting_table:all(),
+        Owner =:= Role, Value <- written(Setting)].
 
 -spec written(rabbit_hot_backup_setting:setting()) -> [string()].
 written(Setting) ->
@@ -59,8 +62,9 @@ written(Setting) ->
 told() ->
     Names = [Name || {Name, _} <- rabbit_hot_backup_setting_table:other_store_variables()]
         ++ [Name || #{variable := {repository, Name}} <- rabbit_hot_backup_setting_table:all()],
-    Inherited = [{Name, Value} || Own <- Names, Name <- [Own, rabbit_hot_backup_setting_table:copy_variable(Own)],
-                                  Value <- [os:getenv(Name)], is_list(Value)],
+    Inherited = [{Name, Value}
+                 || Own <- Names, Name <- [Own, rabbit_hot_backup_setting_table:copy_variable(Own)],
+                    Value <- [os:getenv(Name)], is_list(Value)],
     Files = [{Name, Path} || {Name, File} <- [{"AWS_SHARED_CREDENTIALS_FILE", "credentials"},
                                               {"AWS_CONFIG_FILE", "config"}],
                              Path <- [filename:join([os:getenv("HOME", "/"), ".aws", File])],

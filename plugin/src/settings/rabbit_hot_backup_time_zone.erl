@@ -1,5 +1,5 @@
-%% Named time zones: reads the UTC offsets of a zone such as Europe/Berlin from the system's time zone
-%% database (TZif files, RFC 8536). Erlang itself knows only UTC and the local zone of the VM.
+%% Named time zones: reads the UTC offsets of a zone such as Europe/Berlin from the system's time
+%% zone database (TZif files, RFC 8536). Erlang itself knows only UTC and the local zone of the VM.
 -module(rabbit_hot_backup_time_zone).
 
 -export([load/1]).
@@ -24,10 +24,12 @@ load(Name) ->
     catch
         error:_ ->
             case file:read_file_info(filename:join(Directory, "Europe"), [raw]) of
-                {ok, _} -> {error, ["unknown time zone \"", Name, "\": use local, UTC or a name from ",
-                                    Directory, ", such as Europe/Berlin"]};
-                {error, _} -> {error, ["cannot load time zone \"", Name, "\": the time zone database ",
-                                       Directory, " is missing. Install the tzdata package, or use UTC"]}
+                {ok, _} ->
+                    {error, ["unknown time zone \"", Name, "\": use local, UTC or a name from ",
+                             Directory, ", such as Europe/Berlin"]};
+                {error, _} ->
+                    {error, ["cannot load time zone \"", Name, "\": the time zone database ",
+                             Directory, " is missing. Install the tzdata package, or use UTC"]}
             end
     end.
 
@@ -85,13 +87,15 @@ rule(Text) ->
             seasonal(-seconds(West), -seconds(DaylightWest), change(Start), change(End))
     end.
 
--spec seasonal(Standard :: integer(), Daylight :: integer(), Start :: Change, End :: Change) -> offset()
+-spec seasonal(Standard :: integer(), Daylight :: integer(), Start :: Change, End :: Change) ->
+          offset()
               when Change :: fun((calendar:year()) -> integer()).
 seasonal(Standard, Daylight, Start, End) ->
     fun(Time) ->
             {{Year, _, _}, _} = calendar:gregorian_seconds_to_datetime(Time + ?EPOCH),
             Changes = [Change || Y <- [Year - 1, Year, Year + 1],
-                                 Change <- [{Start(Y) - Standard, Daylight}, {End(Y) - Daylight, Standard}]],
+                                 Change <- [{Start(Y) - Standard, Daylight},
+                                            {End(Y) - Daylight, Standard}]],
             {_, Offset} = lists:max([Change || {At, _} = Change <- Changes, At =< Time]),
             Offset
     end.
@@ -105,8 +109,8 @@ change(Text) ->
     fun(Year) -> Day(Year) * ?DAY - ?EPOCH + Seconds end.
 
 -spec day(string()) -> fun((calendar:year()) -> non_neg_integer()).
-%% Mm.w.d is weekday d of week w (5: the last) of month m; Jn counts days from 1 without 29 February;
-%% n counts them from 0.
+%% Mm.w.d is weekday d of week w (5: the last) of month m; Jn counts days from 1 without 29
+%% February; n counts them from 0.
 day("M" ++ Text) ->
     [Month, Week, Weekday] = [list_to_integer(Number) || Number <- string:split(Text, ".", all)],
     fun(Year) ->
@@ -128,5 +132,6 @@ day(Text) ->
 seconds("-" ++ Text) ->
     -seconds(Text);
 seconds(Text) ->
-    [Hours, Minutes, Seconds | _] = [list_to_integer(Part) || Part <- string:split(Text, ":", all)] ++ [0, 0],
+    [Hours, Minutes, Seconds | _] = [list_to_integer(Part) || Part <- string:split(Text, ":", all)]
+        ++ [0, 0],
     Hours * 3600 + Minutes * 60 + Seconds.
