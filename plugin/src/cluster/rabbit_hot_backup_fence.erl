@@ -1,17 +1,58 @@
-%% Keeps out the nodes that `recover-cluster` has fenced, after a restart too: sidecar/recovery/fence.hpp.
+%% Keeps out the nodes that `recover-cluster` has fenced, also after a restart:
+%% sidecar/recovery/fence.hpp.
+%%
+%% While a node is fenced, this server has the program *review* the fence: admit the nodes that are
+%% empty, and tell new members of it. The program sends `changed` when it has written the file.
 -module(rabbit_hot_backup_fence).
 
+-behaviour(gen_server).
+
 -export([prelaunch/1, boot/0, start_link/0]).
+-export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
+
+%% In milliseconds.
+-define(LAUNCH_TIMEOUT, 60000).
+-define(POLL_INTERVAL, 500).
+-define(EPMD_TIMEOUT, 500).
+-define(REVIEW_TIMEOUT, 60000).
+-define(LONGEST_BACKOFF, 10000).
+
+-record(state, {%% The running members, and the fenced nodes that are running.
+                members = [] :: [node()],
+                listening = [] :: [node()],
+                %% The members at the last successful review.
+                reviewed = [] :: [node()],
+                %% Monotonic milliseconds: the last change of `members` or `listening`, and the
+                %% earliest time of the next review.
+                changed_at :: integer(),
+                not_before :: integer()}).
+
+%% ------------------------------------------------------------------
+%% Applying the fence at boot
 
 -spec prelaunch(DataDirectory :: file:filename()) -> pid().
-%% Khepri starts before any plugin, so the settings schema calls this, shortly before distribution starts.
+%% Khepri starts before any plugin, so the settings schema calls this, shortly before distribution
+%% starts.
 prelaunch(Directory) ->
-    spawn(fun() -> ok = net_kernel:monitor_nodes(true), guard_launch(Directory) end).
+    spawn(fun() ->
+                  ok = net_kernel:monitor_nodes(true),
+                  guard_launch(Directory)
+          end).
 
 -spec guard_launch(file:filename()) -> ok.
-%% The node's own start is a `nodeup` too. It starts under a temporary name first, and forgets those cookies.
+%% The node's own start is a `nodeup` too. It starts under a temporary name first, and then forgets
+%% the cookies, so the fence is applied each time until the plugin runs.
 guard_launch(Directory) ->
-    receive {nodeup, _} -> _ = [enforce(Directory) || whereis(?MODULE) =:= undefined], guard_launch(Directory) after 60000 -> ok end.
+    receive
+        {nodeup, _} ->
+            case whereis(?MODULE) of
+                undefined -> enforce(Directory);
+                _ -> ok
+            end,
+            guard_launch(Directory)
+    after ?LAUNCH_TIMEOUT ->
+            ok
+    end.
 
 -spec boot() -> ok.
 boot() ->
@@ -19,38 +60,114 @@ boot() ->
 
 -spec enforce(file:filename_all()) -> ok.
 enforce(Directory) ->
-    Fence = fun(Node) ->
-                    true = erlang:set_cookie(Node, binary_to_atom(base64:encode(crypto:strong_rand_bytes(24)))),
-                    erlang:disconnect_node(Node)
-            end,
-    rabbit_hot_backup_guard:protect(fun() -> lists:foreach(Fence, fenced(Directory)) end, ok).
+    Enforce = fun() -> lists:foreach(fun lock_out/1, fenced(Directory)) end,
+    rabbit_hot_backup_guard:protect(Enforce, ok).
 
--spec start_link() -> {ok, pid()}.
+-spec lock_out(node()) -> ok.
+lock_out(Node) ->
+    Cookie = binary_to_atom(base64:encode(crypto:strong_rand_bytes(24))),
+    true = erlang:set_cookie(Node, Cookie),
+    _ = erlang:disconnect_node(Node),
+    ok.
+
+%% ------------------------------------------------------------------
+%% Reviews
+
+-spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
-    {ok, proc_lib:spawn_link(fun() -> true = register(?MODULE, self()), watch([]) end)}.
+    gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
--spec watch(Reviewed :: [node()]) -> no_return().
-%% The program admits nodes that are empty, and tells new members of the fence.
-watch(Reviewed) ->
-    Fenced = rabbit_hot_backup_guard:protect(fun() -> fenced(rabbit_hot_backup_compat:data_dir()) end, []),
-    Review = fun() ->
-                     Running = lists:sort(rabbit_hot_backup_compat:running()),
-                     _ = [{ok, _} = rabbit_hot_backup_program:run(["recover-cluster", "--review-fence", ["--node=", atom_to_binary(node())]], 60000)
-                          || Running =/= Reviewed orelse lists:any(fun is_listening/1, Fenced)],
-                     Running
-             end,
-    receive
-        _ -> watch(Reviewed)
-    after case Fenced of [] -> infinity; _ -> 500 end ->
-            watch(rabbit_hot_backup_guard:protect(Review, Reviewed))
+-spec init([]) -> {ok, #state{}, timeout()}.
+init([]) ->
+    Now = rabbit_hot_backup_time:now_ms(),
+    {ok, #state{changed_at = Now, not_before = Now}, next_poll()}.
+
+-spec handle_call(term(), gen_server:from(), #state{}) -> {noreply, #state{}, timeout()}.
+handle_call(_, _, State) ->
+    {noreply, State, next_poll()}.
+
+-spec handle_cast(term(), #state{}) -> {noreply, #state{}, timeout()}.
+handle_cast(_, State) ->
+    {noreply, State, next_poll()}.
+
+-spec handle_info(term(), #state{}) -> {noreply, #state{}, timeout()}.
+handle_info(timeout, State) ->
+    Polled = rabbit_hot_backup_guard:protect(fun() -> poll(State) end, State),
+    {noreply, Polled, next_poll()};
+handle_info(_Changed, State) ->
+    {noreply, State, next_poll()}.
+
+-spec next_poll() -> timeout().
+next_poll() ->
+    case rabbit_hot_backup_guard:protect(fun fenced/0, []) of
+        [] -> infinity;
+        _ -> ?POLL_INTERVAL
     end.
+
+-spec poll(#state{}) -> #state{}.
+poll(Previous) ->
+    State = observe(Previous),
+    #state{members = Members, listening = Listening, reviewed = Reviewed} = State,
+    IsNeeded = Members =/= Reviewed orelse Listening =/= [],
+    IsDue = rabbit_hot_backup_time:now_ms() >= State#state.not_before,
+    case IsNeeded andalso IsDue of
+        true -> back_off(review(State));
+        false -> State
+    end.
+
+-spec observe(#state{}) -> #state{}.
+%% A node that starts or stops resets the backoff.
+observe(State) ->
+    Members = lists:sort(rabbit_hot_backup_compat:running()),
+    Listening = lists:filter(fun is_listening/1, fenced()),
+    case State of
+        #state{members = Members, listening = Listening} ->
+            State;
+        #state{} ->
+            Now = rabbit_hot_backup_time:now_ms(),
+            State#state{members = Members, listening = Listening,
+                        changed_at = Now, not_before = Now}
+    end.
+
+-spec review(#state{}) -> #state{}.
+review(#state{members = Members} = State) ->
+    Arguments = ["recover-cluster", "--review-fence", ["--node=", atom_to_binary(node())]],
+    case rabbit_hot_backup_program:run(Arguments, ?REVIEW_TIMEOUT) of
+        {ok, _} -> State#state{reviewed = Members};
+        {error, _} -> State
+    end.
+
+-spec back_off(#state{}) -> #state{}.
+%% Waits for a quarter of the time since the last change. The delay is short while a node boots, and
+%% bounded because a node can be reset without a restart.
+back_off(#state{changed_at = ChangedAt} = State) ->
+    Now = rabbit_hot_backup_time:now_ms(),
+    State#state{not_before = Now + min((Now - ChangedAt) div 4, ?LONGEST_BACKOFF)}.
 
 -spec is_listening(node()) -> boolean().
 is_listening(Node) ->
     [Name, Host] = string:split(atom_to_list(Node), "@"),
-    [Port || {port, Port, _} <- [erl_epmd:port_please(Name, Host, 500)]] =/= [].
+    try erl_epmd:port_please(Name, Host, ?EPMD_TIMEOUT) of
+        {port, _, _} -> true;
+        _ -> false
+    catch
+        _:_ -> false
+    end.
+
+%% ------------------------------------------------------------------
+%% The file
+
+-spec fenced() -> [node()].
+fenced() ->
+    fenced(rabbit_hot_backup_compat:data_dir()).
 
 -spec fenced(file:filename_all()) -> [node()].
 fenced(Directory) ->
-    [binary_to_atom(Node) || {ok, Text} <- [file:read_file(filename:join(Directory, "hot_backup_fence"))],
-                             Line <- string:lexemes(Text, "\n"), [Node, _, <<"fenced">>] <- [string:lexemes(Line, " ")]] -- [node()].
+    case file:read_file(filename:join(Directory, "hot_backup_fence")) of
+        {ok, Text} ->
+            Entries = [string:lexemes(Line, " ") || Line <- string:lexemes(Text, "\n")],
+            Nodes = [binary_to_atom(Node) || [Node, _Version, <<"fenced">>] <- Entries],
+            lists:delete(node(), Nodes);
+        {error, _} ->
+            []
+    end.
