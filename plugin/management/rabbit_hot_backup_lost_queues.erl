@@ -25,19 +25,24 @@ find(Objects) ->
 emptied(Backlogs) ->
     Names = lists:usort([name(Backlog) || Backlog <- suspects(Backlogs)]),
     Live = maps:from_list(
-             rabbit_hot_backup_inventory:ask_all(fun rabbit_hot_backup_queue_compat:occupancy/2, Names, ?TIMEOUT)),
-    Lost = [{name(Backlog), Backlog#{<<"kind">> => <<"emptied">>, <<"present_messages">> => Messages}}
-            || #{<<"lost_below">> := Limit, <<"standing">> := IsStanding} = Backlog <- Backlogs,
-               #{messages := Messages, consumers := Consumers} <- [maps:get(name(Backlog), Live, unknown)],
-               Messages < Limit, IsStanding orelse Consumers =:= 0],
-    [maps:without([<<"lost_below">>, <<"standing">>], Backlog) || {_, Backlog} <- lists:ukeysort(1, Lost)].
+             rabbit_hot_backup_inventory:ask_all(fun rabbit_hot_backup_queue_compat:occupancy/2,
+                                                 Names, ?TIMEOUT)),
+    Lost =
+        [{name(Backlog), Backlog#{<<"kind">> => <<"emptied">>, <<"present_messages">> => Messages}}
+         || #{<<"lost_below">> := Limit, <<"standing">> := IsStanding} = Backlog <- Backlogs,
+            #{messages := Messages, consumers := Consumers}
+                <- [maps:get(name(Backlog), Live, unknown)],
+            Messages < Limit, IsStanding orelse Consumers =:= 0],
+    [maps:without([<<"lost_below">>, <<"standing">>], Backlog)
+     || {_, Backlog} <- lists:ukeysort(1, Lost)].
 
 -spec suspects(Backlogs :: [object()]) -> [object()].
 suspects(Backlogs) when length(Backlogs) =< ?MOST_ASKED ->
     Backlogs;
 suspects(Backlogs) ->
     Depths = rabbit_hot_backup_statistics:depths([node() | nodes()], ?TIMEOUT),
-    [Backlog || #{<<"lost_below">> := Limit} = Backlog <- Backlogs, maps:get(name(Backlog), Depths, 0) < Limit].
+    [Backlog || #{<<"lost_below">> := Limit} = Backlog <- Backlogs,
+                maps:get(name(Backlog), Depths, 0) < Limit].
 
 -spec name(object()) -> rabbit_hot_backup_compat:queue().
 name(#{<<"vhost">> := VHost, <<"name">> := Name}) ->

@@ -22,9 +22,9 @@ methods(_) -> [<<"HEAD">>, <<"GET">>].
 answer(get, backups, #{query := Query}) ->
     rabbit_hot_backup_mgmt_list:backups(repository, Query);
 answer(post, backups, #{actor := Actor, body := Body}) ->
-    Options = rabbit_hot_backup_mgmt_body:fields(Body, #{this_node => boolean, new_repository => boolean,
-                                                         full => boolean, allow_missing => texts,
-                                                         tags => texts, transient => boolean}),
+    Types = #{this_node => boolean, new_repository => boolean, full => boolean,
+              allow_missing => texts, tags => texts, transient => boolean},
+    Options = rabbit_hot_backup_mgmt_body:fields(Body, Types),
     Wanted = maps:filter(fun(_, Value) -> Value =/= false end, Options),
     rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_backup(Wanted#{actor => Actor}));
 answer(post, messages, #{bindings := #{id := Id}, query := Query} = Request) ->
@@ -71,8 +71,9 @@ of_one(get, log, Backup, _) ->
 of_one(get, findings, Backup, _) ->
     list(Backup, "findings", whole);
 of_one(get, definitions, Backup, #{actor := Actor}) ->
-    {ok_text, must(rabbit_hot_backup_audit:record(read_definitions, Actor, #{backup => Backup},
-                                                  rabbit_hot_backup_contents:definitions(Backup)))};
+    Read = rabbit_hot_backup_contents:definitions(Backup),
+    Json = must(rabbit_hot_backup_audit:record(read_definitions, Actor, #{backup => Backup}, Read)),
+    {ok_text, Json};
 of_one(put, protection, Backup, #{body := Body, actor := Actor}) ->
     Fields = rabbit_hot_backup_mgmt_body:fields(Body, #{reason => text}),
     Reason = maps:get(reason, Fields, <<>>),
@@ -93,8 +94,10 @@ files_of(Query) ->
 page(Read, Query) ->
     {Range, Options} = rabbit_hot_backup_mgmt_page:options(Query),
     case Read(Options) of
-        {ok, Items, Counts} -> rabbit_hot_backup_mgmt_page:of_part(Range, rabbit_hot_backup_json:items(Items), Counts);
-        {error, Error} -> {error, Error}
+        {ok, Items, Counts} ->
+            rabbit_hot_backup_mgmt_page:of_part(Range, rabbit_hot_backup_json:items(Items), Counts);
+        {error, Error} ->
+            {error, Error}
     end.
 
 -spec list(Backup :: binary(), List :: string(), rabbit_hot_backup_contents:whose()) -> reply().
@@ -167,8 +170,9 @@ find_in_cluster(Id, Query) ->
 eligible(change, Backups) ->
     rabbit_hot_backup_listing:managed(Backups);
 eligible(read, Backups) ->
-    [Backup || Backup <- Backups, maps:get(<<"relation">>, Backup, none) =/= <<"concurrent_timeline">>,
-               not maps:get(<<"only_by_id">>, Backup, false)].
+    [Backup
+     || Backup <- Backups, maps:get(<<"relation">>, Backup, none) =/= <<"concurrent_timeline">>,
+        not maps:get(<<"only_by_id">>, Backup, false)].
 
 -spec known(Id :: binary(), rabbit_hot_backup_catalogue:listing()) ->
           {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.

@@ -30,10 +30,16 @@ fields(Body, Types) ->
 
 -spec field(binary(), Value, #{atom() => type()}) -> {atom(), Value}.
 field(Key, Value, Types) ->
-    case [{Name, Type, is_of(Type, Value)} || {Name, Type} <- maps:to_list(Types), atom_to_binary(Name) =:= Key] of
-        [{Name, _, true}] -> {Name, Value};
-        [{_, Type, false}] -> rabbit_hot_backup_mgmt_reply:reject("\"~ts\" must be ~ts", [Key, describe(Type)]);
+    case [Name || Name <- maps:keys(Types), atom_to_binary(Name) =:= Key] of
+        [Name] -> {Name, checked(Key, Value, maps:get(Name, Types))};
         [] -> rabbit_hot_backup_mgmt_reply:reject("unknown field \"~ts\"", [Key])
+    end.
+
+-spec checked(Key :: binary(), Value, type()) -> Value.
+checked(Key, Value, Type) ->
+    case is_of(Type, Value) of
+        true -> Value;
+        false -> rabbit_hot_backup_mgmt_reply:reject("\"~ts\" must be ~ts", [Key, describe(Type)])
     end.
 
 -spec is_of(type(), term()) -> boolean().

@@ -38,6 +38,7 @@ of_copy(copy, Place, Backup, _) ->
     {ok, rabbit_hot_backup_json:backup(must(rabbit_hot_backup_catalogue:show(Place, Backup)))};
 of_copy(queues, Place, Backup, #{query := Query}) ->
     rabbit_hot_backup_mgmt_backups:page(
-      fun(Options) -> rabbit_hot_backup_catalogue:part(Place, Backup, "queues", Options) end, Query);
+      fun(Options) -> rabbit_hot_backup_catalogue:part(Place, Backup, "queues", Options) end,
+      Query);
 of_copy(Name, {copies, Destination}, Backup, Request) ->
     rabbit_hot_backup_mgmt_jobs:restore(Name, Destination, Backup, Request).

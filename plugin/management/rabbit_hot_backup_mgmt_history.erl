@@ -20,18 +20,23 @@ answer(get, history, #{query := Query}) ->
     VHost = rabbit_hot_backup_mgmt_page:text(<<"vhost">>, Query, <<"/">>),
     Name = rabbit_hot_backup_mgmt_page:text(<<"queue">>, Query, <<>>),
     case is_name(VHost) andalso is_name(Name) of
-        true -> history(VHost, Name, rabbit_hot_backup_mgmt_page:count(<<"points">>, Query, ?MOST_POINTS));
-        false -> {error, rabbit_hot_backup_protocol:error(
-                           usage, "the parameter \"queue\" is missing or invalid", [],
-                           "Pass queue, and vhost unless it is /, as UTF-8.")}
+        true ->
+            Points = rabbit_hot_backup_mgmt_page:count(<<"points">>, Query, ?MOST_POINTS),
+            history(VHost, Name, Points);
+        false ->
+            {error, rabbit_hot_backup_protocol:error(
+                      usage, "the parameter \"queue\" is missing or invalid", [],
+                      "Pass queue, and vhost unless it is /, as UTF-8.")}
     end;
 answer(get, deleted, #{query := Query}) ->
-    Objects = must(case rabbit_hot_backup_mgmt_page:flag(<<"emptied">>, Query) of
-                       true -> rabbit_hot_backup_history:queues_and_backlogs();
-                       false -> rabbit_hot_backup_history:all_queues()
-                   end),
-    Page = rabbit_hot_backup_mgmt_page:select(rabbit_hot_backup_lost_queues:find(Objects), <<"name">>, Query ++ [{<<"page">>, <<"1">>}]),
-    {ok, maps:merge(must(Page), gaps(Objects))}.
+    Objects = case rabbit_hot_backup_mgmt_page:flag(<<"emptied">>, Query) of
+                  true -> must(rabbit_hot_backup_history:queues_and_backlogs());
+                  false -> must(rabbit_hot_backup_history:all_queues())
+              end,
+    Lost = rabbit_hot_backup_lost_queues:find(Objects),
+    Paged = rabbit_hot_backup_mgmt_page:with_default_page(Query),
+    Page = must(rabbit_hot_backup_mgmt_page:select(Lost, <<"name">>, Paged)),
+    {ok, maps:merge(Page, gaps(Objects))}.
 
 -spec is_name(binary()) -> boolean().
 is_name(Text) ->
@@ -43,8 +48,13 @@ history(VHost, Name, Points) ->
     Objects = must(rabbit_hot_backup_history:of_queue(VHost, Name, Points)),
     {ok, (gaps(Objects))#{depths => rabbit_hot_backup_program:of_type(<<"depth">>, Objects),
                           falls => rabbit_hot_backup_program:of_type(<<"fall">>, Objects),
-                          message_log => hd([Log || #{<<"message_log">> := Log} <- Objects] ++ [null]),
+                          message_log => message_log(Objects),
                           present_messages => live_depth({VHost, Name})}}.
+
+-spec message_log(objects()) -> term().
+message_log([#{<<"message_log">> := Log} | _]) -> Log;
+message_log([_ | Objects]) -> message_log(Objects);
+message_log([]) -> null.
 
 -spec live_depth(rabbit_hot_backup_compat:queue()) -> non_neg_integer() | null.
 %% From the queue itself: the management API's number lags behind a purge.

@@ -21,11 +21,11 @@ answer(get, jobs, _) ->
           || Job <- Running ++ rabbit_hot_backup:history()]};
 answer(Method, job, #{bindings := #{job := Text}} = Request) ->
     of_job(Method, must(find(Text)), Request);
-answer(post, Name, #{body := Body, actor := Actor}) when Name =:= undo; Name =:= undo_plan ->
-    case rabbit_hot_backup_mgmt_body:fields(Body, rabbit_hot_backup_restore_options:undo_types()) of
-        Selection when Name =:= undo -> rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_undo(Selection, Actor));
-        Selection -> {ok, rabbit_hot_backup_json:report(must(rabbit_hot_backup:plan_undo(Selection)))}
-    end;
+answer(post, undo, #{body := Body, actor := Actor}) ->
+    rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_undo(undo_selection(Body), Actor));
+answer(post, undo_plan, #{body := Body}) ->
+    Objects = must(rabbit_hot_backup:plan_undo(undo_selection(Body))),
+    {ok, rabbit_hot_backup_json:report(Objects)};
 answer(post, Name, #{bindings := #{id := Id}, query := Query} = Request) ->
     Found = case Name of
                 verification -> rabbit_hot_backup_mgmt_backups:find(repository, Id, Query);
@@ -47,10 +47,11 @@ of_job(delete, #{id := Id}, #{actor := Actor}) ->
 
 -spec of_backup(name(), Backup :: binary(), rabbit_hot_backup_mgmt_resource:request()) -> reply().
 of_backup(verification, Backup, #{actor := Actor, query := Query}) ->
-    case rabbit_hot_backup_mgmt_page:flag(<<"all_nodes">>, Query) of
-        true -> rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_cluster_verification(Backup, Actor));
-        false -> rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_verification(Backup, Actor))
-    end;
+    Started = case rabbit_hot_backup_mgmt_page:flag(<<"all_nodes">>, Query) of
+                  true -> rabbit_hot_backup:start_cluster_verification(Backup, Actor);
+                  false -> rabbit_hot_backup:start_verification(Backup, Actor)
+              end,
+    rabbit_hot_backup_mgmt_reply:started(Started);
 of_backup(drill, Backup, #{actor := Actor}) ->
     rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_drill(Backup, Actor));
 of_backup(Name, Backup, Request) ->
@@ -67,7 +68,8 @@ restore(Name, Repository, Backup, #{body := Body, actor := Actor, bindings := #{
         false -> run_restore(Name, Backup, Selection#{was_latest => WasLatest}, Actor);
         true when WasLatest -> run_restore(Name, Id, Selection, Actor);
         true -> {error, rabbit_hot_backup_protocol:error(
-                          usage, "\"since\" and \"as_of\" cannot be combined with a backup ID or \"at\"",
+                          usage,
+                          "\"since\" and \"as_of\" cannot be combined with a backup ID or \"at\"",
                           [], "Use the ID latest: the times select the backups.")}
     end.
 
@@ -77,6 +79,10 @@ run_restore(plan, Backup, Selection, _) ->
     {ok, rabbit_hot_backup_json:report(must(rabbit_hot_backup:plan_restore(Backup, Selection)))};
 run_restore(restore, Backup, Selection, Actor) ->
     rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_restore(Backup, Selection, Actor)).
+
+-spec undo_selection(Body :: map()) -> rabbit_hot_backup:selection().
+undo_selection(Body) ->
+    rabbit_hot_backup_mgmt_body:fields(Body, rabbit_hot_backup_restore_options:undo_types()).
 
 -spec selection(map()) ->
           {ok, rabbit_hot_backup:selection()} | {error, rabbit_hot_backup_protocol:error()}.

@@ -13,25 +13,30 @@
 
 -type filter() :: #{since | until => UnixMilliseconds :: integer(), from | to | tag => binary()}.
 
--spec backups(rabbit_hot_backup_catalogue:place(), query()) -> rabbit_hot_backup_mgmt_reply:answer().
+-spec backups(rabbit_hot_backup_catalogue:place(), query()) ->
+          rabbit_hot_backup_mgmt_reply:answer().
 %% Lists the backups that match the query, newest first.
 backups(Place, Query) ->
     {_, Index} = rabbit_hot_backup_catalogue:index(Place),
     Entries = must(listed(Index)),
     Filter = filter(Query),
-    select(Place, [Entry || Entry <- lists:reverse(Entries), matches(Filter, Entry)], utc_offsets(Query), Query).
+    Matching = [Entry || Entry <- lists:reverse(Entries), matches(Filter, Entry)],
+    select(Place, Matching, utc_offsets(Query), Query).
 
--spec select(rabbit_hot_backup_catalogue:place(), Entries :: [object()], Offsets :: [integer()], query()) ->
-          rabbit_hot_backup_mgmt_reply:answer().
+-spec select(rabbit_hot_backup_catalogue:place(), Entries :: [object()], Offsets :: [integer()],
+             query()) -> rabbit_hot_backup_mgmt_reply:answer().
 %% Sorting needs all fields of all backups. Otherwise only those of the page are fetched.
 select(Place, Entries, Offsets, Query) ->
-    Fetch = fun(Some) -> rabbit_hot_backup_catalogue:fetch(Place, [Id || #{<<"backup">> := Id} <- Some]) end,
+    Fetch = fun(Some) ->
+                    rabbit_hot_backup_catalogue:fetch(Place, [Id || #{<<"backup">> := Id} <- Some])
+            end,
     {Items, Complete} = case lists:keymember(<<"sort">>, 1, Query) of
                             true -> {Fetch(Entries), fun(Backups) -> Backups end};
                             false -> {Entries, Fetch}
                         end,
     Show = fun(Selected) -> rabbit_hot_backup_json:backups(lists:reverse(Complete(Selected))) end,
-    case rabbit_hot_backup_mgmt_page:select(Items, fun(Backup) -> labels(Backup, Offsets) end, Query) of
+    Labels = fun(Backup) -> labels(Backup, Offsets) end,
+    case rabbit_hot_backup_mgmt_page:select(Items, Labels, Query) of
         {ok, #{items := Selected} = Page} ->
             Shown = Show(Selected),
             {ok, Page#{items := Shown, item_count := length(Shown)}};
@@ -43,10 +48,12 @@ select(Place, Entries, Offsets, Query) ->
 
 -spec filter(query()) -> filter().
 filter(Query) ->
-    Texts = [{Key, Text} || Key <- [from, to, tag],
-                            Text <- [rabbit_hot_backup_mgmt_page:text(atom_to_binary(Key), Query, <<>>)], Text =/= <<>>],
-    Times = [{Key, rabbit_hot_backup_mgmt_page:time(atom_to_binary(Key), Query)} || Key <- [since, until]],
-    maps:from_list(Texts ++ [{Key, must(Time)} || {Key, Time} <- Times, Time =/= none]).
+    Texts = [{Key, rabbit_hot_backup_mgmt_page:text(atom_to_binary(Key), Query, <<>>)}
+             || Key <- [from, to, tag]],
+    Times = [{Key, rabbit_hot_backup_mgmt_page:time(atom_to_binary(Key), Query)}
+             || Key <- [since, until]],
+    maps:from_list([{Key, Text} || {Key, Text} <- Texts, Text =/= <<>>]
+                   ++ [{Key, must(Time)} || {Key, Time} <- Times, Time =/= none]).
 
 -spec matches(filter(), object()) -> boolean().
 matches(Filter, Backup) ->
@@ -57,8 +64,10 @@ matches(Filter, Backup) ->
 meets(from, From, #{<<"backup">> := Id}) -> Id >= From;
 meets(to, To, #{<<"backup">> := Id}) -> Id =< To;
 meets(tag, Tag, #{<<"tags">> := Tags}) -> lists:member(Tag, Tags);
-meets(since, Time, #{<<"instant">> := Instant}) -> rabbit_hot_backup_time:milliseconds(Instant) >= Time;
-meets(until, Time, #{<<"instant">> := Instant}) -> rabbit_hot_backup_time:milliseconds(Instant) =< Time;
+meets(since, Time, #{<<"instant">> := Instant}) ->
+    rabbit_hot_backup_time:milliseconds(Instant) >= Time;
+meets(until, Time, #{<<"instant">> := Instant}) ->
+    rabbit_hot_backup_time:milliseconds(Instant) =< Time;
 meets(_, _, _) -> false.
 
 -spec utc_offsets(query()) -> [Minutes :: integer()].
@@ -66,7 +75,8 @@ meets(_, _, _) -> false.
 utc_offsets(Query) ->
     Text = rabbit_hot_backup_mgmt_page:text(<<"utc_offset">>, Query, <<>>),
     case re:run(Text, "^(-?[0-9]{1,3})?\\z", [{capture, none}]) of
-        match -> [binary_to_integer(Text) || Text =/= <<>>];
+        match when Text =:= <<>> -> [];
+        match -> [binary_to_integer(Text)];
         nomatch -> reject("invalid utc_offset \"~ts\": expected minutes, such as -300", [Text])
     end.
 

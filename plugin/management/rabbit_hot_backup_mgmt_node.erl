@@ -39,7 +39,8 @@ answer(post, confirm, #{body := Body, actor := Actor}) ->
         #{} -> {error, rabbit_hot_backup_protocol:error(usage, "the field \"token\" is required")}
     end;
 answer(post, promote, Request) ->
-    fail_over(promote, #{dry_run => boolean, as_is => boolean, keep_deadlines => boolean, at => text}, Request);
+    Types = #{dry_run => boolean, as_is => boolean, keep_deadlines => boolean, at => text},
+    fail_over(promote, Types, Request);
 answer(post, resume, Request) ->
     fail_over(resume, #{new_source => boolean}, Request);
 answer(post, prune, #{body := Body, actor := Actor}) ->

@@ -7,7 +7,7 @@
 -module(rabbit_hot_backup_mgmt_page).
 
 %% Of a list that is here.
--export([select/3]).
+-export([select/3, with_default_page/1]).
 
 %% Of one that the program has.
 -export([options/1, text/3, flag/2, count/3, time/2, of_part/3]).
@@ -35,18 +35,36 @@ select(Items, Key, Query) when is_binary(Key) ->
 select(Items, Texts, Query) ->
     Matches = matcher(Query),
     Range = range(Query),
-    cut(Range, sort([Item || Item <- Items, Matches =:= all orelse lists:any(Matches, Texts(Item))], Query), length(Items)).
+    Matching = case Matches of
+                   all -> Items;
+                   _ -> [Item || Item <- Items, lists:any(Matches, Texts(Item))]
+               end,
+    cut(Range, sort(Matching, Query), length(Items)).
+
+-spec with_default_page(Query) -> Query when Query :: [{binary(), binary() | true}].
+%% Asks for the first page, unless the query names one.
+with_default_page(Query) ->
+    case lists:keymember(<<"page">>, 1, Query) of
+        true -> Query;
+        false -> [{<<"page">>, <<"1">>} | Query]
+    end.
 
 -spec options([{binary(), binary() | true}]) -> {range(), Options :: [iodata()]}.
 %% The part that is asked for, as options of `show --list`. Without `page` it is the first.
 options(Query) ->
-    {Page, Size} = Range = range(Query ++ [{<<"page">>, <<"1">>}]),
+    {Page, Size} = Range = range(with_default_page(Query)),
     Filter = value(<<"name">>, Query, <<>>),
     Sort = value(<<"sort">>, Query, <<>>),
-    is_binary(unicode:characters_to_binary([Filter, Sort])) orelse reject("\"name\" is not valid UTF-8", []),
-    {Range, [["--offset=", integer_to_list((Page - 1) * Size)], ["--limit=", integer_to_list(Size)]]
-            ++ filter_options(Filter, value(<<"use_regex">>, Query, <<>>))
-            ++ sort_options(Sort, value(<<"sort_reverse">>, Query, <<>>))}.
+    case unicode:characters_to_binary([Filter, Sort]) of
+        Text when is_binary(Text) ->
+            Options = [["--offset=", integer_to_list((Page - 1) * Size)],
+                       ["--limit=", integer_to_list(Size)]]
+                ++ filter_options(Filter, value(<<"use_regex">>, Query, <<>>))
+                ++ sort_options(Sort, value(<<"sort_reverse">>, Query, <<>>)),
+            {Range, Options};
+        _ ->
+            reject("\"name\" is not valid UTF-8", [])
+    end.
 
 -spec flag(Key :: binary(), [{binary(), binary() | true}]) -> boolean().
 flag(Key, Query) ->
@@ -56,7 +74,8 @@ flag(Key, Query) ->
         _ -> reject("\"~ts\" must be true or false", [Key])
     end.
 
--spec count(Key :: binary(), [{binary(), binary() | true}], Most :: pos_integer()) -> pos_integer() | all.
+-spec count(Key :: binary(), [{binary(), binary() | true}], Most :: pos_integer()) ->
+          pos_integer() | all.
 count(Key, Query, Most) ->
     case lists:keymember(Key, 1, Query) andalso number(value(Key, Query, <<>>)) of
         false -> all;
@@ -124,8 +143,11 @@ matcher(Query) ->
 pattern(Name) ->
     Deadline = erlang:monotonic_time(millisecond) + ?FILTER_TIME,
     case re:compile(Name, [caseless, unicode]) of
-        {ok, Pattern} -> fun(Text) -> is_match(Text, Pattern, Deadline) end;
-        {error, {Reason, Position}} -> reject("\"name\" is not a valid regular expression: ~ts (at character ~b)", [Reason, Position])
+        {ok, Pattern} ->
+            fun(Text) -> is_match(Text, Pattern, Deadline) end;
+        {error, {Reason, Position}} ->
+            reject("\"name\" is not a valid regular expression: ~ts (at character ~b)",
+                   [Reason, Position])
     end.
 
 -spec is_match(binary(), Pattern :: tuple(), Deadline :: integer()) -> boolean().
@@ -134,9 +156,13 @@ is_match(Text, Pattern, Deadline) ->
         andalso re:run(Text, Pattern, [{capture, none}, {match_limit, ?MATCH_STEPS}, report_errors]) of
         match -> true;
         nomatch -> false;
-        _ -> throw({error, rabbit_hot_backup_protocol:error(usage, "the regular expression in \"name\" is too expensive", [],
-                                                            "Avoid nested repetition, such as (.*)*.")})
+        _ -> throw({error, too_expensive()})
     end.
+
+-spec too_expensive() -> rabbit_hot_backup_protocol:error().
+too_expensive() ->
+    rabbit_hot_backup_protocol:error(usage, "the regular expression in \"name\" is too expensive",
+                                     [], "Avoid nested repetition, such as (.*)*.").
 
 -spec sort([item()], [{binary(), binary() | true}]) -> [item()].
 %% By a field, or by a field of a field: `cut.pause_us`. What an item does not have comes first.
@@ -168,11 +194,19 @@ field([Key | Keys], Item) ->
 
 -spec range([{binary(), binary() | true}]) -> range().
 range(Query) ->
-    Text = value(<<"page">>, Query, none),
-    case Text =/= none andalso {number(Text), number(value(<<"page_size">>, Query, integer_to_binary(?PAGE_SIZE)))} of
-        false -> all;
-        {{ok, Page}, {ok, Size}} when Size =< ?LARGEST_PAGE -> {Page, Size};
-        _ -> reject("page and page_size must be positive integers, and page_size at most ~b", [?LARGEST_PAGE])
+    case value(<<"page">>, Query, none) of
+        none -> all;
+        Page -> range(Page, value(<<"page_size">>, Query, integer_to_binary(?PAGE_SIZE)))
+    end.
+
+-spec range(Page :: binary() | true, Size :: binary() | true) -> range().
+range(PageText, SizeText) ->
+    case {number(PageText), number(SizeText)} of
+        {{ok, Page}, {ok, Size}} when Size =< ?LARGEST_PAGE ->
+            {Page, Size};
+        _ ->
+            reject("page and page_size must be positive integers, and page_size at most ~b",
+                   [?LARGEST_PAGE])
     end.
 
 -spec number(binary() | true) -> {ok, pos_integer()} | error.

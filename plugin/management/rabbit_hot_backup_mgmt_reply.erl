@@ -90,7 +90,8 @@ status(_) -> {500, <<"internal_server_error">>}.
 -spec send_error(100..599, Name :: binary(), rabbit_hot_backup_protocol:error(), map()) -> map().
 send_error(Status, Name, Error, Req) ->
     Reason = iolist_to_binary(rabbit_hot_backup_protocol:format_error(Error)),
-    Json = rabbit_hot_backup_compat:encode_json((maps:with([cause, node], Error))#{error => Name, reason => Reason}),
+    Details = maps:with([cause, node], Error),
+    Json = rabbit_hot_backup_compat:encode_json(Details#{error => Name, reason => Reason}),
     send_json(Status, Json, Req).
 
 -spec send_json(100..599, iodata(), map()) -> map().

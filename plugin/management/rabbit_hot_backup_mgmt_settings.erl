@@ -14,4 +14,5 @@ answer(get, settings, _) ->
 answer(put, settings, #{body := Changes, actor := Actor}) ->
     rabbit_hot_backup:change_settings(Changes, Actor);
 answer(post, check, #{body := Changes, query := Query}) ->
-    {ok, rabbit_hot_backup_configuration:check(Changes, rabbit_hot_backup_mgmt_page:flag(<<"test">>, Query))}.
+    TestsStorage = rabbit_hot_backup_mgmt_page:flag(<<"test">>, Query),
+    {ok, rabbit_hot_backup_configuration:check(Changes, TestsStorage)}.

@@ -14,7 +14,8 @@
 -spec methods(timeline) -> [binary()].
 methods(timeline) -> [<<"HEAD">>, <<"GET">>].
 
--spec answer(get, timeline, rabbit_hot_backup_mgmt_resource:request()) -> rabbit_hot_backup_mgmt_reply:answer().
+-spec answer(get, timeline, rabbit_hot_backup_mgmt_resource:request()) ->
+          rabbit_hot_backup_mgmt_reply:answer().
 answer(get, timeline, #{query := Query}) ->
     {Stamp, {Entries, _}} = rabbit_hot_backup_catalogue:index(repository),
     Readable = [Entry || #{<<"instant">> := _} = Entry <- Entries],
@@ -28,7 +29,8 @@ answer(get, timeline, #{query := Query}) ->
 
 -spec point(entry()) -> map().
 point(Entry) ->
-    maps:merge(maps:with([<<"backup">>, <<"instant">>, <<"bytes">>, <<"pause_us">>, <<"verified">>], Entry),
+    Keys = [<<"backup">>, <<"instant">>, <<"bytes">>, <<"pause_us">>, <<"verified">>],
+    maps:merge(maps:with(Keys, Entry),
                maps:from_list([{<<"foreign">>, Kind} || Kind <- foreign(Entry)])).
 
 -spec foreign(entry()) -> [atom()].
@@ -41,17 +43,20 @@ foreign(_) -> [node].
 
 -spec summary([entry()], Buckets :: pos_integer(), rabbit_hot_backup_mgmt_list:filter()) -> json().
 summary([], _, _) ->
-    #{since => null, until => null, first => null, last => null, total_count => 0, tags => [], buckets => []};
+    #{since => null, until => null, first => null, last => null, total_count => 0, tags => [],
+      buckets => []};
 summary(Entries, Count, Filter) ->
     Dated = lists:keysort(1, [{rabbit_hot_backup_time:milliseconds(Instant), Entry}
                               || #{<<"instant">> := Instant} = Entry <- Entries]),
     {{First, _}, {Last, _}} = {hd(Dated), lists:last(Dated)},
     {Since, Until} = {maps:get(since, Filter, First), maps:get(until, Filter, Last)},
-    Wanted = [Pair || {_, Entry} = Pair <- Dated, rabbit_hot_backup_mgmt_list:matches(Filter, Entry)],
+    Wanted = [Pair
+              || {_, Entry} = Pair <- Dated, rabbit_hot_backup_mgmt_list:matches(Filter, Entry)],
     Times = #{since => Since, until => Until, first => First, last => Last},
     (maps:map(fun(_, Time) -> rabbit_hot_backup_json:time(Time) end, Times))#{
       total_count => length(Entries),
-      tags => lists:sublist(lists:usort([Tag || #{<<"tags">> := Tags} <- Entries, Tag <- Tags]), ?MOST_TAGS),
+      tags => lists:sublist(lists:usort([Tag || #{<<"tags">> := Tags} <- Entries, Tag <- Tags]),
+                            ?MOST_TAGS),
       buckets => buckets(Wanted, Since, Until, (Until - Since) div Count + 1)}.
 
 -spec buckets([dated()], Since :: integer(), Until :: integer(), Width :: integer()) -> [json()].
@@ -65,10 +70,12 @@ buckets([{First, _} | _] = Dated, Since, Until, Width) ->
 
 -spec bucket(Start :: integer(), End :: integer(), [entry()]) -> json().
 bucket(Start, End, Entries) ->
-    #{<<"backup">> := Id, <<"instant">> := Instant, <<"bytes">> := Bytes, <<"messages">> := Messages} =
+    #{<<"backup">> := Id, <<"instant">> := Instant, <<"bytes">> := Bytes,
+      <<"messages">> := Messages} =
         lists:last(Entries),
     #{since => rabbit_hot_backup_json:time(Start), until => rabbit_hot_backup_json:time(End),
-      backup => Id, instant => Instant, bytes => Bytes, messages => Messages, count => length(Entries),
+      backup => Id, instant => Instant, bytes => Bytes, messages => Messages,
+      count => length(Entries),
       damaged => length([Outcome || #{<<"verified">> := Outcome} <- Entries,
                                     Outcome =/= null, Outcome =/= <<"intact">>]),
       foreign => length(lists:flatmap(fun foreign/1, Entries)),

@@ -115,8 +115,9 @@ last_failure(#{job := Job, time := Time, error := Error}) ->
 unseen_failure(none) ->
     null;
 unseen_failure(#{job := Job, time := Time, error := Error} = Failure) ->
-    maps:merge(maps:remove(code, rabbit_hot_backup_json:error(Error)),
-               #{job => maps:get(id, Failure, null), kind => Job, 'when' => rabbit_hot_backup_json:time(Time)}).
+    Details = maps:remove(code, rabbit_hot_backup_json:error(Error)),
+    Details#{job => maps:get(id, Failure, null), kind => Job,
+             'when' => rabbit_hot_backup_json:time(Time)}.
 
 -spec last_copy(rabbit_hot_backup_last_copy:state()) -> part() | null.
 last_copy({copied, Backup, Time}) ->
