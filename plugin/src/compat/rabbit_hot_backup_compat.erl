@@ -5,7 +5,8 @@
 %% rabbit_hot_backup_consumer_compat (consumes from the queues of a standby),
 %% rabbit_hot_backup_parameter_compat (finds out who wrote a parameter),
 %% rabbit_hot_backup_classic_compat (flushes and reads classic queues),
-%% rabbit_hot_backup_log_compat (serves the message log), rabbit_hot_backup_guard (reaches its processes),
+%% rabbit_hot_backup_log_compat (serves the message log),
+%% rabbit_hot_backup_guard (reaches its processes),
 %% rabbit_hot_backup_dead_letter_compat (follows dead letters),
 %% rabbit_hot_backup_queue_compat (queries queue contents), rabbit_hot_backup_khepri (the newer
 %% metadata store) and rabbit_hot_backup_sandbox (boots another broker). The functions called here
@@ -122,19 +123,36 @@ disk_free_limit() ->
 limits() ->
     Lines = [integer_to_binary(disk_free_limit()), integer_to_binary(memory_headroom()), data_dir()
             | [Path || #{path := Path} <- directories()]],
-    Logs = [["wal ", integer_to_list(Size), " ", Directory] || {Size, Directory} <- write_ahead_logs()],
+    Logs = [["wal ", integer_to_list(Size), " ", Directory]
+            || {Size, Directory} <- write_ahead_logs()],
     iolist_to_binary(lists:join("\n", Lines ++ Logs)).
 
 -spec write_ahead_logs() -> [{RolloverSize :: pos_integer(), Directory :: binary()}].
-%% The log of the quorum queues, if this node has a member of one. Before 3.9 there are no Ra systems.
+%% The log of the quorum queues, if this node has a member of one.
 write_ahead_logs() ->
-    System = case erlang:function_exported(ra_system, fetch, 1) of
-                 true -> ra_system:fetch(quorum_queues);
-                 false -> maps:from_list([{names, #{directory => ra_directory}} | application:get_all_env(ra)])
-             end,
-    [{maps:get(wal_max_size_bytes, System, 512 bsl 20), path(filename:absname(maps:get(wal_data_dir, System, Data)))}
-     || #{data_dir := Data, names := #{directory := Members}} <- [System],
-        not lists:member(ets:info(Members, size), [0, undefined])].
+    case quorum_system() of
+        #{data_dir := Data, names := #{directory := Members}} = System ->
+            case ets:info(Members, size) of
+                Count when is_integer(Count), Count > 0 ->
+                    Size = maps:get(wal_max_size_bytes, System, 512 * 1024 * 1024),
+                    Directory = maps:get(wal_data_dir, System, Data),
+                    [{Size, path(filename:absname(Directory))}];
+                _ ->
+                    []
+            end;
+        _ ->
+            []
+    end.
+
+-spec quorum_system() -> map() | undefined.
+%% Ra's configuration for quorum queues. Before 3.9 there are no Ra systems.
+quorum_system() ->
+    case erlang:function_exported(ra_system, fetch, 1) of
+        true ->
+            ra_system:fetch(quorum_queues);
+        false ->
+            maps:from_list([{names, #{directory => ra_directory}} | application:get_all_env(ra)])
+    end.
 
 -spec memory_headroom() -> non_neg_integer().
 memory_headroom() ->

@@ -8,7 +8,8 @@
 
 -export_type([feature/0]).
 
--type feature() :: flush | quorum_queries | transient | dead_letters | message_log | streams | retained | delayed.
+-type feature() :: flush | quorum_queries | transient | dead_letters | message_log | streams
+                 | retained | delayed.
 
 -type requirement() :: {accepts, Function :: atom(), FirstArgument :: term()}
                      | {contains, Function :: atom(), atom()}
@@ -20,65 +21,97 @@
 -spec requirements(feature()) -> [{module(), [requirement()]}].
 requirements(flush) ->
     [{gen_server2, [{accepts, process_msg, {'$with_state', '_', '_'}}]},
-     {rabbit_amqqueue_process, [{accepts, handle_info, sync_timeout}, {contains, handle_pre_hibernate, hibernate}]},
+     {rabbit_amqqueue_process,
+      [{accepts, handle_info, sync_timeout}, {contains, handle_pre_hibernate, hibernate}]},
      {rabbit_msg_store, [{accepts, handle_info, sync}, {contains, start_link, gen_server2}]}];
 requirements(quorum_queries) ->
     [{ra_server_proc, [{contains, perform_local_query, 'try'}]},
      {rabbit_fifo, [{contains, make_garbage_collection, garbage_collection}]}];
 requirements(transient) ->
-    [{rabbit_variable_queue, [{fields, msg_status, 2, [seq_id, msg_id, msg, is_persistent, is_delivered, msg_location,
-                                                       index_on_disk, persist_to]}]} | requirements(flush)];
+    Fields = [seq_id, msg_id, msg, is_persistent, is_delivered, msg_location, index_on_disk,
+              persist_to],
+    [{rabbit_variable_queue, [{fields, msg_status, 2, Fields}]} | requirements(flush)];
 requirements(dead_letters) ->
     [{rabbit_amqqueue_process, [{contains, dead_letter_msgs, messages_dead_lettered}]},
      {rabbit_quorum_queue, [{contains, dead_letter_publish, messages_dead_lettered}]},
-     {delegate, [{contains, start_link, gen_server2}]} | requirements(flush) ++ requirements(quorum_queries)];
+     {delegate, [{contains, start_link, gen_server2}]}
+     | requirements(flush) ++ requirements(quorum_queries)];
 requirements(message_log) ->
-    [{rabbit_amqqueue_process, [{accepts, handle_call, {info, '_'}}, {fields, delivery, 4, [sender, message]},
-                                {fields, q, 5, [backing_queue, backing_queue_state]}, {fields, q, 22, [overflow]}]}
+    [{rabbit_amqqueue_process, [{accepts, handle_call, {info, '_'}},
+                                {fields, delivery, 4, [sender, message]},
+                                {fields, q, 5, [backing_queue, backing_queue_state]},
+                                {fields, q, 22, [overflow]}]}
      | requirements(flush)];
 requirements(streams) ->
-    Commands = [{cast, {write, '_', '_', '_', '_'}}, {cast, {write_tracking, '_', '_', '_'}}
-                | [{call, '_', Call} || Call <- [read_tracking, get_reader_context, query_replication_state]]],
+    Commands = [{cast, {write, '_', '_', '_', '_'}},
+                {cast, {write_tracking, '_', '_', '_'}},
+                {call, '_', read_tracking},
+                {call, '_', get_reader_context},
+                {call, '_', query_replication_state}],
     [{osiris_writer, [{accepts, handle_command, Command} || Command <- Commands]}];
 requirements(retained) ->
-    [{rabbit_mqtt_retainer, [{accepts, handle_cast, {retain, '_', '_'}}, {accepts, handle_call, {fetch, '_'}},
-                             {fields, mqtt_msg, 2, [retain, qos, topic, dup, packet_id, payload, props, timestamp, '$end']}]}];
+    Fields = [retain, qos, topic, dup, packet_id, payload, props, timestamp, '$end'],
+    [{rabbit_mqtt_retainer, [{accepts, handle_cast, {retain, '_', '_'}},
+                             {accepts, handle_call, {fetch, '_'}},
+                             {fields, mqtt_msg, 2, Fields}]}];
 requirements(delayed) ->
     [{rabbit_delayed_message, [{accepts, handle_call, {delay_message, '_', '_', '_'}}]}].
 
 -spec turned_off(feature(), node()) -> binary().
 turned_off(Feature, Node) ->
-    Names = #{flush => "flushing classic queues", quorum_queries => "counting quorum queues",
-              transient => "backing up transient messages", dead_letters => "validating dead letters",
-              message_log => "the message log", streams => "restoring streams",
-              retained => "restoring retained messages", delayed => "restoring delayed messages"},
-    unicode:characters_to_binary([map_get(Feature, Names), " is turned off, because it relies on internals that were "
-                                  "not found in RabbitMQ ", version(Node), " on ", atom_to_list(Node)]).
+    unicode:characters_to_binary(
+      [name(Feature), " is turned off, because it relies on internals that were not found in "
+       "RabbitMQ ", version(Node), " on ", atom_to_list(Node)]).
+
+-spec name(feature()) -> string().
+name(flush) -> "flushing classic queues";
+name(quorum_queries) -> "counting quorum queues";
+name(transient) -> "backing up transient messages";
+name(dead_letters) -> "validating dead letters";
+name(message_log) -> "the message log";
+name(streams) -> "restoring streams";
+name(retained) -> "restoring retained messages";
+name(delayed) -> "restoring delayed messages".
 
 -spec warnings() -> [binary()].
 %% Warnings for the features that are off on this node, except those that depend on other plugins.
 warnings() ->
-    [turned_off(Feature, node()) || Feature <- [flush, quorum_queries, transient, dead_letters, message_log, streams],
-                                    not is_available(Feature, node())].
+    Features = [flush, quorum_queries, transient, dead_letters, message_log, streams],
+    [turned_off(Feature, node()) || Feature <- Features, not is_available(Feature, node())].
 
 -spec require(feature(), node()) -> true.
 require(Feature, Node) ->
-    is_available(Feature, Node) orelse error({turned_off, turned_off(Feature, Node)}).
+    case is_available(Feature, Node) of
+        true -> true;
+        false -> error({turned_off, turned_off(Feature, Node)})
+    end.
 
 -spec is_available(feature(), node()) -> boolean().
 is_available(Feature, Node) ->
-    is_supported_release(Node) orelse
-        begin
-            Key = {?MODULE, Feature, Node, version(Node)},
-            Check = fun() -> lists:all(fun(Required) -> is_met(Required, Node) end, requirements(Feature)) end,
-            %% One check at a time, because each takes megabytes.
-            cached(Key, fun() -> global:trans({?MODULE, self()}, fun() -> cached(Key, Check) end, [node()]) end)
-        end.
+    is_supported_release(Node) orelse has_internals(Feature, Node).
 
--spec cached(term(), fun(() -> term())) -> boolean().
-cached(Key, Check) ->
-    _ = is_boolean(persistent_term:get(Key, none)) orelse persistent_term:put(Key, Check()),
-    persistent_term:get(Key).
+-spec has_internals(feature(), node()) -> boolean().
+has_internals(Feature, Node) ->
+    Key = {?MODULE, Feature, Node, version(Node)},
+    case persistent_term:get(Key, unchecked) of
+        unchecked ->
+            %% One check at a time, because each takes megabytes.
+            global:trans({?MODULE, self()}, fun() -> check_once(Key, Feature, Node) end, [node()]);
+        Result ->
+            Result
+    end.
+
+-spec check_once(Key :: tuple(), feature(), node()) -> boolean().
+%% Another process may have stored the result while this one waited for the lock.
+check_once(Key, Feature, Node) ->
+    case persistent_term:get(Key, unchecked) of
+        unchecked ->
+            Result = lists:all(fun(Required) -> is_met(Required, Node) end, requirements(Feature)),
+            ok = persistent_term:put(Key, Result),
+            Result;
+        Result ->
+            Result
+    end.
 
 -spec is_supported_release(node()) -> boolean().
 %% Whether the node's release is in the range that docs/versions.md lists.
@@ -91,19 +124,37 @@ is_supported_release(Node) ->
 -spec version(node()) -> string().
 %% Empty in a VM without RabbitMQ. A local call without a timeout runs in the caller.
 version(Node) ->
-    Timeout = case node() of Node -> infinity; _ -> ?TIMEOUT end,
-    lists:append([Version || {ok, Version} <- [erpc:call(Node, application, get_key, [rabbit, vsn], Timeout)]]).
+    Timeout = case Node =:= node() of
+                  true -> infinity;
+                  false -> ?TIMEOUT
+              end,
+    case erpc:call(Node, application, get_key, [rabbit, vsn], Timeout) of
+        {ok, Version} -> Version;
+        undefined -> ""
+    end.
 
 -spec is_met({module(), [requirement()]}, node()) -> boolean().
 is_met({Module, Requirements}, Node) ->
-    Chunks = [erpc:call(Node, beam_lib, chunks, [Beam, [abstract_code]], ?TIMEOUT)
-              || {_, Beam, _} <- [erpc:call(Node, code, get_object_code, [Module], ?TIMEOUT)]],
-    Forms = lists:append([Found || {ok, {_, [{_, {_, Found}}]}} <- Chunks]),
-    lists:all(fun(Requirement) -> lists:any(fun(Form) -> meets(Form, Requirement) end, Forms) end, Requirements).
+    Forms = abstract_code(Module, Node),
+    IsMet = fun(Requirement) -> lists:any(fun(Form) -> meets(Form, Requirement) end, Forms) end,
+    lists:all(IsMet, Requirements).
+
+-spec abstract_code(module(), node()) -> [Form :: tuple()].
+%% Empty if the module is missing, or has no debug information.
+abstract_code(Module, Node) ->
+    case erpc:call(Node, code, get_object_code, [Module], ?TIMEOUT) of
+        {_, Beam, _} ->
+            case erpc:call(Node, beam_lib, chunks, [Beam, [abstract_code]], ?TIMEOUT) of
+                {ok, {_, [{abstract_code, {_, Forms}}]}} -> Forms;
+                _ -> []
+            end;
+        error ->
+            []
+    end.
 
 -spec meets(Form :: tuple(), requirement()) -> boolean().
 meets({function, _, Name, _, Clauses}, {accepts, Name, Message}) ->
-    lists:member(true, [matches({Pattern, Message}) || {clause, _, [Pattern | _], _, _} <- Clauses]);
+    lists:any(fun matches/1, [{Pattern, Message} || {clause, _, [Pattern | _], _, _} <- Clauses]);
 meets({function, _, Name, _, Clauses}, {contains, Name, Atom}) ->
     contains(Clauses, Atom);
 meets({attribute, _, record, {Name, Fields}}, {fields, Name, Position, Expected}) ->
@@ -115,7 +166,8 @@ meets(_, _) ->
 -spec matches({Pattern :: tuple(), Message :: term()}) -> boolean().
 matches({_, '_'}) -> true;
 matches({{atom, _, Atom}, Atom}) -> true;
-matches({{match, _, Left, Right}, Message}) -> matches({Left, Message}) orelse matches({Right, Message});
+matches({{match, _, Left, Right}, Message}) ->
+    matches({Left, Message}) orelse matches({Right, Message});
 matches({{tuple, _, Patterns}, Message}) when length(Patterns) =:= tuple_size(Message) ->
     lists:all(fun matches/1, lists:zip(Patterns, tuple_to_list(Message)));
 matches(_) -> false.
@@ -127,4 +179,5 @@ contains(Leaf, Atom) -> Leaf =:= Atom.
 
 -spec field_name(tuple()) -> atom().
 field_name({typed_record_field, Field, _}) -> field_name(Field);
-field_name(Field) -> element(3, element(3, Field)).
+field_name({record_field, _, {atom, _, Name}}) -> Name;
+field_name({record_field, _, {atom, _, Name}, _Default}) -> Name.

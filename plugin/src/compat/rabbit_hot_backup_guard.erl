@@ -7,7 +7,8 @@
 -module(rabbit_hot_backup_guard).
 
 -export([protect/2, ping/2, run_in/2, call/4, cast/3]).
--export([with_state/3, drain/2, fire_timer/3, install_tap/3, call_tap/4, remind_tap/3, remove_tap/3]).
+-export([with_state/3, drain/2, fire_timer/3, install_tap/3, call_tap/4, remind_tap/3,
+         remove_tap/3]).
 -export([local_query/3, quorum_overview/2, quorum_barrier/3, await_retention/2]).
 
 -type ra_server() :: {atom(), node()}.
@@ -15,7 +16,16 @@
 -spec protect(fun(() -> Result), Default) -> Result | Default.
 %% Returns `Default` if `Fun` raises. The exception is dropped: it could contain a whole state.
 protect(Fun, Default) ->
-    try Fun() catch _:_ -> Default end.
+    try
+        Fun()
+    catch
+        _:_ -> Default
+    end.
+
+-spec protected(fun((State) -> Result)) -> fun((State) -> {ok, Result} | failed).
+%% Wraps a function that is to run in another process.
+protected(Fun) ->
+    fun(State) -> protect(fun() -> {ok, Fun(State)} end, failed) end.
 
 -spec ping(pid(), timeout()) -> ok.
 %% Pings a server with a system message, which every OTP process accepts.
@@ -26,9 +36,14 @@ ping(Server, Timeout) ->
 -spec run_in(pid(), fun(() -> term())) -> term().
 %% Runs `Fun` in the server's process without changing its state. OTP catches exceptions.
 run_in(Server, Fun) when node(Server) =:= node() ->
-    sys:replace_state(Server, fun(State) -> _ = Fun(), State end, infinity).
+    Run = fun(State) ->
+                  _ = Fun(),
+                  State
+          end,
+    sys:replace_state(Server, Run, infinity).
 
--spec call(streams | retained | delayed, pid() | {atom(), node()}, Request :: term(), timeout()) -> term().
+-spec call(streams | retained | delayed, pid() | {atom(), node()}, Request :: term(), timeout()) ->
+          term().
 call(Feature, Server, Request, Timeout) ->
     gen_server:call(checked(Feature, Server), Request, Timeout).
 
@@ -36,15 +51,24 @@ call(Feature, Server, Request, Timeout) ->
 cast(streams, Writer, Commands) -> gen_batch_server:cast_batch(checked(streams, Writer), Commands);
 cast(retained, Retainer, Request) -> gen_server:cast(checked(retained, Retainer), Request).
 
--spec checked(rabbit_hot_backup_features:feature(), Server) -> Server when Server :: pid() | ra_server().
+-spec checked(rabbit_hot_backup_features:feature(), Server) -> Server
+              when Server :: pid() | ra_server().
 %% The caller remembers the last remote process, whose release cannot change.
 checked(Feature, {_, Node} = Server) ->
     true = rabbit_hot_backup_features:require(Feature, Node),
     Server;
+checked(Feature, Pid) when node(Pid) =:= node() ->
+    true = rabbit_hot_backup_features:require(Feature, node()),
+    Pid;
 checked(Feature, Pid) ->
-    true = get(?MODULE) =:= {Feature, Pid} orelse rabbit_hot_backup_features:require(Feature, node(Pid)),
-    _ = node(Pid) =:= node() orelse put(?MODULE, {Feature, Pid}),
-    Pid.
+    case get(?MODULE) of
+        {Feature, Pid} ->
+            Pid;
+        _ ->
+            true = rabbit_hot_backup_features:require(Feature, node(Pid)),
+            _ = put(?MODULE, {Feature, Pid}),
+            Pid
+    end.
 
 %% ------------------------------------------------------------------
 %% Classic queues and their stores. gen_server2's with_state cannot change the state, and catches
@@ -52,14 +76,14 @@ checked(Feature, Pid) ->
 
 -spec with_state(pid(), fun((State :: term()) -> Result), timeout()) -> Result.
 with_state(Server, Fun, Timeout) when node(Server) =:= node() ->
-    Protected = fun(State) -> protect(fun() -> {ok, Fun(State)} end, failed) end,
-    case gen:call(checked(flush, Server), '$with_state', Protected, Timeout) of
+    case gen:call(checked(flush, Server), '$with_state', protected(Fun), Timeout) of
         {ok, {ok, Result}} -> Result;
         _ -> error(unknown_state)
     end.
 
 -spec drain(pid(), timeout()) -> ok.
-%% Returns when the server has handled all earlier messages, because the call has the lowest priority.
+%% Returns when the server has handled all earlier messages, because the call has the lowest
+%% priority.
 drain(Server, Timeout) ->
     {ok, true} = gen:call(checked(flush, Server), '$with_state', fun erlang:is_tuple/1, Timeout),
     ok.
@@ -77,11 +101,17 @@ install_tap(Queue, Tap, ReplyTo) when node(Queue) =:= node() ->
     checked(message_log, Queue) ! {system, {ReplyTo, none}, {debug, {install, Tap}}},
     ok.
 
--spec call_tap(pid(), Tag :: term(), IsLeader :: fun((State :: term()) -> boolean()), ReplyTo :: pid()) -> ok.
-%% A tap sees only ordinary messages, so its request is the tag of a call that asks for nothing. That
-%% call would crash a mirror, so the queue sends it to itself after checking its state.
+-spec call_tap(pid(), Tag :: term(), IsLeader :: fun((State :: term()) -> boolean()),
+               ReplyTo :: pid()) -> ok.
+%% A tap sees only ordinary messages, so its request is the tag of a call that asks for nothing.
+%% That call would crash a mirror, so the queue sends it to itself after checking its state.
 call_tap(Queue, Tag, IsLeader, ReplyTo) when node(Queue) =:= node() ->
-    Send = fun(State) -> IsLeader(State) andalso (self() ! {'$gen_call', {ReplyTo, Tag}, {info, []}}) end,
+    Send = fun(State) ->
+                   case IsLeader(State) of
+                       true -> self() ! {'$gen_call', {ReplyTo, Tag}, {info, []}};
+                       false -> false
+                   end
+           end,
     checked(message_log, Queue) ! {'$with_state', {ReplyTo, none}, Send},
     ok.
 
@@ -97,34 +127,43 @@ remove_tap(Queue, Id, Timeout) ->
 %% ------------------------------------------------------------------
 %% Ra and Osiris. Ra catches the exceptions of local and leader queries, but not of consistent ones.
 
--spec local_query(ra_server(), fun((State :: term()) -> Result), timeout()) -> {Applied :: non_neg_integer(), Result}.
+-spec local_query(ra_server(), fun((State :: term()) -> Result), timeout()) ->
+          {Applied :: non_neg_integer(), Result}.
 local_query({_, Node} = Server, Fun, Timeout) when Node =:= node() ->
-    case ra:local_query(Server, fun(State) -> protect(fun() -> {ok, Fun(State)} end, failed) end, Timeout) of
+    case ra:local_query(Server, protected(Fun), Timeout) of
         {ok, {{Index, _}, {ok, Result}}, _} -> {Index, Result};
         {ok, _, _} -> exit(unknown_state);
         {error, Reason} -> exit(Reason);
         {timeout, _} -> exit(timeout)
     end.
 
--spec quorum_overview(ra_server(), timeout()) -> {Applied :: non_neg_integer(), map(), Leader :: ra_server()}.
-%% During a rolling upgrade, the state belongs to an older module than rabbit_fifo. Ra reports which
-%% from RabbitMQ 3.13.
-quorum_overview({_, Node} = Server, Timeout) ->
-    Find = fun() ->
-                   #{effective_machine_version := Version} =
-                       erpc:call(Node, ra_counters, counters, [Server, [effective_machine_version]], Timeout),
-                   erpc:call(Node, rabbit_fifo, which_module, [Version], Timeout)
-           end,
-    Query = fun(Module) -> ra:leader_query(checked(quorum_queries, Server), {Module, overview, []}, Timeout) end,
-    {ok, {{Index, _}, Overview}, Leader} = case Query(protect(Find, rabbit_fifo)) of
-                                               {error, _} -> Query(rabbit_fifo);
-                                               Answer -> Answer
-                                           end,
+-spec quorum_overview(ra_server(), timeout()) ->
+          {Applied :: non_neg_integer(), map(), Leader :: ra_server()}.
+quorum_overview(Server, Timeout) ->
+    Module = protect(fun() -> machine_module(Server, Timeout) end, rabbit_fifo),
+    {ok, {{Index, _}, Overview}, Leader} =
+        case query_overview(Server, Module, Timeout) of
+            {error, _} -> query_overview(Server, rabbit_fifo, Timeout);
+            Answer -> Answer
+        end,
     {Index, Overview, Leader}.
 
--spec quorum_barrier(ra_server(), committed | logged, timeout()) -> {ok, term(), Leader :: ra_server()} | {error | timeout, term()}.
-%% Returns when the leader has applied all entries of that kind. `logged` appends a command that does
-%% not change the queue; RabbitMQ 3.8.9 has only the second one.
+-spec machine_module(ra_server(), timeout()) -> module().
+%% During a rolling upgrade, the state belongs to an older module than rabbit_fifo. Ra reports which
+%% from RabbitMQ 3.13.
+machine_module({_, Node} = Server, Timeout) ->
+    #{effective_machine_version := Version} =
+        erpc:call(Node, ra_counters, counters, [Server, [effective_machine_version]], Timeout),
+    erpc:call(Node, rabbit_fifo, which_module, [Version], Timeout).
+
+-spec query_overview(ra_server(), module(), timeout()) -> term().
+query_overview(Server, Module, Timeout) ->
+    ra:leader_query(checked(quorum_queries, Server), {Module, overview, []}, Timeout).
+
+-spec quorum_barrier(ra_server(), committed | logged, timeout()) ->
+          {ok, term(), Leader :: ra_server()} | {error | timeout, term()}.
+%% Returns when the leader has applied all entries of that kind. `logged` appends a command that
+%% does not change the queue; RabbitMQ 3.8.9 has only the second one.
 quorum_barrier(Server, committed, Timeout) ->
     ra:consistent_query(Server, {erlang, is_tuple, []}, Timeout);
 quorum_barrier(Server, logged, Timeout) ->
@@ -133,8 +172,14 @@ quorum_barrier(Server, logged, Timeout) ->
 
 -spec await_retention(node(), timeout()) -> ok.
 %% In 4.3 stream retention works in batches, and may answer a call before the rest of its batch, so
-%% only a second answer proves that the queued work is done. An unknown release might exit on the call.
+%% only a second answer proves that the queued work is done. An unknown release might exit on the
+%% call.
 await_retention(Node, Timeout) ->
-    _ = [gen_server:call({osiris_retention, Node}, barrier, Timeout)
-         || rabbit_hot_backup_features:is_supported_release(Node), _ <- [first, second]],
-    ok.
+    case rabbit_hot_backup_features:is_supported_release(Node) of
+        true ->
+            _ = gen_server:call({osiris_retention, Node}, barrier, Timeout),
+            _ = gen_server:call({osiris_retention, Node}, barrier, Timeout),
+            ok;
+        false ->
+            ok
+    end.

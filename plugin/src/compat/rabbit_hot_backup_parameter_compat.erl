@@ -83,8 +83,9 @@ is_administrator(User) ->
             %% The tags, in both versions of the record.
             lists:member(administrator, element(4, Internal));
         {error, not_found} ->
+            Backends = application:get_env(rabbit, auth_backends, []),
             lists:member(User, [<<"rmq-cli">>, <<"rmq-internal">>])
-                orelse application:get_env(rabbit, auth_backends, []) =:= [rabbit_auth_backend_internal]
+                orelse Backends =:= [rabbit_auth_backend_internal]
                 orelse is_external_administrator(User)
     end.
 

@@ -24,11 +24,12 @@ parse(Text) ->
     end.
 
 -spec milliseconds(Rfc3339 :: binary()) -> UnixMilliseconds :: integer().
-%% Converts a valid time to Unix milliseconds, truncating as a browser does. The first clause is a fast path
-%% for the program's own format.
-milliseconds(<<Y:4/binary, "-", Mo:2/binary, "-", D:2/binary, "T", H:2/binary, ":", Mi:2/binary, ":", S:2/binary,
-               ".", Fraction:6/binary, "Z">>) ->
-    [Year, Month, Day, Hour, Minute, Second, Micro] = [binary_to_integer(N) || N <- [Y, Mo, D, H, Mi, S, Fraction]],
+%% Converts a valid time to Unix milliseconds, truncating as a browser does. The first clause is a
+%% fast path for the program's own format.
+milliseconds(<<Y:4/binary, "-", Mo:2/binary, "-", D:2/binary, "T",
+               H:2/binary, ":", Mi:2/binary, ":", S:2/binary, ".", Fraction:6/binary, "Z">>) ->
+    [Year, Month, Day, Hour, Minute, Second, Micro] =
+        [binary_to_integer(N) || N <- [Y, Mo, D, H, Mi, S, Fraction]],
     Seconds = calendar:datetime_to_gregorian_seconds({{Year, Month, Day}, {Hour, Minute, Second}}),
     (Seconds - ?UNIX_EPOCH) * 1000 + Micro div 1000;
 milliseconds(Text) ->

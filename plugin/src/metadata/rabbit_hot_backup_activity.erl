@@ -18,38 +18,70 @@ new() ->
 -spec count(pid()) -> rabbit_hot_backup_classic_compat:count().
 count(Queue) ->
     case unchanged_count(Queue) of
-        [Count] ->
+        {ok, Count} ->
             Count;
-        [] ->
+        unknown ->
             {Count, _} = Counted = rabbit_hot_backup_classic_compat:count(Queue, infinity),
             true = ets:insert(?MODULE, {{Queue, count}, Counted}),
             Count
     end.
 
--spec unchanged_count(pid()) -> [rabbit_hot_backup_classic_compat:count()].
+-spec unchanged_count(pid()) -> {ok, rabbit_hot_backup_classic_compat:count()} | unknown.
+%% The last count, if the queue has been idle since.
 unchanged_count(Queue) ->
-    [Count || {_, {Count, Before}} <- ets:lookup(?MODULE, {Queue, count}),
-              [{_, waiting}, {_, 0}, {_, Now}] <- [process_info(Queue, [status, message_queue_len, reductions])],
-              Now - Before =< ?RETURN].
+    case ets:lookup(?MODULE, {Queue, count}) of
+        [{_, {Count, Reductions}}] ->
+            case is_idle_since(Reductions, Queue) of
+                true -> {ok, Count};
+                false -> unknown
+            end;
+        [] ->
+            unknown
+    end.
 
--spec once(Task :: atom(), pid(), fun(() -> term())) -> {HasRun :: boolean(), rabbit_hot_backup_classic_compat:count()}.
+-spec is_idle_since(Reductions :: non_neg_integer(), pid()) -> boolean().
+is_idle_since(Before, Queue) ->
+    case process_info(Queue, [status, message_queue_len, reductions]) of
+        [{status, waiting}, {message_queue_len, 0}, {reductions, Now}] -> Now - Before =< ?RETURN;
+        _ -> false
+    end.
+
+-spec once(Task :: atom(), pid(), fun(() -> term())) ->
+          {HasRun :: boolean(), rabbit_hot_backup_classic_compat:count()}.
 %% Runs the task, unless no message has entered or left the queue since it last ran.
 once(Task, Queue, Fun) ->
     Count = count(Queue),
-    Row = {{Queue, Task}, Count},
-    {ets:lookup(?MODULE, {Queue, Task}) =/= [Row] andalso begin _ = Fun(), ets:insert(?MODULE, Row) end, Count}.
+    case ets:lookup(?MODULE, {Queue, Task}) of
+        [{_, Count}] ->
+            {false, Count};
+        _ ->
+            _ = Fun(),
+            true = ets:insert(?MODULE, {{Queue, Task}, Count}),
+            {true, Count}
+    end.
 
 -spec flush(pid()) -> rabbit_hot_backup_classic_compat:count().
 flush(Queue) ->
-    element(2, once(flush, Queue, fun() -> ok = rabbit_hot_backup_classic_compat:sync(Queue, infinity) end)).
+    Sync = fun() -> ok = rabbit_hot_backup_classic_compat:sync(Queue, infinity) end,
+    {_, Count} = once(flush, Queue, Sync),
+    Count.
 
 -spec is_flushed(pid()) -> boolean().
 %% Whether the queue is flushed. Does not block. A queue flushes before it hibernates.
 is_flushed(Queue) ->
-    rabbit_hot_backup_classic_compat:is_hibernating(Queue) orelse not is_process_alive(Queue)
-        orelse [true] =:= [[Count] =:= unchanged_count(Queue) || {_, Count} <- ets:lookup(?MODULE, {Queue, flush})].
+    rabbit_hot_backup_classic_compat:is_hibernating(Queue)
+        orelse not is_process_alive(Queue)
+        orelse is_unchanged_since_flush(Queue).
+
+-spec is_unchanged_since_flush(pid()) -> boolean().
+is_unchanged_since_flush(Queue) ->
+    case ets:lookup(?MODULE, {Queue, flush}) of
+        [{_, Count}] -> unchanged_count(Queue) =:= {ok, Count};
+        [] -> false
+    end.
 
 -spec forget_dead() -> ok.
 forget_dead() ->
-    _ = [ets:delete(?MODULE, Key) || [{Queue, _} = Key] <- ets:match(?MODULE, {'$1', '_'}), not is_process_alive(Queue)],
-    ok.
+    Keys = lists:append(ets:match(?MODULE, {'$1', '_'})),
+    Dead = [Key || {Queue, _} = Key <- Keys, not is_process_alive(Queue)],
+    lists:foreach(fun(Key) -> ets:delete(?MODULE, Key) end, Dead).

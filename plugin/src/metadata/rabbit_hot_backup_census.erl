@@ -12,27 +12,55 @@
           ok | {error, term()}.
 run(Flush, Timeout, HandOver) ->
     ok = rabbit_hot_backup_activity:forget_dead(),
-    Counters = rabbit_hot_backup_guard:protect(fun rabbit_hot_backup_dead_letter_compat:counters/0, unknown),
-    DeadLettered = #{dead_lettered => lists:sum([Classic + Quorum || {Classic, Quorum} <- [Counters]])},
+    Counters = rabbit_hot_backup_guard:protect(fun rabbit_hot_backup_dead_letter_compat:counters/0,
+                                               unknown),
     Queues = rabbit_hot_backup_queue_compat:local(),
-    Sources = [Queue || Flush, Counters =/= {0, 0}, Queue <- Queues],
-    Targets = rabbit_hot_backup_guard:protect(fun() -> rabbit_hot_backup_dead_letter_compat:targets(Sources) end, []),
-    Answers = [Answer || Group <- in_order(Queues, Targets), Answer <- survey(Group, Flush, Timeout)],
-    Applied = [{Server, maps:get(arrivals, Known, -1)} || {#{server := {_, _} = Server, dead_letters := {_, _}}, Known} <- Answers],
-    _ = Flush andalso rabbit_hot_backup_dead_letters:remember(Applied, Targets),
-    Items = [Known#{vhost => VHost, name => Name, classic => is_pid(Server), dead_letters => Route =/= none}
-             || {#{name := {VHost, Name}, server := Server, dead_letters := Route}, Known} <- Answers],
-    VHosts = lists:usort([VHost || Flush, #{name := {VHost, _}, server := Server} <- Queues,
-                                   is_pid(Server)]),
-    Stores = [#{unflushed_store => VHost}
-              || {VHost, #{state := _}}
-                     <- rabbit_hot_backup_inventory:ask_all(fun flush_stores/2, VHosts, Timeout)],
-    rabbit_hot_backup_metadata:write_all([DeadLettered | Stores ++ Items],
-                                         rabbit_hot_backup_metadata:sink(HandOver)).
+    MayHaveDeadLetters = Counters =/= {0, 0},
+    Targets = case Flush andalso MayHaveDeadLetters of
+                  true -> dead_letter_targets(Queues);
+                  false -> []
+              end,
+    Answers = lists:append([survey(Group, Flush, Timeout) || Group <- in_order(Queues, Targets)]),
+    Stores = case Flush of
+                 true ->
+                     ok = rabbit_hot_backup_dead_letters:remember(quorum_sources(Answers), Targets),
+                     flush_all_stores(Queues, Timeout);
+                 false ->
+                     []
+             end,
+    Items = [#{dead_lettered => total(Counters)}] ++ Stores ++ lists:map(fun item/1, Answers),
+    rabbit_hot_backup_metadata:write_all(Items, rabbit_hot_backup_metadata:sink(HandOver)).
+
+-spec total(rabbit_hot_backup_dead_letter_compat:counters() | unknown) -> non_neg_integer().
+total({Classic, Quorum}) -> Classic + Quorum;
+total(unknown) -> 0.
+
+-spec dead_letter_targets([queue()]) -> [rabbit_hot_backup_dead_letter_compat:target()].
+dead_letter_targets(Queues) ->
+    Find = fun() -> rabbit_hot_backup_dead_letter_compat:targets(Queues) end,
+    rabbit_hot_backup_guard:protect(Find, []).
+
+-spec quorum_sources([{queue(), map()}]) -> [{{atom(), node()}, Applied :: integer()}].
+%% The quorum queues that dead-letter at most once.
+quorum_sources(Answers) ->
+    [{Server, maps:get(arrivals, Known, -1)}
+     || {#{server := Server, dead_letters := Route}, Known} <- Answers,
+        is_tuple(Server), Route =/= none].
+
+-spec item({queue(), map()}) -> map().
+item({#{name := {VHost, Name}, server := Server, dead_letters := Route}, Known}) ->
+    Known#{vhost => VHost, name => Name, classic => is_pid(Server), dead_letters => Route =/= none}.
+
+-spec flush_all_stores([queue()], pos_integer()) -> [#{unflushed_store := VHost :: binary()}].
+%% Flushes the message stores of the classic queues, and returns an item for each failure.
+flush_all_stores(Queues, Timeout) ->
+    VHosts = [VHost || #{name := {VHost, _}, server := Server} <- Queues, is_pid(Server)],
+    Answers = rabbit_hot_backup_inventory:ask_all(fun flush_stores/2, lists:usort(VHosts), Timeout),
+    [#{unflushed_store => VHost} || {VHost, #{state := _}} <- Answers].
 
 -spec in_order([queue()], [rabbit_hot_backup_dead_letter_compat:target()]) -> [[queue()]].
-%% Quorum queues come first, so that they do not delay the pause. The sources of dead letters and then
-%% their targets come last, which leaves the fewest at risk where they cannot be validated.
+%% Quorum queues come first, so that they do not delay the pause. The sources of dead letters and
+%% then their targets come last, which leaves the fewest at risk where they cannot be validated.
 in_order(Queues, Targets) ->
     IsTarget = maps:from_list([{Server, true} || {_, _, Server} <- Targets]),
     Turn = fun(#{server := {_, _}}) -> quorum;
@@ -70,7 +98,10 @@ peek(#{name := Name, server := Server}) ->
 -spec ask(queue(), Flush :: boolean()) -> map().
 ask(#{server := Queue}, Flush) when is_pid(Queue) ->
     try
-        if Flush -> rabbit_hot_backup_activity:flush(Queue); true -> rabbit_hot_backup_activity:count(Queue) end
+        case Flush of
+            true -> rabbit_hot_backup_activity:flush(Queue);
+            false -> rabbit_hot_backup_activity:count(Queue)
+        end
     catch
         %% A queue of an unknown kind or release is not flushed: it might exit on the message.
         error:_ -> #{state => <<"no_answer">>}

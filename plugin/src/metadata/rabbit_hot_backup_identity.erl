@@ -32,8 +32,8 @@
                       cluster_id := term(),
                       is_imported := boolean(),
                       restored_as := id() | none}.
-%% What a starting plugin finds. `is_imported`: the data began with this boot, and its cluster ID may
-%% come from a definitions file. `restored_as`: what a restore has left in the data directory;
+%% What a starting plugin finds. `is_imported`: the data began with this boot, and its cluster ID
+%% may come from a definitions file. `restored_as`: what a restore has left in the data directory;
 %% empty if the backup recorded no identity.
 
 %% How long other members may take to answer, in milliseconds.
@@ -55,7 +55,8 @@ start() ->
                              andalso rabbit_hot_backup_compat:imports_definitions_at_boot()},
             #{id := Id} = Identity = with_peers(in_directory(Directory, resolve(Stored, Evidence))),
             _ = [rabbit_hot_backup_compat:log(
-                   warning, "the identity of this node's data has changed from ~ts to ~ts", [Old, Id])
+                   warning, "the identity of this node's data has changed from ~ts to ~ts",
+                   [Old, Id])
                  || #{id := Old} <- [Stored], Old =/= Id],
             _ = store(Identity) =:= ok andalso file:delete(restore_marker()),
             ok
@@ -104,7 +105,8 @@ timeline() ->
         none -> none
     end.
 
--spec change_timeline(fun((Timeline) -> Timeline)) -> ok | {error, rabbit_hot_backup_protocol:error()}
+-spec change_timeline(fun((Timeline) -> Timeline)) ->
+          ok | {error, rabbit_hot_backup_protocol:error()}
               when Timeline :: rabbit_hot_backup_timeline:timeline().
 %% Applies `Change` to the timeline on all members of the cluster.
 change_timeline(Change) ->
@@ -115,8 +117,8 @@ change_timeline(Change) ->
 %% restart the node disowns that backup and starts a new timeline, which deletes nothing.
 stamp(Sequence, ForkedFrom) ->
     _ = update(fun(#{timeline := Timeline} = Identity) ->
-                       Identity#{timeline := rabbit_hot_backup_timeline:stamped(
-                                               Sequence, rabbit_hot_backup_timeline:forked(ForkedFrom, Timeline))}
+                       Forked = rabbit_hot_backup_timeline:forked(ForkedFrom, Timeline),
+                       Identity#{timeline := rabbit_hot_backup_timeline:stamped(Sequence, Forked)}
                end),
     ok.
 
@@ -139,9 +141,14 @@ resolve(Stored, #{restored_as := <<>>} = Evidence) ->
     (maps:remove(directory, resolve(Stored, Evidence#{restored_as := none})))#{
       timeline := restored_timeline(Stored)};
 resolve(Stored, #{restored_as := Id} = Evidence) when Id =/= none ->
-    Known = [Other || #{id := Same, supersedes := Others} <- [Stored], Same =:= Id, Other <- Others],
-    (new(Id, Evidence))#{restored := true, supersedes := Known, timeline := restored_timeline(Stored)};
-resolve(#{store := Store, cluster_id := ClusterId} = Stored, #{store := Store, cluster_id := ClusterId}) ->
+    Known = case Stored of
+                #{id := Id, supersedes := Others} -> Others;
+                _ -> []
+            end,
+    (new(Id, Evidence))#{restored := true, supersedes := Known,
+                         timeline := restored_timeline(Stored)};
+resolve(#{store := Store, cluster_id := ClusterId} = Stored,
+        #{store := Store, cluster_id := ClusterId}) ->
     Stored;
 resolve(#{store := Store} = Stored, #{store := Store, cluster_id := ClusterId}) ->
     %% An import that the plugin has missed, or the node has joined a cluster, whose identity wins.
@@ -164,10 +171,18 @@ new(Id, #{store := Store, cluster_id := ClusterId}) ->
       timeline => rabbit_hot_backup_timeline:initial(), store => Store, cluster_id => ClusterId}.
 
 -spec unless_replaced(Stored, rabbit_hot_backup_compat:store_fingerprint()) -> Stored | none.
-%% Mnesia's fingerprint is the cluster's, so an empty node that joins has that of the one it replaces.
-unless_replaced(Stored, Store) ->
-    hd([none || #{store := {mnesia, _} = Same, clustered := true} <- [Stored], Same =:= Store, restored_as() =:= none,
-                not rabbit_hot_backup_compat:is_booted(), rabbit_hot_backup_compat:is_first_boot()] ++ [Stored]).
+%% Mnesia's fingerprint is the cluster's, so an empty node that joins has that of the one it
+%% replaces.
+unless_replaced(#{store := Store, clustered := true} = Stored, {mnesia, _} = Store) ->
+    StartsEmpty = restored_as() =:= none
+        andalso not rabbit_hot_backup_compat:is_booted()
+        andalso rabbit_hot_backup_compat:is_first_boot(),
+    case StartsEmpty of
+        true -> none;
+        false -> Stored
+    end;
+unless_replaced(Stored, _) ->
+    Stored.
 
 -spec in_directory(Inode :: non_neg_integer(), identity()) -> identity().
 %% Another directory with the same metadata store is a copy, or the one that a restore moved aside.
@@ -178,7 +193,8 @@ in_directory(Inode, Identity) ->
 
 -spec restored_timeline(Replaced :: identity() | none) -> rabbit_hot_backup_timeline:timeline().
 restored_timeline(#{timeline := Timeline}) -> rabbit_hot_backup_timeline:restored(Timeline);
-restored_timeline(none) -> rabbit_hot_backup_timeline:restored(rabbit_hot_backup_timeline:initial()).
+restored_timeline(none) ->
+    rabbit_hot_backup_timeline:restored(rabbit_hot_backup_timeline:initial()).
 
 -spec is_id(term()) -> boolean().
 %% An import can set the cluster ID to anything.
@@ -225,7 +241,8 @@ with_peers(Own) ->
 peers(Members) ->
     [Node || Node <- Members, lists:member(Node, nodes())].
 
--spec update_on_all(fun((identity()) -> identity())) -> ok | {error, rabbit_hot_backup_protocol:error()}.
+-spec update_on_all(fun((identity()) -> identity())) ->
+          ok | {error, rabbit_hot_backup_protocol:error()}.
 update_on_all(Change) ->
     Result = update(Change),
     _ = rpc:multicall(peers(rabbit_hot_backup_compat:members()), ?MODULE, refresh, [], 2 * ?ANSWER),
@@ -256,7 +273,8 @@ store(Identity) ->
                       failed, "cannot write ~ts, so the identity of this node's data may be lost "
                               "at a restart: ~ts", [file(), file:format_error(Reason)],
                       "Make the directory writable for the user that RabbitMQ runs as."),
-            rabbit_hot_backup_compat:log(warning, "~ts", [rabbit_hot_backup_protocol:format_error(Error)]),
+            rabbit_hot_backup_compat:log(warning, "~ts",
+                                         [rabbit_hot_backup_protocol:format_error(Error)]),
             {error, Error};
         _ ->
             ok
@@ -265,7 +283,8 @@ store(Identity) ->
 -spec read() -> identity() | none.
 read() ->
     case file:consult(file()) of
-        {ok, [#{id := Id, since := _, supersedes := _, restored := _, store := _, cluster_id := _} = Identity]}
+        {ok, [#{id := Id, since := _, supersedes := _, restored := _, store := _,
+                cluster_id := _} = Identity]}
           when is_binary(Id) ->
             %% Version 1.0 stored no timeline.
             maps:merge(#{timeline => rabbit_hot_backup_timeline:initial()}, Identity);

@@ -25,7 +25,8 @@
               | {activated, [Member :: node()]}
               | {armed, #{holder := pid(), max_pause := pos_integer(), members => [node()],
                           dead_letters => rabbit_hot_backup_dead_letters:offer() | none}}
-              | {locked, #{position := rabbit_hot_backup_khepri:position(), max_pause := pos_integer(), _ => _}}
+              | {locked, #{position := rabbit_hot_backup_khepri:position(),
+                           max_pause := pos_integer(), _ => _}}
               | committed
               | {held, rabbit_hot_backup_holder:held()}.
 %% The step that the node has reached. `based`: the commits are counted. `armed`: the node can be
@@ -74,18 +75,23 @@ alone(based) ->
 alone({activated, _}) -> {flush, 0, node()};
 alone({armed, #{members := _}}) -> {lock, 0, [node()], 1};
 alone({Step, #{max_pause := MaxPause} = Armed}) when Step =:= armed; Step =:= locked ->
-    {hold, 0, (rabbit_hot_backup_dead_letters:agree([Armed]))#{max_pause => MaxPause}, none};
+    Validation = rabbit_hot_backup_dead_letters:agree([Armed]),
+    {hold, 0, Validation#{max_pause => MaxPause}, none};
 alone(committed) -> {verdict, 0, committed};
 alone({held, #{outcome := Outcome}}) -> {verdict, 0, Outcome}.
 
 -spec validating(at(), Mode :: term()) -> at().
 %% Offers to validate dead letters, if the program asks for that.
-validating(At, Mode) ->
-    fun({Step, Armed}) when Step =:= armed orelse Step =:= locked, Mode =:= insist orelse Mode =:= report ->
-            At({Step, Armed#{dead_letters => rabbit_hot_backup_dead_letters:offer(Mode =:= insist)}});
-       (Step) ->
-            At(Step)
-    end.
+validating(At, Mode) when Mode =:= insist; Mode =:= report ->
+    fun(Step) -> At(with_offer(Step, Mode =:= insist)) end;
+validating(At, _) ->
+    At.
+
+-spec with_offer(step(), Insist :: boolean()) -> step().
+with_offer({Step, Armed}, Insist) when Step =:= armed; Step =:= locked ->
+    {Step, Armed#{dead_letters => rabbit_hot_backup_dead_letters:offer(Insist)}};
+with_offer(Step, _) ->
+    Step.
 
 %% ------------------------------------------------------------------
 %% The checkpoint

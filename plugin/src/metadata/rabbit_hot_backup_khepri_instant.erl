@@ -44,7 +44,9 @@ stop(MaxPause, Checkpoint, At, #{holder := Holder, session := Session}) ->
              rabbit_hot_backup_holder:appointment(), rabbit_hot_backup_khepri:position(),
              rabbit_hot_backup_instant:at(), Holder :: pid()) -> stopped().
 follow(Checkpoint, Appointment, Position, At, Holder) ->
-    Hold = fun(Unchanged) -> rabbit_hot_backup_dead_letters:hold(Holder, Appointment, Unchanged) end,
+    Hold = fun(Unchanged) ->
+                   rabbit_hot_backup_dead_letters:hold(Holder, Appointment, Unchanged)
+           end,
     case rabbit_hot_backup_khepri_checkpoint:follow(Checkpoint, Position, Hold) of
         {ok, Held} -> report(Held, At, Checkpoint);
         {error, Error} -> {error, Error}

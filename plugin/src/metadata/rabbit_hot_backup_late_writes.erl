@@ -11,18 +11,21 @@
 %% Flushes each virtual host's table. Publishers do not wait for the flush; subscribers may. An
 %% unchanged table costs nothing.
 flush() ->
-    _ = [sync(Table) || Table <- rabbit_hot_backup_compat:retained_messages(), not is_too_large(Table)],
+    _ = [sync(Table)
+         || Table <- rabbit_hot_backup_compat:retained_messages(), not is_too_large(Table)],
     ok.
 
 -spec warnings() -> [binary()].
 %% Warnings about the data that flush/0 skips. It does not save the ETS store, because the node
 %% would load that outdated file after a crash.
 warnings() ->
-    [<<"a virtual host has more than ", (integer_to_binary(?LARGEST_MIB))/binary, " MiB of retained "
-       "MQTT messages. They are backed up as RabbitMQ last saved them, and may be out of date">>
+    [<<"a virtual host has more than ", (integer_to_binary(?LARGEST_MIB))/binary,
+       " MiB of retained MQTT messages. They are backed up as RabbitMQ last saved them, and may be "
+       "out of date">>
      || lists:any(fun is_too_large/1, rabbit_hot_backup_compat:retained_messages())]
-        ++ [<<"retained MQTT messages are not in the backup, because their ETS store is saved only at "
-              "shutdown. Remove the setting mqtt.retained_message_store to use the default store">>
+        ++ [<<"retained MQTT messages are not in the backup, because their ETS store is saved "
+              "only at shutdown. Remove the setting mqtt.retained_message_store to use the "
+              "default store">>
             || uses_ets_store()].
 
 -spec uses_ets_store() -> boolean().
@@ -43,8 +46,9 @@ sync(Table) ->
             ok;
         {error, Reason} ->
             rabbit_hot_backup_compat:log(
-              warning, "cannot save a virtual host's retained MQTT messages, so those in the backup "
-                       "may be out of date: ~ts", [rabbit_hot_backup_reason:describe(Reason)])
+              warning,
+              "cannot save a virtual host's retained MQTT messages, so those in the backup "
+              "may be out of date: ~ts", [rabbit_hot_backup_reason:describe(Reason)])
     catch
         %% Its virtual host was deleted.
         error:badarg -> ok

@@ -16,7 +16,7 @@
 %% second waited for until it has them all, for so many milliseconds, and then synced: what comes
 %% later shows in the first.
 flush(Patience) ->
-    [flush(Directory, erlang:monotonic_time(millisecond) + Patience)
+    [flush(Directory, rabbit_hot_backup_time:now_ms() + Patience)
      || Directory <- rabbit_hot_backup_compat:ra_directories()].
 
 -spec is_unchanged(names()) -> boolean().
@@ -53,7 +53,7 @@ await_names(Names, File, Deadline) ->
         [] ->
             ok;
         Missing ->
-            case erlang:monotonic_time(millisecond) < Deadline of
+            case rabbit_hot_backup_time:now_ms() < Deadline of
                 true ->
                     receive after 5 -> await_names(Missing, File, Deadline) end;
                 false ->

@@ -69,7 +69,11 @@ hold(Tables, Owner, Caller) ->
 keep_waiting(Writer) ->
     Lock = self(),
     Heard = make_ref(),
-    _ = spawn(fun() -> rabbit_hot_backup_guard:run_in(Writer, fun() -> Lock ! Heard, wait_for_end(Lock) end) end),
+    Wait = fun() ->
+                   Lock ! Heard,
+                   wait_for_end(Lock)
+           end,
+    _ = spawn(fun() -> rabbit_hot_backup_guard:run_in(Writer, Wait) end),
     receive Heard -> ok after ?HEARING -> ok end.
 
 -spec wait_for_end(pid()) -> ok.

@@ -1,5 +1,6 @@
-%% Timeline: the branch of its data's history that this node is on, and the backups that it has made.
-%% docs/identity.md, "Timelines". rabbit_hot_backup_identity stores it, and the program interprets it.
+%% Timeline: the branch of its data's history that this node is on, and the backups that it has
+%% made. docs/identity.md, "Timelines". rabbit_hot_backup_identity stores it, and the program
+%% interprets it.
 -module(rabbit_hot_backup_timeline).
 
 -export([initial/0, restored/1, forked/2, stamped/2, merged/2, acknowledged/2, succeeding/2]).
@@ -53,8 +54,11 @@ stamped(Sequence, #{first := First, issued := Issued, forgotten := Forgotten} = 
 -spec merged(timeline(), Peers :: [timeline()]) -> timeline().
 %% The members of a cluster adopt the latest timeline, and pool what they know about it.
 merged(Own, Peers) ->
-    {_, Name, Latest} = lists:max([{Of =/= ?INITIAL, Of, One} || #{name := Of} = One <- [Own | Peers]]),
-    Values = fun(Key) -> [map_get(Key, One) || #{name := Of} = One <- [Own | Peers], Of =:= Name] end,
+    {_, Name, Latest} =
+        lists:max([{Of =/= ?INITIAL, Of, One} || #{name := Of} = One <- [Own | Peers]]),
+    Values = fun(Key) ->
+                     [map_get(Key, One) || #{name := Of} = One <- [Own | Peers], Of =:= Name]
+             end,
     Pooled = acknowledged(lists:append(Values(acknowledged)),
                           succeeding(lists:append(Values(succeeds)), Latest)),
     with_own(joining(Own, Peers), Pooled#{first := earliest(Values(first))}).
@@ -69,7 +73,8 @@ succeeding(Successions, #{succeeds := Known} = Timeline) ->
     Timeline#{succeeds := lists:ukeysort(1, lists:reverse(lists:sort(Successions ++ Known)))}.
 
 -spec to_json(timeline()) -> #{atom() => term()}.
-to_json(#{name := Name, first := First, restored_at := Restored, succeeds := Successions} = Timeline) ->
+to_json(#{name := Name, first := First, restored_at := Restored,
+          succeeds := Successions} = Timeline) ->
     (maps:without([name, first, restored_at], Timeline))#{
       timeline => Name,
       timeline_since => case Name of
@@ -77,14 +82,16 @@ to_json(#{name := Name, first := First, restored_at := Restored, succeeds := Suc
                             _ -> First
                         end,
       restored => Restored,
-      succeeds => [#{timeline => Of, through => Through, node => Node} || {Of, Through, Node} <- Successions]}.
+      succeeds => [#{timeline => Of, through => Through, node => Node}
+                   || {Of, Through, Node} <- Successions]}.
 
 %% ------------------------------------------------------------------
 
 -spec joining(timeline(), Peers :: [timeline()]) -> timeline().
 %% A member without backups continues the sequence numbers of the others.
 joining(#{issued := []} = Own, Peers) ->
-    Last = lists:max([hd(Issued ++ [Forgotten]) || #{issued := Issued, forgotten := Forgotten} <- [Own | Peers]]),
+    Last = lists:max([hd(Issued ++ [Forgotten])
+                      || #{issued := Issued, forgotten := Forgotten} <- [Own | Peers]]),
     Own#{joined := Last > 0, forgotten := Last};
 joining(Own, _) ->
     Own.
@@ -109,4 +116,5 @@ next_name(Previous) ->
 
 -spec random_hex(Bytes :: pos_integer()) -> binary().
 random_hex(Bytes) ->
-    iolist_to_binary([io_lib:format("~2.16.0b", [Byte]) || <<Byte>> <= crypto:strong_rand_bytes(Bytes)]).
+    iolist_to_binary([io_lib:format("~2.16.0b", [Byte])
+                      || <<Byte>> <= crypto:strong_rand_bytes(Bytes)]).

@@ -50,38 +50,49 @@ export(Name, Write, Sink) ->
         rabbit_hot_backup_classic_compat:can_read_memory() orelse error(old_release),
         Queue = rabbit_hot_backup_queue_compat:server(Name),
         true = rabbit_hot_backup_features:require(transient, node()),
-        could_raise_alarm(Queue) andalso error(low_memory),
-        case rabbit_hot_backup_classic_compat:list_memory(Queue, ?TIMEOUT) of
-            {Count, []} -> {ok, Count, Sink};
-            {Count, Lanes} -> {ok, Count, lanes(Queue, 1, Lanes, Write, Sink)}
+        case could_raise_alarm(Queue) of
+            true -> {error, low_memory};
+            false -> export_memory(Queue, Write, Sink)
         end
     catch
-        error:Why when Why =:= old_release; Why =:= low_memory -> {error, Why};
+        error:old_release -> {error, old_release};
         error:_ -> {error, unknown_state};
         exit:timeout -> {error, no_answer};
         exit:_ -> {error, down}
     end.
 
+-spec export_memory(pid(), write(Sink), Sink) ->
+          {ok, rabbit_hot_backup_classic_compat:count(), Sink}.
+export_memory(Queue, Write, Sink) ->
+    case rabbit_hot_backup_classic_compat:list_memory(Queue, ?TIMEOUT) of
+        {Count, []} -> {ok, Count, Sink};
+        {Count, Lanes} -> {ok, Count, lanes(Queue, 1, Lanes, Write, Sink)}
+    end.
+
 -spec could_raise_alarm(pid()) -> boolean().
-%% A queue that wakes up collects garbage, which takes up to four times its heap. Without headroom the
-%% alarm is already set, as when an operator has blocked the publishers for a final backup.
+%% A queue that wakes up collects garbage, which takes up to four times its heap. Without headroom
+%% the alarm is already set, as when an operator has blocked the publishers for a final backup.
 could_raise_alarm(Queue) ->
     {memory, Heap} = process_info(Queue, memory),
     Headroom = rabbit_hot_backup_compat:memory_headroom(),
     0 < Headroom andalso Headroom < 4 * Heap + ?BUFFER_BYTES
-        andalso (rabbit_hot_backup_classic_compat:is_hibernating(Queue) orelse has_transient(Queue)).
+        andalso (rabbit_hot_backup_classic_compat:is_hibernating(Queue)
+                 orelse has_transient(Queue)).
 
 -spec has_transient(pid()) -> boolean().
 has_transient(Queue) ->
-    {#{messages := All, persistent := Persistent}, _} = rabbit_hot_backup_classic_compat:count(Queue, ?TIMEOUT),
+    {#{messages := All, persistent := Persistent}, _} =
+        rabbit_hot_backup_classic_compat:count(Queue, ?TIMEOUT),
     All > Persistent.
 
--spec lanes(pid(), pos_integer(), [rabbit_hot_backup_classic_compat:lane()], write(Sink), Sink) -> Sink.
+-spec lanes(pid(), pos_integer(), [rabbit_hot_backup_classic_compat:lane()], write(Sink), Sink) ->
+          Sink.
 lanes(_, _, [], Write, Sink) ->
     Write(<<?END, 0:128>>, Sink);
 lanes(Queue, Number, [{First, Sequences} | Lanes], Write, Sink) ->
     Begun = Write(<<?LANE, First:64, 0:64>>, Sink),
-    lanes(Queue, Number + 1, Lanes, Write, pages(Queue, Number, lists:sort(Sequences), Write, Begun)).
+    lanes(Queue, Number + 1, Lanes, Write,
+          pages(Queue, Number, lists:sort(Sequences), Write, Begun)).
 
 -spec pages(pid(), Lane :: pos_integer(), [non_neg_integer()], write(Sink), Sink) -> Sink.
 pages(_, _, [], _, Sink) ->
@@ -91,15 +102,23 @@ pages(Queue, Lane, Sequences, Write, Sink) ->
     true = erlang:garbage_collect(self(), [{type, minor}]),
     Page = lists:sublist(Sequences, ?PAGE),
     Add = fun({Sequence, Message}, {_, Before}) ->
-                  Term = rabbit_hot_backup_classic_compat:encode(Message),
-                  Size = iolist_size(Term),
-                  Parts = [<<?MESSAGE, Sequence:64, Size:64>> | Term],
-                  {Sequence, lists:foldl(fun(Part, Written) -> pieces(Part, Write, Written) end, Before,
-                                         if Size > ?PIECE_BYTES -> Parts; true -> [iolist_to_binary(Parts)] end)}
+                  {Sequence, message(Sequence, Message, Write, Before)}
           end,
     Messages = rabbit_hot_backup_classic_compat:read_memory(Queue, Lane, Page, ?TIMEOUT),
     {Last, Next} = lists:foldl(Add, {lists:last(Page), Sink}, Messages),
-    pages(Queue, Lane, lists:dropwhile(fun(Sequence) -> Sequence =< Last end, Sequences), Write, Next).
+    Remaining = lists:dropwhile(fun(Sequence) -> Sequence =< Last end, Sequences),
+    pages(Queue, Lane, Remaining, Write, Next).
+
+-spec message(Sequence :: non_neg_integer(), Message :: term(), write(Sink), Sink) -> Sink.
+%% A large message is written part by part, so that its body is not copied.
+message(Sequence, Message, Write, Sink) ->
+    Term = rabbit_hot_backup_classic_compat:encode(Message),
+    Size = iolist_size(Term),
+    Parts = [<<?MESSAGE, Sequence:64, Size:64>> | Term],
+    case Size > ?PIECE_BYTES of
+        true -> lists:foldl(fun(Part, Written) -> pieces(Part, Write, Written) end, Sink, Parts);
+        false -> pieces(iolist_to_binary(Parts), Write, Sink)
+    end.
 
 -spec pieces(binary(), write(Sink), Sink) -> Sink.
 pieces(<<Piece:(?PIECE_BYTES)/binary, Rest/binary>>, Write, Sink) ->

@@ -32,7 +32,8 @@
                          send_time => non_neg_integer(), validation => [map()]}.
 %% `max_pause`: for how many microseconds the VM may be held at the most. All others are there or
 %% none: `at` is when to begin; until `window` microseconds later the `peers`, the holders of other
-%% nodes, are waited for. Without them this node stops alone, and now. The last two are for the caller.
+%% nodes, are waited for. Without them this node stops alone, and now. The last two are for the
+%% caller.
 
 -type attempt() :: {ClusterBackup :: binary(), pos_integer()}.
 %% What is said of another attempt means nothing.
@@ -138,7 +139,8 @@ log(#{outcome := Outcome, pause_us := Pause, acquisition_us := Acquisition,
                 _ -> ""
             end,
     Level = case Outcome of
-                _ when Outcome =:= held; Outcome =:= unsettled -> rabbit_hot_backup_compat:backup_level();
+                held -> rabbit_hot_backup_compat:backup_level();
+                unsettled -> rabbit_hot_backup_compat:backup_level();
                 _ -> info
             end,
     rabbit_hot_backup_compat:log(
