@@ -20,24 +20,29 @@ main(["check-docs"]) ->
         true ->
             ok;
         false ->
-            io:put_chars("docs/settings.md is out of date: run `escript plugin/settings.escript docs`\n"),
+            io:put_chars("docs/settings.md is out of date: "
+                         "run `escript plugin/settings.escript docs`\n"),
             halt(1)
     end.
 
 schema(Settings) ->
     ["%% " ?NOTICE "\n"
-     "%% Values are passed on as text, so that an invalid one cannot stop the broker from booting.\n"
-     "%% The translation sets nothing. It is the only code of a plugin that runs before Khepri starts.\n"
+     "%% Values are passed on as text, so that an invalid one cannot stop the broker from\n"
+     "%% booting. The translation sets nothing. It is the only code of a plugin that runs before\n"
+     "%% Khepri starts.\n"
      "{translation, \"rabbitmq_hot_backup.fence\", fun(_) ->\n"
      "    try\n"
      "        Directory = maps:get(data_dir, rabbit_prelaunch:get_context()),\n"
      "        true = filelib:is_regular(filename:join(Directory, \"hot_backup_fence\")),\n"
      "        ok = rabbit_hot_backup_loader:open(),\n"
      "        rabbit_hot_backup_fence:prelaunch(Directory)\n"
-     "    catch _:_ -> ok end,\n"
+     "    catch\n"
+     "        _:_ -> ok\n"
+     "    end,\n"
      "    cuttlefish:unset()\n"
      "end}.\n"
-     | [io_lib:format("{mapping, \"hot_backup.~s\", \"rabbitmq_hot_backup.~s\", [{datatype, string}]}.~n",
+     | [io_lib:format("{mapping, \"hot_backup.~s\", \"rabbitmq_hot_backup.~s\", "
+                      "[{datatype, string}]}.~n",
                       [Name, dotted(Key)]) || #{name := Name, key := Key} <- Settings]].
 
 dotted({List, Key}) -> [dotted(List), ".", dotted(Key)];
@@ -48,7 +53,8 @@ defaults(Settings) ->
                    {List, _} -> {List, []};
                    _ -> {Key, Default}
                end || #{key := Key, default := Default} <- Settings],
-    lists:join(",\n         ", [io_lib:format("{~p, ~p}", [Key, Value]) || {Key, Value} <- lists:usort(Entries)]).
+    lists:join(",\n         ",
+               [io_lib:format("{~p, ~p}", [Key, Value]) || {Key, Value} <- lists:usort(Entries)]).
 
 header(Settings) ->
     Variables = [{Variable, Type =:= {storage, path}}
@@ -60,7 +66,8 @@ header(Settings) ->
       || #{key := repository, default := Default} <- Settings],
      "// A setting's names in rabbitmq.conf, in advanced.config and in the environment.\n"
      "struct Setting { const char* in_settings; const char* in_terms; const char* variable; };\n",
-     [io_lib:format("inline constexpr Setting ~s{\"hot_backup.~s\", \"~s\", \"\"};~n", [Key, Name, Key])
+     [io_lib:format("inline constexpr Setting ~s{\"hot_backup.~s\", \"~s\", \"\"};~n",
+                    [Key, Name, Key])
       || #{name := Name, key := Key, variable := none} <- Settings, is_atom(Key)],
      "inline constexpr Setting store_settings[]{\n",
      [io_lib:format("    {\"hot_backup.~s\", \"~s\", \"~s\"},~n", [Name, Key, Variable])
@@ -73,8 +80,9 @@ header(Settings) ->
 
 %% The reference is the paragraph after the notice.
 manual() ->
-    [load(Source) || Source <- ["settings/rabbit_hot_backup_setting_table", "settings/rabbit_hot_backup_setting",
-                                "settings/rabbit_hot_backup_quantity", "compat/rabbit_hot_backup_compat"]],
+    [load(Source)
+     || Source <- ["settings/rabbit_hot_backup_setting_table", "settings/rabbit_hot_backup_setting",
+                   "settings/rabbit_hot_backup_quantity", "compat/rabbit_hot_backup_compat"]],
     Notice = <<"<!-- " ?NOTICE " -->\n\n">>,
     {ok, Text} = file:read_file(manual_path()),
     [Before, Rest] = binary:split(Text, Notice),

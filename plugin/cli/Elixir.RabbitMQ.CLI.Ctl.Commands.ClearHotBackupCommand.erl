@@ -37,11 +37,13 @@ validate(_, _) -> {validation_failure, too_many_args}.
 
 -spec banner([binary()], map()) -> binary().
 banner([Name], _) ->
-    <<"Clearing hot_backup.", (rabbit_hot_backup_parameter:setting_name(Name))/binary, " on all nodes ...">>.
+    <<"Clearing hot_backup.", (rabbit_hot_backup_parameter:setting_name(Name))/binary,
+      " on all nodes ...">>.
 
 -spec run([binary()], rabbit_hot_backup_cli:options()) -> term().
 run([Name], Options) ->
-    rabbit_hot_backup_cli:change_setting(Options, rabbit_hot_backup_parameter:setting_name(Name), null).
+    Setting = rabbit_hot_backup_parameter:setting_name(Name),
+    rabbit_hot_backup_cli:change_setting(Options, Setting, null).
 
 -spec output(term(), rabbit_hot_backup_cli:options()) -> term().
 output(Result, Options) ->

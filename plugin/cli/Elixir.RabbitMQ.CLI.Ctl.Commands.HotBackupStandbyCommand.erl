@@ -10,15 +10,19 @@
 
 -spec usage() -> binary().
 usage() ->
-    <<"hot_backup_standby <rehearse | promote | resume> [--as-is] [--keep-deadlines] [--at <time>] [--new-source]">>.
+    <<"hot_backup_standby <rehearse | promote | resume> [--as-is] [--keep-deadlines] [--at <time>] "
+      "[--new-source]">>.
 
 -spec usage_additional() -> [{binary(), binary()}].
 usage_additional() ->
-    [{<<"rehearse">>, <<"only show a promotion's point in time, what would be missing, and the duration">>},
-     {<<"--keep-deadlines">>, <<"promote: delayed messages are dead-lettered at their original times">>},
+    [{<<"rehearse">>,
+      <<"only show a promotion's point in time, what would be missing, and the duration">>},
+     {<<"--keep-deadlines">>,
+      <<"promote: delayed messages are dead-lettered at their original times">>},
      {<<"--as-is">>, <<"promote: apply no newer backup, and keep what clients have changed">>},
      {<<"--at <time>">>, <<"promote: use the last backup at or before this time">>},
-     {<<"--new-source">>, <<"resume: follow the primary's new data, which replaces the standby's">>}].
+     {<<"--new-source">>,
+      <<"resume: follow the primary's new data, which replaces the standby's">>}].
 
 -spec description() -> binary().
 description() ->
@@ -37,9 +41,12 @@ merge_defaults(Arguments, Options) ->
     {Arguments, Options}.
 
 -spec validate([binary()], map()) -> ok | {validation_failure, term()}.
-validate([Action], _) when Action =:= <<"rehearse">>; Action =:= <<"promote">>; Action =:= <<"resume">> -> ok;
+validate([Action], _)
+  when Action =:= <<"rehearse">>; Action =:= <<"promote">>; Action =:= <<"resume">> ->
+    ok;
 validate([Action], _) ->
-    {validation_failure, {bad_argument, <<"invalid action ", Action/binary, ": use rehearse, promote or resume">>}};
+    {validation_failure,
+     {bad_argument, <<"invalid action ", Action/binary, ": use rehearse, promote or resume">>}};
 validate([], _) -> {validation_failure, not_enough_args};
 validate(_, _) -> {validation_failure, too_many_args}.
 
@@ -52,13 +59,16 @@ banner(_, _) -> <<"Promoting the standby ...">>.
 run([<<"rehearse">>], Options) ->
     run([<<"promote">>], Options#{dry_run => true});
 run([Action], Options) ->
-    _ = [io:format(standard_error, "WARNING: the standby accepts no messages until its ~ts alarm clears~n", [Alarm])
-         || {answer, #{alarms := Alarms}} <- [rabbit_hot_backup_cli:call(Options, rabbit_hot_backup_standby_runner,
-                                                                        status, [])],
-            Alarm <- Alarms],
+    Status = rabbit_hot_backup_cli:call(Options, rabbit_hot_backup_standby_runner, status, []),
+    Alarms = case Status of
+                 {answer, #{alarms := Active}} -> Active;
+                 _ -> []
+             end,
+    Warning = "WARNING: the standby accepts no messages until its ~ts alarm clears~n",
+    lists:foreach(fun(Alarm) -> io:format(standard_error, Warning, [Alarm]) end, Alarms),
+    Wanted = maps:with([dry_run, as_is, keep_deadlines, at, new_source], Options),
     rabbit_hot_backup_cli:call(Options, rabbit_hot_backup_failover, run,
-                               [binary_to_atom(Action), maps:with([dry_run, as_is, keep_deadlines, at, new_source], Options),
-                                rabbit_hot_backup_cli:actor()]).
+                               [binary_to_atom(Action), Wanted, rabbit_hot_backup_cli:actor()]).
 
 -spec output(term(), rabbit_hot_backup_cli:options()) -> term().
 output({answer, {ok, #{<<"problems">> := [_ | _]} = Summary}}, _)
@@ -80,7 +90,8 @@ text(#{<<"state">> := State, <<"problems">> := Problems, <<"omissions">> := Omis
     Lines = [["Standby: ", State]]
         ++ [["Backup: ", Id, ", as of ", rabbit_hot_backup_cli:time_text(Time)]
             || #{<<"backup">> := <<Id/binary>>, <<"instant">> := Time} <- [Summary]]
-        ++ [io_lib:format("A promotion would deliver ~b messages, and take about ~b s", [Messages, Seconds])
+        ++ [io_lib:format("A promotion would deliver ~b messages, and take about ~b s",
+                          [Messages, Seconds])
             || #{<<"to_deliver">> := Messages, <<"expected_seconds">> := Seconds} <- [Summary]]
         ++ [["Warning: ", Warning] || Warning <- Omissions ++ Notices]
         ++ [["Problem: ", Problem] || Problem <- Problems],

@@ -42,7 +42,8 @@ banner([Backup], _) ->
 
 -spec run([binary()], rabbit_hot_backup_cli:options()) -> term().
 run([Backup], Options) ->
-    rabbit_hot_backup_cli:change_backup(Options, protect, [Backup, maps:get(reason, Options, <<>>)]).
+    rabbit_hot_backup_cli:change_backup(Options, protect,
+                                        [Backup, maps:get(reason, Options, <<>>)]).
 
 -spec output(term(), rabbit_hot_backup_cli:options()) -> term().
 output(Result, Options) ->

@@ -9,13 +9,17 @@
 -spec extra_options() -> [{Key :: atom(), boolean | string, Usage :: binary(), Help :: binary()}].
 %% Keys of rabbit_hot_backup_restore_options that an older version of the plugin would ignore.
 extra_options() ->
-    [{since, string, <<"--since <time>">>, <<"replay the messages of the period that begins at this time">>},
+    [{since, string, <<"--since <time>">>,
+      <<"replay the messages of the period that begins at this time">>},
      {until, string, <<"--until <time>">>, <<"the end of that period; default: now">>},
      {as_of, string, <<"--as-of <time>">>,
       <<"restore a quorum queue as it was at this time, from the message log">>},
-     {entered_only, boolean, <<"--entered-only">>, <<"with --since: leave out the messages that were already waiting">>},
-     {skip_retries, boolean, <<"--skip-retries">>, <<"with --since: restore a message that was retried only once">>},
-     {keep_deadlines, boolean, <<"--keep-deadlines">>, <<"dead-letter delayed messages at their original times">>},
+     {entered_only, boolean, <<"--entered-only">>,
+      <<"with --since: leave out the messages that were already waiting">>},
+     {skip_retries, boolean, <<"--skip-retries">>,
+      <<"with --since: restore a message that was retried only once">>},
+     {keep_deadlines, boolean, <<"--keep-deadlines">>,
+      <<"dead-letter delayed messages at their original times">>},
      {allow_eviction, boolean, <<"--allow-eviction">>,
       <<"restore even if the queue's limits would drop live messages">>},
      {allow_minority, boolean, <<"--allow-minority">>,
@@ -25,15 +29,16 @@ extra_options() ->
      {messages_only, boolean, <<"--messages-only">>, <<"declare nothing">>},
      {via_exchange, string, <<"--via-exchange <name>">>,
       <<"republish through this exchange; with '', through each message's original one">>},
-     {to_origin, boolean, <<"--to-origin">>, <<"return dead letters to the queues that they died in">>},
+     {to_origin, boolean, <<"--to-origin">>,
+      <<"return dead letters to the queues that they died in">>},
      {exclude_queues, string, <<"--exclude-queues <pattern>">>,
       <<"skip the queues that match this one pattern">>}].
 
 -spec usage() -> binary().
 usage() ->
     iolist_to_binary(
-      ["restore_queue [--vhost <vhost>] <queue> [--backup <id> | --at <time>] [--missing | --append] "
-       "[--as <name>] [--source <node>] [--no-wait]"
+      ["restore_queue [--vhost <vhost>] <queue> [--backup <id> | --at <time>] "
+       "[--missing | --append] [--as <name>] [--source <node>] [--no-wait]"
        | [[" [", Usage, "]"] || {_, _, Usage, _} <- extra_options()]]).
 
 -spec usage_additional() -> [{binary(), binary()}].
@@ -124,15 +129,22 @@ output(Other, Options) ->
     'Elixir.RabbitMQ.CLI.DefaultOutput':output(Other, Options).
 
 -spec report(map(), rabbit_hot_backup_cli:options()) -> iodata().
-report(#{state := done, result := #{<<"backup">> := Backup, <<"messages">> := Messages,
-                                    <<"warnings">> := Warnings, <<"source">> := Source}} = Job, Options) ->
+report(#{state := done,
+         result := #{<<"backup">> := Backup, <<"messages">> := Messages,
+                     <<"warnings">> := Warnings, <<"source">> := Source}} = Job, Options) ->
     From = case rabbit_hot_backup_restore_options:has_period(maps:with([since, as_of], Options)) of
                true -> "the backups";
                false -> ["backup ", Backup]
            end,
     [[["WARNING: ", Warning, "\n"] || Warning <- Warnings],
-     [[Line, "\n"] || #{findings := [_ | _] = Findings} <- [Job], #{<<"line">> := Line} <- Findings],
+     finding_lines(Job),
      "Restored ", integer_to_list(Messages), " message", ["s" || Messages =/= 1], " from ",
      From, " of ", maps:values(maps:with([<<"node">>, <<"cluster">>], Source))];
 report(#{id := Id}, _) ->
     ["Job ", integer_to_list(Id), " was started; see `rabbitmqctl hot_backup_status`"].
+
+-spec finding_lines(Job :: map()) -> iodata().
+finding_lines(#{findings := Findings}) when is_list(Findings) ->
+    [[Line, "\n"] || #{<<"line">> := Line} <- Findings];
+finding_lines(#{}) ->
+    [].

@@ -12,7 +12,8 @@ usage() ->
 
 -spec usage_additional() -> [{binary(), binary()}].
 usage_additional() ->
-    [{<<"<setting>">>, <<"its name, with or without `hot_backup.`: schedule, retention.keep_daily, ...">>},
+    [{<<"<setting>">>,
+      <<"its name, with or without `hot_backup.`: schedule, retention.keep_daily, ...">>},
      {<<"<value>">>, <<"as in rabbitmq.conf: \"30 2 * * *\", 7, 90min, 50MiB, true, none">>}].
 
 -spec description() -> binary().
@@ -43,7 +44,8 @@ banner([Name, Value], _) ->
 
 -spec run([binary()], rabbit_hot_backup_cli:options()) -> term().
 run([Name, Value], Options) ->
-    rabbit_hot_backup_cli:change_setting(Options, rabbit_hot_backup_parameter:setting_name(Name), Value).
+    Setting = rabbit_hot_backup_parameter:setting_name(Name),
+    rabbit_hot_backup_cli:change_setting(Options, Setting, Value).
 
 -spec output(term(), rabbit_hot_backup_cli:options()) -> term().
 output(Result, Options) ->

@@ -92,7 +92,7 @@ start(Options, Function, Arguments) ->
 wait(#{timeout := Timeout} = Options, Id) ->
     Deadline = case Timeout of
                    infinity -> infinity;
-                   _ -> erlang:monotonic_time(millisecond) + Timeout
+                   _ -> now_milliseconds() + Timeout
                end,
     wait(Options, Id, Deadline, {none, 0}).
 
@@ -103,7 +103,7 @@ wait(Options, Id, Deadline, Shown) ->
     case job(Options, Id) of
         {ok, #{state := State} = Job} when State =:= requested; State =:= running ->
             %% An atom is smaller than no number: `infinity` never is.
-            case erlang:monotonic_time(millisecond) >= Deadline of
+            case now_milliseconds() >= Deadline of
                 true ->
                     {error, ?TEMPORARY, text("job ~b is still running on node ~ts; see "
                                              "`rabbitmqctl hot_backup_status`",
@@ -135,7 +135,7 @@ job(Options, Id) ->
           {binary() | none | null, integer()}.
 %% A line for each phase and every few seconds, beside the result: also a log file can hold that.
 show_progress(Options, #{phase := Phase} = Job, {ShownPhase, At} = Shown) ->
-    Now = erlang:monotonic_time(millisecond),
+    Now = now_milliseconds(),
     Quiet = is_json(Options) orelse maps:get(quiet, Options, false)
         orelse maps:get(silent, Options, false),
     case not Quiet andalso Phase =/= null
@@ -246,3 +246,7 @@ time_text(Time) ->
 -spec text(io:format(), [term()]) -> binary().
 text(Format, Arguments) ->
     unicode:characters_to_binary(io_lib:format(Format, Arguments)).
+
+-spec now_milliseconds() -> integer().
+now_milliseconds() ->
+    erlang:monotonic_time(millisecond).

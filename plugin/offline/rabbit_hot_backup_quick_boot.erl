@@ -151,4 +151,7 @@ ebin(Library) ->
     Ebin = filename:join(Library, "ebin"),
     Release = list_to_integer(erlang:system_info(otp_release)),
     Compatible = [Ebin ++ "-" ++ integer_to_list(Release - Distance) || Distance <- [0, 1, 2]],
-    hd(lists:filter(fun filelib:is_dir/1, Compatible) ++ [Ebin]).
+    case lists:search(fun filelib:is_dir/1, Compatible) of
+        {value, Directory} -> Directory;
+        false -> Ebin
+    end.

@@ -60,7 +60,8 @@ write_records(Records, Device, Names) ->
     case Records of
         <<Head:HeadSize/binary, OldSum:32, Size:32, Place:16/binary, Old:Size/binary, Rest/binary>>
           when Size > 0 ->
-            {Data, Sum} = entry(Old, OldSum, fun(Bytes) -> erlang:adler32([Place, Bytes]) end, Names),
+            {Data, Sum} = entry(Old, OldSum, fun(Bytes) -> erlang:adler32([Place, Bytes]) end,
+                                Names),
             ok = file:write(Device, [Head, <<Sum:32, (byte_size(Data)):32>>, Place, Data]),
             write_records(Rest, Device, Names);
         _ ->

@@ -56,5 +56,5 @@ encoded(<<?VERSION, Tag, _/binary>> = Bytes, #names{old = Old} = Names) ->
 -spec path(string(), names()) -> string().
 %% Renames the node in a path of Ra, whose directory is named after the node.
 path(Path, #names{old = Old, new = New}) ->
-    re:replace(Path, "^(.*/(?:quorum|quorum_wal|coordination)/)\\Q" ++ atom_to_list(Old) ++ "\\E(?=/|$)",
-               "\\g{1}" ++ atom_to_list(New), [unicode, {return, list}]).
+    Pattern = "^(.*/(?:quorum|quorum_wal|coordination)/)\\Q" ++ atom_to_list(Old) ++ "\\E(?=/|$)",
+    re:replace(Path, Pattern, "\\g{1}" ++ atom_to_list(New), [unicode, {return, list}]).

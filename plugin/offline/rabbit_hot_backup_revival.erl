@@ -24,12 +24,13 @@ ensure_feature_flags(File, Directory) ->
         error ->
             Mnesia = lists:any(fun(Name) -> filelib:is_regular(filename:join(Directory, Name)) end,
                                ["schema.DAT", "LATEST.LOG"]),
-            Flags = [Name || {rabbit_feature_flag, Defined} <- rabbit_core_ff:module_info(attributes),
-                             {Name, Properties} <- Defined,
-                             case Name of
-                                 khepri_db -> not Mnesia;
-                                 _ -> maps:get(stability, Properties, stable) =/= experimental
-                             end],
+            Flags = [Name
+                     || {rabbit_feature_flag, Defined} <- rabbit_core_ff:module_info(attributes),
+                        {Name, Properties} <- Defined,
+                        case Name of
+                            khepri_db -> not Mnesia;
+                            _ -> maps:get(stability, Properties, stable) =/= experimental
+                        end],
             file:write_file(File, io_lib:format("~p.~n", [lists:sort(Flags)]))
     end.
 

@@ -152,7 +152,7 @@ report(Undeclared) ->
 beside_data(Name) ->
     filename:join(filename:dirname(os:getenv("RABBITMQ_MNESIA_DIR")), Name).
 
-%% ---- What the old files still have ---------------------------------------------------------------
+%% ---- What the old files still have --------------------------------------------------------------
 
 -spec import(file:filename()) -> ok.
 import(Old) ->
@@ -216,7 +216,7 @@ chunks({Next, Terms}) when is_list(Terms) -> Terms ++ chunks(disk_log:chunk(?MOD
 chunks({Next, Terms, _}) when is_list(Terms) -> Terms ++ chunks(disk_log:chunk(?MODULE, Next));
 chunks(_) -> [].
 
-%% ---- What only other files know ------------------------------------------------------------------
+%% ---- What only other files know -----------------------------------------------------------------
 
 -spec queue_record(rabbit_types:r(queue), found()) -> amqqueue:amqqueue().
 queue_record(Resource, #{type := classic, vhost := VHost, max_priority := Priority,
