@@ -12,14 +12,16 @@
 unload_other_version() ->
     try
         _ = [code:soft_purge(Module) andalso code:delete(Module)
-             || {Module, _} <- code:all_loaded(), lists:prefix("rabbit_hot_backup", atom_to_list(Module)),
+             || {Module, _} <- code:all_loaded(),
+                lists:prefix("rabbit_hot_backup", atom_to_list(Module)),
                 lists:member(code:module_status(Module), [modified, removed])],
         ok
     catch
         _:_ -> ok
     end.
 
--spec start(application:start_type(), term()) -> {ok, pid()} | {error, {modules_not_loaded, term()} | logged}.
+-spec start(application:start_type(), term()) ->
+          {ok, pid()} | {error, {modules_not_loaded, term()} | logged}.
 %% Loads all modules at once: an operation is known by its name only if the atom exists, and the
 %% atoms of a module exist when it is loaded. After an error, the loader keeps the boot going.
 start(_Type, _Arguments) ->
@@ -31,8 +33,8 @@ start(_Type, _Arguments) ->
         end
     catch
         _:Reason:Stack ->
-            logger:error("Backups are disabled: rabbitmq_hot_backup failed to start: ~0tP. Remove the cause, "
-                         "then disable and enable the plugin.", [{Reason, Stack}, 30]),
+            logger:error("Backups are disabled: rabbitmq_hot_backup failed to start: ~0tP. Remove "
+                         "the cause, then disable and enable the plugin.", [{Reason, Stack}, 30]),
             {error, logged}
     end.
 
@@ -43,8 +45,8 @@ start() ->
     ok = rabbit_hot_backup_identity:start(),
     ok = load_nap(),
     {ok, Root} = rabbit_hot_backup_root_sup:start_link(),
-    _ = [rabbit_hot_backup_guard:protect(Step, ok) || Step <- [fun rabbit_hot_backup_keeper:tried/0,
-                                                               fun rabbit_hot_backup_settings:warn/0]],
+    ok = rabbit_hot_backup_guard:protect(fun rabbit_hot_backup_keeper:tried/0, ok),
+    ok = rabbit_hot_backup_guard:protect(fun rabbit_hot_backup_settings:warn/0, ok),
     {ok, Root}.
 
 -spec load_nap() -> ok.

@@ -62,7 +62,8 @@ start(State) ->
         {ok, Supervisor} ->
             Failures = rabbit_hot_backup_uptime:up(),
             _ = [rabbit_hot_backup_compat:log(
-                   info, "the plugin's processes are running again (earlier failures: ~b)", [Failures])
+                   info, "the plugin's processes are running again (earlier failures: ~b)",
+                   [Failures])
                  || Failures > 0],
             State#state{monitor = erlang:monitor(process, Supervisor),
                         up_since = erlang:monotonic_time(millisecond)};

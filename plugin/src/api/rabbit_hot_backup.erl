@@ -192,25 +192,36 @@ plan_restore(Backup, Selection) ->
     end.
 
 -spec start_undo(selection(), rabbit_hot_backup_jobs:actor()) -> {ok, job_id()} | {error, error()}.
-%% Undoes a purge or a deletion, as a job of the kind `restore`. Without a name, the job only lists them.
+%% Undoes a purge or a deletion, as a job of the kind `restore`. Without a name, the job only lists
+%% them.
 start_undo(Selection, Actor) ->
-    Order = #{kind => restore, backup => <<"latest">>, actor => Actor, repository => repository(#{})},
-    Options = iolist_to_binary(lists:join(" ", ["undo" | rabbit_hot_backup_restore_options:undo_arguments(Selection)])),
-    rabbit_hot_backup_audit:record(restore, Actor, #{options => Options}, rabbit_hot_backup_task:start(Order, undo_arguments(Selection))).
+    Order = #{kind => restore, backup => <<"latest">>, actor => Actor,
+              repository => repository(#{})},
+    Words = ["undo" | rabbit_hot_backup_restore_options:undo_arguments(Selection)],
+    Subject = #{options => iolist_to_binary(lists:join(" ", Words))},
+    Started = rabbit_hot_backup_task:start(Order, undo_arguments(Selection)),
+    rabbit_hot_backup_audit:record(restore, Actor, Subject, Started).
 
 -spec plan_undo(selection()) -> {ok, [rabbit_hot_backup_program:object()]} | {error, error()}.
 %% What start_undo/2 would do. It includes a backup, so it may take longer than other plans.
 plan_undo(Selection) ->
+    Arguments = undo_arguments(Selection) ++ ["--dry-run"],
     rabbit_hot_backup_read_limiter:pass_plan(
-      fun() -> rabbit_hot_backup_program:run_to_summary(undo_arguments(Selection) ++ ["--dry-run"], 10 * ?PLAN) end).
+      fun() -> rabbit_hot_backup_program:run_to_summary(Arguments, 10 * ?PLAN) end).
 
 -spec undo_arguments(selection()) -> [iodata()].
 undo_arguments(Selection) ->
-    ["undo", "--repository", repository(#{}) | this_node() ++ rabbit_hot_backup_restore_options:undo_arguments(Selection)].
+    ["undo", "--repository", repository(#{})]
+        ++ this_node()
+        ++ rabbit_hot_backup_restore_options:undo_arguments(Selection).
 
 -spec this_node() -> [iodata()].
 this_node() ->
-    ["--into", atom_to_binary(node()) | ["--longnames" || net_kernel:longnames() =:= true]].
+    Into = ["--into", atom_to_binary(node())],
+    case net_kernel:longnames() of
+        true -> Into ++ ["--longnames"];
+        _ -> Into
+    end.
 
 -spec start_task(verify | drill | restore, selection(), Backup :: binary(),
                  rabbit_hot_backup_jobs:actor(), [iodata()]) -> {ok, job_id()} | {error, error()}.
@@ -234,7 +245,7 @@ check_request(Backup, Selection) ->
 
 -spec restore_arguments(binary(), selection()) -> [iodata()].
 restore_arguments(Backup, Selection) ->
-    ["restore", Backup | this_node() ++ rabbit_hot_backup_restore_options:arguments(Selection)].
+    ["restore", Backup] ++ this_node() ++ rabbit_hot_backup_restore_options:arguments(Selection).
 
 -spec cancel() -> ok | {error, error()}.
 %% Asks for the end of the backup that is being made.

@@ -24,9 +24,11 @@ plan(part_share, #{bytes := Bytes}, Part) when is_binary(Bytes) ->
     {later, fun() -> shared(rabbit_hot_backup_part:at(Part, {share, Bytes})) end};
 plan(part_shared, _, Part) ->
     {later, fun() -> shared(rabbit_hot_backup_part:at(Part, shared)) end};
-plan(part_board, Request, Part)
-  when length(map_get(claim, Request)) >= 0; is_binary(map_get(post, Request)); is_integer(map_get(read, Request)) ->
-    {later, fun() -> shared(rabbit_hot_backup_part:at(Part, {board, Request})) end};
+plan(part_board, Request, Part) ->
+    case is_board_request(Request) of
+        true -> {later, fun() -> shared(rabbit_hot_backup_part:at(Part, {board, Request})) end};
+        false -> bad_arguments
+    end;
 plan(part_prepared, Arguments, Part) ->
     case is_prepared(Arguments) of
         true ->
@@ -57,6 +59,13 @@ plan(cluster_cancel, #{job := Job}, _) when is_integer(Job) ->
             end};
 plan(_, _, _) ->
     bad_arguments.
+
+-spec is_board_request(rabbit_hot_backup_protocol:details()) -> boolean().
+%% Unlike is_list/1, length/1 rejects an improper list.
+is_board_request(#{claim := Keys}) when length(Keys) >= 0 -> true;
+is_board_request(#{post := Post}) when is_binary(Post) -> true;
+is_board_request(#{read := Number}) when is_integer(Number) -> true;
+is_board_request(_) -> false.
 
 -spec shared(rabbit_hot_backup_part:order() | ok) -> answer().
 shared(ok) -> {ok, #{}, #{}};

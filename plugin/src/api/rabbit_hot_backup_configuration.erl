@@ -44,7 +44,9 @@ next_runs(Parameter) ->
 
 -spec time_zone(rabbit_hot_backup_parameter:parameter()) -> rabbit_hot_backup_cron:zone().
 time_zone(Parameter) ->
-    hd([Zone || {#{name := <<"time_zone">>}, _, Zone, _} <- rabbit_hot_backup_settings:all(Parameter)]).
+    Settings = rabbit_hot_backup_settings:all(Parameter),
+    [Zone] = [Value || {#{name := <<"time_zone">>}, _, Value, _} <- Settings],
+    Zone.
 
 -spec times(runs(), rabbit_hot_backup_cron:zone()) -> json().
 %% In RFC 3339, with the UTC offset that the zone has at each time.
@@ -88,15 +90,18 @@ check(Changes, TestsStorage) ->
                                 false -> Times
                             end
                     end, next_runs(Changed)),
-    Values = [{Setting, Value} || {#{name := Name} = Setting, _, Value, _} <- rabbit_hot_backup_settings:all(Changed),
+    Settings = rabbit_hot_backup_settings:all(Changed),
+    Values = [{Setting, Value} || {#{name := Name} = Setting, _, Value, _} <- Settings,
                                   not lists:member(Name, Refused)],
     {Tested, Unusable} = rabbit_hot_backup_storage_test:check(
-                           [rabbit_hot_backup_parameter:setting_name(Name) || Name <- maps:keys(Changes)],
+                           [rabbit_hot_backup_parameter:setting_name(Name)
+                            || Name <- maps:keys(Changes)],
                            Values, TestsStorage),
     #{next_runs => times(Runs, utc), next_runs_local => times(Runs, time_zone(Changed)),
       periods => maps:from_list([{Name, rabbit_hot_backup_quantity:spell_out(Value)}
                                  || {#{name := Name, type := Type}, Value} <- Values,
-                                    lists:member(Type, [age, pause, hook_timeout]), is_integer(Value), Value > 0]),
+                                    lists:member(Type, [age, pause, hook_timeout]),
+                                    is_integer(Value), Value > 0]),
       tested => Tested, problems => sentences(Problems ++ Unusable)}.
 
 -spec change(rabbit_hot_backup_parameter:changes(), User :: binary()) ->

@@ -18,15 +18,26 @@ run(Action, Options, Actor) ->
         {'DOWN', Monitor, process, _, Reason} -> exit(Reason)
     end.
 
+-spec flags(options()) -> [iodata()].
+flags(Options) ->
+    Switches = [{dry_run, "--dry-run"},
+                {as_is, "--as-is"},
+                {new_source, "--new-source"},
+                {keep_deadlines, "--keep-deadlines"}],
+    Flags = [Flag || {Key, Flag} <- Switches, maps:get(Key, Options, false)],
+    case Options of
+        #{at := Time} -> Flags ++ [["--at=", Time]];
+        #{} -> Flags
+    end.
+
 -spec work(promote | resume, options(), rabbit_hot_backup_jobs:actor()) -> no_return().
 work(Action, Options, Actor) ->
-    Flags = [Flag || {Key, Flag} <- [{dry_run, "--dry-run"}, {as_is, "--as-is"}, {new_source, "--new-source"},
-                                     {keep_deadlines, "--keep-deadlines"}], maps:get(Key, Options, false)]
-        ++ [["--at=", Time] || #{at := Time} <- [Options]],
+    Flags = flags(Options),
     Arguments = ["standby", atom_to_list(Action), ["--into=", atom_to_binary(node())] | Flags],
     Result = result(rabbit_hot_backup_program:run_all(Arguments, ?DAY, ?DAY)),
     Subject = #{scope => <<"standby">>, options => iolist_to_binary(lists:join(" ", Flags))},
-    _ = [rabbit_hot_backup_audit:record(Action, Actor, maps:filter(fun(_, Text) -> Text =/= <<>> end, Subject),
+    _ = [rabbit_hot_backup_audit:record(Action, Actor,
+                                        maps:filter(fun(_, Text) -> Text =/= <<>> end, Subject),
                                         Result)
          || not maps:get(dry_run, Options, false)],
     exit({shutdown, Result}).

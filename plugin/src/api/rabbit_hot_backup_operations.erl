@@ -96,7 +96,7 @@ plan(job_begin, #{kind := backup, repository := Repository} = Arguments, #{sessi
                          transient => rabbit_hot_backup_settings:transient_messages(),
                          published => rabbit_hot_backup_jobs:published()},
             {now, {ok, with_schedule(Id, maps:merge(Settings#{job => Id, census => true},
-                                                  maps:merge(Log, wishes(Id, Part)))),
+                                                    maps:merge(Log, wishes(Id, Part)))),
                    #{job => Id, part => maps:get(cluster_backup, Part, undefined)}}};
         {error, Error} -> {now, {error, Error}}
     end;
@@ -146,9 +146,10 @@ plan(stop, _, #{checkpoint := undefined}) ->
 plan(stop, #{max_pause := MaxPause} = Arguments, #{checkpoint := Checkpoint} = Context)
   when is_integer(MaxPause), MaxPause > 0 ->
     Longest = min(MaxPause, ?LONGEST_PAUSE),
-    At = rabbit_hot_backup_instant:validating(at(Context), maps:get(dead_letters, Arguments, none)),
+    Validation = maps:get(dead_letters, Arguments, none),
+    At = rabbit_hot_backup_instant:validating(at(Context), Validation),
     {later, fun() -> holding(rabbit_hot_backup_instant:stop(Longest, Checkpoint, At, Context)) end};
-plan(log_warning, #{message := <<Message/binary>>}, _) ->
+plan(log_warning, #{message := Message}, _) when is_binary(Message) ->
     {later, fun() -> answer_of(rabbit_hot_backup_compat:log(warning, "~ts", [Message])) end};
 plan(checkpoint_stream, _, #{checkpoint := undefined}) ->
     failed("there is no checkpoint to stream");
@@ -178,11 +179,12 @@ plan(census_stream, #{stream := Stream, flush := Flush, timeout := Timeout}, _)
 plan(transient_stream, #{stream := Stream, vhost := VHost, queue := Queue}, _)
   when is_integer(Stream), Stream >= 0, is_binary(VHost), is_binary(Queue) ->
     {stream, Stream, fun(HandOver) -> rabbit_hot_backup_transient:run({VHost, Queue}, HandOver) end};
-plan(message_log_seal, #{stream := Stream, inventories := true}, _) when is_integer(Stream), Stream >= 0 ->
+plan(message_log_seal, #{stream := Stream, inventories := true}, _)
+  when is_integer(Stream), Stream >= 0 ->
     {stream, Stream, fun rabbit_hot_backup_message_log:seal/1};
 plan(message_log_seal, #{stream := _} = Arguments, _) when not is_map_key(inventories, Arguments) ->
     failed("this program is too old for the node's spool. Use the one that comes with the plugin");
-plan(receipts, #{add := <<Receipt/binary>>}, _) ->
+plan(receipts, #{add := Receipt}, _) when is_binary(Receipt) ->
     {later, fun() -> answer_of(rabbit_hot_backup_receipts:exchange(Receipt)) end};
 plan(message_log_release, #{files := Files, deleted_members := Uids, cursor := Cursor}, _)
   when length(Files) >= 0, length(Uids) >= 0, is_binary(Cursor) ->
@@ -220,7 +222,7 @@ plan(withdraw_queue, #{vhost := VHost, queue := Queue}, _)
                     {ok, #{withdrawn => rabbit_hot_backup_declaration:withdraw(VHost, Queue)}, #{}}
             end};
 plan(route, #{vhost := VHost, messages := Messages}, _) when is_binary(VHost), is_list(Messages) ->
-    if_valid(route, fun({<<_/binary>>, <<_/binary>>, <<_/binary>>}) -> true; (_) -> false end, Messages,
+    if_valid(route, fun is_routable/1, Messages,
              fun() -> rabbit_hot_backup_routing:route(VHost, Messages) end);
 plan(lock_queue, #{vhost := VHost, queue := Queue}, #{session := Session})
   when is_binary(VHost), is_binary(Queue) ->
@@ -235,27 +237,29 @@ plan(hash_ring, #{vhost := VHost, exchange := Exchange, order := Order}, _)
   when is_binary(VHost), is_binary(Exchange), is_list(Order) ->
     {later, fun() -> {ok, rabbit_hot_backup_hash_ring:arrange(VHost, Exchange, Order), #{}} end};
 plan(retain_messages, #{vhost := VHost, messages := Messages}, _) when is_binary(VHost) ->
-    if_valid(retain_messages, fun({Topic, _, _, _}) -> is_binary(Topic); (_) -> false end, Messages,
+    if_valid(retain_messages, fun is_retained/1, Messages,
              fun() -> rabbit_hot_backup_retained:retain(VHost, Messages) end);
 plan(stream_info, #{vhost := VHost, queue := Queue, from_end := Counts}, _)
   when is_binary(VHost), is_binary(Queue), is_list(Counts) ->
-    if_valid(stream_info, fun is_offset/1, Counts, fun() -> rabbit_hot_backup_osiris:info(VHost, Queue, Counts) end);
+    if_valid(stream_info, fun is_offset/1, Counts,
+             fun() -> rabbit_hot_backup_osiris:info(VHost, Queue, Counts) end);
 plan(stream_info, #{vhost := VHost, queue := Queue}, _) when is_binary(VHost), is_binary(Queue) ->
     {later, fun() -> answer_of(rabbit_hot_backup_osiris:info(VHost, Queue)) end};
 plan(store_tracking, #{vhost := VHost, queue := Queue, entries := Entries, until := Until}, _)
   when is_binary(VHost), is_binary(Queue) ->
-    if_valid(store_tracking, fun is_tracking/1, is_offset(Until) andalso Entries,
-             fun() -> rabbit_hot_backup_osiris:update_tracking(VHost, Queue, Entries, Until) end);
-plan(store_tracking, #{vhost := VHost, queue := Queue, entries := Entries}, _) when is_binary(VHost), is_binary(Queue) ->
+    Update = fun() -> rabbit_hot_backup_osiris:update_tracking(VHost, Queue, Entries, Until) end,
+    case is_offset(Until) of
+        true -> if_valid(store_tracking, fun is_tracking/1, Entries, Update);
+        false -> bad_arguments(store_tracking)
+    end;
+plan(store_tracking, #{vhost := VHost, queue := Queue, entries := Entries}, _)
+  when is_binary(VHost), is_binary(Queue) ->
     if_valid(store_tracking, fun is_tracking/1, Entries,
              fun() -> rabbit_hot_backup_osiris:store_tracking(VHost, Queue, Entries) end);
 plan(look_at_queues, #{queues := Queues}, _) ->
-    if_valid(look_at_queues, fun is_queue/1, Queues,
-             fun() -> {ok, #{queues => rabbit_hot_backup_inventory:occupancy(Queues, ?LONGEST_INQUIRY)}} end);
+    if_valid(look_at_queues, fun is_queue/1, Queues, fun() -> look_at(Queues) end);
 plan(keep_queues, #{queues := Queues}, _) ->
-    Renew = fun(Queue, _) -> rabbit_hot_backup_consumer_compat:renew_lease(Queue) end,
-    if_valid(keep_queues, fun is_queue/1, Queues,
-             fun() -> _ = rabbit_hot_backup_inventory:ask_all(Renew, Queues, ?LONGEST_INQUIRY), ok end);
+    if_valid(keep_queues, fun is_queue/1, Queues, fun() -> keep(Queues) end);
 plan(Operation, Arguments, #{session := Session})
   when Operation =:= deliver_begin; Operation =:= deliver_part; Operation =:= deliver;
        Operation =:= deliver_end; Operation =:= deliver_status ->
@@ -370,7 +374,29 @@ declare(Definitions) ->
 is_queue({VHost, Name}) -> is_binary(VHost) andalso is_binary(Name);
 is_queue(_) -> false.
 
--spec if_valid(Operation :: atom(), fun((term()) -> boolean()), Items :: term(), Work :: fun(() -> term())) -> plan().
+-spec is_routable(term()) -> boolean().
+is_routable({Exchange, RoutingKey, Properties}) ->
+    is_binary(Exchange) andalso is_binary(RoutingKey) andalso is_binary(Properties);
+is_routable(_) ->
+    false.
+
+-spec is_retained(term()) -> boolean().
+is_retained({Topic, _, _, _}) -> is_binary(Topic);
+is_retained(_) -> false.
+
+-spec look_at([rabbit_hot_backup_compat:queue()]) -> {ok, map()}.
+look_at(Queues) ->
+    {ok, #{queues => rabbit_hot_backup_inventory:occupancy(Queues, ?LONGEST_INQUIRY)}}.
+
+-spec keep([rabbit_hot_backup_compat:queue()]) -> ok.
+keep(Queues) ->
+    Renew = fun(Queue, _) -> rabbit_hot_backup_consumer_compat:renew_lease(Queue) end,
+    _ = rabbit_hot_backup_inventory:ask_all(Renew, Queues, ?LONGEST_INQUIRY),
+    ok.
+
+-spec if_valid(Operation :: atom(), fun((term()) -> boolean()), Items :: term(),
+               Work :: fun(() -> term())) -> plan().
+%% Plans the work if `Items` is a list of valid items.
 if_valid(Operation, IsValid, Items, Work) ->
     case is_list(Items) andalso lists:all(IsValid, Items) of
         true -> {later, fun() -> answer_of(Work()) end};
@@ -392,7 +418,9 @@ plan_delivery(Operation, Arguments, Session) ->
                     end};
         {deliver, {ok, Key}, #{position := Position, messages := Messages}} ->
             if_valid(deliver, fun is_message/1, Messages,
-                     fun() -> rabbit_hot_backup_delivery:deliver(Key, Session, Position, Messages) end);
+                     fun() ->
+                             rabbit_hot_backup_delivery:deliver(Key, Session, Position, Messages)
+                     end);
         {deliver_status, {ok, Key}, _} ->
             {later, fun() -> answer_of(rabbit_hot_backup_delivery:status(Key)) end};
         {deliver_end, {ok, Key}, _} ->

@@ -1,5 +1,5 @@
-%% Peer commands: runs the program on a member of the cluster, with that member's repository, key and
-%% credentials. docs/internals/protocol.md, "Commands on other nodes".
+%% Peer commands: runs the program on a member of the cluster, with that member's repository, key
+%% and credentials. docs/internals/protocol.md, "Commands on other nodes".
 -module(rabbit_hot_backup_peer).
 
 -export([run/2]).
@@ -14,8 +14,8 @@
                 | down | no_plugin.
 
 -spec run(Node :: binary(), request()) -> answer().
-%% Runs a command on a node, and ends it if the caller disconnects. `Name` comes from a backup, so it
-%% never becomes an atom.
+%% Runs a command on a node, and ends it if the caller disconnects. `Name` comes from a backup, so
+%% it never becomes an atom.
 run(Name, #{caller := Caller} = Request) ->
     case [Node || Node <- [node() | nodes()], atom_to_binary(Node) =:= Name] of
         [Node] ->
@@ -53,8 +53,11 @@ execute(#{arguments := Arguments, timeout := Timeout} = Request) ->
 %% The path comes from a backup, so it is used only if this node has written to it.
 location(#{repository := Id, path := Path}) ->
     Configured = rabbit_hot_backup_settings:repository(),
-    hd([Known || Known <- [Configured, Path], rabbit_hot_backup_repositories:known(Known) =:= {ok, Id}]
-       ++ [Configured]).
+    HasId = fun(Location) -> rabbit_hot_backup_repositories:known(Location) =:= {ok, Id} end,
+    case lists:search(HasId, [Configured, Path]) of
+        {value, Known} -> Known;
+        false -> Configured
+    end.
 
 -spec json([rabbit_hot_backup_program:object()]) -> binary().
 json(Objects) ->

@@ -2,7 +2,8 @@
 %% program its arguments. No option names a file.
 -module(rabbit_hot_backup_restore_options).
 
--export([types/0, filter_types/0, undo_types/0, undo_arguments/1, has_period/1, check_filter/1, arguments/1, describe/1]).
+-export([types/0, filter_types/0, undo_types/0, undo_arguments/1, has_period/1, check_filter/1,
+         arguments/1, describe/1]).
 
 -export_type([selection/0]).
 
@@ -67,9 +68,14 @@ filter() ->
 
 -spec undo() -> [row()].
 undo() ->
-    [{queue, text, "--queue"}, {vhost, text, "--vhost"}, {exchange, text, "--exchange"},
-     {event, text, "--event"}, {again, boolean, "--again"}, {no_backup, boolean, "--no-backup"}
-     | [lists:keyfind(Key, 1, scope()) || Key <- [as, since, allow_eviction, hold_links]]].
+    Shared = [lists:keyfind(Key, 1, scope()) || Key <- [as, since, allow_eviction, hold_links]],
+    [{queue, text, "--queue"},
+     {vhost, text, "--vhost"},
+     {exchange, text, "--exchange"},
+     {event, text, "--event"},
+     {again, boolean, "--again"},
+     {no_backup, boolean, "--no-backup"}
+     | Shared].
 
 -spec undo_types() -> #{atom() => atom()}.
 undo_types() ->
@@ -109,8 +115,10 @@ check_filter(Selection) ->
     case map_size(Filter) > 0 andalso iolist_size(rabbit_hot_backup_compat:encode_json(Filter)) of
         Size when is_integer(Size), Size > ?LARGEST_FILTER ->
             {error, rabbit_hot_backup_protocol:error(
-                      usage, "the message filter has ~b bytes; the limit is ~b", [Size, ?LARGEST_FILTER],
-                      "For long lists of IDs, run rabbitmq-hot-backup with --only-ids or --skip-ids.")};
+                      usage, "the message filter has ~b bytes; the limit is ~b",
+                      [Size, ?LARGEST_FILTER],
+                      "For long lists of IDs, run rabbitmq-hot-backup with --only-ids or "
+                      "--skip-ids.")};
         _ ->
             ok
     end.

@@ -11,12 +11,14 @@
 %% How long the program may take beyond the search itself, in milliseconds.
 -define(OVERHEAD, 20000).
 
--spec run(question()) -> {ok, rabbit_hot_backup_program:object()} | {error, rabbit_hot_backup_protocol:error()}.
+-spec run(question()) ->
+          {ok, rabbit_hot_backup_program:object()} | {error, rabbit_hot_backup_protocol:error()}.
 %% Runs the search and returns the program's summary, with the `hits`.
 run(#{limit := Limit, seconds := Seconds} = Question) ->
     Arguments = ["search", "--repository", rabbit_hot_backup_settings:repository(),
                  "--hits", integer_to_list(Limit), "--seconds", integer_to_list(Seconds)
-                 | rabbit_hot_backup_catalogue:own_backups() ++ rabbit_hot_backup_restore_options:arguments(Question)],
+                 | rabbit_hot_backup_catalogue:own_backups()]
+        ++ rabbit_hot_backup_restore_options:arguments(Question),
     case rabbit_hot_backup_read_limiter:pass(
            fun() -> rabbit_hot_backup_program:run(Arguments, Seconds * 1000 + ?OVERHEAD) end) of
         {ok, Objects} ->

@@ -3,8 +3,8 @@
 %% RabbitMQ also lets a policymaker write or delete the global parameter `hot_backup`. So the plugin
 %% never acts on the stored value, only on the approved one (rabbit_hot_backup_approval). This
 %% process sees each write on its node: it approves an administrator's for the whole cluster, and
-%% reverts anybody else's. A write that no node saw, because the plugin did not run there, is neither
-%% applied nor reverted: it is reported until an administrator writes the parameter again.
+%% reverts anybody else's. A write that no node saw, because the plugin did not run there, is
+%% neither applied nor reverted: it is reported until an administrator writes the parameter again.
 -module(rabbit_hot_backup_settings_guard).
 
 -behaviour(gen_server).
@@ -39,7 +39,8 @@ write(Parameter, User) ->
     end.
 
 -spec init([]) -> {ok, state()}.
-%% Where no node has an approval yet, as after an upgrade of the plugin, the stored value is adopted.
+%% Where no node has an approval yet, as after an upgrade of the plugin, the stored value is
+%% adopted.
 init([]) ->
     process_flag(trap_exit, true),
     ok = rabbit_hot_backup_parameter_compat:subscribe(rabbit_hot_backup_parameter:name()),

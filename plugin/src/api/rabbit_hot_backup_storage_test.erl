@@ -1,6 +1,7 @@
 %% Tests a proposed repository and copy destination before they are saved.
 %%
-%% Only the locations come from the request. Endpoints and credentials are those of the node's files.
+%% Only the locations come from the request. Endpoints and credentials are those of the node's
+%% files.
 -module(rabbit_hot_backup_storage_test).
 
 -export([check/3]).
@@ -8,8 +9,8 @@
 %% For each location, in seconds.
 -define(TIMEOUT, 15).
 
--spec check(Changed :: [binary()], Valid :: [{rabbit_hot_backup_setting:setting(), term()}], Writes :: boolean()) ->
-          {Tested :: [binary()], [rabbit_hot_backup_parameter:problem()]}.
+-spec check(Changed :: [binary()], Valid :: [{rabbit_hot_backup_setting:setting(), term()}],
+            Writes :: boolean()) -> {Tested :: [binary()], [rabbit_hot_backup_parameter:problem()]}.
 %% Tests only the changed locations, so that an outage of another one does not block the change.
 check(Changed, Valid, Writes) ->
     Places = [{Name, rabbit_hot_backup_compat:path(Value)}
@@ -18,19 +19,26 @@ check(Changed, Valid, Writes) ->
     Proposed = [Place || {Name, _} = Place <- Places, lists:member(Name, Changed)],
     case [filename:split(Location) -- [<<".">>] || Proposed =/= [], {_, Location} <- Places] of
         [Same, Same] ->
-            {[], [{<<"copy_to">>, <<"copy_to is the repository itself: use another machine or disk">>}]};
+            {[], [{<<"copy_to">>,
+                   <<"copy_to is the repository itself: use another machine or disk">>}]};
         _ ->
-            Variables = rabbit_hot_backup_store:copy_variables(proplists:get_value(<<"repository">>, Places, <<>>),
-                                                               proplists:get_value(<<"copy_to">>, Places, none)),
+            Repository = proplists:get_value(<<"repository">>, Places, <<>>),
+            Destination = proplists:get_value(<<"copy_to">>, Places, none),
+            Variables = rabbit_hot_backup_store:copy_variables(Repository, Destination),
             {[Name || Writes, {Name, _} <- Proposed],
              [{Name, unicode:characters_to_binary([Name, ": ", string:trim(Reason, trailing, ".")])}
-              || Writes, {Name, Location} <- Proposed, {error, Reason} <- [probe(Location, Variables)]]}
+              || Writes, {Name, Location} <- Proposed,
+                 {error, Reason} <- [probe(Location, Variables)]]}
     end.
 
 -spec probe(Location :: binary(), [{string(), string()}]) -> ok | {error, unicode:chardata()}.
 probe(Location, Variables) ->
-    case rabbit_hot_backup_program:request("probe", #{location => Location}, Variables, ?TIMEOUT * 1000) of
-        {ok, _} -> ok;
-        {error, Error} -> {error, rabbit_hot_backup_protocol:format_error(Error)};
-        timeout -> {error, io_lib:format("~ts did not respond within ~b seconds", [Location, ?TIMEOUT])}
+    case rabbit_hot_backup_program:request("probe", #{location => Location}, Variables,
+                                           ?TIMEOUT * 1000) of
+        {ok, _} ->
+            ok;
+        {error, Error} ->
+            {error, rabbit_hot_backup_protocol:format_error(Error)};
+        timeout ->
+            {error, io_lib:format("~ts did not respond within ~b seconds", [Location, ?TIMEOUT])}
     end.

@@ -98,7 +98,8 @@ appoint(Id, Here, Armed, #attempts{number = Number, lead = Lead} = Attempts) ->
             Of = fun(Node, #{max_pause := MaxPause, holder := Holder}) ->
                          Validation#{
                            at => there(At, Node, Here, Bounds), window => Window,
-                           max_pause => MaxPause, attempt => {Id, Number}, send_time => Attempts#attempts.send_time,
+                           max_pause => MaxPause, attempt => {Id, Number},
+                           send_time => Attempts#attempts.send_time,
                            peers => [Peer || #{holder := Peer} <- maps:values(Armed),
                                              Peer =/= Holder]}
                  end,
@@ -134,7 +135,8 @@ round_trip(Armed) ->
 -spec judge(Here :: node(), armed(), reports(), attempts()) -> {held, stop()} | {miss, miss()}.
 judge(Here, Armed, Reports, Attempts) ->
     Outcomes = [Outcome || {#{outcome := Outcome}, _} <- maps:values(Reports)],
-    case [Outcome || Outcome <- [committed, late, refused, unsettled], lists:member(Outcome, Outcomes)] of
+    Misses = [committed, late, refused, unsettled],
+    case [Outcome || Outcome <- Misses, lists:member(Outcome, Outcomes)] of
         [Miss | _] ->
             {miss, Miss};
         [] ->

@@ -110,8 +110,10 @@ distribution() ->
 -spec handle_event(gen_statem:event_type() | enter, term(), state(), #cluster{}) -> result().
 handle_event(enter, excluding, basing, #cluster{metadata = Node} = Data) ->
     {keep_state, Data#cluster{answers = #{Node => based}}, entered(basing, Data)};
+handle_event(enter, _, ended, #cluster{board = Board} = Data) ->
+    true = ets:delete_all_objects(Board),
+    {keep_state, Data#cluster{answers = #{}}, entered(ended, Data)};
 handle_event(enter, _, State, Data) ->
-    _ = [ets:delete_all_objects(Data#cluster.board) || State =:= ended],
     {keep_state, Data#cluster{answers = #{}}, entered(State, Data)};
 handle_event({call, From}, Question, State, Data) ->
     asked(Question, From, State, Data);
@@ -227,12 +229,13 @@ names(Nodes) ->
 
 -spec join(#cluster{}) -> ok.
 %% All parts get a share of the lock, or none: it would lock out a part without one.
-join(#cluster{id = Id, plan = #{shares_lock := true, shares_replicas := Replicas, nodes := Nodes}} = Data) ->
+join(#cluster{id = Id, plan = #{shares_lock := true, nodes := Nodes} = Plan} = Data) ->
+    SharesReplicas = maps:get(shares_replicas, Plan) andalso length(Nodes) > 1,
     Spec = spec(Data),
     Token = integer_to_binary(binary:decode_unsigned(crypto:strong_rand_bytes(16)), 36),
     lists:foreach(fun({Rank, Node}) ->
                           Share = #{token => Token, rank => Rank, parts => length(Nodes),
-                                    replicas => Replicas andalso tl(Nodes) =/= []},
+                                    replicas => SharesReplicas},
                           rabbit_hot_backup_part:tell(Node, Id, {join, Spec#{lock_share => Share}})
                   end, lists:zip(lists:seq(0, length(Nodes) - 1), [node() | Nodes -- [node()]]));
 join(Data) ->
@@ -299,13 +302,21 @@ heard(News, Node, State, #cluster{attempts = Attempts} = Data) ->
     end.
 
 -spec use_board(Request :: map(), ets:tid()) -> map().
+%% The parts coordinate through the board: the first to claim a key gets it, and posts are numbered
+%% from 0.
 use_board(#{claim := Keys}, Board) when length(Keys) >= 0 ->
-    #{taken => [Key || Key <- Keys, is_integer(Key), not ets:insert_new(Board, {Key})]};
-use_board(#{post := <<Post/binary>>}, Board) ->
-    true = ets:insert(Board, {{post, ets:update_counter(Board, posts, 1, {posts, -1})}, Post}),
+    Claim = fun(Key) -> ets:insert_new(Board, {Key}) end,
+    {_Granted, Taken} = lists:partition(Claim, lists:filter(fun is_integer/1, Keys)),
+    #{taken => Taken};
+use_board(#{post := Post}, Board) when is_binary(Post) ->
+    Number = ets:update_counter(Board, posts, 1, {posts, -1}),
+    true = ets:insert(Board, {{post, Number}, Post}),
     #{};
 use_board(#{read := Number}, Board) ->
-    #{post => iolist_to_binary([Post || {_, Post} <- ets:lookup(Board, {post, Number})])}.
+    case ets:lookup(Board, {post, Number}) of
+        [{_, Post}] -> #{post => Post};
+        [] -> #{post => <<>>}
+    end.
 
 -spec answered(node(), term(), state(), #cluster{}) -> result().
 %% Goes on when all have answered.
@@ -485,8 +496,11 @@ missed(Miss, {Node, _} = Slowest, #cluster{attempts = Attempts} = Data) ->
     ok = tell_all({verdict, Number, rabbit_hot_backup_attempts:verdict(Miss)}, Data),
     case rabbit_hot_backup_attempts:missed(Miss, Slowest, Attempts) of
         {again, Pause, Next} ->
-            rabbit_hot_backup_compat:log(case Miss of unsettled -> debug; _ -> info end,
-                                         "attempt ~b to pause the cluster failed: ~ts (~ts)",
+            Level = case Miss of
+                        unsettled -> debug;
+                        _ -> info
+                    end,
+            rabbit_hot_backup_compat:log(Level, "attempt ~b to pause the cluster failed: ~ts (~ts)",
                                          [Number, Miss, Node]),
             {next_state, copying,
              Data#cluster{attempts = Next, armed = #{},

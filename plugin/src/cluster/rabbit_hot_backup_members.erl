@@ -11,7 +11,8 @@
 -type allowed() :: [binary()] | any.
 
 -type plan() :: #{members := [node()], nodes := [node(), ...], missing := [node()],
-                  metadata := node() | leader, shares_lock => boolean(), shares_replicas => boolean()}.
+                  metadata := node() | leader, shares_lock => boolean(),
+                  shares_replicas => boolean()}.
 %% `nodes` take part; the metadata of all is stored with the part of one of them. With Khepri that
 %% is the leader of the store, whichever node that is then. `shares_lock`: all of their plugins and
 %% programs can hold a repository's lock together.
@@ -109,13 +110,20 @@ agreed(Members, Missing, About) ->
         {[], [Theirs | _]} ->
             {error, differ(Members, Theirs)};
         {[], []} ->
-            All = fun(Feature) -> lists:all(fun(Each) -> maps:get(Feature, Each, false) end, About) end,
             case metadata(rabbit_hot_backup_compat:metadata_store(), Members, About) of
-                {ok, Metadata} -> {ok, #{members => Members, nodes => Nodes, missing => Missing, metadata => Metadata,
-                                         shares_lock => All(shares_lock), shares_replicas => All(shares_replicas)}};
-                {error, Error} -> {error, Error}
+                {ok, Metadata} ->
+                    {ok, #{members => Members, nodes => Nodes, missing => Missing,
+                           metadata => Metadata,
+                           shares_lock => all_have(shares_lock, About),
+                           shares_replicas => all_have(shares_replicas, About)}};
+                {error, Error} ->
+                    {error, Error}
             end
     end.
+
+-spec all_have(shares_lock | shares_replicas, [rabbit_hot_backup_part:about()]) -> boolean().
+all_have(Feature, About) ->
+    lists:all(fun(Each) -> maps:get(Feature, Each, false) end, About).
 
 -spec metadata(mnesia | khepri, [node()], [rabbit_hot_backup_part:about()]) ->
           {ok, node() | leader} | {error, rabbit_hot_backup_protocol:error()}.

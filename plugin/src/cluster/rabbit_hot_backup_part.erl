@@ -34,7 +34,8 @@
                   tags => [binary()], lock_share => lock_share(),
                   lock_patience := non_neg_integer(), actor := rabbit_hot_backup_jobs:actor()}.
 
--type lock_share() :: #{token := binary(), rank := non_neg_integer(), parts := pos_integer(), replicas => boolean()}.
+-type lock_share() :: #{token := binary(), rank := non_neg_integer(), parts := pos_integer(),
+                        replicas => boolean()}.
 %% Lets the parts hold a repository's lock together: docs/internals/format.md, "The shared lock".
 
 -type about() :: #{node := node(), version := binary(), members := [node()], sees := [node()],
@@ -220,8 +221,7 @@ handle_info(_, State) ->
 
 -spec about() -> about().
 about() ->
-    Program = maps:get(program, rabbit_hot_backup_port:status(), none),
-    Has = fun(Feature) -> is_map(Program) andalso maps:get(Feature, Program, false) end,
+    Status = rabbit_hot_backup_port:status(),
     #{node => node(),
       version => protocol_version(),
       members => rabbit_hot_backup_compat:members(),
@@ -229,8 +229,13 @@ about() ->
       is_disc => rabbit_hot_backup_compat:is_disc_node(),
       schedules_cluster => rabbit_hot_backup_settings:schedules_cluster(),
       makes_copies => rabbit_hot_backup_settings:copy_to() =/= none,
-      shares_lock => Has(shares_lock),
-      shares_replicas => Has(shares_replicas) andalso rabbit_hot_backup_settings:share_replicas()}.
+      shares_lock => program_has(shares_lock, Status),
+      shares_replicas => program_has(shares_replicas, Status)
+          andalso rabbit_hot_backup_settings:share_replicas()}.
+
+-spec program_has(shares_lock | shares_replicas, rabbit_hot_backup_port:status()) -> boolean().
+program_has(Feature, #{program := #{} = Program}) -> maps:get(Feature, Program, false);
+program_has(_, _) -> false.
 
 %% ------------------------------------------------------------------
 %% Beginning and end
@@ -476,7 +481,8 @@ ordered({verdict, Attempt, _} = Order, #part{attempt = Attempt} = Part) ->
     case Part of
         #part{waiting = #waiting{step = {ready, _}}} -> Part;
         #part{waiting = #waiting{step = {prepared, _}}} -> Part;
-        #part{waiting = #waiting{step = Step}} when is_atom(Step); element(1, Step) =/= board -> answer(Order, Part);
+        #part{waiting = #waiting{step = Step}} when is_atom(Step); element(1, Step) =/= board ->
+            answer(Order, Part);
         #part{order = {prepare, _, _}} -> Part#part{order = undefined};
         #part{} -> Part#part{order = Order}
     end;

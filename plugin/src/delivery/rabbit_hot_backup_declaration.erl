@@ -76,7 +76,8 @@ withdraw(VHost, Name) ->
     end.
 
 -spec is_definition(term()) -> boolean().
-is_definition({Kind, Name, Properties}) when Kind =:= vhost; Kind =:= vhost_metadata; Kind =:= user ->
+is_definition({Kind, Name, Properties})
+  when Kind =:= vhost; Kind =:= vhost_metadata; Kind =:= user ->
     is_binary(Name) andalso is_map(Properties);
 is_definition({Kind, VHost, User, First, Second, Third})
   when Kind =:= permission; Kind =:= topic_permission ->

@@ -401,7 +401,8 @@ delay({Exchange, RoutingKey, _, Kept}, #target{name = {resource, VHost, queue, _
         {ok, Found} ->
             {ok, Message} = routable({Published, RoutingKey, Properties, Body}, VHost,
                                      Target#target.release),
-            try rabbit_hot_backup_guard:call(delayed, {?DELAYING, node()}, {delay_message, Found, Message, Left}, infinity) of
+            Request = {delay_message, Found, Message, Left},
+            try rabbit_hot_backup_guard:call(delayed, {?DELAYING, node()}, Request, infinity) of
                 {ok, _} -> ok
             catch
                 error:{turned_off, Why} -> {error, Why};

@@ -1,4 +1,5 @@
-%% Reads and reorders the ring of a consistent hash exchange: docs/internals/protocol.md, `hash_ring`.
+%% Reads and reorders the ring of a consistent hash exchange: docs/internals/protocol.md,
+%% `hash_ring`.
 %%
 %% The ring is `{chx_hash_ring, Exchange, #{Bucket => Destination}, NextBucket}`. A reorder is one
 %% atomic update of that record and touches no binding, so no message becomes unroutable.
@@ -20,7 +21,8 @@ arrange(VHost, Name, Order) ->
     _ = [update(Exchange, fun(Ring) -> reordered(Ring, VHost, Order) end)
          || Before =/= Order, is_permutation(Before, Order)],
     After = members(read(Exchange)),
-    #{ring => [#{kind => Kind, name => Member, weight => Weight} || {Kind, Member, Weight} <- After],
+    #{ring => [#{kind => Kind, name => Member, weight => Weight}
+               || {Kind, Member, Weight} <- After],
       reordered => After =/= Before}.
 
 -spec is_permutation([member()], [term()]) -> boolean().

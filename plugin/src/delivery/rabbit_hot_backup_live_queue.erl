@@ -1,5 +1,5 @@
-%% Streams the fingerprints of the messages that a queue holds now: docs/internals/protocol.md, "Reading a
-%% live queue".
+%% Streams the fingerprints of the messages that a queue holds now: docs/internals/protocol.md,
+%% "Reading a live queue".
 %%
 %% The program reads them from the queue's files, on the node of its leader. This module brings the
 %% files up to date first, and relays what the program prints.
@@ -80,15 +80,19 @@ find(#{vhost := VHost, queue := Name} = Request) ->
             done;
         transient ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "it is transient or exclusive, so its messages are not stored on disk", [],
+                      failed,
+                      "it is transient or exclusive, so its messages are not stored on disk", [],
                       "Restore into a durable queue.")};
         {Node, Files} ->
             describe(Node, Files, Request)
     catch
-        error:{turned_off, Why} -> {error, rabbit_hot_backup_protocol:error(unsupported, "~ts", [Why], "Upgrade the plugin.")};
-        _:_ -> {error, rabbit_hot_backup_protocol:error(
-                         failed, "it is down, or has no leader", [],
-                         "Start its nodes, and run the command again.")}
+        error:{turned_off, Why} ->
+            {error, rabbit_hot_backup_protocol:error(
+                      unsupported, "~ts", [Why], "Upgrade the plugin.")};
+        _:_ ->
+            {error, rabbit_hot_backup_protocol:error(
+                      failed, "it is down, or has no leader", [],
+                      "Start its nodes, and run the command again.")}
     end.
 
 -spec describe(node(), rabbit_hot_backup_queue_compat:files(), request()) ->
@@ -146,7 +150,8 @@ await_queue(Program) ->
     after ?LINGER -> ok
     end.
 
--spec serve(rabbit_hot_backup_program:program() | none, Client :: pid(), Description :: map()) -> ok.
+-spec serve(rabbit_hot_backup_program:program() | none, Client :: pid(), Description :: map()) ->
+          ok.
 serve(none, Client, Description) ->
     case rabbit_hot_backup_program:start(["fingerprint"]) of
         {ok, Program} -> serve(Program, Client, Description);
@@ -154,7 +159,8 @@ serve(none, Client, Description) ->
     end;
 serve(Program, Client, Description) ->
     Monitor = erlang:monitor(process, Client),
-    Roots = [{Role, Path} || #{role := Role, path := Path} <- rabbit_hot_backup_compat:directories()],
+    Roots = [{Role, Path}
+             || #{role := Role, path := Path} <- rabbit_hot_backup_compat:directories()],
     ok = complete_files(Description, Program),
     ok = rabbit_hot_backup_program:tell(
            Program,

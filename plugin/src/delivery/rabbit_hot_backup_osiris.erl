@@ -48,9 +48,11 @@ info(VHost, Name, FromEnd) ->
     with_writer(VHost, Name,
                 fun(#writer{pid = Pid} = Writer) ->
                         #{next_offset := End} = Range = range(Writer),
-                        #{dir := Directory} = rabbit_hot_backup_guard:call(streams, Pid, get_reader_context, ?TIMEOUT),
-                        Range#{notes => [{note, Id, Value}
-                                         || {Id, Value} <- maps:to_list(map_get(note, tracked(Writer)))],
+                        #{dir := Directory} =
+                            rabbit_hot_backup_guard:call(streams, Pid, get_reader_context,
+                                                         ?TIMEOUT),
+                        Notes = maps:to_list(map_get(note, tracked(Writer))),
+                        Range#{notes => [{note, Id, Value} || {Id, Value} <- Notes],
                                offsets => erpc:call(node(Pid), rabbit_hot_backup_stream_index,
                                                     offsets_from_end, [Directory, End, FromEnd],
                                                     ?TIMEOUT)}
@@ -75,7 +77,8 @@ store_absent(Entries, Writer) ->
     _ = [write_chunk(trailer(Absent), Writer) || Absent =/= []],
     [{Type, Id, map_get(Id, map_get(Type, Tracked))} || {Type, Id, _} <- Present].
 
--spec update_tracking(VHost :: binary(), Name :: binary(), [tracking()], Until :: non_neg_integer()) ->
+-spec update_tracking(VHost :: binary(), Name :: binary(), [tracking()],
+                      Until :: non_neg_integer()) ->
           {ok, map()} | {error, rabbit_hot_backup_protocol:error()}.
 %% Stores the entries that the stream lacks or has with other values, and uses up the offsets below
 %% `Until`.
@@ -107,7 +110,8 @@ with_writer(VHost, Name, Fun) ->
         {ok, Fun(writer(Queue))}
     catch
         error:{turned_off, Why} ->
-            {error, rabbit_hot_backup_protocol:error(unsupported, "~ts", [Why], "Upgrade the plugin.")};
+            {error, rabbit_hot_backup_protocol:error(unsupported, "~ts", [Why],
+                                                     "Upgrade the plugin.")};
         _:Reason ->
             {error, rabbit_hot_backup_protocol:error(
                       failed, "stream ~ts in vhost ~ts was deleted or has no leader: ~ts",
@@ -138,7 +142,8 @@ writer(Queue) ->
 
 -spec write(chunk(), Bytes :: binary(), Correlation :: term(), writer()) ->
           {ok, writer(), marks()} | {error, malformed_chunk | no_leader}.
-%% Writes a chunk, confirmed by the event `osiris_written`. A malformed entry would crash the writer.
+%% Writes a chunk, confirmed by the event `osiris_written`. A malformed entry would crash the
+%% writer.
 write({chunk, Records, FiltersSize, Trailer, Gaps, Marks}, Bytes, Correlation, Writer0) ->
     try
         <<Filters:FiltersSize/binary, Encoded/binary>> = Bytes,
@@ -193,7 +198,8 @@ write_chunk(Commands, #writer{pid = Pid} = Writer) ->
 -spec last_chunk(writer()) -> integer().
 %% -1 in an empty stream. It may not include the commands that were sent just before.
 last_chunk(#writer{pid = Pid}) ->
-    {Id, _} = map_get(node(Pid), rabbit_hot_backup_guard:call(streams, Pid, query_replication_state, ?TIMEOUT)),
+    Replicas = rabbit_hot_backup_guard:call(streams, Pid, query_replication_state, ?TIMEOUT),
+    {Id, _} = map_get(node(Pid), Replicas),
     Id.
 
 -spec next_offset(writer()) -> non_neg_integer().
@@ -244,7 +250,8 @@ entries(<<1:1, Codec:3, _:4, Count:16, PlainSize:32, Size:32, Batch:Size/binary,
 %% The last value also applies to all further entries.
 with_filters(Entries, []) -> Entries;
 with_filters(Entries, [Value]) -> [{Value, Entry} || Entry <- Entries];
-with_filters([Entry | Entries], [Value | Values]) -> [{Value, Entry} | with_filters(Entries, Values)].
+with_filters([Entry | Entries], [Value | Values]) ->
+    [{Value, Entry} | with_filters(Entries, Values)].
 
 -spec filters(binary(), writer()) -> [binary()].
 filters(<<>>, _) ->

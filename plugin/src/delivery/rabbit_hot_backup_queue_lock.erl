@@ -1,5 +1,5 @@
-%% Lets one session in the cluster restore a queue's missing messages: docs/internals/protocol.md, "Reading a
-%% live queue". Two at once would both find the same messages missing.
+%% Lets one session in the cluster restore a queue's missing messages: docs/internals/protocol.md,
+%% "Reading a live queue". Two at once would both find the same messages missing.
 -module(rabbit_hot_backup_queue_lock).
 
 -export([acquire/2]).

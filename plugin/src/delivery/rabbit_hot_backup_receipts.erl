@@ -2,32 +2,70 @@
 %% Every node has them in a file beside its data directory. docs/internals/protocol.md, "Receipts".
 -module(rabbit_hot_backup_receipts).
 
--export([exchange/1, exchange_here/1]).
+-export([exchange/1]).
 
-%% A file of this size replaces the one before it.
+%% Called by other nodes.
+-export([exchange_here/1]).
+
+-type result() :: {ok, Contents :: [binary()]} | {error, term()}.
+
+%% At this size, the current file replaces the previous one.
 -define(FILE_BYTES, (1 bsl 20)).
+%% For other nodes, in milliseconds.
 -define(TIMEOUT, 3000).
 
--spec exchange(Lines :: binary()) -> {ok, #{files := [binary()]}} | {error, rabbit_hot_backup_protocol:error()}.
-%% Appends the lines on all connected nodes, or without any, reads their files. Only this node must succeed.
+-spec exchange(Lines :: binary()) ->
+          {ok, #{files := [binary()]}} | {error, rabbit_hot_backup_protocol:error()}.
+%% Appends the lines on all connected nodes. Without lines, reads the files of those nodes instead.
+%% Only this node must succeed.
 exchange(Lines) ->
-    Others = [Files || {ok, {ok, Files}} <- erpc:multicall(nodes(), ?MODULE, exchange_here, [Lines], ?TIMEOUT)],
+    Answers = erpc:multicall(nodes(), ?MODULE, exchange_here, [Lines], ?TIMEOUT),
+    Others = lists:append([Contents || {ok, {ok, Contents}} <- Answers]),
     case exchange_here(Lines) of
-        {ok, Own} -> {ok, #{files => lists:usort(lists:append([Own | Others]))}};
-        {error, Reason} -> {error, rabbit_hot_backup_protocol:error(failed, "cannot access ~ts: ~ts", [file(""), file:format_error(Reason)])}
+        {ok, Own} ->
+            {ok, #{files => lists:usort(Own ++ Others)}};
+        {error, Reason} ->
+            {error, rabbit_hot_backup_protocol:error(
+                      failed, "cannot access ~ts: ~ts",
+                      [current_file(), file:format_error(Reason)])}
     end.
 
--spec exchange_here(Lines :: binary()) -> {ok, Files :: [binary()]} | {error, term()}.
+-spec exchange_here(Lines :: binary()) -> result().
 exchange_here(<<>>) ->
-    Read = [prim_file:read_file(file(Suffix)) || Suffix <- [".1", ""]],
-    hd([Error || {error, Reason} = Error <- Read, Reason =/= enoent] ++ [{ok, [Bytes || {ok, Bytes} <- Read]}]);
+    read([previous_file(), current_file()], []);
 exchange_here(Lines) ->
-    _ = rabbit_hot_backup_spool_files:bytes(file("")) >= ?FILE_BYTES andalso prim_file:rename(file(""), file(".1")),
-    case file:write_file(file(""), Lines, [append, raw, sync]) of
-        ok -> {ok, []};
-        Error -> Error
+    append(Lines).
+
+-spec read(Files :: [binary()], Contents :: [binary()]) -> result().
+read([], Contents) ->
+    {ok, lists:reverse(Contents)};
+read([File | Files], Contents) ->
+    case prim_file:read_file(File) of
+        {ok, Bytes} -> read(Files, [Bytes | Contents]);
+        {error, enoent} -> read(Files, Contents);
+        {error, Reason} -> {error, Reason}
     end.
 
--spec file(Suffix :: string()) -> binary().
-file(Suffix) ->
-    iolist_to_binary([rabbit_hot_backup_compat:data_dir(), "-backup_receipts", Suffix]).
+-spec append(Lines :: binary()) -> result().
+append(Lines) ->
+    %% If the rotation fails, the current file keeps growing.
+    _ = rotate_if_full(),
+    case file:write_file(current_file(), Lines, [append, raw, sync]) of
+        ok -> {ok, []};
+        {error, Reason} -> {error, Reason}
+    end.
+
+-spec rotate_if_full() -> ok | {error, term()}.
+rotate_if_full() ->
+    case rabbit_hot_backup_spool_files:bytes(current_file()) >= ?FILE_BYTES of
+        true -> prim_file:rename(current_file(), previous_file());
+        false -> ok
+    end.
+
+-spec current_file() -> binary().
+current_file() ->
+    iolist_to_binary([rabbit_hot_backup_compat:data_dir(), "-backup_receipts"]).
+
+-spec previous_file() -> binary().
+previous_file() ->
+    iolist_to_binary([current_file(), ".1"]).

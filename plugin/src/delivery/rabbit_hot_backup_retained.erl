@@ -14,11 +14,13 @@
 -define(PATIENCE, 30000).
 
 -spec retain(VHost :: binary(), [{Topic :: binary(), term(), term(), term()}]) ->
-          {ok, #{retained := non_neg_integer(), present := non_neg_integer(), refused := [binary()]}}
+          {ok, #{retained := non_neg_integer(), present := non_neg_integer(),
+                 refused := [binary()]}}
         | {error, rabbit_hot_backup_protocol:error()}.
 retain(VHost, Messages) ->
     Nodes = [Node || Node <- rabbit_hot_backup_compat:running(),
-                     is_pid(erpc:call(Node, erlang, whereis, [rabbit_mqtt_retainer_sup], ?PATIENCE))],
+                     is_pid(erpc:call(Node, erlang, whereis, [rabbit_mqtt_retainer_sup],
+                                      ?PATIENCE))],
     case {rabbit_vhost:exists(VHost), Nodes} of
         {false, _} ->
             {error, rabbit_hot_backup_protocol:error(
@@ -58,7 +60,8 @@ offer({Topic, _, _, _} = Message, Retainers) ->
         true ->
             present;
         false ->
-            _ = [rabbit_hot_backup_guard:cast(retained, Pid, {retain, Topic, record(Message, Release)})
+            _ = [rabbit_hot_backup_guard:cast(retained, Pid,
+                                              {retain, Topic, record(Message, Release)})
                  || {Pid, Release} <- Retainers],
             %% A retainer may be configured to store nothing.
             case lists:all(fun(Retainer) -> has_topic(Retainer, Topic) end, Retainers) of

@@ -28,8 +28,8 @@ route(VHost, Messages) ->
             {error, Error}
     end.
 
--spec queues(binary(), {binary(), binary(), binary()}, rabbit_hot_backup_delivery_compat:release()) ->
-          [binary()].
+-spec queues(binary(), {binary(), binary(), binary()},
+             rabbit_hot_backup_delivery_compat:release()) -> [binary()].
 %% The default exchange is not asked, because it may deliver a direct reply while it routes.
 queues(_, {<<>>, Key, _}, _) ->
     [Key];
@@ -40,7 +40,8 @@ queues(VHost, {Exchange, Key, Properties}, Release) ->
                                    {Exchange, Key, Properties, <<>>}, VHost, Release)],
                {resource, _, queue, Name} <- rabbit_exchange:route(Found, Message)]).
 
--spec require_stateless([exchange_name()], Seen :: #{exchange_name() => true}) -> ok | {error, error()}.
+-spec require_stateless([exchange_name()], Seen :: #{exchange_name() => true}) ->
+          ok | {error, error()}.
 %% Follows exchange-to-exchange bindings and alternate exchanges.
 require_stateless([], _) ->
     ok;
@@ -50,10 +51,12 @@ require_stateless([{resource, _, _, Name} = Resource | Others], Seen) ->
             Type = element(3, Exchange),
             case lists:member(Type, ?STATELESS_TYPES) of
                 true ->
-                    require_stateless(successors(Resource, Exchange) ++ Others, Seen#{Resource => true});
+                    require_stateless(successors(Resource, Exchange) ++ Others,
+                                      Seen#{Resource => true});
                 false ->
                     {error, rabbit_hot_backup_protocol:error(
-                              failed, "cannot route through exchange ~ts: type ~ts is not supported",
+                              failed,
+                              "cannot route through exchange ~ts: type ~ts is not supported",
                               [Name, Type], "Name another exchange, or restore into a queue.")}
             end;
         _ ->

@@ -66,7 +66,9 @@ check_annotations(Message) ->
     true = lists:all(fun(Name) -> is_binary(Name) andalso byte_size(Name) < 256 end,
                      [mc:exchange(Message) | Keys]),
     true = is_boolean(mc:is_persistent(Message)),
-    true = lists:all(fun(Value) -> Value =:= undefined orelse is_integer(Value) andalso Value >= 0 end,
+    true = lists:all(fun(Value) ->
+                             Value =:= undefined orelse is_integer(Value) andalso Value >= 0
+                     end,
                      [mc:ttl(Message), mc:priority(Message)]).
 
 -spec check_content(tuple()) -> term().

@@ -1,5 +1,5 @@
-%% Whether this node's data has been replaced, restored or cloned: its repository, or its copies, have
-%% backups of another identity or timeline that nobody has acknowledged. The evidence is in the
+%% Whether this node's data has been replaced, restored or cloned: its repository, or its copies,
+%% have backups of another identity or timeline that nobody has acknowledged. The evidence is in the
 %% backups, because a node that has lost its volume remembers nothing.
 -module(rabbit_hot_backup_identity_change).
 
@@ -44,7 +44,8 @@ timelines(Assessments) ->
 unacknowledged(#{identity := Identities, timeline := Timelines}) ->
     Current = [rabbit_hot_backup_identity:current()],
     #{identity => [Other || #{id := Own, supersedes := Known} <- Current,
-                            #{identity := Id} = Other <- Identities, not lists:member(Id, [Own | Known])],
+                            #{identity := Id} = Other <- Identities,
+                            not lists:member(Id, [Own | Known])],
       timeline => [Other || #{id := Own, timeline := Timeline} <- Current,
                             #{identity := Id} = Other <- Timelines, Id =:= Own,
                             not is_settled(Other, Timeline)]}.
@@ -61,14 +62,18 @@ describe(identity, Others) ->
 describe(timeline, Others) ->
     #{timeline := Timeline, newest := Newest, concurrent := IsConcurrent} = lists:last(Others),
     Cause = case {is_forked(Others), IsConcurrent} of
-                {true, _} -> "this node found a backup under its name that it did not make, so it was "
-                             "cloned or its disk was reverted";
-                {false, true} -> "another copy of this node's data has made backups at the same time";
-                {false, false} -> "this node's data was restored or copied"
+                {true, _} ->
+                    "this node found a backup under its name that it did not make, so it was "
+                    "cloned or its disk was reverted";
+                {false, true} ->
+                    "another copy of this node's data has made backups at the same time";
+                {false, false} ->
+                    "this node's data was restored or copied"
             end,
-    text("~ts. It is on timeline ~ts, and backup ~ts is on timeline ~ts. Retention keeps the backups "
-         "of other timelines. If that timeline has ended, run `rabbitmqctl hot_backup_status "
-         "--review-succession~ts`. Otherwise run `rabbitmqctl hot_backup_status --acknowledge-identity`",
+    text("~ts. It is on timeline ~ts, and backup ~ts is on timeline ~ts. Retention keeps the "
+         "backups of other timelines. If that timeline has ended, run "
+         "`rabbitmqctl hot_backup_status --review-succession~ts`. Otherwise run "
+         "`rabbitmqctl hot_backup_status --acknowledge-identity`",
          [Cause, rabbit_hot_backup_identity:timeline(), Newest, Timeline,
           [[" --timeline ", Timeline] || IsConcurrent]]).
 
@@ -82,12 +87,14 @@ failure(#{timeline := Others}) ->
         false -> none
     end.
 
--spec acknowledge(rabbit_hot_backup_jobs:actor()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
+-spec acknowledge(rabbit_hot_backup_jobs:actor()) ->
+          ok | {error, rabbit_hot_backup_protocol:error()}.
 %% Acknowledges the changes cluster-wide. Deletes nothing, and brings no backup under retention.
 acknowledge(Actor) ->
     ok = rabbit_hot_backup_catalogue:view(fun(_) -> ok end),
     Results = [rabbit_hot_backup_audit:record(
-                 acknowledge, Actor, #{Kind => iolist_to_binary(lists:join(" ", Names))}, settle(Kind, Names))
+                 acknowledge, Actor, #{Kind => iolist_to_binary(lists:join(" ", Names))},
+                 settle(Kind, Names))
                || {Kind, Others} <- maps:to_list(pending(rabbit_hot_backup_catalogue:assessment())),
                   [_ | _] = Names <- [values(Kind, Others)]],
     hd([Error || {error, _} = Error <- Results] ++ [ok]).
@@ -103,9 +110,11 @@ settle(timeline, Names) ->
 
 -spec is_settled(other(), rabbit_hot_backup_timeline:timeline()) -> boolean().
 %% The assessment may be older than a confirmation.
-is_settled(#{timeline := Name, through := Last}, #{name := Own, acknowledged := Known, succeeds := Successions}) ->
+is_settled(#{timeline := Name, through := Last},
+           #{name := Own, acknowledged := Known, succeeds := Successions}) ->
     lists:member(Name, [Own | Known])
-        orelse lists:any(fun({Of, Through, _}) -> Of =:= Name andalso Through >= Last end, Successions).
+        orelse lists:any(fun({Of, Through, _}) -> Of =:= Name andalso Through >= Last end,
+                         Successions).
 
 -spec is_forked([other()]) -> boolean().
 is_forked(Others) ->

@@ -8,8 +8,6 @@
 
 -export_type([state/0]).
 
--define(FACTS, <<(file())/binary, "_facts">>).
-
 -type state() :: off | none | {copied, Backup :: binary(), UnixMilliseconds :: integer()}
                | {left_to, node()}.
 %% `off`: no destination is configured. `none`: nothing was copied to it yet. The time is the one in
@@ -30,18 +28,36 @@ read() ->
 evidence() ->
     case read() of
         {copied, Backup, Time} ->
-            #{id => Backup, time => Time, node => node(),
-              facts => << <<Facts/binary>> || {ok, Facts} <- [prim_file:read_file(?FACTS)] >>};
+            #{id => Backup, time => Time, node => node(), facts => read_facts()};
         State ->
             State
     end.
 
 -spec assessed(Result :: {ok, rabbit_hot_backup_assessment:assessment()} | term()) -> ok.
 %% Earlier facts must not outlast a listing that has failed, or that cannot be saved.
-assessed(Result) ->
-    Saved = [rabbit_hot_backup_term_file:replace(?FACTS, Facts) || {ok, #{<<"facts">> := Facts}} <- [Result]],
-    _ = Saved =:= [ok] orelse prim_file:delete(?FACTS),
+assessed({ok, #{<<"facts">> := Facts}}) ->
+    case rabbit_hot_backup_term_file:replace(facts_file(), Facts) of
+        ok -> ok;
+        {error, _} -> delete_facts()
+    end;
+assessed(_) ->
+    delete_facts().
+
+-spec read_facts() -> binary().
+read_facts() ->
+    case prim_file:read_file(facts_file()) of
+        {ok, Facts} -> Facts;
+        {error, _} -> <<>>
+    end.
+
+-spec delete_facts() -> ok.
+delete_facts() ->
+    _ = prim_file:delete(facts_file()),
     ok.
+
+-spec facts_file() -> binary().
+facts_file() ->
+    iolist_to_binary([file(), "_facts"]).
 
 -spec copied(Destination :: binary(), Backup :: binary()) -> ok.
 copied(Destination, Backup) ->

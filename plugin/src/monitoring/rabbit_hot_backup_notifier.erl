@@ -21,20 +21,26 @@
                 waiting = [] :: [event()],
                 reported = <<>> :: binary(),  % the last state that was delivered
                 failure = none :: failure() | none,
-                logged = rabbit_hot_backup_log_throttle:new() :: rabbit_hot_backup_log_throttle:digest()}).
+                logged = rabbit_hot_backup_log_throttle:new() ::
+                    rabbit_hot_backup_log_throttle:digest()}).
 
 -spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
     gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
 
 -spec ended(Kind :: atom(), Backup :: binary() | none, [error()]) -> ok.
-%% Only the coordinator reports a cluster backup. A successful drill or copy is not reported, because a
-%% heartbeat service would take it for a backup.
-ended(Kind, Backup, Errors) when Kind =:= backup; Kind =:= drill orelse Kind =:= copy, Errors =/= [] ->
+%% Only the coordinator reports a cluster backup. A successful drill or copy is not reported,
+%% because a heartbeat service would take it for a backup.
+ended(Kind, Backup, Errors) when Kind =:= backup;
+                                 Kind =:= drill, Errors =/= [];
+                                 Kind =:= copy, Errors =/= [] ->
     {Outcome, Error} =
         case Errors of
-            [] -> {done, null};
-            [First | _] -> {failed, unicode:characters_to_binary(rabbit_hot_backup_protocol:format_error(First))}
+            [] ->
+                {done, null};
+            [First | _] ->
+                {failed,
+                 unicode:characters_to_binary(rabbit_hot_backup_protocol:format_error(First))}
         end,
     Time = calendar:system_time_to_rfc3339(os:system_time(second), [{offset, "Z"}]),
     gen_server:cast(?MODULE, #{kind => Kind, outcome => Outcome, error => Error, node => node(),
@@ -77,19 +83,22 @@ handle_info(_, State) ->
 
 -spec send_next(#state{}) -> #state{}.
 send_next(#state{sender = none, waiting = [Event | Later]} = State) ->
-    State#state{sender = spawn_link(erlang, apply, [fun send/2, [Event, State#state.reported]]), waiting = Later};
+    Sender = spawn_link(erlang, apply, [fun send/2, [Event, State#state.reported]]),
+    State#state{sender = Sender, waiting = Later};
 send_next(State) ->
     State.
 
 -spec send(event(), Reported :: binary()) -> no_return().
 %% An exception is dropped, because it may contain the URL.
 send(Event, Reported) ->
-    exit(try
-             Request = #{event => Event, previous => Reported, protection => rabbit_hot_backup_protection:report()},
-             rabbit_hot_backup_program:request("notify", maps:merge(rabbit_hot_backup_settings:notification(), Request),
-                                               [], ?TIMEOUT * 1000)
-         catch _:_ -> crashed
-         end).
+    exit(rabbit_hot_backup_guard:protect(fun() -> notify(Event, Reported) end, crashed)).
+
+-spec notify(event(), Reported :: binary()) -> Result :: term().
+notify(Event, Reported) ->
+    Protection = rabbit_hot_backup_protection:report(),
+    Settings = rabbit_hot_backup_settings:notification(),
+    Request = Settings#{event => Event, previous => Reported, protection => Protection},
+    rabbit_hot_backup_program:request("notify", Request, [], ?TIMEOUT * 1000).
 
 -spec sent(Result :: term(), #state{}) -> #state{}.
 sent({ok, #{<<"sent">> := <<>>}}, State) ->
@@ -100,13 +109,16 @@ sent({error, #{message := Message} = Error}, #state{logged = Logged} = State) ->
     Failed = State#state{failure = #{time => os:system_time(millisecond), error => Error}},
     case rabbit_hot_backup_log_throttle:add(Message, erlang:monotonic_time(millisecond), Logged) of
         {tell, _, Next} ->
-            rabbit_hot_backup_compat:log(warning, "a notification failed (logged once an hour): ~ts",
+            rabbit_hot_backup_compat:log(warning,
+                                         "a notification failed (logged once an hour): ~ts",
                                          [rabbit_hot_backup_protocol:format_error(Error)]),
             Failed#state{logged = Next};
         {quiet, Next} ->
             Failed#state{logged = Next}
     end;
 sent(timeout, State) ->
-    sent({error, rabbit_hot_backup_protocol:error(stalled, "no answer within ~b seconds", [?TIMEOUT])}, State);
+    Error = rabbit_hot_backup_protocol:error(stalled, "no answer within ~b seconds", [?TIMEOUT]),
+    sent({error, Error}, State);
 sent(_, State) ->
-    sent({error, rabbit_hot_backup_protocol:error(failed, "the request could not be started")}, State).
+    Error = rabbit_hot_backup_protocol:error(failed, "the request could not be started"),
+    sent({error, Error}, State).

@@ -48,7 +48,12 @@ deregister_cleanup(_) ->
 -spec collect_mf(term(), fun((term()) -> term())) -> ok.
 collect_mf(_Registry, Callback) ->
     %% An exception would fail the whole scrape.
-    Read = fun() -> [Family || {ok, Known} <- [rabbit_hot_backup_monitor:metrics()], Family <- families(Known)] end,
+    Read = fun() ->
+                   case rabbit_hot_backup_monitor:metrics() of
+                       {ok, Known} -> families(Known);
+                       none -> []
+                   end
+           end,
     Metrics = rabbit_hot_backup_guard:protect(Read, []),
     lists:foreach(
       fun({Name, Type, Help, Samples}) ->

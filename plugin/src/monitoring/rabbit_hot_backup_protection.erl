@@ -23,9 +23,12 @@ report() ->
                               error => Error, copy => copy(rabbit_hot_backup_last_copy:evidence())},
                        maps:with([<<"facts">>], rabbit_hot_backup_catalogue:assessment())),
     case rabbit_hot_backup_program:request("protection", Cache, [], ?TIMEOUT) of
-        {ok, Report} -> Report;
-        {error, #{message := Message, hint := Hint}} -> without_program(Message, Hint);
-        timeout -> without_program(<<"the check timed out">>, <<"Run `rabbitmq-hot-backup check`.">>)
+        {ok, Report} ->
+            Report;
+        {error, #{message := Message, hint := Hint}} ->
+            without_program(Message, Hint);
+        timeout ->
+            without_program(<<"the check timed out">>, <<"Run `rabbitmq-hot-backup check`.">>)
     end.
 
 -spec due_after(rabbit_hot_backup_cron:seconds()) -> rabbit_hot_backup_cron:seconds() | none.
@@ -40,7 +43,8 @@ due_after(Time) ->
 
 -spec facts_of_peers() -> [binary()].
 facts_of_peers() ->
-    {Answers, _} = rpc:multicall(nodes(), rabbit_hot_backup_catalogue, assessment, [], ?PEER_TIMEOUT),
+    {Answers, _} = rpc:multicall(nodes(), rabbit_hot_backup_catalogue, assessment, [],
+                                 ?PEER_TIMEOUT),
     [Facts || #{<<"facts">> := Facts} <- Answers].
 
 -spec copy(map() | rabbit_hot_backup_last_copy:state()) -> map() | off | none | unknown.

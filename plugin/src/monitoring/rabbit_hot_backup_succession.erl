@@ -1,8 +1,8 @@
 %% Succession: an administrator's confirmation that other timelines have ended, which brings their
 %% backups under this timeline's retention. docs/identity.md, "Timelines".
 %%
-%% A review lists what retention would then delete, on every running member and in the off-site copies.
-%% Its token is valid as long as those timelines and the retention rules stay the same.
+%% A review lists what retention would then delete, on every running member and in the off-site
+%% copies. Its token is valid as long as those timelines and the retention rules stay the same.
 -module(rabbit_hot_backup_succession).
 
 -export([review/1, confirm/2]).
@@ -15,9 +15,11 @@
 -type place() :: {Location :: binary(), Rules :: [iodata()]}.
 -type survey() :: [{place(), rabbit_hot_backup_assessment:assessment()}].
 -type deletions() :: #{repository := binary(), backups := [binary()]}.
--type review() :: #{timelines := [#{atom() => term()}], deletions := [deletions()], token := binary()}.
+-type review() :: #{timelines := [#{atom() => term()}], deletions := [deletions()],
+                    token := binary()}.
 
-%% How long a repository may take to respond, and a member to read its repositories, in milliseconds.
+%% How long a repository may take to respond, and a member to read its repositories, in
+%% milliseconds.
 -define(GLANCE, 10000).
 -define(ANSWER, 180000).
 
@@ -38,17 +40,21 @@ confirm(Token, Actor) ->
     then(on_members(survey, []),
          fun(Survey) ->
                  All = timelines(Survey),
-                 succeed([Others || [_ | _] = Others <- [select(earlier, All) | [[One] || One <- All]],
-                                    token(Others, Survey) =:= Token], Actor)
+                 succeed([Others
+                          || [_ | _] = Others <- [select(earlier, All) | [[One] || One <- All]],
+                             token(Others, Survey) =:= Token], Actor)
          end).
 
 -spec survey() -> {ok, survey()} | error().
 survey() ->
     ok = rabbit_hot_backup_identity:refresh(),
     collect([case rabbit_hot_backup_catalogue:assess(Location, ?GLANCE) of
-                 {ok, Assessment} -> {ok, [{Place, maps:with([<<"other_timelines">>], Assessment)}]};
-                 {error, Error} -> {error, Error};
-                 {late, _} -> {error, not_responding(Location)}
+                 {ok, Assessment} ->
+                     {ok, [{Place, maps:with([<<"other_timelines">>], Assessment)}]};
+                 {error, Error} ->
+                     {error, Error};
+                 {late, _} ->
+                     {error, not_responding(Location)}
              end || {Location, _} = Place <- places()]).
 
 -spec deletions([rabbit_hot_backup_timeline:succession()]) -> {ok, [deletions()]} | error().
@@ -68,26 +74,31 @@ deletions(Successions) ->
 review(Others, Survey) ->
     then(on_members(deletions, [successions(Others)]),
          fun(Deletions) ->
-                 {ok, #{timelines => [maps:with([timeline, backups, newest, concurrent], One) || One <- Others],
+                 {ok, #{timelines => [maps:with([timeline, backups, newest, concurrent], One)
+                                      || One <- Others],
                         deletions => lists:usort(Deletions), token => token(Others, Survey)}}
          end).
 
 -spec succeed(Matches :: [[other()]], rabbit_hot_backup_jobs:actor()) -> ok | error().
 succeed([], _) ->
     {error, rabbit_hot_backup_protocol:error(
-              usage, "the token is invalid, or the timelines or retention rules have changed since the review",
+              usage, "the token is invalid, or the timelines or retention rules have changed since "
+                     "the review",
               [], "Review the succession again.")};
 succeed([Others | _], Actor) ->
     Names = iolist_to_binary(lists:join(" ", [Name || #{timeline := Name} <- Others])),
-    Succeed = fun(Timeline) -> rabbit_hot_backup_timeline:succeeding(successions(Others), Timeline) end,
+    Succeed = fun(Timeline) ->
+                      rabbit_hot_backup_timeline:succeeding(successions(Others), Timeline)
+              end,
     rabbit_hot_backup_audit:record(confirm_succession, Actor, #{timeline => Names},
                                    rabbit_hot_backup_identity:change_timeline(Succeed)).
 
 -spec places() -> [place()].
 places() ->
     [{Location, rabbit_hot_backup_settings:retention_options(Rules)}
-     || {Location, Rules} <- [{rabbit_hot_backup_settings:repository(), rabbit_hot_backup_settings:retention()},
-                              {rabbit_hot_backup_settings:copy_to(), rabbit_hot_backup_settings:copy_retention()}],
+     || {Location, Rules} <-
+            [{rabbit_hot_backup_settings:repository(), rabbit_hot_backup_settings:retention()},
+             {rabbit_hot_backup_settings:copy_to(), rabbit_hot_backup_settings:copy_retention()}],
         Location =/= none].
 
 -spec timelines(survey()) -> [other()].
@@ -119,7 +130,10 @@ on_members(Function, Arguments) ->
 
 -spec collect([{ok, [Item]} | error()]) -> {ok, [Item]} | error().
 collect(Results) ->
-    hd([Error || {error, _} = Error <- Results] ++ [{ok, [Item || {ok, Items} <- Results, Item <- Items]}]).
+    case lists:keyfind(error, 1, Results) of
+        false -> {ok, lists:append([Items || {ok, Items} <- Results])};
+        Error -> Error
+    end.
 
 -spec then({ok, list()} | error(), fun((list()) -> Result)) -> Result | error().
 then({ok, Items}, Next) -> Next(Items);
@@ -127,13 +141,16 @@ then({error, Error}, _) -> {error, Error}.
 
 -spec not_responding(binary()) -> rabbit_hot_backup_protocol:error().
 not_responding(What) ->
-    rabbit_hot_backup_protocol:error(stalled, "cannot determine what would be deleted: ~ts is not responding",
-                                     [What], "Check its disk or network, then try again.").
+    rabbit_hot_backup_protocol:error(
+      stalled, "cannot determine what would be deleted: ~ts is not responding", [What],
+      "Check its disk or network, then try again.").
 
--spec nothing_to_succeed(rabbit_hot_backup_timeline:name() | earlier) -> rabbit_hot_backup_protocol:error().
+-spec nothing_to_succeed(rabbit_hot_backup_timeline:name() | earlier) ->
+          rabbit_hot_backup_protocol:error().
 nothing_to_succeed(earlier) ->
     rabbit_hot_backup_protocol:error(not_found, "there is no earlier timeline to succeed", [],
-                                     "A timeline that ran concurrently with this one has to be named.");
+                                     "A timeline that ran concurrently with this one has to "
+                                     "be named.");
 nothing_to_succeed(Name) ->
     rabbit_hot_backup_protocol:error(not_found, "there is no timeline \"~ts\" to succeed", [Name],
                                      "`rabbitmq-hot-backup show` prints the timeline of a backup.").

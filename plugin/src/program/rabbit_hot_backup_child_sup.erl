@@ -41,8 +41,8 @@ children(Name) ->
 init(mixed) ->
     {ok, {#{strategy => one_for_one}, []}};
 init({Module, Arguments}) ->
-    %% A program gets a few seconds to leave before it is killed (rabbit_hot_backup_carrier:close/2):
-    %% the shutdown time is longer than that.
+    %% A program gets a few seconds to leave before it is killed
+    %% (rabbit_hot_backup_carrier:close/2): the shutdown time is longer than that.
     Child = #{id => Module, start => {Module, start_link, Arguments}, restart => temporary,
               shutdown => 15000},
     {ok, {#{strategy => simple_one_for_one}, [Child]}}.

@@ -321,8 +321,12 @@ not_understood() ->
 -spec error_of(object()) -> rabbit_hot_backup_protocol:error().
 %% The error that an object of the type `error` tells.
 error_of(#{<<"exit_code">> := Code, <<"message">> := Message} = Object) ->
-    Cause = maps:from_list([{cause, Name} || #{<<"cause">> := Name} <- [Object]]),
-    Cause#{code => error_code(Code), message => Message, hint => maps:get(<<"hint">>, Object, <<>>)}.
+    Error = #{code => error_code(Code), message => Message,
+              hint => maps:get(<<"hint">>, Object, <<>>)},
+    case Object of
+        #{<<"cause">> := Cause} -> Error#{cause => Cause};
+        #{} -> Error
+    end.
 
 -spec error_code(non_neg_integer()) -> rabbit_hot_backup_protocol:error_code().
 %% The exit codes of the program: docs/json.md.

@@ -55,7 +55,8 @@
                     | usage | damaged | not_found | protected.
 %% Those of the second line come from programs that are run once, never over the protocol.
 
--type error() :: #{code := error_code(), message := binary(), hint := binary(), cause => binary(), node => binary()}.
+-type error() :: #{code := error_code(), message := binary(), hint := binary(), cause => binary(),
+                   node => binary()}.
 %% What happened (in lower case, without a full stop) and what the operator can do about it (a
 %% sentence, or empty). The plugin's functions return the same map in `{error, Error}`. Code acts
 %% on `cause` (docs/json.md), never on the text.
@@ -136,8 +137,11 @@ known_error(#{message := Message} = Error) when is_binary(Message) ->
                #{hint := Text} when is_binary(Text) -> Text;
                _ -> <<>>
            end,
-    Cause = maps:from_list([{cause, Name} || #{cause := <<Name/binary>>} <- [Error]]),
-    Cause#{code => Code, message => Message, hint => Hint};
+    Plain = #{code => Code, message => Message, hint => Hint},
+    case Error of
+        #{cause := Cause} when is_binary(Cause) -> Plain#{cause => Cause};
+        _ -> Plain
+    end;
 known_error(_) ->
     error(failed, "the backup process gave no reason").
 

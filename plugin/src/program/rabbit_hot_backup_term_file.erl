@@ -9,7 +9,8 @@
 write(File, Terms) ->
     replace(File, unicode:characters_to_binary([io_lib:format("~p.~n", [Term]) || Term <- Terms])).
 
--spec replace(File :: binary(), binary()) -> ok | {error, file:posix() | badarg | terminated | system_limit}.
+-spec replace(File :: binary(), binary()) ->
+          ok | {error, file:posix() | badarg | terminated | system_limit}.
 %% Like write/2, for arbitrary bytes. Bypasses OTP's file server, which the broker needs.
 replace(File, Bytes) ->
     Temporary = <<File/binary, "~">>,

@@ -24,26 +24,29 @@ basis(none) -> none.
 %% Extracts the assessment from the output of `list`.
 find(Objects) ->
     InDoubt = [Id || #{<<"message_type">> := <<"in_doubt">>, <<"backup">> := Id} <- Objects],
-    hd([Found#{<<"in_doubt">> => InDoubt} || #{<<"message_type">> := <<"assessment">>} = Found <- Objects]
-       ++ [#{}]).
+    case [Object || #{<<"message_type">> := <<"assessment">>} = Object <- Objects] of
+        [Assessment | _] -> Assessment#{<<"in_doubt">> => InDoubt};
+        [] -> #{}
+    end.
 
 -spec relate(Backups, assessment()) -> Backups when Backups :: [rabbit_hot_backup_program:object()].
 %% Sets `relation` and `only_by_id` in each readable backup.
 relate(Backups, Assessment) ->
-    Others = maps:from_list([{Id, Relation}
-                             || {Relation, Ids} <- maps:to_list(maps:get(<<"relations">>, Assessment, #{})),
-                                Id <- Ids]),
+    Relations = maps:to_list(maps:get(<<"relations">>, Assessment, #{})),
+    Others = maps:from_list([{Id, Relation} || {Relation, Ids} <- Relations, Id <- Ids]),
     Skipped = sets:from_list(maps:get(<<"skipped">>, Assessment, [])),
     [case Backup of
          #{<<"backup">> := Id, <<"verdict">> := _} ->
-             Backup#{<<"relation">> => maps:get(Id, Others, <<"own">>), <<"only_by_id">> => sets:is_element(Id, Skipped)};
+             Backup#{<<"relation">> => maps:get(Id, Others, <<"own">>),
+                     <<"only_by_id">> => sets:is_element(Id, Skipped)};
          _ -> Backup
      end || Backup <- Backups].
 
 -spec follow(assessment(), Assessed :: identity()) -> current | outdated.
 %% Starts a new timeline if the program has found a backup that this node cannot have made. The node
 %% may have made it, or joined a cluster, after the program was started.
-follow(#{<<"foreign_sequence">> := Sequence}, #{timeline := #{name := Name, joined := Joined}} = Assessed) ->
+follow(#{<<"foreign_sequence">> := Sequence},
+       #{timeline := #{name := Name, joined := Joined}} = Assessed) ->
     _ = rabbit_hot_backup_identity:change_timeline(
           fun(#{issued := Issued, joined := IsJoined} = Timeline) ->
                   case IsJoined =/= Joined orelse lists:member(Sequence, Issued) of

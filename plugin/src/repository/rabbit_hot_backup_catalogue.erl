@@ -490,9 +490,11 @@ listed(Location, Objects, Error, #state{listing = {Known, KnownError}} = State) 
     Names = [Ids || #{<<"message_type">> := <<"names">>, <<"backups">> := Ids} <- Objects],
     Assessment = rabbit_hot_backup_assessment:find(Objects),
     %% A backup whose data is back is not among the changes.
-    IsRepaired = maps:get(<<"corrupt">>, Assessment, 0) < maps:get(<<"corrupt">>, State#state.assessment, 0),
+    CorruptBefore = maps:get(<<"corrupt">>, State#state.assessment, 0),
+    IsRepaired = maps:get(<<"corrupt">>, Assessment, 0) < CorruptBefore,
     case listing(Names, Told, Known) of
-        {ok, Backups} when Names =:= []; KnownError =:= undefined, Error =:= undefined, not IsRepaired ->
+        {ok, Backups}
+          when Names =:= []; KnownError =:= undefined, Error =:= undefined, not IsRepaired ->
             #state{stamp = case Objects of
                                [#{<<"stamp">> := Stamp} | _] -> Stamp;
                                _ -> ?NO_STAMP

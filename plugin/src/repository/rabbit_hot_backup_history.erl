@@ -26,7 +26,8 @@ start_link() ->
 -spec of_queue(VHost :: binary(), Name :: binary(), Samples :: pos_integer() | all) -> answer().
 %% The history of one queue. It has no `depth` if no backup contains the queue.
 of_queue(VHost, Name, Samples) ->
-    ask([["--vhost=", VHost], ["--queue=", Name] | [["--samples=", integer_to_list(Samples)] || Samples =/= all]]).
+    ask([["--vhost=", VHost], ["--queue=", Name]
+         | [["--samples=", integer_to_list(Samples)] || Samples =/= all]]).
 
 -spec all_queues() -> answer().
 %% Every queue in any backup, each with the last backup that contains it.

@@ -1,9 +1,9 @@
 %% Message browser: reads pages of the queues of backups.
 %%
-%% The caller reads a page with one run of `messages --page`, which leaves nothing behind. This server
-%% is for the queues for which that does not suffice: those that need a booted broker, or take long to
-%% open. It keeps one `messages --serve`, which stops after some idle minutes or when another backup
-%% needs it. That is not a job and holds no lock, so no backup waits for it.
+%% The caller reads a page with one run of `messages --page`, which leaves nothing behind. This
+%% server is for the queues for which that does not suffice: those that need a booted broker, or
+%% take long to open. It keeps one `messages --serve`, which stops after some idle minutes or when
+%% another backup needs it. That is not a job and holds no lock, so no backup waits for it.
 -module(rabbit_hot_backup_message_browser).
 
 -behaviour(gen_server).
@@ -157,7 +157,8 @@ advance(#state{reader = Reader, waiting = [{_, _, {Place, Question} = Wish} | _]
 
 -spec start(wish(), #state{}) -> #state{}.
 start({{Repository, Backup} = Place, _} = Wish, State) ->
-    case rabbit_hot_backup_program:start(["messages", Backup, "--serve", "--repository", Repository]) of
+    Arguments = ["messages", Backup, "--serve", "--repository", Repository],
+    case rabbit_hot_backup_program:start(Arguments) of
         {ok, Program} ->
             State#state{reader = #reader{program = Program, place = Place,
                                            idle = erlang:start_timer(?IDLE, self(), idle)}};

@@ -122,7 +122,8 @@ handle_cast(_, State) ->
 handle_info(_, State) ->
     {noreply, stop(State)}.
 
--spec receive_reply(rabbit_hot_backup_program:program(), binary(), Deadline :: integer()) -> result().
+-spec receive_reply(rabbit_hot_backup_program:program(), binary(), Deadline :: integer()) ->
+          result().
 receive_reply(_, <<Size:32, Reply:Size/binary>>, _) ->
     {ok, Reply};
 receive_reply(Program, Received, Deadline) ->

@@ -36,14 +36,14 @@ set(Mode, Limit, #clock{timer = Timer}) ->
 
 -spec heard(clock()) -> clock().
 heard(Clock) ->
-    Clock#clock{heard = erlang:monotonic_time(millisecond)}.
+    Clock#clock{heard = rabbit_hot_backup_time:now_ms()}.
 
 -spec ring(Timer :: reference(), clock()) ->
           {silent, Mode :: atom(), Milliseconds :: non_neg_integer(), clock()} | {ok, clock()}.
 %% The timer has fired. After `silent` the clock stands still until a mode is set.
 ring(Timer, #clock{timer = Timer, mode = Mode, limit = Limit, heard = Heard} = Clock)
   when is_integer(Limit) ->
-    case Heard + Limit - erlang:monotonic_time(millisecond) of
+    case Heard + Limit - rabbit_hot_backup_time:now_ms() of
         Left when Left > 0 -> {ok, wind(Left, Clock)};
         _ -> {silent, Mode, Limit, #clock{}}
     end;

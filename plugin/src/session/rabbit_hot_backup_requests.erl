@@ -58,11 +58,11 @@ take(Id, Milliseconds, Operation, Arguments, #requests{todo = Todo, work = Work}
 
 -spec deadline(atom() | {unknown, binary()}, non_neg_integer()) -> integer() | never.
 deadline(Operation, _) when Operation =:= job_end; Operation =:= checkpoint_end -> never;
-deadline(_, Milliseconds) -> erlang:monotonic_time(millisecond) + Milliseconds.
+deadline(_, Milliseconds) -> rabbit_hot_backup_time:now_ms() + Milliseconds.
 
 -spec is_awaited(request()) -> boolean().
 is_awaited(#{deadline := never}) -> true;
-is_awaited(#{deadline := Deadline}) -> erlang:monotonic_time(millisecond) =< Deadline.
+is_awaited(#{deadline := Deadline}) -> rabbit_hot_backup_time:now_ms() =< Deadline.
 
 -spec next(requests()) -> {request() | none, requests()}.
 %% The next one to be done; none while one is in hand.
@@ -85,8 +85,11 @@ next(Requests) ->
 start(Fun, #{deadline := Deadline} = Request, #requests{work = undefined} = Requests) ->
     {Pid, Monitor} = spawn_monitor(fun() -> exit({answer, Fun()}) end),
     Timer = case Deadline of
-                never -> undefined;
-                _ -> erlang:start_timer(max(0, Deadline - erlang:monotonic_time(millisecond)), self(), request)
+                never ->
+                    undefined;
+                _ ->
+                    Left = max(0, Deadline - rabbit_hot_backup_time:now_ms()),
+                    erlang:start_timer(Left, self(), request)
             end,
     Requests#requests{work = #work{request = Request, pid = Pid, monitor = Monitor,
                                    timer = Timer}}.

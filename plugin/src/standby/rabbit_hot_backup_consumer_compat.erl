@@ -36,8 +36,10 @@ open({VHost, Name}) ->
             Type = rabbit_hot_backup_queue_compat:type(Queue),
             _ = [erlang:monitor(process, amqqueue:get_pid(Queue)) || Type =:= <<"classic">>],
             case lists:member(Type, [<<"classic">>, <<"quorum">>]) of
-                true -> {ok, #consumer{queue = Queue, type = Type, state = rabbit_queue_type:init()}};
-                false -> error
+                true ->
+                    {ok, #consumer{queue = Queue, type = Type, state = rabbit_queue_type:init()}};
+                false ->
+                    error
             end;
         {error, not_found} ->
             error
@@ -55,7 +57,8 @@ take(Count, Timeout, #consumer{queue = Queue} = Consumer) ->
                                                          Timeout)
             end,
     {_, Before} = Depth(),
-    {Tag, Consuming} = consume(#{mode => {simple_prefetch, Count}, prefetch_count => Count}, Consumer),
+    {Tag, Consuming} = consume(#{mode => {simple_prefetch, Count}, prefetch_count => Count},
+                               Consumer),
     %% Messages may have expired since they were counted.
     {_, After} = Depth(),
     {Messages, Received} = collect(After - Before, [], Timeout, Consuming),
@@ -89,12 +92,16 @@ consume(Credit, #consumer{queue = Queue, state = State} = Consumer) ->
 -spec cancel(Tag :: binary(), consumer()) -> consumer().
 cancel(Tag, #consumer{queue = Queue, state = State} = Consumer) ->
     {ok, Next} = case erlang:function_exported(rabbit_queue_type, cancel, 3) of
-                     true -> rabbit_queue_type:cancel(Queue, #{consumer_tag => Tag, user => ?USER}, State);
-                     false -> rabbit_queue_type:cancel(Queue, Tag, undefined, ?USER, State)
+                     true ->
+                         rabbit_queue_type:cancel(Queue, #{consumer_tag => Tag, user => ?USER},
+                                                  State);
+                     false ->
+                         rabbit_queue_type:cancel(Queue, Tag, undefined, ?USER, State)
                  end,
     Consumer#consumer{state = Next}.
 
--spec collect(Missing :: integer(), [message()], timeout(), consumer()) -> {[message()], consumer()}.
+-spec collect(Missing :: integer(), [message()], timeout(), consumer()) ->
+          {[message()], consumer()}.
 collect(Missing, Messages, _, Consumer) when Missing =< 0 ->
     {lists:reverse(Messages), Consumer};
 collect(Missing, Messages, Timeout, Consumer) ->
@@ -159,15 +166,29 @@ renew_leases(Last, Now) ->
     ok.
 
 -spec renew_lease(rabbit_hot_backup_compat:queue()) -> #{}.
-%% Only a consumer does that for an unused quorum queue on all releases; this one has no credit.
-renew_lease(Name) ->
-    Credit = {<<"x-credit">>, table, [{<<"credit">>, long, 0}, {<<"drain">>, bool, false}]},
-    {ok, Queue} = rabbit_amqqueue:lookup(rabbit_misc:r(element(1, Name), queue, element(2, Name))),
-    _ = [cancel(Tag, Consuming)
-         || {ok, _, 0} <- [rabbit_amqqueue:stat(Queue)], rabbit_hot_backup_queue_compat:type(Queue) =:= <<"quorum">>,
-            {ok, Consumer} <- [open(Name)],
-            {Tag, Consuming} <- [consume(#{mode => {credited, 0}, prefetch_count => 0, args => [Credit]}, Consumer)]],
+%% Restarts the period of `x-expires`. rabbit_amqqueue:stat/1 does that for a classic queue. For an
+%% unused quorum queue, only a consumer does it on all releases.
+renew_lease({VHost, Name}) ->
+    {ok, Queue} = rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)),
+    case {rabbit_hot_backup_queue_compat:type(Queue), rabbit_amqqueue:stat(Queue)} of
+        {<<"quorum">>, {ok, _, Consumers}} when Consumers =:= 0 -> consume_nothing({VHost, Name});
+        _ -> ok
+    end,
     #{}.
+
+-spec consume_nothing(rabbit_hot_backup_compat:queue()) -> ok.
+%% Adds a consumer without credit, and cancels it.
+consume_nothing(Name) ->
+    case open(Name) of
+        {ok, Consumer} ->
+            Credit = {<<"x-credit">>, table, [{<<"credit">>, long, 0}, {<<"drain">>, bool, false}]},
+            Options = #{mode => {credited, 0}, prefetch_count => 0, args => [Credit]},
+            {Tag, Consuming} = consume(Options, Consumer),
+            _ = cancel(Tag, Consuming),
+            ok;
+        error ->
+            ok
+    end.
 
 %% ------------------------------------------------------------------
 
@@ -180,12 +201,14 @@ client_calls() ->
      || rabbit_hot_backup_compat:has(rabbit_queue_type, deliver, 4),
         {Function, Arity, Filter}
             <- [{deliver, 4, [{['_', '_', #{hot_backup => '_'}, '_'], [], Omit},
-                              {['_', {mc, '_', '_', #{<<"x-first-death-reason">> => '_'}}, '_', '_'], [], Omit},
+                              {['_', {mc, '_', '_', #{<<"x-first-death-reason">> => '_'}}, '_',
+                                '_'], [], Omit},
                               {'_', [], []}]},
                 {dequeue, 5, [{['_', '_', '$1', '_', '_'], [{'=/=', '$1', none}], []}]},
                 {consume, 3, []}]].
 
--spec used_by_client(Function :: atom(), Arguments :: [term()]) -> [rabbit_hot_backup_compat:queue()].
+-spec used_by_client(Function :: atom(), Arguments :: [term()]) ->
+          [rabbit_hot_backup_compat:queue()].
 used_by_client(deliver, [Targets | _]) -> lists:map(fun name/1, Targets);
 used_by_client(consume, [_, #{consumer_tag := <<?TAG, _/binary>>}, _]) -> [];
 used_by_client(_, [Queue | _]) -> [name(Queue)].
@@ -201,8 +224,10 @@ name(Queue) ->
 %% The queues with consumers, cluster-wide. Stream protocol consumers are not in the table.
 consumed_queues() ->
     [{VHost, Name}
-     || {ok, Rows} <- erpc:multicall(rabbit_hot_backup_compat:running(), ets, tab2list, [consumer_created], 10000),
-        Row <- Rows, {{resource, VHost, queue, Name}, _, Tag} <- [element(1, Row)], not is_own_tag(Tag)].
+     || {ok, Rows} <- erpc:multicall(rabbit_hot_backup_compat:running(), ets, tab2list,
+                                     [consumer_created], 10000),
+        Row <- Rows, {{resource, VHost, queue, Name}, _, Tag} <- [element(1, Row)],
+        not is_own_tag(Tag)].
 
 -spec is_own_tag(term()) -> boolean().
 is_own_tag(<<?TAG, _/binary>>) -> true;

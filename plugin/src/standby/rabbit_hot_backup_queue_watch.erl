@@ -1,9 +1,9 @@
-%% Finds out which durable queues the clients of a standby use, so that a monitoring probe on its own
-%% queue can be told from an application. RabbitMQ 3.13 or later.
+%% Finds out which durable queues the clients of a standby use, so that a monitoring probe on its
+%% own queue can be told from an application. RabbitMQ 3.13 or later.
 %%
-%% RabbitMQ counts messages by protocol, not by queue. So this process is the meta tracer of the three
-%% functions through which all protocols but the stream protocol reach a queue. Under real traffic it
-%% turns itself off, and the answer is `unknown`.
+%% RabbitMQ counts messages by protocol, not by queue. So this process is the meta tracer of the
+%% three functions through which all protocols but the stream protocol reach a queue. Under real
+%% traffic it turns itself off, and the answer is `unknown`.
 -module(rabbit_hot_backup_queue_watch).
 
 -behaviour(gen_server).
@@ -92,7 +92,8 @@ serve(queues, Queues) ->
 
 -spec add([rabbit_hot_backup_compat:queue()], [rabbit_hot_backup_compat:queue()]) -> queues().
 add(Used, Queues) ->
-    All = lists:usort(lists:filter(fun rabbit_hot_backup_consumer_compat:is_durable/1, Used) ++ Queues),
+    All = lists:usort(lists:filter(fun rabbit_hot_backup_consumer_compat:is_durable/1, Used)
+                      ++ Queues),
     {message_queue_len, Pending} = process_info(self(), message_queue_len),
     case length(All) > ?MOST_QUEUES orelse Pending > ?MOST_PENDING of
         true -> untrace();

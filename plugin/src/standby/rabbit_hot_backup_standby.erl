@@ -48,14 +48,16 @@ lock(Session, Preempt, Retries) ->
 
 -spec preempt(Holder :: pid()) -> ok.
 preempt(Holder) ->
-    Error = rabbit_hot_backup_protocol:error(cancelled, "another command has taken over the standby"),
+    Error = rabbit_hot_backup_protocol:error(cancelled,
+                                             "another command has taken over the standby"),
     try
         gen_server:stop(Holder, {shutdown, Error}, ?PREEMPT)
     catch
         exit:_ -> ok
     end.
 
--spec write(Session :: pid(), Json :: binary(), ResetActivity :: boolean()) -> ok | {error, error()}.
+-spec write(Session :: pid(), Json :: binary(), ResetActivity :: boolean()) ->
+          ok | {error, error()}.
 %% What clients did before the broker became a standby does not count.
 write(Session, Json, ResetActivity) ->
     case has_lock(Session) of
@@ -93,7 +95,8 @@ may_remove(Session) ->
             ok;
         {ok, {ok, #{activity := Activity}}} ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "the standby is in use, so nothing is removed from it: ~ts", [Activity],
+                      failed, "the standby is in use, so nothing is removed from it: ~ts",
+                      [Activity],
                       "Promote it, or disconnect the clients and run `standby resume`.")};
         {ok, {error, Error}} -> {error, Error};
         {{error, Error}, _} -> {error, Error}

@@ -4,8 +4,8 @@
 %%
 %% The baseline is a persistent term: it outlives the plugin, and is valid for one boot of the node,
 %% as the counters are. Activity that was noticed must outlive the node, too, so it is saved in a
-%% file beside the data directory. That file also marks the node as a standby's, which a user who may
-%% write global parameters cannot do.
+%% file beside the data directory. That file also marks the node as a standby's, which a user who
+%% may write global parameters cannot do.
 -module(rabbit_hot_backup_standby_activity).
 
 -export([of_cluster/0, watch/1, observe/0, save/0, forget_probes/0, unwatch/0]).
@@ -19,8 +19,10 @@
 %% How long a node may take to answer, in milliseconds.
 -define(ANSWER, 30000).
 
--spec of_cluster() -> {ok, #{activity := binary(), boots := binary(), queues := [map()]}} | {error, error()}.
-%% Client activity on all nodes. `queues` lists the affected queues; it is empty if they are unknown.
+-spec of_cluster() ->
+          {ok, #{activity := binary(), boots := binary(), queues := [map()]}} | {error, error()}.
+%% Client activity on all nodes. `queues` lists the affected queues; it is empty if they are
+%% unknown.
 of_cluster() ->
     case on_all(of_node, []) of
         {ok, Answers} ->
@@ -48,7 +50,8 @@ watch(false) ->
 watch(true) ->
     %% A consumer that is still attached goes on counting. Without any, the gauge is reset too:
     %% RabbitMQ does not always lower it.
-    Keys = [published, delivered] ++ [consumers || rabbit_hot_backup_consumer_compat:consumed_queues() =:= []],
+    Keys = [published, delivered]
+        ++ [consumers || rabbit_hot_backup_consumer_compat:consumed_queues() =:= []],
     case on_all(watch_node, [Keys]) of
         {ok, _} -> ok;
         {error, Error} -> {error, Error}
@@ -58,12 +61,14 @@ watch(true) ->
 on_all(Function, Arguments) ->
     Nodes = rabbit_hot_backup_compat:members(),
     Answers = erpc:multicall(Nodes, ?MODULE, Function, Arguments, ?ANSWER),
-    case [{Node, Answer} || {Node, Answer} <- lists:zip(Nodes, Answers), element(1, Answer) =/= ok] of
+    case [{Node, Answer}
+          || {Node, Answer} <- lists:zip(Nodes, Answers), element(1, Answer) =/= ok] of
         [] ->
             {ok, [Answer || {ok, Answer} <- Answers]};
         [{Node, {_, Reason}} | _] ->
             {error, rabbit_hot_backup_protocol:error(
-                      failed, "cannot determine whether clients have used the standby's node ~ts: ~ts",
+                      failed,
+                      "cannot determine whether clients have used the standby's node ~ts: ~ts",
                       [Node, explain(Reason)],
                       "Start that node with the plugin rabbitmq_hot_backup, or remove it from the "
                       "cluster. `standby promote --as-is` works without it.")}
@@ -71,7 +76,8 @@ on_all(Function, Arguments) ->
 
 -spec explain(term()) -> unicode:chardata().
 explain({erpc, _}) -> "it is not responding";
-explain({exception, undef, _}) -> "it lacks this version of the plugin, or RabbitMQ is older than 3.10";
+explain({exception, undef, _}) ->
+    "it lacks this version of the plugin, or RabbitMQ is older than 3.10";
 explain({exception, {badmatch, false}, _}) -> "RabbitMQ is not running on it";
 explain(Reason) -> rabbit_hot_backup_reason:describe(Reason).
 
@@ -88,7 +94,8 @@ watch_node(Reset) ->
     true = rabbit_hot_backup_compat:is_booted(),
     exclusively(
       fun() ->
-              _ = rabbit_hot_backup_queue_watch:restart(rabbit_hot_backup_consumer_compat:consumed_queues()),
+              _ = rabbit_hot_backup_queue_watch:restart(
+                    rabbit_hot_backup_consumer_compat:consumed_queues()),
               ok = set_baseline(Reset),
               ok = store(#{})
       end).
@@ -111,12 +118,15 @@ baseline() ->
 %% Starts the queue watch, unless it runs or has already missed messages.
 observe() ->
     _ = rabbit_hot_backup_consumer_compat:client_calls() =/= []
-        andalso rabbit_hot_backup_queue_watch:queues() =:= unknown andalso not has_messages(counts())
-        andalso rabbit_hot_backup_queue_watch:restart(rabbit_hot_backup_consumer_compat:consumed_queues()),
+        andalso rabbit_hot_backup_queue_watch:queues() =:= unknown
+        andalso not has_messages(counts())
+        andalso rabbit_hot_backup_queue_watch:restart(
+                  rabbit_hot_backup_consumer_compat:consumed_queues()),
     ok.
 
 -spec save() -> ok.
-%% Saves the first messages that clients have published or consumed on this node, and in which queues.
+%% Saves the first messages that clients have published or consumed on this node, and in which
+%% queues.
 save() ->
     exclusively(fun() ->
                         Saved = saved(),
@@ -130,7 +140,8 @@ save() ->
 %% Discounts probe traffic before the queue watch ends, because the next watch cannot attribute it.
 forget_probes() ->
     Counts = counts(),
-    _ = [set_baseline([published, delivered, consumers]) || Counts =/= #{}, without_probes(Counts) =:= #{}],
+    _ = [set_baseline([published, delivered, consumers])
+         || Counts =/= #{}, without_probes(Counts) =:= #{}],
     ok.
 
 -spec unwatch() -> ok.
@@ -144,7 +155,8 @@ unwatch() ->
 counts() ->
     Baseline = baseline(),
     Increases = [{Key, Labels, Count}
-                 || {{Key, Labels} = Counter, Value} <- maps:to_list(rabbit_hot_backup_compat:client_counters()),
+                 || {{Key, Labels} = Counter, Value}
+                        <- maps:to_list(rabbit_hot_backup_compat:client_counters()),
                     Count <- [case Value - maps:get(Counter, Baseline, 0) of
                                   Less when Less < 0, Key =/= consumers -> Value;
                                   Difference -> Difference
@@ -154,7 +166,9 @@ counts() ->
                  true -> unknown;
                  false -> rabbit_hot_backup_queue_watch:queues()
              end,
-    lists:foldl(fun({Key, _, Count}, Counts) -> Counts#{Key => maps:get(Key, Counts, 0) + Count, queues => Queues} end,
+    lists:foldl(fun({Key, _, Count}, Counts) ->
+                        Counts#{Key => maps:get(Key, Counts, 0) + Count, queues => Queues}
+                end,
                 #{}, Increases).
 
 -spec is_stream_protocol(Labels :: map() | list()) -> boolean().

@@ -1,5 +1,5 @@
-%% Removes definitions from a standby, and says which ones it declares by itself: docs/internals/protocol.md,
-%% `standby_remove` and `standby_rules`. RabbitMQ 3.10 or later.
+%% Removes definitions from a standby, and says which ones it declares by itself:
+%% docs/internals/protocol.md, `standby_remove` and `standby_rules`. RabbitMQ 3.10 or later.
 -module(rabbit_hot_backup_standby_definitions).
 
 -export([is_removable/1, remove/2, rules/0]).
@@ -48,7 +48,8 @@ is_gone(Reason) -> Reason =:= not_found orelse Reason =:= binding_not_found.
 
 -spec delete(removable()) -> term().
 delete({vhost, VHost, _}) ->
-    %% The protection against deletion, from 4.1 on, is a copy of the one that the primary has lifted.
+    %% The protection against deletion, from 4.1 on, is a copy of the one that the primary has
+    %% lifted.
     case rabbit_hot_backup_compat:has(rabbit_vhost, delete_ignoring_protection, 2) of
         true -> rabbit_vhost:delete_ignoring_protection(VHost, ?ACTOR);
         false -> rabbit_vhost:delete(VHost, ?ACTOR)

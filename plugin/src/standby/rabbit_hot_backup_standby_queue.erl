@@ -1,5 +1,5 @@
-%% Counts, takes, acknowledges and purges the messages of a standby's queue: docs/internals/protocol.md,
-%% "Standby".
+%% Counts, takes, acknowledges and purges the messages of a standby's queue:
+%% docs/internals/protocol.md, "Standby".
 %%
 %% A process holds the messages that were taken from one queue. It ends when it holds none, and with
 %% the session or the queue; RabbitMQ then requeues what it held.
@@ -35,7 +35,8 @@ count(Queue) ->
     end.
 
 -spec take(Session :: pid(), queue(), Count :: non_neg_integer(), Held :: non_neg_integer()) ->
-          {ok, #{messages := [{id(), Priority :: non_neg_integer(), Received :: non_neg_integer()}]}}
+          {ok,
+           #{messages := [{id(), Priority :: non_neg_integer(), Received :: non_neg_integer()}]}}
           | {error, error()}.
 take(Session, Queue, Count, Held) ->
     call(Session, Queue, {take, Count, Held}).
@@ -97,8 +98,10 @@ start_link(Session, Queue) ->
 init({Session, Queue}) ->
     _ = erlang:monitor(process, Session),
     case rabbit_hot_backup_consumer_compat:open(Queue) of
-        {ok, Consumer} -> {ok, #state{queue = Queue, consumer = Consumer}};
-        error -> {stop, {shutdown, failure(Queue, "does not exist as a classic or quorum queue", [])}}
+        {ok, Consumer} ->
+            {ok, #state{queue = Queue, consumer = Consumer}};
+        error ->
+            {stop, {shutdown, failure(Queue, "does not exist as a classic or quorum queue", [])}}
     end.
 
 -spec handle_call(term(), gen_server:from(), #state{}) ->
@@ -141,7 +144,8 @@ serve({take, Count, _}, #state{held = Held, next = First} = State) ->
 serve({settle, Ids}, #state{queue = Queue, consumer = Consumer, held = Held} = State) ->
     case [Id || Id <- Ids, not is_map_key(Id, Held)] of
         [] ->
-            Next = rabbit_hot_backup_consumer_compat:settle([map_get(Id, Held) || Id <- Ids], Consumer),
+            Next = rabbit_hot_backup_consumer_compat:settle([map_get(Id, Held) || Id <- Ids],
+                                                            Consumer),
             {_, Settled} = await_held(State#state{consumer = Next, held = maps:without(Ids, Held)}),
             {ok, Settled};
         [Id | _] ->

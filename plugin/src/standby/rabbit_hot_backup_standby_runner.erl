@@ -14,7 +14,8 @@
 
 -type error() :: rabbit_hot_backup_protocol:error().
 
--type status() :: #{follower := node() | null, error := error() | none, alarms := [binary()], atom() => term()}.
+-type status() :: #{follower := node() | null, error := error() | none, alarms := [binary()],
+                    atom() => term()}.
 %% A rabbit_hot_backup_standby_state:summary(), with the node through which a follower has the lock,
 %% the last failure of a follower that has not recovered since, and the cluster's resource alarms.
 
@@ -46,12 +47,17 @@ status() ->
             none;
         #{failure := Failure, state := Phase} = Summary ->
             Error = case last_error() of
-                        _ when Phase =:= promoted; Phase =:= stopped -> none;
-                        none when Failure =/= <<>> -> rabbit_hot_backup_protocol:error(failed, "~ts", [Failure]);
-                        Own -> Own
+                        _ when Phase =:= promoted; Phase =:= stopped ->
+                            none;
+                        none when Failure =/= <<>> ->
+                            rabbit_hot_backup_protocol:error(failed, "~ts", [Failure]);
+                        Own ->
+                            Own
                     end,
-            (maps:remove(failure, Summary))#{follower => rabbit_hot_backup_standby:follower(), error => Error,
-                                             alarms => rabbit_hot_backup_delivery_compat:blocking_alarms()}
+            Status = maps:remove(failure, Summary),
+            Status#{follower => rabbit_hot_backup_standby:follower(),
+                    error => Error,
+                    alarms => rabbit_hot_backup_delivery_compat:blocking_alarms()}
     end.
 
 -spec last_error() -> error() | none.
@@ -70,12 +76,13 @@ init([]) ->
     ?MODULE = ets:new(?MODULE, [named_table, protected]),
     %% Before the node accepts clients.
     _ = try
-            rabbit_hot_backup_standby_state:is_standby() andalso rabbit_hot_backup_standby_activity:observe()
+            rabbit_hot_backup_standby_state:is_standby()
+                andalso rabbit_hot_backup_standby_activity:observe()
         catch
             _:_ -> false
         end,
     self() ! look,
-    {ok, #state{not_before = erlang:monotonic_time(millisecond)}}.
+    {ok, #state{not_before = rabbit_hot_backup_time:now_ms()}}.
 
 -spec handle_call(term(), gen_server:from(), #state{}) -> {noreply, #state{}}.
 handle_call(_, _, State) ->
@@ -134,7 +141,8 @@ look(#state{phase = Before} = State) ->
             ok = rabbit_hot_backup_standby_state:seal(),
             _ = [rabbit_hot_backup_queue_watch:stop() || Phase =:= none],
             true = ets:delete(?MODULE, error),
-            State#state{phase = Phase, backoff = ?FIRST_BACKOFF, not_before = erlang:monotonic_time(millisecond)}
+            State#state{phase = Phase, backoff = ?FIRST_BACKOFF,
+                        not_before = rabbit_hot_backup_time:now_ms()}
     end.
 
 -spec watch_clients(rabbit_hot_backup_standby_state:phase() | none) -> ok.
@@ -147,11 +155,15 @@ watch_clients(_) ->
     ok.
 
 -spec renew_leases(#state{}) -> #state{}.
-renew_leases(#state{phase = Phase, renewal = {Running, Last}} = State) when Phase =:= following; Phase =:= stopped ->
+renew_leases(#state{phase = Phase, renewal = {Running, Last}} = State)
+  when Phase =:= following; Phase =:= stopped ->
     Now = os:system_time(millisecond),
     case is_pid(Running) andalso is_process_alive(Running) of
-        true -> State;
-        false -> State#state{renewal = {spawn_link(rabbit_hot_backup_consumer_compat, renew_leases, [Last, Now]), Now}}
+        true ->
+            State;
+        false ->
+            Renewer = spawn_link(rabbit_hot_backup_consumer_compat, renew_leases, [Last, Now]),
+            State#state{renewal = {Renewer, Now}}
     end;
 renew_leases(State) ->
     State.
@@ -159,10 +171,12 @@ renew_leases(State) ->
 -spec log_change(Before :: rabbit_hot_backup_standby_state:phase() | none,
                  rabbit_hot_backup_standby_state:summary() | none) -> ok.
 log_change(_, #{state := following, source := Source}) ->
-    rabbit_hot_backup_compat:log(info, "this broker is a standby of ~ts; its backup schedule is off",
+    rabbit_hot_backup_compat:log(info,
+                                 "this broker is a standby of ~ts; its backup schedule is off",
                                  [Source]);
 log_change(_, #{state := stopped, reason := Reason}) ->
-    rabbit_hot_backup_compat:log(error, "the standby has stopped following: ~ts. Promote it, or run "
+    rabbit_hot_backup_compat:log(error,
+                                 "the standby has stopped following: ~ts. Promote it, or run "
                                  "`rabbitmq-hot-backup standby resume`.", [Reason]);
 log_change(Before, #{state := promoted}) when Before =/= none ->
     rabbit_hot_backup_compat:log(info, "the standby was promoted", []);
@@ -172,10 +186,12 @@ log_change(_, _) ->
 -spec run(#state{}) -> #state{}.
 run(#state{program = undefined, phase = Phase, not_before = NotBefore} = State)
   when Phase =:= waiting; Phase =:= following ->
-    case erlang:monotonic_time(millisecond) >= NotBefore andalso rabbit_hot_backup_settings:standby() of
+    case rabbit_hot_backup_time:now_ms() >= NotBefore
+        andalso rabbit_hot_backup_settings:standby() of
         {ok, Options} ->
             Own = [["--own-repository=", Location]
-                   || Location <- [rabbit_hot_backup_settings:repository(), rabbit_hot_backup_settings:copy_to()],
+                   || Location <- [rabbit_hot_backup_settings:repository(),
+                                   rabbit_hot_backup_settings:copy_to()],
                       Location =/= none],
             case rabbit_hot_backup_program:start(
                    ["standby", ["--into=", atom_to_binary(node())] | Options ++ Own]) of
@@ -221,7 +237,7 @@ exited(_, #state{exit_error = Error} = State) ->
 -spec failed(error(), #state{}) -> #state{}.
 failed(Error, #state{backoff = Backoff} = State) ->
     ok = report(Error),
-    State#state{program = undefined, not_before = erlang:monotonic_time(millisecond) + Backoff,
+    State#state{program = undefined, not_before = rabbit_hot_backup_time:now_ms() + Backoff,
                 backoff = min(2 * Backoff, ?LAST_BACKOFF)}.
 
 -spec report(error()) -> ok.

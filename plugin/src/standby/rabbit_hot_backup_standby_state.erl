@@ -4,8 +4,9 @@
 %% RabbitMQ exports global parameters with the definitions. The plugin therefore stores the identity
 %% of the broker's data in the object, and ignores a state that was imported from another broker.
 %%
-%% The broker's own export from before its promotion would undo that promotion. But an import deletes
-%% nothing, so the promoted state is also stored in a second parameter, which takes precedence.
+%% The broker's own export from before its promotion would undo that promotion. But an import
+%% deletes nothing, so the promoted state is also stored in a second parameter, which takes
+%% precedence.
 -module(rabbit_hot_backup_standby_state).
 
 -export([text/0, write/1, seal/0, summary/0, is_standby/0, probe_queues/0, marker/0]).
@@ -34,7 +35,8 @@ read() ->
 -spec final_parameter() -> atom().
 %% Unique, so that the export of another promoted broker does not overwrite it.
 final_parameter() ->
-    list_to_atom(lists:concat([?PARAMETER, "_", erlang:phash2(rabbit_hot_backup_identity:id(), 1 bsl 32)])).
+    list_to_atom(lists:concat([?PARAMETER, "_",
+                               erlang:phash2(rabbit_hot_backup_identity:id(), 1 bsl 32)])).
 
 -spec read(Parameter :: atom()) -> {ok, Json :: term()} | none.
 read(Parameter) ->
@@ -80,7 +82,8 @@ store(Parameter, State) ->
 %% Makes a promotion by version 1.0 final.
 seal() ->
     _ = [try store(final_parameter(), State) catch _:_ -> ok end
-         || none <- [read(final_parameter())], {ok, #{<<"state">> := <<"promoted">>} = State} <- [read()]],
+         || none <- [read(final_parameter())],
+            {ok, #{<<"state">> := <<"promoted">>} = State} <- [read()]],
     ok.
 
 -spec probe_queues() -> [rabbit_hot_backup_compat:queue()].
@@ -113,7 +116,8 @@ summary() ->
     case read() of
         {ok, #{<<"state">> := <<"promoted">>} = State} ->
             (summary(promoted, State))#{lag_seconds := null};
-        {ok, #{<<"state">> := Phase} = State} when Phase =:= <<"following">>; Phase =:= <<"stopped">> ->
+        {ok, #{<<"state">> := Phase} = State}
+          when Phase =:= <<"following">>; Phase =:= <<"stopped">> ->
             case IsConfigured orelse filelib:is_regular(marker()) of
                 true -> summary(binary_to_existing_atom(Phase), State);
                 false -> none
@@ -138,5 +142,6 @@ summary(Phase, State) ->
                          _ -> max(0, os:system_time(millisecond) - Instant) / 1000
                      end,
       delay_seconds => Get(<<"delay_ms">>, IsTime, 0) / 1000,
-      problems => Texts(<<"problems">>), notices => Texts(<<"notices">>), failure => Text(<<"failure">>),
+      problems => Texts(<<"problems">>), notices => Texts(<<"notices">>),
+      failure => Text(<<"failure">>),
       deferred_messages => Get(<<"deferred_messages">>, fun erlang:is_integer/1, 0)}.
