@@ -24,9 +24,10 @@ retain_many(Port, Count, Size) ->
     Socket = connect(Port),
     Body = binary:copy(<<"x">>, Size),
     _ = [begin
-             ok = gen_tcp:send(Socket, [packet(16#33, [text(<<"many/", (integer_to_binary(N))/binary>>),
-                                                       <<7:16>>, Body])
-                                        || N <- lists:seq(First, min(First + 99, Count))]),
+             ok = gen_tcp:send(Socket,
+                               [packet(16#33, [text(<<"many/", (integer_to_binary(N))/binary>>),
+                                               <<7:16>>, Body])
+                                || N <- lists:seq(First, min(First + 99, Count))]),
              _ = [{16#40, <<7:16>>} = packet_of(Socket)
                   || _ <- lists:seq(First, min(First + 99, Count))]
          end || First <- lists:seq(1, Count, 100)],
@@ -106,7 +107,8 @@ stop_delaying() ->
 
 %% The last one that was confirmed by then, in microseconds.
 written_before(Instant) ->
-    lists:max([0 | ets:select(late_writes_times, [{{'$1', '$2'}, [{'<', '$2', Instant}], ['$1']}])]).
+    Written = ets:select(late_writes_times, [{{'$1', '$2'}, [{'<', '$2', Instant}], ['$1']}]),
+    lists:max([0 | Written]).
 
 %% How many there are, and the last one.
 delayed() ->

@@ -11,7 +11,8 @@
 %% The clock stands at 0.
 install() ->
     persistent_term:put(?MODULE, atomics:new(2, [])),
-    rabbit_hot_backup_patch:load([{rabbit_hot_backup_overlap, "now_us() -> hot_backup_test_clock:read()."}]).
+    rabbit_hot_backup_patch:load([{rabbit_hot_backup_overlap,
+                                   "now_us() -> hot_backup_test_clock:read()."}]).
 
 -spec uninstall() -> {module, module()}.
 uninstall() ->

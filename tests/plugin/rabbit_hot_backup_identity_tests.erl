@@ -15,12 +15,14 @@ the_migration_to_khepri_keeps_it_test() ->
 
 a_file_that_has_outlived_its_data_does_not_count_test() ->
     ?assertEqual(<<"fresh">>, id(stored(), #{store => {mnesia, other}, cluster_id => <<"fresh">>})),
-    [?assertMatch(<<"data-", _/binary>>, id(stored(), #{store => {mnesia, other}, cluster_id => Id}))
+    [?assertMatch(<<"data-", _/binary>>,
+                  id(stored(), #{store => {mnesia, other}, cluster_id => Id}))
      || Id <- [<<"own">>, <<"seen">>]].
 
 an_imported_cluster_id_is_no_identity_test() ->
     ?assertMatch(<<"data-", _/binary>>, id(none, #{is_imported => true})),
-    ?assertMatch(<<"data-", _/binary>>, id(stored(), #{store => {khepri, <<"uid">>}, is_imported => true})),
+    ?assertMatch(<<"data-", _/binary>>,
+                 id(stored(), #{store => {khepri, <<"uid">>}, is_imported => true})),
     [?assertMatch(<<"data-", _/binary>>, id(none, #{cluster_id => Odd}))
      || Odd <- [none, 7, <<>>, <<"two words">>]].
 

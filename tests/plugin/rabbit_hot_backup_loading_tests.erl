@@ -54,7 +54,8 @@ create_table([First, _] = Both) ->
     ok = call(First, fun() -> mnesia:create_schema(Nodes) end),
     [ok = call(Vm, fun mnesia:start/0) || Vm <- Both],
     ok = call(First, fun() ->
-                             {atomic, ok} = mnesia:create_table(of_a_plugin, [{disc_copies, Nodes}]),
+                             {atomic, ok} =
+                                 mnesia:create_table(of_a_plugin, [{disc_copies, Nodes}]),
                              mnesia:activity(sync_transaction, fun mnesia:write/1,
                                              [{of_a_plugin, key, value}])
                      end).

@@ -13,7 +13,12 @@ names(Query) ->
     [Name || #{<<"name">> := Name} <- Items].
 
 refused(Query) ->
-    {error, #{code := usage}} = try rabbit_hot_backup_mgmt_page:select(items(), <<"name">>, Query) catch throw:Failure -> Failure end,
+    {error, #{code := usage}} =
+        try
+            rabbit_hot_backup_mgmt_page:select(items(), <<"name">>, Query)
+        catch
+            throw:Failure -> Failure
+        end,
     ok.
 
 lists_test_() ->

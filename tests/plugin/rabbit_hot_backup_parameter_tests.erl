@@ -26,13 +26,14 @@ the_parameter_comes_first() ->
 nonsense_is_not_taken() ->
     ?assertEqual({default, 250, 250}, look(<<"max_pause">>, #{<<"max_pause">> => <<"fast">>})),
     ?assertEqual({default, 250, 250}, look(<<"max_pause">>, nonsense)),
-    ?assertEqual({default, none, none}, look(<<"hook.before">>, #{<<"hook.before">> => <<"/bin/sh">>})),
+    ?assertEqual({default, none, none},
+                 look(<<"hook.before">>, #{<<"hook.before">> => <<"/bin/sh">>})),
     ?assertEqual({default, false, false}, look(<<"secrets">>, #{<<"secrets">> => true})),
     ?assertMatch([{null, _}], rabbit_hot_backup_parameter:problems(nonsense)),
     ?assertEqual([], rabbit_hot_backup_parameter:problems(#{<<"max_pause">> => 40})),
     Problems = rabbit_hot_backup_parameter:problems(
-                 #{<<"max_pause">> => <<"fast">>, <<"shedule">> => <<"@daily">>, <<"secrets">> => true,
-                   <<"time_zone">> => <<"utc">>}),
+                 #{<<"max_pause">> => <<"fast">>, <<"shedule">> => <<"@daily">>,
+                   <<"secrets">> => true, <<"time_zone">> => <<"utc">>}),
     ?assertEqual([{<<"max_pause">>, <<"max_pause must be from 1ms to 10s, not \"fast\"">>},
                   {<<"shedule">>, <<"unknown setting shedule">>}],
                  lists:sort([Problem || {Name, _} = Problem <- Problems, Name =/= <<"secrets">>])),
@@ -46,7 +47,8 @@ changes_are_checked() ->
                    #{<<"max_pause">> => null, <<"junk">> => null, <<"schedule">> => <<"@daily">>,
                      <<"rate_limit">> => <<"1024KB">>, <<"time_zone">> => null}, Before)),
     ?assertEqual({#{<<"retention.keep_daily">> => 7}, []},
-                 rabbit_hot_backup_parameter:changed(#{<<"hot_backup.retention.keep_daily">> => 7}, #{})),
+                 rabbit_hot_backup_parameter:changed(#{<<"hot_backup.retention.keep_daily">> => 7},
+                                                     #{})),
     %% Written directly into the parameter, such a name has no effect.
     ?assertMatch([_], rabbit_hot_backup_parameter:problems(#{<<"hot_backup.max_pause">> => 40})),
     %% None, whatever the configuration says: not the same as `null`.

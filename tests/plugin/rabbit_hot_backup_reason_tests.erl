@@ -13,7 +13,8 @@ known_reasons_test_() ->
      || {Reason, Words} <-
             [{killed, <<"the process was killed">>},
              {{timeout, {gen_server, call, [self(), x]}}, <<"the operation timed out">>},
-             {{{noproc, {gen_server, call, [x, y]}}, Stack}, <<"a required process is not running">>},
+             {{{noproc, {gen_server, call, [x, y]}}, Stack},
+              <<"a required process is not running">>},
              {{{nodedown, 'rabbit@b'}, {gen_server, call, []}}, <<"node rabbit@b is unreachable">>},
              {{{badmatch, {error, emfile}}, Stack}, <<"too many open files">>},
              {{error, {file_error, "LATEST.LOG", enospc}}, <<"no space left on device">>},
@@ -21,7 +22,8 @@ known_reasons_test_() ->
 
 an_unknown_reason_goes_to_the_log_only_test() ->
     ok = logger:add_handler(?MODULE, ?MODULE, #{config => self()}),
-    Words = [describe(Reason) || Reason <- [{badmatch, {surprise, self()}}, surprise, "surprise", #{}]],
+    Words = [describe(Reason)
+             || Reason <- [{badmatch, {surprise, self()}}, surprise, "surprise", #{}]],
     ok = logger:remove_handler(?MODULE),
     ?assertEqual([<<"internal error (see the broker's log)">>], lists:usort(Words)),
     receive {logged, Line} -> ?assertNotEqual(nomatch, string:find(Line, "{badmatch,{surprise,<"))
@@ -34,11 +36,13 @@ log(_, _) ->
     ok.
 
 only_the_log_and_files_get_terms_test() ->
-    Beams = filelib:wildcard(filename:join(filename:dirname(code:which(rabbit_hot_backup)), "*.beam")),
+    Beams =
+        filelib:wildcard(filename:join(filename:dirname(code:which(rabbit_hot_backup)), "*.beam")),
     ?assert(length(Beams) > 100),
     Found = [{Module, Format}
              || Beam <- Beams,
-                {ok, {Module, [{abstract_code, {_, Forms}}]}} <- [beam_lib:chunks(Beam, [abstract_code])],
+                {ok, {Module, [{abstract_code, {_, Forms}}]}} <-
+                    [beam_lib:chunks(Beam, [abstract_code])],
                 Format <- strings(Forms),
                 re:run(Format, "~[0-9.*]*[tlkK]*[pPwW]", [unicode]) =/= nomatch,
                 not is_allowed(Module, Format)],

@@ -3,13 +3,15 @@
 
 -include_lib("eunit/include/eunit.hrl").
 
--define(TEXTS, ["/var/backups", "s3://bucket/prefix", "s3://b", "azure://c/p", "gs://b", "10:00", "backups", "./x", "7", "+7", "007", "-1", "0", "250", "10000", "10001",
-                "86400000", "86400001", "100000", "100001", "250ms", "1ms", "0ms", "10s", "10.5s", "11s",
-                ".5s", "1s500ms", "1S", "1.5", "1m", "1m30s", "1d", "1.1d", "ms", "5 s", "fast", "true",
-                "false", "True", "yes", "cluster", "node", "zstd", "utc", "local", "mars", "5%", "05%", "99%",
-                "100%", "%", "50MB", "50mb", "50Mb", "50 MB", "1TB", "1.5GB", "3GB", "1KB",
-                "2h", "2H", "59s", "60s", "90m", "1.5h", "3650d", "3651d", "521w", "1d12h", "2 h", "00",
-                "90min", "90MIN", "1h30min", "6mo", "6MO", "122mo", "0mo", "-1y", "1y", "11y", "1.5y",
+-define(TEXTS, ["/var/backups", "s3://bucket/prefix", "s3://b", "azure://c/p", "gs://b", "10:00",
+                "backups", "./x", "7", "+7", "007", "-1", "0", "250", "10000", "10001",
+                "86400000", "86400001", "100000", "100001", "250ms", "1ms", "0ms", "10s", "10.5s",
+                "11s", ".5s", "1s500ms", "1S", "1.5", "1m", "1m30s", "1d", "1.1d", "ms", "5 s",
+                "fast", "true", "false", "True", "yes", "cluster", "node", "zstd", "utc", "local",
+                "mars", "5%", "05%", "99%", "100%", "%", "50MB", "50mb", "50Mb", "50 MB", "1TB",
+                "1.5GB", "3GB", "1KB", "2h", "2H", "59s", "60s", "90m", "1.5h", "3650d", "3651d",
+                "521w", "1d12h", "2 h", "00", "90min", "90MIN", "1h30min", "6mo", "6MO", "122mo",
+                "0mo", "-1y", "1y", "11y", "1.5y",
                 "30 2 * * *", "30  2 * * mon-fri", "*/5 * 1,15 jan-mar 7", "@daily", "@DAILY",
                 "@every 10s", "@EVERY  1h30min", "@every 1m0s", "@every 0s", "@every", "@every 10",
                 "@every 500ms", "@every 5s1m", "@every 100000s",
@@ -19,7 +21,8 @@
 agreement_test_() ->
     {timeout, 240, fun() ->
         Schema = schema(),
-        [?assertEqual({Name, Text, in_file(Schema, Setting, Text)}, {Name, Text, here(Setting, Text)})
+        [?assertEqual({Name, Text, in_file(Schema, Setting, Text)},
+                      {Name, Text, here(Setting, Text)})
          || #{name := Name} = Setting <- settable(), Text <- ?TEXTS],
         [?assertEqual({Name, {ok, "x y"}}, {Name, in_schema(Schema, Setting, "x y")})
          || #{name := Name} = Setting <- rabbit_hot_backup_setting_table:all()]
@@ -28,16 +31,19 @@ agreement_test_() ->
 vectors_of_the_cli_test() ->
     {ok, Bytes} = file:read_file(os:getenv("HOT_BACKUP_QUANTITIES")),
     Rows = [string:split(Line, "|", all)
-            || [First | _] = Line <- string:split(unicode:characters_to_list(Bytes), "\n", all), First =/= $#],
+            || [First | _] = Line <- string:split(unicode:characters_to_list(Bytes), "\n", all),
+               First =/= $#],
     ?assert(length(Rows) > 80),
     Shown = fun({ok, Value}) -> integer_to_list(Value);
                (error) -> "-"
             end,
     [case Row of
          ["duration", Text, Value] ->
-             ?assertEqual({Text, Value}, {Text, Shown(rabbit_hot_backup_quantity:duration(Text, 1000))});
+             ?assertEqual({Text, Value},
+                          {Text, Shown(rabbit_hot_backup_quantity:duration(Text, 1000))});
          ["size", Text | Values] ->
-             ?assertEqual({Text, lists:last(Values)}, {Text, Shown(rabbit_hot_backup_quantity:size(Text))});
+             ?assertEqual({Text, lists:last(Values)},
+                          {Text, Shown(rabbit_hot_backup_quantity:size(Text))});
          ["ambiguous", Text, _] ->
              {error, Reason} = rabbit_hot_backup_setting:read(setting(<<"retention.keep_within">>),
                                                               list_to_binary(Text)),
@@ -48,11 +54,13 @@ random_text_is_rejected_or_written_back_test_() ->
     {timeout, 120, fun() ->
         _ = rand:seed(exsss, 20261228),
         Letters = "01259..  mshdyoinKMGBi%\"\x{b5}",
-        Texts = [[lists:nth(rand:uniform(length(Letters)), Letters) || _ <- lists:seq(1, rand:uniform(6))]
+        Texts = [[lists:nth(rand:uniform(length(Letters)), Letters)
+                  || _ <- lists:seq(1, rand:uniform(6))]
                  || _ <- lists:seq(1, 5000)],
         Accepted = [?assertEqual({Text, {ok, Value}},
                                  {Text, rabbit_hot_backup_setting:read(
-                                          Setting, rabbit_hot_backup_setting:write(Setting, Value))})
+                                          Setting,
+                                          rabbit_hot_backup_setting:write(Setting, Value))})
                     || Name <- [<<"retention.keep_within">>, <<"min_free_space">>, <<"max_pause">>],
                        Setting <- [setting(Name)], Text <- Texts,
                        {ok, Value} <- [here(Setting, Text)]],
@@ -74,7 +82,8 @@ common_forms_test() ->
                                 {<<"s3.endpoint">>, "none", "none"},
                                 {<<"encryption.key_file">>, "None", none},
                                 {<<"secrets">>, "True", true}]],
-    [?assertMatch({Name, {ok, _}}, {Name, rabbit_hot_backup_setting:from_configuration(Setting, "none")})
+    [?assertMatch({Name, {ok, _}},
+                  {Name, rabbit_hot_backup_setting:from_configuration(Setting, "none")})
      || #{name := Name, default := none} = Setting <- rabbit_hot_backup_setting_table:all()].
 
 %% The value stays in force, so that the program refuses it and no backup goes elsewhere.
@@ -108,8 +117,10 @@ errors_name_the_setting_test() ->
          ?assertEqual({Reason, true}, {Reason, string:find(Reason, Text) =/= nomatch})
      end || {Name, Text} <- [{<<"repository">>, <<"backups">>}, {<<"max_pause">>, <<"11s">>},
                              {<<"rate_limit">>, <<"fast">>}, {<<"min_free_space">>, <<"100%">>},
-                             {<<"schedule">>, <<"61 2 * * *">>}, {<<"time_zone">>, <<"Mars/Olympus">>},
-                             {<<"retention.keep_last">>, <<"-1">>}, {<<"retention.keep_within">>, <<"12">>}]].
+                             {<<"schedule">>, <<"61 2 * * *">>},
+                             {<<"time_zone">>, <<"Mars/Olympus">>},
+                             {<<"retention.keep_last">>, <<"-1">>},
+                             {<<"retention.keep_within">>, <<"12">>}]].
 
 %% What is shown can be written, and means the same.
 what_is_written_is_read_test() ->
@@ -139,11 +150,14 @@ what_is_written_is_read_test() ->
 anything_else_is_refused_with_a_sentence_test() ->
     [begin
          {error, Reason} = rabbit_hot_backup_setting:read(Setting, Written),
-         ?assertEqual({Reason, nomatch}, {Reason, re:run(Reason, "<<|#\\{|\\[\\]", [{capture, none}])}),
+         ?assertEqual({Reason, nomatch},
+                      {Reason, re:run(Reason, "<<|#\\{|\\[\\]", [{capture, none}])}),
          ?assert(byte_size(Reason) < 4000)
      end || Setting <- settable(),
-            Written <- [null, 1.5, [], #{}, [1], #{<<"a">> => 1}, <<>>, <<255>>, <<"a\0b">>, <<"/a\nb">>,
-                        binary:copy(<<"9">>, 200000), <<"/", (binary:copy(<<"x">>, 5000))/binary>>]].
+            Written <- [null, 1.5, [], #{}, [1], #{<<"a">> => 1}, <<>>, <<255>>, <<"a\0b">>,
+                        <<"/a\nb">>,
+                        binary:copy(<<"9">>, 200000),
+                        <<"/", (binary:copy(<<"x">>, 5000))/binary>>]].
 
 settable() ->
     [Setting || #{settable := true} = Setting <- rabbit_hot_backup_setting_table:all()].
@@ -182,7 +196,8 @@ path_style_false_leaves_the_choice_to_the_program_test() ->
     _ = application:load(rabbitmq_hot_backup),
     Variable = fun(Value) ->
                        application:set_env(rabbitmq_hot_backup, s3_path_style, Value),
-                       proplists:get_value("HOT_BACKUP_S3_PATH_STYLE", rabbit_hot_backup_store:variables())
+                       proplists:get_value("HOT_BACKUP_S3_PATH_STYLE",
+                                           rabbit_hot_backup_store:variables())
                end,
     try
         ?assertEqual(["true", "virtual", undefined], lists:map(Variable, [true, virtual, false]))

@@ -67,7 +67,8 @@ channel(Node) ->
 
 start(Script, Mode) ->
     {ok, _, Port, Process} =
-        rabbit_hot_backup_shared_port:open("/bin/sh", [{args, ["-c", lists:flatten(Script)]}], Mode),
+        rabbit_hot_backup_shared_port:open("/bin/sh", [{args, ["-c", lists:flatten(Script)]}],
+                                           Mode),
     {Port, Process}.
 
 connect(Node) -> term_to_binary({connect, atom_to_binary(Node)}).

@@ -3,16 +3,19 @@
 
 -include_lib("eunit/include/eunit.hrl").
 
--import(rabbit_hot_backup_timeline, [initial/0, restored/1, forked/2, stamped/2, merged/2, succeeding/2]).
+-import(rabbit_hot_backup_timeline,
+        [initial/0, restored/1, forked/2, stamped/2, merged/2, succeeding/2]).
 
 the_memory_of_backups_is_bounded_test() ->
-    Timeline = lists:foldl(fun(Sequence, Last) -> stamped(Sequence, Last) end, initial(), lists:seq(1, 300)),
+    Timeline = lists:foldl(fun(Sequence, Last) -> stamped(Sequence, Last) end, initial(),
+                           lists:seq(1, 300)),
     ?assertMatch(#{first := 1, forgotten := 44}, Timeline),
     ?assertEqual(lists:seq(300, 45, -1), map_get(issued, Timeline)).
 
 a_fork_withdraws_successions_and_happens_once_test() ->
     Forked = forked(<<"initial">>, succeeding([{<<"old">>, 3, <<>>}], stamped(5, initial()))),
-    ?assertMatch(#{first := 0, succeeds := [], issued := [5], forked_from := <<"initial">>}, Forked),
+    ?assertMatch(#{first := 0, succeeds := [], issued := [5], forked_from := <<"initial">>},
+                 Forked),
     ?assertEqual(Forked, forked(<<"initial">>, Forked)).
 
 restored_members_agree_on_one_timeline_test() ->

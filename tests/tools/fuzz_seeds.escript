@@ -32,7 +32,8 @@ spools() ->
     [[0 | [[byte_size(Body), Body] || Body <- Taps]],
      [1, "RAWA", 1 | [<<1:40, "U", 0:32, (byte_size(Entry)):32, Index:64, 1:64, Entry/binary>>
                       || Index <- [1, 2, 2, 5]]],
-     <<2, "RHML", 1, 1:32, 16:32, 0:128, 0:64, 0:32, 1:16, 0:320, 0:32, 1:32, 1:64, 2:64, 0:64, 9:64, 0:64>>].
+     <<2, "RHML", 1, 1:32, 16:32, 0:128, 0:64, 0:32, 1:16, 0:320, 0:32, 1:32, 1:64, 2:64, 0:64,
+       9:64, 0:64>>].
 
 %% ---- Texts and terms
 
@@ -42,7 +43,8 @@ cloud_settings() ->
      json("{'access_token': 't', 'expires_in': 3600}"), "s3://bucket/a/b", "gs://bucket"].
 
 configuration_files() ->
-    ["A='-proto_dist inet6_tls' # x\nexport CTL_ERL_ARGS=\"$A ${B:--ssl_dist_opt} \\\n client_verify a\"",
+    ["A='-proto_dist inet6_tls' # x\nexport CTL_ERL_ARGS=\"$A ${B:--ssl_dist_opt} \\\n "
+     "client_verify a\"",
      lists:duplicate(64, "A=x$A$A\n"),
      "QUORUM_DIR=/q; SERVER_START_ARGS=\"-config /a -ra wal_data_dir '/w'\"",
      "{host, {16#fd00,0,0,0,0,0,0,1}, [\"a\"]}.\n{lookup, [file]}. % x",
@@ -88,7 +90,8 @@ classic_queues() ->
     Index = <<1, 1, 0, 2, 64:64, Size:32, 0:128, 1, 1, 0, 2, (72 + Size):64, Size:32, 0:128,
               1, 1, 0, 1, 7:128, 0:96>>,
     Store = [<<Size:32, 0:32>>, Term, <<Size:32, 1, (erlang:crc32(Term)):16, 0>>, Term],
-    Segment = [<<16#c000:16, 1:128, 0:96, Size:32>>, Term, <<16#4000:16, 16#c001:16, 7:128, 0:128>>],
+    Segment = [<<16#c000:16, 1:128, 0:96, Size:32>>, Term,
+               <<16#4000:16, 16#c001:16, 7:128, 0:128>>],
     Journal = [<<0:2, 2:62, 2:128, 0:96, Size:32>>, Term, <<3:2, 0:62>>],
     Message = term_to_binary(message(#{id => <<7:128>>, x => <<>>, rk => [<<"q">>]})),
     SharedV2 = <<3, (21 + byte_size(Message)):32, 7:128, Message/binary>>,
@@ -105,7 +108,8 @@ streams() ->
     Snappy = <<16#361000000028789a0100240000000000000002797a:168>>,
     Batches = [{0, Plain}, {1, zlib:gzip(Plain)}, {2, Snappy},
                {2, <<255, 6:24/little, "sNaPpY", 0, 25:24/little, 0:32, Snappy/binary>>},
-               {3, <<16#04224d18604082140000005f0000002878010014a00000000000000002797a00000000:280>>},
+               {3,
+                <<16#04224d18604082140000005f0000002878010014a00000000000000002797a00000000:280>>},
                {4, <<16#28b52ffd20368d00004800000028780002797a020060104aa005:208>>}],
     [<<1, 29, 1:64, 0:64, 1:64, 8:32, 1, 1:32, "x">>
      | [<<3, 0, 1:1, Codec:3, 0:4, 3:16, 54:32, (byte_size(Batch)):32, Batch/binary>>
@@ -118,7 +122,8 @@ quorum_queues() ->
     Size = iolist_size(Entry),
     AfterSnapshot = [{timeout, expire_msgs}, {down, pid(1), normal}, {purge},
                      {update_config, #{dead_letter_handler => undefined}}, enqueue()],
-    [[0, 8, ", max_length => -1, delayed_retry => {all,1,9}, 'a b' => [\"\\101\",<<1,\"y\"/utf8>>,#{}]"],
+    [[0, 8,
+      ", max_length => -1, delayed_retry => {all,1,9}, 'a b' => [\"\\101\",<<1,\"y\"/utf8>>,#{}]"],
      [1, 7, [[<<64, 0:48, Size:32, Index:64, Term:64>>, Entry]
              || {Index, Term} <- [{2, 1}, {3, 1}, {3, 2}]]],
      [2, 7, <<2:16, 2:16>>, [<<Index:64, 1:64, 72:64, Size:32, 0:32>> || Index <- [2, 3]], Entry],
@@ -131,8 +136,9 @@ logs(Version) ->
         ++ [{e, 3, message(#{dt => 1100}), {2, 1}} || Version >= 9],
     Start = Publish ++ [subscribe(Version, 1)],
     Id = consumer_id(1),
-    [Start ++ [{return, Id, [0]}, {discard, Id, [1]}, {settle, Id, [2]}, {checkout, Id, cancel, #{}},
-               {checkout, consumer_id(2), {dequeue, settled}, #{}}, {purge}],
+    [Start
+         ++ [{return, Id, [0]}, {discard, Id, [1]}, {settle, Id, [2]}, {checkout, Id, cancel, #{}},
+             {checkout, consumer_id(2), {dequeue, settled}, #{}}, {purge}],
      [{update_config, #{dead_letter_handler => at_least_once, overflow_strategy => reject_publish,
                         delivery_limit => 1, msg_ttl => 5000, delayed_retry => {all, 100, 1000}}}
       | Start]
@@ -145,7 +151,8 @@ logs(Version) ->
       | Start]
          ++ [subscribe(Version, 2), {down, pid(1), noconnection}]
          ++ [{timeout, Timer} || Version >= 8,
-                                 Timer <- [{consumer_disconnected_timeout, 6}, evaluate_consumer_timeout]]
+                                 Timer <- [{consumer_disconnected_timeout, 6},
+                                           evaluate_consumer_timeout]]
          ++ [{nodeup, a}, {down, pid(2), normal}, {purge_nodes, [a]}],
      [enqueue(), subscribe(Version, 1),
       {modify, Id, [0], false, false,
@@ -174,7 +181,8 @@ state(Version) ->
     end,
     Settings = {cfg, q, r, 0, at_least_once, 0, reject_publish, 5, undefined, competing, 2, 0,
                 undefined, 0, {all, 100, 1000}},
-    DeadLetters = {dlx, {worker, pid(3), 1, #{0 => [rejected | Message]}, 1}, {[], [[expired | Message]]}},
+    DeadLetters = {dlx, {worker, pid(3), 1, #{0 => [rejected | Message]}, 1},
+                   {[], [[expired | Message]]}},
     {rabbit_fifo, Settings, Ready, 0, {1, [[1, 1 | 9000]], []}, 0, #{pid(9) => {enqueuer, 1}}, 0, 0,
      #{Key => Consumer(1)}, {pqueue, [{0, {queue, [], [Key], 1}}]}, DeadLetters, Bytes, 0,
      [{consumer_id(2), Consumer(2)}], 0, 0,
@@ -222,7 +230,8 @@ stored_terms() ->
                {<<"t">>, table, [{<<"d">>, decimal, {1, 2}}, {<<"s">>, longstr, <<"s">>}]}],
     Decoded = erlang:make_tuple(15, undefined, [{1, 'P_basic'}, {4, Headers}, {5, 2}, {11, 9}]),
     Values = [{ushort, 9}, {float, 0.5}, true, {map, [{{utf8, <<"k">>}, {uuid, <<1:128>>}}]}],
-    Mqtt = #{'Content-Type' => <<"t">>, 'Correlation-Data' => <<255>>, 'Response-Topic' => <<"a/b">>,
+    Mqtt = #{'Content-Type' => <<"t">>, 'Correlation-Data' => <<255>>,
+             'Response-Topic' => <<"a/b">>,
              'User-Property' => [{<<"k">>, <<"v">>}], 'Message-Expiry-Interval' => 3},
     [{basic_message, {resource, <<"/">>, exchange, <<"e">>}, [<<"k">>],
       {content, 60, Decoded, none, none, [<<"b">>]}, <<>>, true},
@@ -237,7 +246,8 @@ bare_message() ->
     Time = <<16#83, 5000:64>>,
     iolist_to_binary(
         [section(16#73, 16#c0, [<<16#98, 1:128>>, sized(16#a0, "u"), 16#40, text("s"),
-                                text("/queues/a%2Fb"), <<16#53, 1>>, symbol("t"), symbol("e"), Time, Time]),
+                                text("/queues/a%2Fb"), <<16#53, 1>>, symbol("t"), symbol("e"), Time,
+                                Time]),
          section(16#74, 16#c1, [text("i"), <<16#54, 255>>, text("f"), <<16#82, 1.0/float>>,
                                 text("a"), sized(16#e0, [2, 16#50, 1, 2]),
                                 text("m"), sized(16#c1, [2, text("k"), 16#41])]),
