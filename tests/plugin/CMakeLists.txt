@@ -67,12 +67,16 @@ add_watched_test(plugin.layers plugin 300
         ${PROJECT_SOURCE_DIR}/plugin ${HOT_BACKUP_PLUGIN_EBIN})
 add_watched_test(plugin.guarded plugin 300
     ${ESCRIPT_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/guarded.escript ${PROJECT_SOURCE_DIR}/plugin)
+add_watched_test(plugin.called_by_name plugin 300
+    ${ESCRIPT_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/called_by_name.escript
+        ${PROJECT_SOURCE_DIR} ${HOT_BACKUP_PLUGIN_EBIN} ${HOT_BACKUP_LOADER_EBIN})
 add_watched_test(plugin.old_catch plugin 300
     ${ESCRIPT_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/old_catch.escript ${PROJECT_SOURCE_DIR}/plugin ${CMAKE_CURRENT_SOURCE_DIR})
 add_watched_test(plugin.dialyzer plugin 900
     ${ESCRIPT_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/dialyzer.escript
         ${HOT_BACKUP_PLUGIN_EBIN} ${HOT_BACKUP_LOADER_EBIN} ${HOT_BACKUP_BEHAVIOUR_EBIN})
 suites_cover("^plugin/.*[.]erl$" plugin.xref plugin.layers plugin.guarded plugin.old_catch plugin.dialyzer)
+suites_cover("^plugin/.*[.]erl$|^(sidecar|erlang_port)/|^docs/internals/protocol[.]md$" plugin.called_by_name)
 suites_cover("^tests/protocol/" plugin.protocol)
 
 # Clocks are put forward and back there, as in Berlin.
