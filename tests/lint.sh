@@ -7,7 +7,7 @@
 set -u
 cd "$(dirname "$0")/.." || exit 1
 
-linters='clang-format shellcheck cppcheck clang-tidy eslint actionlint'
+linters='clang-format shellcheck cppcheck clang-tidy erlang-columns eslint actionlint'
 if [ "${1:-}" = --only ]; then
     case " $linters " in
         *" ${2:-} "*) linters=$2 ;;
@@ -34,6 +34,10 @@ select_files() {
 
 need() {
     command -v "$1" > /dev/null || skip "$1 is not installed"
+}
+
+need_history() {
+    { [ -e .git ] && [ "$(git rev-parse --is-shallow-repository)" = false ]; } || skip "finding new files needs the full Git history"
 }
 
 check() {
@@ -67,9 +71,19 @@ run_linter() (
                 --suppress=syntaxError --suppress=cppcheckError --suppress=passedByValue ;;
         clang-tidy)
             select_files '[.](cpp|hpp)$'
-            { [ -e .git ] && [ "$(git rev-parse --is-shallow-repository)" = false ]; } || skip "finding new files needs the full Git history"
+            need_history
             tidy=$(command -v clang-tidy-22 || command -v clang-tidy-19) || skip "clang-tidy 22 or 19 is not installed"
             echo "$selected" | sh tests/runner/tidy.sh "$tidy" ;;
+        erlang-columns)
+            select_files '[.](erl|hrl|escript)$'
+            need_history
+            base=0c1cd168
+            git rev-parse --quiet --verify "$base^{commit}" > /dev/null || skip "the Git history lacks commit $base"
+            selected=$(echo "$selected" | sh tests/runner/added_since.sh "$base") || exit
+            # Continuation bytes of UTF-8 take no column.
+            check env LC_ALL=C awk '{ gsub(/[\200-\277]/, "") }
+                length > 100 { print FILENAME ":" FNR ": longer than 100 columns"; found = 1 }
+                END { exit found }' ;;
         eslint)
             select_files '^(plugin/page|tests/(ui|transfer|runner))/[^/]*[.]js$'
             need npm

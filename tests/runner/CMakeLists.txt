@@ -1,5 +1,5 @@
 # The linters as suites, and the tests of tests/run.sh's own parts.
-foreach(linter actionlint clang-format clang-tidy cppcheck eslint shellcheck)
+foreach(linter actionlint clang-format clang-tidy cppcheck erlang-columns eslint shellcheck)
     add_watched_test(lint.${linter} lint 3000 sh ${PROJECT_SOURCE_DIR}/tests/lint.sh --only ${linter})
 endforeach()
 add_watched_test(runner.lint script 300 sh ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.sh)

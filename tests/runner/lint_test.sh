@@ -7,7 +7,7 @@ trap 'rm -rf "$work"' EXIT
 export XDG_CACHE_HOME="$work/cache"
 mkdir -p "$work/tests/runner"
 cp "$project/tests/lint.sh" "$work/tests/"
-cp "$project/tests/runner/files.sh" "$project/tests/runner/tidy_unit.sh" "$work/tests/runner/"
+cp "$project/tests/runner/added_since.sh" "$project/tests/runner/files.sh" "$project/tests/runner/tidy_unit.sh" "$work/tests/runner/"
 cp "$project/.clang-tidy" "$work/"
 cd "$work"
 
@@ -42,3 +42,26 @@ expect 0 test "$(wc -l < runs)" -eq 1
 sed -i 's|// NOLINT||' half.hpp
 expect 1 tidy_unit
 expect 1 tidy_unit
+
+# The limit of 100 columns applies to new Erlang files, but not to old or renamed ones.
+columns() { sh tests/lint.sh --only erlang-columns "$@"; }
+commit() { git add . && git -c user.name=test -c user.email=test@localhost -c commit.gpgsign=false commit -qm "$1"; }
+printf '%0101d\n' 1 > old.erl
+expect 77 columns
+grep -q 'needs the full Git history' output
+git init -q
+commit old
+# The tag stands in for the commit of that name.
+git update-ref refs/tags/0c1cd168 HEAD
+git mv old.erl renamed.erl
+commit renamed
+expect 77 columns
+printf '%099dé\n' 2 > new.erl
+expect 0 columns
+for file in long.erl long.hrl tests/long.escript; do
+    printf '\n%0101d\n' 3 > "$file"
+    expect 1 columns "$file"
+    grep -Fqx "$file:2: longer than 100 columns" output
+done
+commit long
+expect 1 columns

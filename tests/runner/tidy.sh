@@ -11,22 +11,16 @@ base=$(git log --first-parent --diff-filter=A --no-patch --format=%H -- .clang-t
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-# Renames are followed commit by commit, because later edits can hide them from a single diff.
-{
-    git ls-tree -r --name-only "$base"
-    git log --reverse --topo-order -M --diff-filter=R --name-status --format= "$base..HEAD"
-    git diff -M --diff-filter=R --name-status HEAD
-    git diff -M --diff-filter=R --name-status "$base"
-} | awk -F '\t' 'NF == 1 || $2 in old { old[$NF]; print $NF }' > "$work/old"
+sh tests/runner/added_since.sh "$base" > "$work/new"
 
 # The adapter for Catch2 3 compiles only where that is installed.
 if [ -e /usr/include/catch2/catch_all.hpp ]; then
     set -- -I tests/harness/catch2_v3
+    mv "$work/new" "$work/added"
 else
     set --
-    echo tests/harness/catch2_v3/catch2/catch.hpp >> "$work/old"
+    grep -Fxv tests/harness/catch2_v3/catch2/catch.hpp "$work/new" > "$work/added" || exit 77
 fi
-grep -Fxv -f "$work/old" > "$work/added" || exit 77
 
 # Library headers take most of the time, so a folder's files are checked together, as they are compiled.
 while read -r file; do
