@@ -31,6 +31,23 @@ void await_members(const Broker& node, std::size_t members) {
     wait_for("the members of " + node.node(), [&] { return running_members(node) == members; });
 }
 
+// Waits until the fence has polled several times without starting the program.
+void await_backoff(const Broker& node) {
+    node.eval("erlang:trace_pattern({rabbit_hot_backup_fence, '_', '_'}, true, [call_count]).");
+    const auto calls = [&](const std::string& function) {
+        return node
+            .eval("element(2, erlang:trace_info({rabbit_hot_backup_fence, " + function +
+                  ", 1}, call_count)).")
+            .as_unsigned()
+            .value();
+    };
+    wait_for("the fence's backoff", [&] {
+        const auto polls = calls("poll");
+        const auto reviews = calls("review");
+        return reviews > 0 && polls >= reviews + 3;
+    });
+}
+
 // It joins by peer discovery while it boots.
 void replace(Broker& node, const Broker& member) {
     std::filesystem::rename(node.data_directory(), node.directory() / "lost");
@@ -83,6 +100,7 @@ TEST_CASE("lost nodes stay out, across restarts, until they are empty or readmit
     CHECK(b.eval("persistent_term:get(reached, false).").is_atom("false"));
     CHECK_FALSE(connects(c, a));
     CHECK(AmqpClient(a.amqp_port()).get("orders") == "after");
+    await_backoff(a);
 
     b.kill9();
     c.kill9();
