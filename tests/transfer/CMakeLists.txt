@@ -11,6 +11,7 @@ add_hot_backup_test(transfer.parts
         chunk_builder_test.cpp
         content_filter_test.cpp
         delay_levels_test.cpp
+        delayed_count_test.cpp
         foreign_storage_test.cpp
         missing_definitions_test.cpp
         missing_messages_test.cpp

@@ -57,6 +57,23 @@ std::optional<QueueName> waits_in(const erlang::Term& record) {
     return QueueName{binary_in(part_of_tuple(resource, 1)), binary_in(part_of_tuple(resource, 3))};
 }
 
+// Mnesia's records are tagged with the name of their table, and Khepri's with their own.
+bool is_from_mnesia(Snapshot& backup) {
+    bool is_mnesia = false;
+    backup.for_each(Category::vhosts, [&](const erlang::Term& record) {
+        const auto* tag = record.element(0);
+        is_mnesia = tag != nullptr && tag->is_atom("rabbit_vhost");
+    });
+    return is_mnesia;
+}
+
+// Whether metadata without delayed messages proves that there were none. Khepri, which is optional
+// from 3.13, never has them.
+bool would_contain_delayed(Snapshot& backup, const std::string& rabbitmq_version) {
+    return RabbitmqVersion::of(rabbitmq_version) < std::optional(RabbitmqVersion{4, 0, 0}) &&
+           is_from_mnesia(backup);
+}
+
 erlang::Term copy_place(const QueueName& queue) {
     return erlang::tuple({erlang::atom("queue"), erlang::binary(queue.vhost),
                           erlang::binary(queue.name),
@@ -99,8 +116,7 @@ void count_in_metadata(std::vector<DelayedMessages>& delayed, Snapshot& backup,
             ++found[*exchange];
         }
     });
-    if (found.empty() &&
-        !(RabbitmqVersion::of(rabbitmq_version) < std::optional(RabbitmqVersion{4, 0, 0}))) {
+    if (found.empty() && !would_contain_delayed(backup, rabbitmq_version)) {
         return;
     }
     for (auto& messages : delayed) {
