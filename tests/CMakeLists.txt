@@ -1,4 +1,4 @@
-# Tests mirror the sources. Labels: unit, optimized (unit tests compiled with -O2), plugin (Erlang), integration (a real broker), server (a real server of S3), ui, script, lint.
+# Labels: unit, optimized (unit tests compiled with -O2), plugin (Erlang), integration (a real broker), server (a real server of S3), ui, script, lint.
 # A suite that runs on Debian's RabbitMQ instead of the release under test also has the label debian. Its tier is a label, too.
 include(watched_test.cmake)
 find_package(nlohmann_json 3.11 REQUIRED)
@@ -109,7 +109,7 @@ function(add_fuzzer name library)
     endif()
 endfunction()
 
-foreach(directory base erlang_port protocol repository s3 clouds storage rabbitmq message_log capture definitions restore backup safety conformance transfer standby cli plugin harness runner tools integration production compatibility sandbox management schedule replay exactness applications gameday install ui bench)
+foreach(directory base erlang_port protocol repository s3 clouds storage rabbitmq message_log capture definitions restore backup safety conformance transfer standby cli plugin harness runner tools integration production compatibility sandbox management schedule replay ordinary exactness applications gameday install ui bench)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${directory}/CMakeLists.txt)
         add_subdirectory(${directory})
     endif()

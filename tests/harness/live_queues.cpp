@@ -17,9 +17,10 @@ std::string lookup_queue(const std::string& vhost, const std::string& queue) {
            binary(queue) + ")), ";
 }
 
-std::optional<std::size_t> depth_of(const Broker& broker, const std::string& queue) {
+std::optional<std::size_t> depth_of(const Broker& broker, const std::string& queue,
+                                    const std::string& vhost) {
     // A consistent query, because a new leader has not applied the end of its log yet.
-    const auto query = lookup_queue("/", queue) + R"(
+    const auto query = lookup_queue(vhost, queue) + R"(
         case amqqueue:get_pid(Q) of
             {Member, _} ->
                 catch begin

@@ -1,0 +1,14 @@
+# The ordinary broker (site.hpp): what users get from the README's commands. Each kind of accident is a suite.
+add_library(ordinary_site STATIC application.cpp history.cpp ledger.cpp nodes.cpp services.cpp site.cpp)
+target_link_libraries(ordinary_site PUBLIC test_tools)
+
+add_hot_backup_test(ordinary.ledger LABEL unit SOURCES ledger_test.cpp ledger.cpp)
+
+# HOT_BACKUP_TEST_ACCIDENTS: the number of purges and deletions.
+add_hot_backup_test(ordinary.undo
+    LABEL integration
+    TIMEOUT 3600
+    SOURCES healthy_test.cpp undo_test.cpp
+    LIBRARIES ordinary_site)
+repeat_suite(ordinary.undo ordinary.undo_cluster)
+set_property(TEST ordinary.undo_cluster APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_CLUSTER=1)

@@ -1,0 +1,331 @@
+#include "tests/ordinary/application.hpp"
+
+#include "tests/harness/administration.hpp"
+#include "tests/harness/live_queues.hpp"
+#include "tests/harness/wait.hpp"
+
+#include <array>
+#include <future>
+
+namespace ordinary {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::uint16_t prefetch = 20;
+constexpr std::size_t most_held = 3;
+// Primes, so that all combinations with priorities and persistence occur.
+constexpr std::size_t large_every = 5;
+constexpr std::size_t requeue_every = 11;
+constexpr std::size_t hold_every = 13;
+constexpr std::size_t retry_every = 17;
+constexpr std::size_t priorities = 7;
+
+bool has_consumer(Pace pace) {
+    return pace != Pace::idle && pace != Pace::absent;
+}
+
+std::string describe(Pace pace) {
+    constexpr std::array names{"no clients", "no consumer", "stalled consumer", "slow consumer",
+                               "fast consumer"};
+    return names.at(static_cast<std::size_t>(pace));
+}
+
+harness::AmqpTable dead_lettering_to(const std::string& queue) {
+    return {{"x-dead-letter-exchange", {std::string()}}, {"x-dead-letter-routing-key", {queue}}};
+}
+
+}  // namespace
+
+Application::Application(Profile profile, const harness::Broker& node, History& history)
+    : profile_(std::move(profile)), history_(history), ledger_(address()) {
+    declare(node);
+    connect(node);
+}
+
+bool Application::queue_exists(const harness::Broker& node) const {
+    const auto lookup = harness::lookup_queue(profile_.vhost, profile_.queue);
+    return node.eval("catch begin " + lookup + "true end.").is_atom("true");
+}
+
+void Application::tick() {
+    const std::unique_lock lock(mutex_, std::try_to_lock);
+    if (!lock || !client_ || pace_ == Pace::idle) {
+        return;
+    }
+    publish(1);
+    if (pace_ == Pace::slow) {
+        take_delivery(0ms);
+    } else if (pace_ == Pace::fast) {
+        catch_up();
+    }
+}
+
+void Application::set_pace(Pace pace) {
+    const std::lock_guard lock(mutex_);
+    if (client_) {
+        change_pace(pace);
+    }
+}
+
+void Application::add_backlog(std::size_t messages) {
+    const std::lock_guard lock(mutex_);
+    if (client_) {
+        publish(messages);
+        note("burst of " + std::to_string(messages));
+    }
+}
+
+void Application::surge(std::size_t messages) {
+    constexpr std::size_t batch = 2500;
+    const std::lock_guard lock(mutex_);
+    if (!client_) {
+        return;
+    }
+    for (std::size_t done = 0; done < messages; done += batch) {
+        publish(std::min(batch, messages - done));
+        drain();
+    }
+    note("surge of " + std::to_string(messages) + ", all consumed");
+}
+
+void Application::declare(const harness::Broker& node) {
+    const std::lock_guard lock(mutex_);
+    harness::AmqpClient client(node.amqp_port(), profile_.vhost);
+    client.declare_queue(profile_.queue, declaration());
+    if (!profile_.exchange.empty()) {
+        client.declare_exchange(profile_.exchange, "topic");
+        client.bind_queue(profile_.queue, profile_.exchange, profile_.queue);
+    }
+    if (profile_.has_retry_loop) {
+        auto arguments = dead_lettering_to(profile_.queue);
+        arguments.push_back({"x-message-ttl", {100}});
+        client.declare_queue(profile_.queue + ".retry", {.arguments = arguments});
+    }
+    harness::await_metadata_replication(node);
+    note("declared on " + node.node());
+}
+
+void Application::connect(const harness::Broker& node) {
+    const std::lock_guard lock(mutex_);
+    if (client_ || !queue_exists(node)) {
+        return;
+    }
+    node_ = &node;
+    harness::wait_for("the leader of " + address(), [&] { return depth(); });
+    open();
+}
+
+void Application::disconnect_for_restart_of(const harness::Broker& node) {
+    const std::lock_guard lock(mutex_);
+    if (!client_) {
+        return;
+    }
+    const auto home =
+        harness::lookup_queue(profile_.vhost, profile_.queue) + "node(amqqueue:get_pid(Q)).";
+    const bool drops_messages =
+        !profile_.is_quorum && profile_.transient_every > 0 && node.eval(home).is_atom(node.node());
+    if (drops_messages && removed_ > 0) {
+        // Otherwise the ledger could not tell the accident's losses from the restart's.
+        drain();
+    } else {
+        settle();
+        if (drops_messages) {
+            ledger_.drop_transient();
+        }
+    }
+    close();
+    note(drops_messages ? "disconnected; transient messages will be dropped" : "disconnected");
+}
+
+void Application::lose_messages(const std::function<std::size_t()>& accident) {
+    const std::lock_guard lock(mutex_);
+    ensure_backlog();
+    auto removal = std::async(std::launch::async, accident);
+    const bool consumes = pace_ == Pace::slow || pace_ == Pace::fast;
+    const auto interval = pace_ == Pace::fast ? 200us : 5000us;
+    while (removal.wait_for(interval) == std::future_status::timeout) {
+        if (pace_ != Pace::idle) {
+            publish(1);
+        }
+        if (consumes) {
+            take_delivery(0ms);
+        }
+    }
+    const auto messages = removal.get();
+    removed_ += messages;
+    note("ACCIDENT: " + std::to_string(messages) + " messages removed");
+}
+
+void Application::lose_queue(const std::function<void()>& accident) {
+    const std::lock_guard lock(mutex_);
+    ensure_backlog();
+    accident();
+    note("ACCIDENT: queue deleted");
+    removed_ = ledger_.outstanding();
+    close();
+}
+
+std::string Application::audit() {
+    const std::lock_guard lock(mutex_);
+    removed_ = 0;
+    // This message is lost if a recovery has left out the binding.
+    publish(1);
+    drain();
+    return ledger_.audit();
+}
+
+std::optional<std::size_t> Application::depth() const {
+    return harness::depth_of(*node_, profile_.queue, profile_.vhost);
+}
+
+harness::QueueOptions Application::declaration() const {
+    harness::QueueOptions options;
+    if (profile_.has_retry_loop) {
+        options.arguments = dead_lettering_to(profile_.queue + ".retry");
+    }
+    if (profile_.is_quorum) {
+        options.arguments.push_back({"x-queue-type", {std::string("quorum")}});
+    } else if (profile_.has_priorities) {
+        options.arguments.push_back({"x-max-priority", {3}});
+    }
+    return options;
+}
+
+void Application::note(const std::string& step) {
+    history_.add(step + " (" + describe(pace_) + ", backlog " + std::to_string(backlog()) +
+                     ", next message " + std::to_string(ledger_.published()) + ')',
+                 address());
+}
+
+void Application::open() {
+    client_.emplace(node_->amqp_port(), profile_.vhost);
+    client_->disable_confirms();
+    // The broker refuses this if a recovery has changed the queue's type or arguments.
+    client_->declare_queue(profile_.queue, declaration());
+    if (has_consumer(pace_)) {
+        client_->consume(profile_.queue, prefetch, {.acknowledge = !profile_.has_auto_ack});
+    }
+}
+
+void Application::close() {
+    client_.reset();
+    held_.clear();
+}
+
+void Application::change_pace(Pace pace) {
+    if (!can_lag() && (pace == Pace::stalled || pace == Pace::slow)) {
+        pace = Pace::absent;
+    }
+    if (pace == pace_) {
+        return;
+    }
+    if (has_consumer(pace_) && !has_consumer(pace)) {
+        settle();
+        close();
+        pace_ = pace;
+        open();
+    } else if (!has_consumer(pace_) && has_consumer(pace)) {
+        client_->consume(profile_.queue, prefetch, {.acknowledge = !profile_.has_auto_ack});
+    }
+    pace_ = pace;
+    note("new pace");
+}
+
+void Application::publish(std::size_t messages) {
+    for (std::size_t sent = 0; sent < messages; ++sent) {
+        publish_to(profile_.exchange);
+    }
+}
+
+void Application::publish_to(const std::string& exchange) {
+    const auto number = ledger_.published();
+    const bool is_transient =
+        profile_.transient_every > 0 && number % profile_.transient_every == 0;
+    // A classic queue keeps bodies above 4 kB in the vhost's message store.
+    const bool is_large = profile_.has_large_bodies && number % large_every == 0;
+    const auto padding = is_large ? 5000 * (1 + number % 29) : number % 300;
+    const auto priority = profile_.has_priorities ? number % priorities : 0;
+    client_.value().send(
+        exchange, profile_.queue, ledger_.publish(is_transient, padding),
+        {.persistent = !is_transient, .priority = static_cast<std::uint8_t>(priority)});
+}
+
+bool Application::take_delivery(std::chrono::milliseconds timeout) {
+    auto delivery = client_->next_delivery(timeout);
+    if (!delivery) {
+        return false;
+    }
+    const auto number = Ledger::number_of(delivery->body);
+    const bool is_retry = retrying_.erase(number) > 0;
+    if (profile_.has_retry_loop && number % retry_every == 0 && !is_retry) {
+        retrying_.insert(number);
+        client_->nack(delivery->tag, false);
+    } else if (can_lag() && number % requeue_every == 0 && !delivery->redelivered) {
+        client_->nack(delivery->tag, true);
+    } else if (can_lag() && number % hold_every == 0 && held_.size() < most_held) {
+        held_.push_back(std::move(*delivery));
+    } else {
+        process(*delivery);
+    }
+    return true;
+}
+
+void Application::process(const harness::Delivery& delivery) {
+    ledger_.process(delivery.body);
+    if (!profile_.has_auto_ack) {
+        client_->acknowledge(delivery.tag);
+        has_acknowledged_ = true;
+    }
+}
+
+void Application::catch_up() {
+    while (take_delivery(backlog() > prefetch ? 20ms : 1ms)) {
+    }
+    for (const auto& delivery : std::exchange(held_, {})) {
+        process(delivery);
+    }
+}
+
+// It does not rely on the ledger's count, which is wrong after an inexact recovery. Once the last
+// message has come back, all earlier ones have reached the queue.
+void Application::drain() {
+    change_pace(Pace::fast);
+    const auto last = ledger_.published();
+    publish_to("");
+    harness::wait_for("the consumer to empty " + address(), [&] {
+        catch_up();
+        return !ledger_.is_outstanding(last) && retrying_.empty() && depth() == 0U;
+    });
+    has_acknowledged_ = false;
+}
+
+// Waits until the queue has applied all that the client has sent.
+void Application::settle() {
+    if (!can_lag() && has_consumer(pace_)) {
+        drain();
+        return;
+    }
+    // Equally many acknowledgements and messages in flight would also give the expected depth.
+    // That cannot happen if more messages follow than there can be acknowledgements.
+    if (std::exchange(has_acknowledged_, false)) {
+        publish(prefetch + 1U);
+    }
+    harness::wait_for(std::to_string(backlog()) + " messages in " + address() + " after\n" +
+                          history_.of(address()),
+                      [&] { return depth() == backlog(); });
+}
+
+// Leaves ready messages beyond those that the consumer has prefetched.
+void Application::ensure_backlog() {
+    constexpr std::size_t least = 3 * std::size_t{prefetch};
+    if (!can_lag() && has_consumer(pace_)) {
+        change_pace(Pace::absent);
+    }
+    if (backlog() < least) {
+        publish(least);
+    }
+    settle();
+}
+
+}  // namespace ordinary

@@ -1,0 +1,107 @@
+#include "tests/ordinary/nodes.hpp"
+
+#include "tests/harness/wait.hpp"
+#include "tests/tools/document.hpp"
+
+#include <sstream>
+
+namespace ordinary {
+namespace {
+
+using hot_backup::Error;
+using hot_backup::ErrorCode;
+
+// Machines do not share their temporary directories, where restores keep journals.
+harness::Result run_in_shell(const harness::Broker& node, const std::string& line) {
+    return node.shell("export TMPDIR=$HOME; " + line, std::chrono::minutes(20));
+}
+
+void require_success(const std::string& command, const harness::Result& result) {
+    if (result.exit_code != 0) {
+        throw Error(ErrorCode::failed, command + " exited with status " +
+                                           std::to_string(result.exit_code) + ":\n" +
+                                           result.output + result.error_output);
+    }
+}
+
+}  // namespace
+
+harness::Result type_command(const harness::Broker& node, const std::string& arguments) {
+    return run_in_shell(node, "rabbitmq-hot-backup " + arguments);
+}
+
+std::vector<nlohmann::json> lines_of_command(const harness::Broker& node,
+                                             const std::string& arguments,
+                                             const std::string& message_type) {
+    const auto result = type_command(node, arguments + " --json");
+    require_success(arguments, result);
+    std::vector<nlohmann::json> lines;
+    std::istringstream output(result.output);
+    for (std::string text; std::getline(output, text);) {
+        auto line = nlohmann::json::parse(text);
+        if (line.at("message_type") == message_type) {
+            lines.push_back(std::move(line));
+        }
+    }
+    return lines;
+}
+
+void Nodes::protect() {
+    const auto blocks = tools::commands_below("../README.md", "Protect a broker",
+                                              {{"sudo ", ""}, {"/mnt/offsite", offsite_.path}});
+    if (blocks.empty()) {
+        throw Error(ErrorCode::failed, "README.md has no commands below \"Protect a broker\"");
+    }
+    for (const auto& block : blocks) {
+        for (const auto& command : block) {
+            require_success(command, run_in_shell(at(0), command));
+        }
+    }
+}
+
+void Nodes::start(harness::Broker& node) {
+    node.start();
+    node.await();
+    cluster_.wait_until_whole();
+}
+
+void Nodes::roll_over() {
+    for (std::size_t number = 0; number < size(); ++number) {
+        const auto& node = at(number);
+        const auto log = node.eval(R"(
+            Logs = filelib:wildcard(filename:join(rabbit:data_dir(), "quorum/*/*.wal")),
+            ok = ra_log_wal:force_roll_over(ra_log_wal),
+            lists:last(Logs).)");
+        harness::wait_for("the rollover on " + node.node(),
+                          [&] { return node.call("filelib", "is_file", {log}).is_atom("false"); });
+    }
+}
+
+void Nodes::move_leaders() {
+    const auto queues = at(0).eval(R"(
+        list_to_tuple([{Name, node()} || Q <- rabbit_amqqueue:list(),
+                                         {Name, _} <- [amqqueue:get_pid(Q)]]).)");
+    for (std::size_t number = 0; queues.element(number) != nullptr; ++number) {
+        const auto& member = *queues.element(number);
+        std::optional<erlang::Term> old_leader;
+        std::size_t candidate = number;
+        // A transfer to a member that lags behind fails, so it is repeated.
+        harness::wait_for("a new leader of " + erlang::to_string(member), [&] {
+            const auto members = at(0).call("ra", "members", {member});
+            if (!members.element(0)->is_atom("ok")) {
+                return false;
+            }
+            const auto& leader = *members.element(2);
+            if (old_leader && leader != *old_leader) {
+                return true;
+            }
+            old_leader = leader;
+            const auto next_node = erlang::atom(at(++candidate % size()).node());
+            at(0).call("ra", "transfer_leadership",
+                       {leader, erlang::tuple({*member.element(0), next_node})});
+            return false;
+        });
+    }
+}
+
+}  // namespace ordinary

@@ -1,0 +1,42 @@
+// The nodes of the ordinary broker, and what an operator or RabbitMQ does to them.
+//
+// Each node has its own repository, and no settings but the harness's paths and ports. All
+// functions throw Error if they fail.
+#pragma once
+
+#include "tests/harness/cluster.hpp"
+#include "tests/schedule/other_disk.hpp"
+
+#include <nlohmann/json.hpp>
+
+namespace ordinary {
+
+// Runs `rabbitmq-hot-backup ARGUMENTS` in a shell on the node's machine.
+harness::Result type_command(const harness::Broker& node, const std::string& arguments);
+// The same with --json, for a command that must succeed. Returns its lines of one type.
+std::vector<nlohmann::json> lines_of_command(const harness::Broker& node,
+                                             const std::string& arguments,
+                                             const std::string& message_type);
+
+class Nodes {
+public:
+    explicit Nodes(std::size_t count) : cluster_(count) {}
+
+    std::size_t size() const { return cluster_.size(); }
+    harness::Broker& at(std::size_t number) { return cluster_.at(number); }
+
+    // Runs the commands of the README's section "Protect a broker".
+    void protect();
+    // Starts a stopped node, and waits until it has joined the others.
+    void start(harness::Broker& node);
+    // Rolls over each write-ahead log, as RabbitMQ does after 512 MB, and waits until it is gone.
+    void roll_over();
+    // Gives each quorum queue another leader.
+    void move_leaders();
+
+private:
+    schedule_tests::OtherDisk offsite_;
+    harness::Cluster cluster_;
+};
+
+}  // namespace ordinary

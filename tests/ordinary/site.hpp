@@ -1,0 +1,78 @@
+// The ordinary broker: one node or three, protected by the README's commands and by nothing else,
+// with the traffic of typical applications in two vhosts. The traffic runs on its own thread.
+//
+// The site knows no accidents. A suite causes them through Application::lose_messages() or
+// lose_queue(), recovers as the manual says, and then requires an empty audit.
+#pragma once
+
+#include "tests/ordinary/application.hpp"
+#include "tests/ordinary/dice.hpp"
+#include "tests/ordinary/nodes.hpp"
+#include "tests/ordinary/services.hpp"
+
+#include <atomic>
+#include <ctime>
+#include <future>
+#include <list>
+
+namespace ordinary {
+
+// What happens to a healthy broker.
+enum class Routine {
+    backup,  // a scheduled round, with its retention and copies
+    surge,   // enough traffic for a Raft snapshot, and for a new segment of a classic queue
+    rollover,
+    leader_change,  // nothing happens on a single node
+    restart,        // a clean one, of one node
+};
+
+class Site {
+public:
+    explicit Site(std::size_t nodes);
+    Site(const Site&) = delete;
+    Site& operator=(const Site&) = delete;
+    ~Site() { is_closing_ = true; }
+
+    Dice& dice() { return dice_; }
+    History& history() { return history_; }
+    Nodes& nodes() { return nodes_; }
+    std::time_t started_at() const { return started_at_; }
+    // A random node that is running.
+    harness::Broker& any_node();
+
+    std::vector<Application*> applications();
+    Application& deploy(Profile profile);
+    // Ends its clients, and leaves its queue.
+    void retire(const Application& application);
+
+    // Lets backlogs come and go before, between and after these steps.
+    void live_through(const std::vector<Routine>& steps);
+    // Gives the application a random pace, and perhaps a backlog.
+    void vary(Application& application);
+    // Empties all queues, and returns the discrepancies of all ledgers.
+    std::string audit();
+
+private:
+    void run_traffic();
+    void rethrow_traffic_failure() const;
+    void vary_some();
+    void perform(Routine step);
+    void surge_one(bool is_quorum);
+    void restart(harness::Broker& node);
+
+    std::time_t started_at_ = std::time(nullptr);
+    Dice dice_;
+    History history_;
+    Nodes nodes_;
+    Services services_;
+    std::mutex list_mutex_;  // for changes to the list, and for reads on the traffic's thread
+    std::list<Application> applications_;
+    std::atomic<bool> is_closing_ = false;
+    std::shared_future<void> traffic_;  // last, because its destructor waits for the thread
+};
+
+// The site that a suite's cases share: three nodes with HOT_BACKUP_TEST_CLUSTER, otherwise one.
+// Skips the case before RabbitMQ 3.13.
+Site& shared_site();
+
+}  // namespace ordinary

@@ -1,0 +1,182 @@
+// Seeded purges and deletions on the ordinary broker. Each undo must exit with status 0 and leave
+// the ledger exact: an honest status 1 is a failure here.
+//
+// The accidents of a round hit different queues, so that they share its backups and restarts.
+#include "tests/harness/administration.hpp"
+#include "tests/harness/live_queues.hpp"
+#include "tests/ordinary/site.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <iostream>
+
+namespace undo_cases {
+namespace {
+
+using namespace ordinary;
+using Steps = std::vector<Routine>;
+
+constexpr std::size_t accidents_per_round = 20;
+
+std::size_t wanted_accidents() {
+    if (const auto given = hot_backup::environment_value("HOT_BACKUP_TEST_ACCIDENTS")) {
+        return std::stoul(*given);
+    }
+    return hot_backup::environment_value("HOT_BACKUP_SOAK") ? 200 : 2 * accidents_per_round;
+}
+
+struct Plan {
+    Steps before_accidents;
+    Steps before_undo;
+};
+
+Steps random_steps(Dice& dice) {
+    using enum Routine;
+    auto steps =
+        dice.shuffled(Steps{backup, backup, surge, rollover, rollover, leader_change, restart});
+    steps.resize(dice.below(steps.size()));
+    return steps;
+}
+
+// The first two rounds are the short form: each step occurs on both sides of an accident.
+Plan plan_of(std::size_t round, Dice& dice) {
+    using enum Routine;
+    if (round == 0) {
+        return {{backup, restart, surge, leader_change, rollover}, {}};
+    }
+    if (round == 1) {
+        return {{backup, rollover}, {rollover, leader_change, restart, backup}};
+    }
+    return {random_steps(dice), random_steps(dice)};
+}
+
+// A classic and a quorum queue that no backup has. Their bindings would be unknown, too, so they
+// use the default exchange.
+std::vector<Application*> deploy_new_queues(Site& site, std::size_t round) {
+    std::vector<Application*> deployed;
+    for (const std::string type : {"classic", "quorum"}) {
+        auto& application = site.deploy({.vhost = site.dice().one_in(2) ? "/" : "shop",
+                                         .queue = "new." + type + '.' + std::to_string(round),
+                                         .exchange = "",
+                                         .is_quorum = type == "quorum",
+                                         .transient_every = 3,
+                                         .has_priorities = site.dice().one_in(2)});
+        site.vary(application);
+        deployed.push_back(&application);
+    }
+    return deployed;
+}
+
+// Returns the kind of accident.
+std::string cause_accident(Site& site, Application& victim) {
+    const auto& node = site.any_node();
+    const auto& profile = victim.profile();
+    if (site.dice().one_in(2)) {
+        // What `rabbitmqctl purge_queue` calls.
+        const auto purge = harness::lookup_queue(profile.vhost, profile.queue) +
+                           "{ok, Count} = rabbit_amqqueue:purge(Q), Count.";
+        victim.lose_messages([&] { return node.eval(purge).as_unsigned().value(); });
+        return "purge";
+    }
+    victim.lose_queue([&] {
+        harness::AmqpClient(node.amqp_port(), profile.vhost).delete_queue(profile.queue);
+        harness::await_metadata_replication(node);
+    });
+    if (site.dice().one_in(2)) {
+        return "deletion";
+    }
+    victim.declare(site.any_node());
+    victim.connect(site.any_node());
+    return "deletion and redeclaration";
+}
+
+// Returns the report of a failure, or an empty text.
+std::string undo_and_audit(Site& site, Application& victim, bool creates_backup) {
+    const auto& node = site.any_node();
+    const auto command = "undo " + victim.address() + (creates_backup ? "" : " --no-backup");
+    site.history().add(command + " on " + node.node(), victim.address());
+    const auto result = type_command(node, command);
+
+    std::string problems;
+    if (result.exit_code != 0) {
+        problems += "exit status " + std::to_string(result.exit_code) + '\n';
+    }
+    harness::await_metadata_replication(node);
+    if (!victim.queue_exists(node)) {
+        problems += "the queue does not exist\n";
+        victim.declare(node);
+    }
+    victim.connect(site.any_node());
+    problems += victim.audit();
+    if (problems.empty()) {
+        return {};
+    }
+    // In case its binding is missing, which would also fail the next rounds.
+    victim.declare(node);
+    return problems + "history:\n" + site.history().of(victim.address()) + "output of undo:\n" +
+           result.output + result.error_output;
+}
+
+// Returns the number of accidents that were undone exactly.
+std::size_t play_round(Site& site, std::size_t round, std::size_t accidents) {
+    auto& dice = site.dice();
+    const auto plan = plan_of(round, dice);
+    auto victims = dice.shuffled(site.applications());
+    for (auto* application : victims) {
+        site.vary(*application);
+    }
+    site.live_through(plan.before_accidents);
+    const auto new_queues = deploy_new_queues(site, round);
+    victims.insert(victims.begin(), new_queues.begin(), new_queues.end());
+    victims.resize(accidents);
+
+    std::map<const Application*, std::string> kinds;
+    for (auto* victim : victims) {
+        kinds[victim] = cause_accident(site, *victim);
+    }
+    site.live_through(plan.before_undo);
+
+    std::size_t exact = 0;
+    victims = dice.shuffled(victims);
+    for (auto* victim : victims) {
+        // The first undo's backup has all accidents of the round, so most others save the time.
+        const bool creates_backup = victim == victims.front() || dice.one_in(4);
+        const auto failure = undo_and_audit(site, *victim, creates_backup);
+        if (failure.empty()) {
+            ++exact;
+        } else {
+            std::cout << "\nNOT EXACT: HOT_BACKUP_SEED=" << harness::seed() << ", round " << round
+                      << ": " << kinds.at(victim) << " of the "
+                      << (victim->profile().is_quorum ? "quorum" : "classic") << " queue "
+                      << victim->address() << '\n'
+                      << failure << std::flush;
+        }
+    }
+    // No undo may have touched another queue.
+    CHECK(site.audit() == "");
+    for (const auto* application : new_queues) {
+        site.retire(*application);
+    }
+    return exact;
+}
+
+}  // namespace
+
+TEST_CASE("each purge and deletion is undone exactly, with exit status 0") {
+    auto& site = shared_site();
+    const auto wanted = wanted_accidents();
+    REQUIRE(wanted > 0);
+    CAPTURE(harness::seed());
+    std::size_t exact = 0;
+    for (std::size_t round = 0, played = 0; played < wanted; ++round) {
+        CAPTURE(round);
+        site.history().clear();
+        const auto accidents = std::min(accidents_per_round, wanted - played);
+        exact += play_round(site, round, accidents);
+        played += accidents;
+        std::cout << exact << " of " << played << " accidents were undone exactly\n" << std::flush;
+    }
+    CHECK(exact == wanted);
+}
+
+}  // namespace undo_cases
