@@ -9,8 +9,9 @@ qemu=$project/build/qemu/usr/bin/qemu-aarch64
 
 if [ $# -eq 0 ]; then
     sh "$project/plugin/archive.sh" --arm64
+    mirror=$(sh "$project/tests/matrix/mirror.sh")
     # Erlang's JIT crashes under the qemu of Debian 12.
-    [ -x "$qemu" ] || mmdebstrap --variant=extract --include=qemu-user trixie "$project/build/qemu" ${DEBIAN_MIRROR:+"$DEBIAN_MIRROR"} < /dev/null
+    [ -x "$qemu" ] || mmdebstrap --variant=extract --include=qemu-user trixie "$project/build/qemu" "$mirror" < /dev/null
     work=$(mktemp -d)
     trap 'rm -rf "$work"' EXIT
     unshare --map-root-user --mount --net --pid --fork --kill-child --mount-proc sh "$0" "$work"

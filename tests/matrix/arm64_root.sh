@@ -1,6 +1,6 @@
 #!/bin/sh
 # Unpacks Debian 12's libraries and Erlang for ARM64 into build/arm64-root, once, and installs the cross compiler: what the preset
-# `arm64` builds with. DEBIAN_MIRROR as in root.sh.
+# `arm64` builds with. mirror.sh selects the mirror.
 set -eu
 
 project=$(cd "$(dirname "$0")/../.." && pwd -P)
@@ -9,7 +9,8 @@ packages="$(sh "$project/tests/packages.sh" libraries) libc6-dev busybox-static 
 
 sh "$project/tests/packages.sh" arm64
 [ "$(cat "$root/.packages" 2> /dev/null)" != "$packages" ] || exit 0
+mirror=$(sh "$project/tests/matrix/mirror.sh")
 rm -rf "$root"
 mkdir -p "$root"
-mmdebstrap --variant=extract --architectures=arm64 --include="$packages" bookworm "$root" ${DEBIAN_MIRROR:+"$DEBIAN_MIRROR"} < /dev/null
+mmdebstrap --variant=extract --architectures=arm64 --include="$packages" bookworm "$root" "$mirror" < /dev/null
 echo "$packages" > "$root/.packages"

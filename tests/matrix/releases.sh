@@ -1,9 +1,9 @@
 #!/bin/sh
 # Prints a line "RELEASE VERSION" for each RabbitMQ that Debian carries today, the oldest release first: from the two before stable
-# to testing, with their backports. DEBIAN_MIRROR as in root.sh.
+# to testing, with their backports. mirror.sh selects the mirror.
 set -eu
 
-mirror=${DEBIAN_MIRROR:-http://deb.debian.org/debian}
+mirror=$(sh "$(dirname "$0")/mirror.sh")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 

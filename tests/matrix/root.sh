@@ -4,7 +4,7 @@
 #   sh tests/matrix/root.sh RELEASE [VERSION]
 #
 # RELEASE is such as trixie or trixie-backports. A root with another RabbitMQ than VERSION is made anew: testing moves on.
-# It is kept for the next run, in HOT_BACKUP_ROOTS or below /var/cache. DEBIAN_MIRROR: from where, if not from debootstrap's default.
+# It is kept for the next run, in HOT_BACKUP_ROOTS or below /var/cache. mirror.sh selects the mirror.
 set -eu
 
 release=$1 version=${2:-} codename=${1%-backports}
@@ -26,13 +26,14 @@ if [ "$(cat "$made" 2> /dev/null)" = "$packages" ] && [ -d "$root/usr/lib/rabbit
     exit
 fi
 
+mirror=$(sh "$(dirname "$0")/mirror.sh")
 echo "Making a root of Debian $release in $root" >&2
 rm -rf "$root" "$root.partial"
 # A release that this debootstrap does not know yet is made like unstable.
 script=/usr/share/debootstrap/scripts/$codename
 [ -e "$script" ] || script=/usr/share/debootstrap/scripts/sid
 make_root() {
-    debootstrap --variant=minbase --include="$packages" "$codename" "$root.partial" "${DEBIAN_MIRROR:-}" "$script" || return
+    debootstrap --variant=minbase --include="$packages" "$codename" "$root.partial" "$mirror" "$script" || return
     [ "$release" != "$codename" ] || return 0
     sed "s/ $codename / $release /" "$root.partial/etc/apt/sources.list" > "$root.partial/etc/apt/sources.list.d/backports.list"
     # No package may start its service.
