@@ -24,7 +24,10 @@ case $* in
         await_node
         exit ;;
     "stop rabbitmq-server")
-        exec rabbitmqctl stop "/var/lib/rabbitmq/mnesia/rabbit@$(hostname -s).pid" > /dev/null ;;
+        # Stopping a stopped unit succeeds. rabbitmqctl would wait for the pid file forever.
+        pid_file=/var/lib/rabbitmq/mnesia/rabbit@$(hostname -s).pid
+        [ -s "$pid_file" ] && [ -d "/proc/$(cat "$pid_file")" ] || exit 0
+        exec timeout 120 rabbitmqctl stop "$pid_file" > /dev/null ;;
 esac
 echo "stand_in.sh: $0 $*: not known here" >&2
 exit 1
