@@ -16,7 +16,7 @@ Without options: the default tier, which has the unit tests and the main suite o
   --matrix    what needs a broker, on the other RabbitMQ releases of conda-forge and Debian; and ARM64
   --strict    fail if the default RabbitMQ is missing, or a case runs on no broker; by itself, runs both tiers
   --record    write the times of the suites that pass into tests/suites.txt
-  -R REGEX    only suites whose names match; by itself, from both tiers
+  -R REGEX    only suites whose names match; by itself, from both tiers. Fails if none matches
 
 HOT_BACKUP_TEST_RABBITMQ selects another broker than the one in tests/default_rabbitmq: a version, `debian` or a directory.
 END
@@ -172,6 +172,10 @@ esac
 case $mode in
     extended | both | fast) run_suites debug '' -L '^unit$' ;;
 esac
+if [ -n "$filter" ] && [ ! -s "$log" ]; then
+    echo "run.sh: no suite matches $filter; tests/suites.txt lists the suites and their tiers" >&2
+    exit 1
+fi
 [ "$record" = no ] || node tests/runner/record.js "$log" || log_failure record
 
 sh tests/failures.sh "$log"

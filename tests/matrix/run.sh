@@ -29,6 +29,7 @@ export LC_ALL=C.UTF-8
 export HOT_BACKUP_TEST_RABBITMQ=debian
 failed=
 summaries=
+has_matched=no
 
 carried=
 if [ $# -eq 0 ]; then
@@ -52,13 +53,21 @@ run() {
     $name"
 }
 
+# is_selected NAME: whether the filter matches a step that is no suite of ctest.
+is_selected() {
+    echo "$1" | grep -Eq "$filter" || return
+    has_matched=yes
+}
+
 # run_suites NAME BUILD_DIRECTORY COMMAND...: as run, for a command that runs ctest there. Its summary is printed at the end.
 run_suites() {
     name=$1 directory=$2
     shift 2
+    rm -f "$directory/Testing/Temporary/LastTest.log"
     run "$name" "$@"
     # A filter may select no suite of this step.
     [ "$filter" = . ] || grep -qs '^[0-9/]* Test: ' "$directory/Testing/Temporary/LastTest.log" || return 0
+    has_matched=yes
     summaries="$summaries
 == $name
 $(sh "$project/tests/summary.sh" "$directory/Testing/Temporary/LastTest.log" || true)"
@@ -85,7 +94,7 @@ test_debian_release() {
     run_suites "$version: the plugin by itself" "$plugin" \
         sh "$matrix/in_root.sh" "$root" "$project" sh -c '
             cd "$1" && ctest --output-on-failure -j "$2" -E dialyzer -R "$3"' sh "$plugin" "$jobs" "$filter"
-    if echo install.package | grep -Eq "$filter"; then
+    if is_selected install.package; then
         run "$version: the package" \
             sh "$matrix/in_root.sh" "$root" "$project" sh tests/install/package.sh "$plugin" \
                 "$(sed -n 's/^CMAKE_PROJECT_VERSION:STATIC=//p' "$plugin/CMakeCache.txt")"
@@ -129,22 +138,26 @@ for pair in bookworm:forky bullseye:trixie trixie:forky; do
     case "$* bookworm" in *"$from"*) ;; *) continue ;; esac
     case "$*" in *"$into"*) ;; *) continue ;; esac
     name=across.$(version_of "$from")-$(version_of "$into")
-    if echo "$name" | grep -Eq "$filter"; then
+    if is_selected "$name"; then
         run "$name" sh "$matrix/across.sh" "$from" "$into"
     fi
 done
 
-if [ -n "$carried" ] && echo upgrade | grep -Eq "$filter"; then
+if [ -n "$carried" ] && is_selected upgrade; then
     run "upgrade from 1.0.0 on Debian's RabbitMQ" sh "$matrix/upgrade.sh" be909c6
     run "upgrade from 1.1.0 on the default RabbitMQ" env -u HOT_BACKUP_TEST_RABBITMQ sh "$matrix/upgrade.sh"
 fi
 
-if [ -n "$carried" ] && echo arm64 | grep -Eq "$filter"; then
+if [ -n "$carried" ] && is_selected arm64; then
     run arm64 sh "$matrix/arm64.sh"
 fi
 
 echo "$summaries"
 if [ -n "$failed" ]; then
     echo "These failed:$failed"
+    exit 1
+fi
+if [ "$has_matched" = no ]; then
+    echo "run.sh: no suite matches $filter" >&2
     exit 1
 fi

@@ -3,11 +3,13 @@ add_hot_backup_test(replay.node
     LABEL integration
     TIMEOUT 3600
     SOURCES ledger.cpp logged_queue.cpp site.cpp ledger_test.cpp limits_test.cpp traffic_test.cpp selection_test.cpp faults_test.cpp
-        result_test.cpp undo_test.cpp undo_ledger_test.cpp
+        result_test.cpp
     LIBRARIES schedule_support transfer_support)
 add_hot_backup_test(replay.cluster
     LABEL integration
     TIMEOUT 3600
     WITHOUT single_node
-    SOURCES traffic_test.cpp selection_test.cpp faults_test.cpp failover_test.cpp undo_ledger_test.cpp node_down_test.cpp)
-set_property(TEST replay.cluster APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_CLUSTER=1)
+    SOURCES traffic_test.cpp selection_test.cpp faults_test.cpp failover_test.cpp node_down_test.cpp)
+add_hot_backup_test(replay.undo LABEL integration TIMEOUT 3600 SOURCES undo_test.cpp undo_ledger_test.cpp)
+add_hot_backup_test(replay.undo_cluster LABEL integration TIMEOUT 3600 SOURCES undo_ledger_test.cpp)
+set_property(TEST replay.cluster replay.undo_cluster APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_CLUSTER=1)

@@ -45,7 +45,12 @@ also_on_debian(restore.broker)
 add_hot_backup_test(restore.beside_cluster
     LABEL integration
     TIMEOUT 900
-    SOURCES beside_cluster_test.cpp fence_test.cpp lost_nodes_test.cpp needed_files_test.cpp
+    SOURCES beside_cluster_test.cpp lost_nodes_test.cpp needed_files_test.cpp
+    LIBRARIES integration_support)
+add_hot_backup_test(restore.fence
+    LABEL integration
+    TIMEOUT 900
+    SOURCES fence_test.cpp
     LIBRARIES integration_support)
 
 add_watched_test(restore.other_host integration 600

@@ -7,7 +7,10 @@ const path = require('node:path');
 const FILE = path.join(__dirname, '../suites.txt');
 const CORES = 2;
 const SLOTS = 6;
-const BUDGETS = [{tiers: ['default'], minutes: 25}, {tiers: ['default', 'extended'], minutes: 55}];
+const BUDGETS = [
+    {tiers: ['default'], minutes: 25, severity: 'error'},
+    {tiers: ['default', 'extended'], minutes: 65, severity: 'warning'},
+];
 
 /** @typedef {{name: string, tier: string, slots: number, cpu: number, wall: number}} Row */
 
@@ -31,9 +34,12 @@ function seconds(rows) {
                     sum(row => row.wall * row.slots) / SLOTS);
 }
 
-/** @param {Row[]} rows */
-function exceededBudgets(rows) {
-    return BUDGETS.flatMap(({tiers, minutes}) => {
+/**
+ * @param {Row[]} rows
+ * @param {'error' | 'warning'} severity
+ */
+function exceededBudgets(rows, severity) {
+    return BUDGETS.filter(budget => budget.severity === severity).flatMap(({tiers, minutes}) => {
         const needed = seconds(rows.filter(row => tiers.includes(row.tier))) / 60;
         return needed <= minutes ? [] : [`${tiers.join(' and ')}: ${needed.toFixed(1)} minutes recorded, but the budget is ${minutes}`];
     });

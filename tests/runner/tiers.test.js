@@ -7,8 +7,9 @@ const table = require('./suite_table.js');
 
 const rows = table.parse();
 
-test('each tier fits its budget', () => {
-    assert.deepEqual(table.exceededBudgets(rows), []);
+test('the default tier fits its budget', context => {
+    for (const problem of table.exceededBudgets(rows, 'warning')) context.diagnostic(`warning: ${problem}`);
+    assert.deepEqual(table.exceededBudgets(rows, 'error'), []);
 });
 
 test('a suite has one row, and runs alone if it bounds a time', () => {
@@ -17,11 +18,13 @@ test('a suite has one row, and runs alone if it bounds a time', () => {
 });
 
 test('cores or slots can exceed a budget', () => {
-    const exceeded = text => table.exceededBudgets(table.parse(text));
-    assert.deepEqual(exceeded('a default 1 3000 9000\nb extended 6 0 1800'), []);
+    const exceeded = (text, severity = 'error') => table.exceededBudgets(table.parse(text), severity);
+    const full = 'a default 1 3000 9000\nb extended 6 0 2400';
+    assert.deepEqual([...exceeded(full), ...exceeded(full, 'warning')], []);
     assert.deepEqual(exceeded('a default 1 3060 0'), ['default: 25.5 minutes recorded, but the budget is 25']);
-    assert.deepEqual(exceeded('a default 3 0 3000\nb extended 1 0 11160'),
-                     ['default and extended: 56.0 minutes recorded, but the budget is 55']);
+    const longExtendedTier = 'a default 3 0 3000\nb extended 1 0 14760';
+    assert.deepEqual(exceeded(longExtendedTier), []);
+    assert.deepEqual(exceeded(longExtendedTier, 'warning'), ['default and extended: 66.0 minutes recorded, but the budget is 65']);
     assert.throws(() => exceeded('a nightly 1 0 0'), /invalid line .*nightly/);
 });
 

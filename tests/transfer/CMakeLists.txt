@@ -54,10 +54,14 @@ add_hot_backup_test(transfer.consumed
     TIMEOUT 600
     SOURCES consumed_test.cpp
     LIBRARIES transfer_support)
+add_hot_backup_test(transfer.deadlines
+    LABEL integration
+    SOURCES deadlines_test.cpp
+    LIBRARIES transfer_support)
 add_hot_backup_test(transfer.model
     LABEL integration
     TIMEOUT 600
-    SOURCES deadlines_test.cpp rerouting_test.cpp restore_model_test.cpp scope_test.cpp
+    SOURCES rerouting_test.cpp restore_model_test.cpp scope_test.cpp
     LIBRARIES transfer_support)
 add_hot_backup_test(transfer.unfinished
     LABEL integration
