@@ -11,6 +11,7 @@
 
 #include <deque>
 #include <iostream>
+#include <map>
 #include <regex>
 #include <set>
 
@@ -103,7 +104,8 @@ private:
     std::string features() const {
         return key_setting() + "hot_backup.copy_to = " + (disk_.path() / "copies").string() + R"(
 hot_backup.transient_messages = true
-hot_backup.message_log.queues = .*
+hot_backup.message_log.queues = ^phase
+hot_backup.undo_log = true
 hot_backup.retention.keep_within = 1m
 hot_backup.hook.before = /bin/true
 hot_backup.hook.after = /bin/true
@@ -130,17 +132,24 @@ hot_backup.hook.after = /bin/true
         production::RetryLoop loop(leader, other,
                                    {.name = prefix + "loop", .work_type = "quorum", .rate = 10});
         AmqpClient client(leader.amqp_port());
+        std::map<std::string, std::string> types_by_queue;
         for (const auto& type : queue_types()) {
-            client.declare_queue(
-                prefix + type,
-                {.arguments = {{"x-queue-type", {type}}, {"x-max-length-bytes", {100'000'000}}}});
+            types_by_queue[prefix + type] = type;
+        }
+        // The message log's pattern leaves these to the undo log.
+        for (const std::string type : {"classic", "quorum"}) {
+            types_by_queue["undo." + prefix + type] = type;
+        }
+        for (const auto& [queue, type] : types_by_queue) {
+            client.declare_queue(queue, {.arguments = {{"x-queue-type", {type}},
+                                                       {"x-max-length-bytes", {100'000'000}}}});
         }
         const auto publish = [&](std::size_t size = 10'000) {
             AmqpClient unconfirmed(leader.amqp_port());
             unconfirmed.disable_confirms();
-            for (const auto& type : queue_types()) {
-                unconfirmed.send("", prefix + type, "transient", {.persistent = false});
-                client.publish("", prefix + type, hot_backup::random_bytes(size));
+            for (const auto& [queue, type] : types_by_queue) {
+                unconfirmed.send("", queue, "transient", {.persistent = false});
+                client.publish("", queue, hot_backup::random_bytes(size));
             }
         };
         publish();
@@ -160,10 +169,22 @@ hot_backup.hook.after = /bin/true
             run_read_only_commands(prefix, other);
         }
         if (with_plugin_ && &leader == &nodes_.back()) {
+            purge_and_undo("undo." + prefix + "classic", client, other);
             fill_disk([&] { publish(100'000); });
         }
         CHECK(processes() == before);
         loop.finish();
+    }
+
+    // Exit status 0 shows that the undo log has been at work.
+    void purge_and_undo(const std::string& queue, AmqpClient& client, const Broker& node) const {
+        client.publish("", queue, "after the last backup");
+        const auto length = client.queue_length(queue);
+        client.purge_queue(queue);
+        const auto result = run({"undo", queue, "--node", node.node()}, node);
+        INFO(result.output << result.error_output);
+        CHECK(result.exit_code == 0);
+        CHECK(client.queue_length(queue) == length);
     }
 
     // Lets the schedule run into the reserve.
