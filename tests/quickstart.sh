@@ -1,5 +1,6 @@
 #!/bin/sh
 # Shows what RabbitMQ Hot Backup is for, on a broker of its own that ends with this script: nothing stays but the build and the packages.
+# HOT_BACKUP_TEST_RABBITMQ selects the broker, as for the tests.
 set -eu
 
 keep=no
@@ -20,7 +21,8 @@ mkdir -p build
 : > "$log"
 # shellcheck source=tests/tools/shop.sh
 . tests/tools/shop.sh
-trap 'end_broker; rm -rf "$work"' EXIT
+offsite=
+trap 'end_broker; rm -rf "$work" ${offsite:+"$offsite"}' EXIT
 trap 'exit 130' INT
 trap 'exit 143' HUP TERM
 
@@ -36,12 +38,12 @@ typed() {
     "$@"
 }
 
-# logged WHAT COMMAND...: what a command says is in the log, and here only when it fails.
+# logged WHAT COMMAND...: what a command says is in the log, and here only when it fails. Its descriptor 3 is for progress.
 logged() {
     printf '%s' "$1 ..."
     began=$(date +%s)
     shift
-    if ! "$@" >> "$log" 2>&1 < /dev/null; then
+    if ! "$@" 3>&1 >> "$log" 2>&1 < /dev/null; then
         printf ' failed:\n'
         tail -n 40 "$log"
         echo "The full log is in $log"
@@ -67,47 +69,94 @@ place_orders() {
     } | typed amqp-publish --server 127.0.0.1 --port "$amqp_port" --routing-key order --persistent --line-buffered
 }
 
+# Passes Ninja's output through, and reports each tenth of its steps, with a dot for each step that took a while.
+show_progress() {
+    shown=0 shown_at=$(date +%s)
+    while IFS= read -r line; do
+        printf '%s\n' "$line"
+        case $line in "step "*) ;; *) continue ;; esac
+        steps=${line#step } steps=${steps%% *}
+        tenths=$((10 * ${steps%/*} / ${steps#*/})) now=$(date +%s)
+        # CMake's own check for changes is a separate build of one or two steps.
+        [ "${steps#*/}" -gt 2 ] || continue
+        if [ "$tenths" -gt "$shown" ]; then
+            printf ' %d%%' $((tenths * 10)) >&3
+            shown=$tenths shown_at=$now
+        elif [ $((now - shown_at)) -ge 5 ]; then
+            printf . >&3
+            shown_at=$now
+        fi
+    done
+}
+
 build() {
-    cmake --preset release
-    cmake --build --preset release -j "$(nproc)"
+    cmake --preset release || return
+    # A pipeline has only the status of its last command.
+    { NINJA_STATUS='step %f/%t ' cmake --build --preset release -j "$(nproc)" && : > "$work/built"; } | show_progress
+    [ -e "$work/built" ]
 }
 
 say "Packages, program and plugin: the first build takes several minutes"
 echo "The output of apt and the compiler is in $log"
 logged "Installing missing packages" sh tests/packages.sh quickstart
 logged "Compiling" build
+logged "Getting RabbitMQ" select_rabbitmq
 
 say "A temporary broker under load"
 orders=1000
 logged "Starting the broker" start_broker "$PWD/build/release/sidecar/rabbitmq-hot-backup" "$PWD/build/release/plugins"
 PATH=$PWD/build/release/sidecar:$PATH
-api PUT queues/%2F/order '{"durable": true, "arguments": {"x-queue-type": "quorum"}}'
+version=$(rabbitmqctl version)
+# Without the undo log, only a quorum queue's own Raft log makes an undo exact.
+case $version in
+    3.[89].* | 3.1[0-2].*) has_undo_log=no queue_type=quorum ;;
+    *) has_undo_log=yes queue_type=classic ;;
+esac
+api PUT queues/%2F/order '{"durable": true, "arguments": {"x-queue-type": "'$queue_type'"}}'
 # Nobody wants parcels back: they are in no backup. From RabbitMQ 4.3 on all queues are durable.
 api PUT queues/%2F/parcel '{"durable": false}' 2> /dev/null || api PUT queues/%2F/parcel '{"durable": true}'
 place_orders 1 $orders
 open_shop
-echo "The queue order holds $orders messages, published without confirms. Other clients keep using the queue parcel."
+echo "RabbitMQ $version: the $queue_type queue order holds $orders messages, published without confirms. Other clients keep using the queue parcel."
 typed rabbitmqctl --quiet list_queues name messages
 
-say "Back up the running broker"
-typed rabbitmq-hot-backup create
+if [ "$has_undo_log" = yes ]; then
+    say "Protect the running broker: a schedule, the undo log, a first backup, its copy, and a test restore in a sandbox"
+    # Another file system stands in for another machine's storage.
+    offsite=$(mktemp -d /dev/shm/hot-backup-quickstart.XXXXXX)
+    typed rabbitmq-hot-backup setup --copy-to "$offsite/copies" --transient
+else
+    say "Back up the running broker"
+    typed rabbitmq-hot-backup create
 
-say "Test a full restore: a drill boots the backup in a sandbox and compares its contents"
-typed rabbitmq-hot-backup verify latest --boot
+    say "Test a full restore: a drill boots the backup in a sandbox and compares its contents"
+    typed rabbitmq-hot-backup verify latest --boot
+fi
 
 late=200
 say "After the backup, $late more orders arrive. Then somebody purges the wrong queue"
 place_orders $((orders + 1)) $((orders + late))
+if [ "$has_undo_log" = yes ]; then
+    start_consumer order
+    echo "A slow consumer is processing the orders, and keeps running."
+fi
 typed rabbitmqctl --quiet purge_queue order
 
 say "Undo the purge"
 typed rabbitmq-hot-backup undo order
-messages order > "$work/found"
+if [ "$has_undo_log" = yes ]; then
+    finish_consumer order
+    cp "$work/processed" "$work/found"
+    place="The consumer has processed"
+else
+    messages order > "$work/found"
+    place="In the queue"
+fi
 if ! cmp "$work/expected" "$work/found"; then
     echo "The restored messages differ from the original ones."
     exit 1
 fi
-echo "In the queue: $(head -n 3 "$work/found" | paste -sd ,), ... $(tail -n 1 "$work/found"). All $((orders + late)), in order, without duplicates."
+echo "$place: $(head -n 3 "$work/found" | paste -sd ,), ... $(tail -n 1 "$work/found"). All $((orders + late)), in order, without duplicates."
 
 close_shop
 expect_confirmed "$work/parcels"
@@ -118,7 +167,7 @@ cat << END
 To install it on your own node
   (cd build/release && cpack) && sudo apt install ./build/release/rabbitmq-hot-backup_*.deb
   sudo rabbitmq-plugins enable rabbitmq_hot_backup
-  sudo rabbitmq-hot-backup create
+  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite/copies --transient
 The manual starts at README.md.
 END
 

@@ -23,8 +23,9 @@ if(CMAKE_BINARY_DIR STREQUAL "${PROJECT_SOURCE_DIR}/build/release")
     # It compiles a clone, which takes seconds with ccache and ten minutes without.
     add_watched_test(install.release integration 3000
         sh ${CMAKE_CURRENT_SOURCE_DIR}/release.sh ${PROJECT_SOURCE_DIR})
-    only_on_debian(install.documents install.container install.kubernetes install.quickstart install.release)
-    suites_need(sudo install.documents install.container install.kubernetes install.quickstart install.release)
+    only_on_debian(install.documents install.container install.kubernetes install.release)
+    also_on_debian(install.quickstart)
+    suites_need(sudo install.documents install.container install.kubernetes install.quickstart install.quickstart.debian install.release)
     suites_cover("^(README|docs/[^/]*)[.]md$" install.documents)
     suites_cover("^(docs/examples/docker/|plugin/Dockerfile|tests/install/docker_)" install.container)
     suites_cover("^(docs/examples/kubernetes/|tests/install/kubernetes_)" install.kubernetes)

@@ -5,6 +5,8 @@ export LC_ALL=C.UTF-8 HOME=/root
 cd "$1"
 fail() { cat /tmp/output >&2; echo "FAILED: $*" >&2; exit 1; }
 
+mount -t tmpfs tmpfs /dev/shm
+
 # It says by itself when the orders do not come back as they were.
 mkfifo /tmp/enter
 sh tests/quickstart.sh --keep < /tmp/enter > /tmp/output 2>&1 &
@@ -15,6 +17,11 @@ until grep -q '^Enter or' /tmp/output; do
     sleep 0.1
 done
 [ "$(wc -l < /tmp/output)" -lt 80 ] || fail "who shall read all that?"
+if ! grep -Eq '^RabbitMQ 3[.]([89]|1[0-2])[.]' /tmp/output; then
+    for expected in 'the classic queue order' '^verdict *protected' '^The consumer has processed'; do
+        grep -q "$expected" /tmp/output || fail "the output lacks: $expected"
+    done
+fi
 
 # One can look at the page that it names.
 page=$(sed -n 's/^The page: \([^ #]*\)#.*/\1/p' /tmp/output)
@@ -23,6 +30,6 @@ curl --silent --fail --user guest:guest "${page}api/hot-backup/backups" | grep -
 # Enter.
 echo >&3
 wait "$quickstart" || fail "it does not end well"
-[ -z "$(find /tmp -name 'hot-backup-*')" ] || fail "left behind: $(find /tmp -name 'hot-backup-*')"
+[ -z "$(find /tmp /dev/shm -name 'hot-backup-*')" ] || fail "left behind: $(find /tmp /dev/shm -name 'hot-backup-*')"
 ! pgrep -l 'beam|epmd' || fail "the broker runs on"
 cat /tmp/output

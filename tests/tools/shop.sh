@@ -5,7 +5,7 @@
 # interface only.
 
 : "${work:?}"
-broker='' epmd='' shop=''
+broker='' epmd='' shop='' consumer=''
 
 # Prints as many free ports of the loopback interface.
 free_ports() {
@@ -14,6 +14,23 @@ free_ports() {
         Sockets = lists:map(Open, lists:seq(1, $1)),
         [io:format(\"~b \", [element(2, inet:port(Socket))]) || Socket <- Sockets],
         halt()."
+}
+
+# Sets `server` to the directory of the RabbitMQ that the tests would use (tests/harness/rabbitmq.hpp), and installs it if necessary.
+select_rabbitmq() {
+    release=${HOT_BACKUP_TEST_RABBITMQ:-}
+    if [ -z "$release" ]; then
+        if sh tests/packages.sh rabbitmq; then release=$(cat tests/default_rabbitmq); else release=debian; fi
+    fi
+    case $release in
+        debian) server=$(find /usr/lib/rabbitmq/lib -maxdepth 1 -name 'rabbitmq_server-*' | sort -V | tail -n 1) ;;
+        /*) server=$release ;;
+        *)
+            sh tests/packages.sh rabbitmq "$release" || return
+            server=${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/rabbitmq-hot-backup/rabbitmq-$release/lib/rabbitmq ;;
+    esac
+    # conda-forge installs Erlang next to RabbitMQ.
+    PATH=${server%/*}/erlang/bin:$PATH
 }
 
 # start_broker PROGRAM PLUGINS: leads rabbitmqctl and the program to it by their environment, as on a machine that has one.
@@ -30,7 +47,6 @@ END
     echo "[{rabbitmq_hot_backup, [{executable, \"$1\"}, {repository, \"$work/backups\"}]}]." > "$work/advanced.config"
     echo "[rabbitmq_management, rabbitmq_hot_backup]." > "$work/enabled_plugins"
 
-    server=$(find /usr/lib/rabbitmq/lib -maxdepth 1 -name 'rabbitmq_server-*' | sort -V | tail -n 1)
     PATH=$server/sbin:$PATH
     # What the caller has of these is of another broker.
     for variable in $(env | sed -n 's/^\(\(RABBITMQ\|ERL\)_[A-Z_]*\)=.*/\1/p'); do unset "$variable"; done
@@ -89,11 +105,29 @@ close_shop() {
     shop=
 }
 
+# start_consumer QUEUE: appends each message to $work/processed, one a second until finish_consumer. Returns after the first.
+start_consumer() {
+    # shellcheck disable=SC2016
+    amqp-consume --server 127.0.0.1 --port "$amqp_port" --queue "$1" --prefetch-count 10 -- \
+        sh -c 'read -r message; echo "$message" >> "$0/processed"; [ -e "$0/hurry" ] || sleep 1' "$work" &
+    consumer=$!
+    until [ -s "$work/processed" ]; do
+        kill -0 "$consumer"
+        sleep 0.1
+    done
+}
+
+# finish_consumer QUEUE: returns when the consumer has emptied the queue.
+finish_consumer() {
+    : > "$work/hurry"
+    until rabbitmqctl --silent list_queues name messages | grep -x "$1.0" > /dev/null; do kill -0 "$consumer"; done
+}
+
 end_broker() {
     close_shop
-    for process in $broker $epmd; do
+    for process in $consumer $broker $epmd; do
         kill "$process" 2> /dev/null || true
         wait "$process" 2> /dev/null || true
     done
-    broker='' epmd=''
+    consumer='' broker='' epmd=''
 }
