@@ -251,6 +251,17 @@ groups:
           summary: "The message log of {{ $labels.rabbitmq_node }} has gaps"
           description: "A replay may lack messages. Run `rabbitmq-hot-backup check` for the period and the cause."
 
+      - alert: RabbitMQUndoLogDropping
+        expr: |
+          (rabbitmq_hot_backup_undo_log_dropping == 1)
+          * on (instance) group_left (rabbitmq_cluster, rabbitmq_node) instance:rabbitmq_node:info
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The undo log of {{ $labels.rabbitmq_node }} is not recording all messages"
+          description: "An undo may be incomplete. Run `rabbitmq-hot-backup check` for the cause and the fix."
+
       # The lag includes the primary's backup interval. This threshold suits a backup every few minutes or more often.
       - alert: RabbitMQStandbyLags
         expr: |

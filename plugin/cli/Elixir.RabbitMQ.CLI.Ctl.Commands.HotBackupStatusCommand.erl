@@ -124,6 +124,7 @@ lines(#{version := Version, program := Program, repository := Repository, runnin
      ["Last success: ", success(Success)]]
         ++ last_copy(Status)
         ++ [Line || #{message_log := #{} = Log} <- [Status], Line <- message_log(Log)]
+        ++ undo_log(Status)
         ++ [Line || #{standby := #{} = Standby} <- [Status], Line <- standby(Standby)]
         ++ [["Identity: ", Identity] || #{identity := <<Identity/binary>>} <- [Status]]
         ++ [["Timeline: ", Timeline] || #{timeline := <<Timeline/binary>>} <- [Status]]
@@ -158,6 +159,26 @@ message_log(#{pattern := Pattern, spool_bytes := Bytes, max_spool_bytes := Limit
                                <<"unlisted_gaps">> := Unlisted}} <- [Log]]
         ++ ["WARNING: the message log is dropping messages." || #{dropping := true} <- [Log]]
         ++ [["WARNING: the message log is not capturing: ", Problem] || #{problem := <<Problem/binary>>} <- [Log]].
+
+-spec undo_log(Status :: map()) -> [iodata()].
+undo_log(#{undo_log := #{spool_bytes := Bytes, max_spool_bytes := Limit} = Log}) ->
+    Queues = case Log of
+                 #{exclude := null} -> "on";
+                 #{exclude := Pattern} -> ["on except for queues matching ", Pattern]
+             end,
+    [["Undo log: ", Queues, ", spool ", rabbit_hot_backup_cli:size_text(Bytes),
+      " of ", rabbit_hot_backup_cli:size_text(Limit)]
+     | undo_log_warnings(Log)];
+undo_log(#{}) ->
+    [].
+
+-spec undo_log_warnings(map()) -> [iodata()].
+undo_log_warnings(#{problem := Problem}) when is_binary(Problem) ->
+    [["WARNING: the undo log is not capturing: ", Problem]];
+undo_log_warnings(#{dropping := true}) ->
+    ["WARNING: the undo log is dropping records."];
+undo_log_warnings(#{}) ->
+    [].
 
 -spec standby(map()) -> [iodata()].
 standby(#{state := promoted} = Standby) ->

@@ -18,10 +18,11 @@ answer(post, run, #{body := Body, actor := Actor}) ->
     end;
 answer(post, setup, #{body := Body, actor := #{user := User}}) ->
     Fields = rabbit_hot_backup_mgmt_body:fields(Body, #{copy_to => text, message_log => text, transient => boolean,
-                                                        dry_run => boolean, yes => boolean}),
+                                                        undo_log => boolean, dry_run => boolean, yes => boolean}),
     Arguments = ["setup", ["--node=", atom_to_binary(node())], ["--user=", User]
                  | [["--", string:replace(atom_to_list(Key), "_", "-") | [["=", Value] || is_binary(Value)]]
-                    || {Key, Value} <- maps:to_list(Fields), Key =/= dry_run, Value =/= false, Value =/= <<>>]],
+                    || {Key, Value} <- maps:to_list(Fields), Key =/= dry_run, Key =/= undo_log, Value =/= false, Value =/= <<>>]]
+        ++ ["--no-undo-log" || not maps:get(undo_log, Fields, true)],
     Objects = rabbit_hot_backup_mgmt_reply:must(rabbit_hot_backup_program:run(Arguments ++ ["--dry-run"], ?PLAN_TIMEOUT)),
     [#{<<"retention">> := Affected} = Plan] = rabbit_hot_backup_program:of_type(<<"summary">>, Objects),
     case Fields of

@@ -27,6 +27,7 @@ status() ->
       timeline_change => change(timeline, [concurrent], Changes),
       in_doubt => [Id || Running =:= [], Id <- maps:get(<<"in_doubt">>, Assessment, [])],
       message_log => message_log(rabbit_hot_backup_message_log:status(), Assessment),
+      undo_log => undo_log(rabbit_hot_backup_message_log:undo_status()),
       standby => standby(rabbit_hot_backup_standby_runner:status()),
       repository => repository(Path, Space, Error),
       program => rabbit_hot_backup_json:program(Port),
@@ -89,6 +90,14 @@ message_log(#{keep := Keep, max_spool := Limit, problem := Problem} = Log, Asses
     (maps:with([pattern, spool_bytes, dropping], Log))#{
       keep_seconds => Keep, max_spool_bytes => Limit, problem => text(Problem),
       coverage => maps:get(<<"message_log">>, Assessment, null)}.
+
+-spec undo_log(map() | off) -> part() | null.
+undo_log(off) ->
+    null;
+undo_log(#{exclude := Exclude, spool_bytes := Bytes, max_spool := Limit, dropping := IsDropping,
+           problem := Problem}) ->
+    #{exclude => text(Exclude), spool_bytes => Bytes, max_spool_bytes => Limit,
+      dropping => IsDropping, problem => text(Problem)}.
 
 -spec standby(rabbit_hot_backup_standby_runner:status() | none) -> part() | null.
 standby(none) ->

@@ -74,7 +74,7 @@ function fill_settings(answer) {
 function wanted_value(setting, text) {
     if (text === setting_text(setting.default)) return null;
     if (text !== '') return text;
-    if (/schedule$|^copy_to$|^accepted_warnings$|keep_tag$|^message_log\.queues$/.test(setting.name)) return 'none';
+    if (/schedule$|^copy_to$|^accepted_warnings$|keep_tag$|^message_log\.queues$|^undo_log\.exclude$/.test(setting.name)) return 'none';
     return /(^|\.)retention\./.test(setting.name) ? 0 : null;
 }
 

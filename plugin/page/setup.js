@@ -11,7 +11,8 @@ function request_setup(view, dry_run) {
     var edits = view.setup_edits;
     return send('POST', '/setup', {
         copy_to: $('#hb-setup-copy').val().trim(), message_log: $('#hb-setup-log').val().trim(),
-        transient: $('#hb-setup-transient').prop('checked'), dry_run: dry_run,
+        transient: $('#hb-setup-transient').prop('checked'),
+        undo_log: $('#hb-setup-undo').prop('checked'), dry_run: dry_run,
         yes: !dry_run && view.setup.retention.length > 0
     }).then(function(answer) {
         view.setup = answer.ok && view.setup_edits === edits ? answer.body : undefined;

@@ -1,6 +1,7 @@
 #include "sidecar/broker/node_control.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/base/sleep.hpp"
 #include "sidecar/broker/fields.hpp"
 
@@ -93,8 +94,30 @@ std::vector<MemberSettings> NodeControl::members() {
                 member.chosen[setting.at("name")] = text;
             }
         }
+        member.knows_undo_log = std::ranges::any_of(answer.at("settings"), [](const Json& setting) {
+            return setting.at("name") == "undo_log";
+        });
+        read_capabilities(member);
     }
     return all;
+}
+
+void NodeControl::read_capabilities(MemberSettings& member) {
+    const auto version = RabbitmqVersion::of(
+        as_json(call_on(member.node, "compat", "rabbitmq_version")).get<std::string>());
+    member.is_before_3_13 = version && *version < RabbitmqVersion{3, 13, 0};
+    member.can_capture = call_on(member.node, "log_compat", "unsupported").is_atom("none");
+    if (!member.can_capture || !member.knows_undo_log) {
+        return;
+    }
+    const auto headroom = call_on(member.node, "log_compat", "disk_headroom");
+    if (!headroom.is_atom("unknown")) {
+        member.disk_headroom = headroom.as_unsigned().value_or(0);  // negative during an alarm
+    }
+    const auto status = call_on(member.node, "message_log", "undo_status");
+    if (const auto* spool = status.as<erlang::Map>()) {
+        member.undo_spool_bytes = MapFields("status of the undo log", *spool).count("spool_bytes");
+    }
 }
 
 void NodeControl::test_settings(const std::string& member, const SettingValues& values) {

@@ -15,6 +15,11 @@ struct MemberSettings {
     std::string node;
     std::string repository;
     SettingValues chosen;  // without defaults, and without `none` and 0
+    bool is_before_3_13 = false;
+    bool can_capture = true;     // the messages that enter its queues
+    bool knows_undo_log = true;  // false for plugin 1.2.0
+    std::uint64_t undo_spool_bytes = 0;
+    std::optional<std::uint64_t> disk_headroom;  // free bytes above disk_free_limit, if measured
 };
 
 // Every function throws the plugin's errors.
@@ -38,6 +43,7 @@ public:
     void run_drill(const std::string& backup, const std::string& user);
 
 private:
+    void read_capabilities(MemberSettings& member);
     erlang::Term call_on(const std::string& member, const std::string& module, const char* function,
                          std::vector<erlang::Term> values = {});
     erlang::Term start_when_idle(const char* module, const char* function,

@@ -51,6 +51,22 @@ std::string binary_text(const erlang::Term& term) {
     return text != nullptr ? text->bytes : "";
 }
 
+// Nothing if the log is off, or the plugin does not have it.
+std::optional<SpoolStatus> spool_status_of(const erlang::Term& answer, const char* pattern_key) {
+    const auto* map = answer.as<erlang::Map>();
+    if (map == nullptr) {
+        return std::nullopt;
+    }
+    const MapFields fields("status of the spool", *map);
+    const auto text_or_none = [&](const char* key) {
+        const auto* value = fields.find(key);
+        return value != nullptr && value->is_atom("none") ? "" : fields.text(key);
+    };
+    return SpoolStatus{text_or_none(pattern_key), fields.count("spool_bytes"),
+                       fields.count("max_spool"), fields.atom("dropping") == "true",
+                       text_or_none("problem")};
+}
+
 }  // namespace
 
 std::string EffectiveSettings::value(const std::string& name) const {
@@ -181,6 +197,7 @@ std::vector<std::string> NodeInquiry::running_jobs() {
 PluginFacts NodeInquiry::plugin_facts() {
     PluginFacts facts;
     facts.spool = spool();
+    facts.undo_spool = spool_status_of(ask_plugin("message_log", "undo_status"), "exclude");
     facts.limits = limits();
     const auto features = ask_plugin("features", "warnings");
     if (const auto* warnings = features.as<erlang::List>()) {
@@ -237,17 +254,7 @@ MemberSetup NodeInquiry::member_setup() {
 }
 
 std::optional<SpoolStatus> NodeInquiry::spool() {
-    const auto answer = ask_plugin("message_log", "status");
-    const auto* map = answer.as<erlang::Map>();
-    if (map == nullptr) {
-        return std::nullopt;
-    }
-    const MapFields fields("status of the message log", *map);
-    const auto* problem = fields.find("problem");
-    return SpoolStatus{
-        fields.text("pattern"), fields.count("spool_bytes"), fields.count("max_spool"),
-        fields.atom("dropping") == "true",
-        problem != nullptr && problem->is_atom("none") ? "" : fields.text("problem")};
+    return spool_status_of(ask_plugin("message_log", "status"), "pattern");
 }
 
 std::optional<NodeLimits> NodeInquiry::limits() {

@@ -34,7 +34,7 @@ struct MemberSetup {
 };
 
 struct SpoolStatus {
-    std::string pattern;
+    std::string pattern;  // of the logged queues; for the undo log, of the excluded ones
     std::uint64_t bytes = 0;
     std::uint64_t max_bytes = 0;
     bool dropping = false;
@@ -55,6 +55,7 @@ struct JobFailure {
 
 struct PluginFacts {
     std::optional<SpoolStatus> spool;
+    std::optional<SpoolStatus> undo_spool;
     std::optional<NodeLimits> limits;
     std::vector<std::string> features_off;          // each with its reason
     std::map<std::string, std::int64_t> retention;  // by rule; keep_within in milliseconds

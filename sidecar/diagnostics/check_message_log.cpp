@@ -80,4 +80,30 @@ CheckResult check_message_log(const MessageLogSetup& setup, const BackupFacts& f
     return result;
 }
 
+// Backups are complete without the undo log, so its problems are only warnings.
+CheckResult check_undo_log(const std::optional<SpoolStatus>& spool) {
+    if (!spool) {
+        return {CheckResult::skipped,
+                "hot_backup.undo_log is off; it makes `undo` exact from RabbitMQ 3.13"};
+    }
+    CheckResult result;
+    if (!spool->problem.empty()) {
+        result.add({CheckResult::warning, "the undo log is not capturing: " + spool->problem,
+                    "Correct that, or run `rabbitmqctl set_hot_backup undo_log false`."});
+    }
+    if (spool->dropping) {
+        result.add({CheckResult::warning,
+                    "the undo log is dropping records, so an undo may be incomplete",
+                    "Create a backup now. Free disk space, raise hot_backup.undo_log.max_spool, or "
+                    "set hot_backup.undo_log.exclude.",
+                    "undo_log_dropping"});
+    }
+    result.add({CheckResult::ok,
+                "spool " + format_bytes(spool->bytes) + " of " + format_bytes(spool->max_bytes)});
+    if (!spool->pattern.empty()) {
+        result.add({CheckResult::ok, "excludes queues matching " + spool->pattern});
+    }
+    return result;
+}
+
 }  // namespace hot_backup

@@ -13,6 +13,9 @@ struct MessageLogSetup {
 
 CheckResult check_message_log(const MessageLogSetup& setup, const BackupFacts& facts);
 
+// `spool`: none if the undo log is off, which is not a problem.
+CheckResult check_undo_log(const std::optional<SpoolStatus>& spool);
+
 CheckResult check_logged_period(const LoggedPeriod& period);
 
 }  // namespace hot_backup

@@ -245,6 +245,9 @@ void ProtectionRules::report_remaining(const CheckListener& report) {
         (backups && !follows && backups->logged_period.status != CheckResult::skipped)) {
         run("message_log", [&] { return message_log(); });
     }
+    if (!skip_jobs()) {
+        report("undo_log", check_undo_log(plugin_->undo_spool));
+    }
     if (plugin_ && plugin_->standby) {
         run("standby", [&] {
             Broker broker = connect_to_plugin(access);

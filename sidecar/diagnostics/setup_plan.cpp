@@ -1,6 +1,7 @@
 #include "sidecar/diagnostics/setup_plan.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/diagnostics/setup_undo_log.hpp"
 #include "sidecar/storage/store_settings.hpp"
 
 #include <algorithm>
@@ -53,6 +54,15 @@ SetupPlan choose_settings(const std::vector<MemberSettings>& members, const Setu
     if (demand("copy_to", wishes.copy_to)) {
         offer_retention("copy_to.retention.", "30");
     }
+    auto undo_log = plan_undo_log(members, !wishes.no_undo_log);
+    plan.changes.merge(undo_log.changes);
+    plan.undo_note = undo_log.note;
+    for (const auto& [name, value] : existing) {
+        if (name.starts_with("undo_log") && !plan.changes.contains(name)) {
+            plan.kept[name] = value;
+        }
+    }
+    plan.is_before_3_13 = std::ranges::any_of(members, &MemberSettings::is_before_3_13);
     return plan;
 }
 

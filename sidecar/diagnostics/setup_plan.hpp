@@ -12,6 +12,7 @@ struct SetupWishes {
     std::string copy_to;
     std::string message_log;  // a pattern
     bool transient = false;
+    bool no_undo_log = false;
 };
 
 // Existing backups that come under a retention rule.
@@ -27,6 +28,8 @@ struct SetupPlan {
     SettingValues changes;
     SettingValues kept;
     std::vector<RetentionEffect> effects;  // they need consent
+    std::string undo_note;
+    bool is_before_3_13 = false;  // any member
 
     // Drops the rules that need consent. Error usage: an existing rule would delete backups.
     void withhold_retention();

@@ -142,6 +142,7 @@ tests:
       - {series: 'rabbitmq_hot_backup_message_log_spool_limit_bytes{instance="a"}', values: 100+0x25}
       - {series: 'rabbitmq_hot_backup_message_log_spool_bytes{instance="a"}', values: 60+0x12 100+0x12}
       - {series: 'rabbitmq_hot_backup_message_log_dropping{instance="a"}', values: 0+0x12 1+0x12}
+      - {series: 'rabbitmq_hot_backup_undo_log_dropping{instance="a"}', values: 0+0x12 1+0x12}
       - {series: 'rabbitmq_hot_backup_message_log_gaps{instance="a"}', values: 0+0x12 2+0x12}
     promql_expr_test:
       - expr: ALERTS
@@ -152,6 +153,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="RabbitMQMessageLogDropping", rabbitmq_node="rabbit@a"}', value: 1}
           - {labels: '{alertname="RabbitMQMessageLogSpoolFilling", rabbitmq_node="rabbit@a"}', value: 1}
+          - {labels: '{alertname="RabbitMQUndoLogDropping", rabbitmq_node="rabbit@a"}', value: 1}
           - {labels: '{alertname="RabbitMQMessageLogGap", rabbitmq_node="rabbit@a"}', value: 1}
 
   - name: a standby that has stopped

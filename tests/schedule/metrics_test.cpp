@@ -3,6 +3,7 @@
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/http_client.hpp"
 #include "tests/harness/paths.hpp"
+#include "tests/harness/plugin_settings.hpp"
 #include "tests/harness/port.hpp"
 #include "tests/harness/rabbitmq.hpp"
 #include "tests/harness/skip.hpp"
@@ -254,7 +255,9 @@ TEST_CASE("documentation, dashboard and alerts name metrics that exist") {
         CHECK(names.size() >= 5);
         for (const auto& name : names) {
             INFO(file << " names " << name);
-            CHECK((is_known(name) || name.starts_with(prefix + "message_log_")));  // the next case
+            // The next case covers the logs.
+            CHECK((is_known(name) || name.starts_with(prefix + "message_log_") ||
+                   name.starts_with(prefix + "undo_log_")));
         }
     }
     const auto documented = read_file(docs / "monitoring.md");
@@ -264,6 +267,27 @@ TEST_CASE("documentation, dashboard and alerts name metrics that exist") {
         CHECK(documented.find(family.type) != std::string::npos);
     }
     CHECK(nlohmann::json::accept(read_file(docs / "grafana/rabbitmq-hot-backup.json")));
+}
+
+void expect_undo_log_to_be_monitored(const Monitored& monitored) {
+    const Broker& broker = monitored.broker;
+    set_hot_backup(broker, "message_log.queues", "none");
+    set_hot_backup(broker, "undo_log.max_spool", "16MiB");
+    set_hot_backup(broker, "undo_log", "true");
+    monitored.expect("undo_log_spool_limit_bytes", "", 16 << 20);
+    monitored.expect("undo_log_dropping", "", 0);
+    CHECK(monitored.scrape().contains(prefix + "undo_log_spool_bytes"));
+    const auto status = broker.tool("rabbitmqctl", {"hot_backup_status"},
+                                    {{"ERL_LIBS", built_path("plugins")}}, 3min);
+    CHECK_THAT(status.output, Catch::Contains("Undo log: on, spool"));
+
+    AmqpClient client(broker.amqp_port());
+    for (int mebibytes = 0; mebibytes < 10; ++mebibytes) {
+        client.publish("", "audit", std::string(1 << 20, 'x'));
+    }
+    wait_for("the backup of a half-full spool", [&] {
+        return broker.log().find("starting a backup: the spool is half full") != std::string::npos;
+    });
 }
 
 TEST_CASE("retention and copies keep the message log, and a deleted backup is a reported gap") {
@@ -333,6 +357,7 @@ TEST_CASE("retention and copies keep the message log, and a deleted backup is a 
             CHECK(families.contains(name));
         }
     }
+    expect_undo_log_to_be_monitored(monitored);
 }
 
 }  // namespace metrics_cases

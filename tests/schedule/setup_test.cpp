@@ -32,6 +32,10 @@ Codes problems_of(const Broker& broker) {
     return codes_in(page_of(broker)["problems"]);
 }
 
+bool has_undo_log() {
+    return tested_version() >= hot_backup::RabbitmqVersion{3, 13, 0};
+}
+
 // The hourly schedule must not interfere with the rest of a test.
 void postpone_schedule(const Broker& broker) {
     const auto hour = erlang::to_string(broker.eval("(element(1, time()) + 12) rem 24."));
@@ -70,6 +74,12 @@ struct NewBroker {
         CHECK(plan["kept"] == json{{"drill.schedule", "0 0 29 2 *"}});
         CHECK(plan["retention"].at(0)["kept"] == 2);
         CHECK(plan["data_bytes"] > 0);
+        CHECK(plan["set"].contains("undo_log") == has_undo_log());
+        CHECK_THAT(plan["notes"].dump(),
+                   Catch::Contains(has_undo_log() ? "Purged messages stay" : "older than 3.13"));
+        CHECK_FALSE(summary_of(broker, {"setup", "--no-undo-log", "--dry-run"})["set"].contains(
+            "undo_log"));
+        CHECK_THAT(run_on(broker, {"check"}).output, Catch::Contains("hot_backup.undo_log is off"));
 
         // This rule has never been applied.
         set_hot_backup(broker, "retention.keep_last", "1");
@@ -126,6 +136,13 @@ struct NewBroker {
         summary_of(broker, {"check", "--strict"});
     }
 
+    void keep_undo_log_off() const {
+        set_hot_backup(broker, "undo_log", "false");
+        const auto plan = summary_of(broker, {"setup", "--dry-run"});
+        CHECK(plan["kept"]["undo_log"] == "false");
+        CHECK(plan["set"].empty());
+    }
+
     void lose_packs() const {
         const auto packs = broker.repository() / "packs";
         const auto has_bad_backup = [&] {
@@ -157,6 +174,7 @@ TEST_CASE_METHOD(NewBroker, "setup protects a node, and keeps its settings and b
     change_nothing();
     set_up();
     count_non_durable_messages();
+    keep_undo_log_off();
     lose_packs();
     set_hot_backup(broker, "copy_to", broker.directory() / "copy");
     const auto report = summary_of(broker, {"run-now"})["protection"];
@@ -179,9 +197,9 @@ TEST_CASE("setup on one node protects a cluster, which is restored from the copy
         }
     }
     postpone_schedule(cluster.at(0));
-    std::vector<std::string> words{"setup", "--copy-to", disk.path};
+    std::vector<std::string> words{"setup", "--copy-to", disk.path, "--transient"};
     if (tested_version() >= hot_backup::RabbitmqVersion{3, 13, 0}) {
-        words.insert(words.end(), {"--message-log", ".", "--transient"});
+        words.insert(words.end(), {"--message-log", "."});
     }
     const auto summary = summary_of(cluster.at(1), words);
     CHECK(summary["set"]["schedule.allow_missing"] == "true");

@@ -79,6 +79,7 @@ uptime() ->
 families(Metrics) ->
     [Family || {_, _, _, [_ | _]} = Family <- jobs(Metrics) ++ repository(Metrics) ++ copies(Metrics)
                    ++ spool(rabbit_hot_backup_message_log:status()) ++ log_gaps(Metrics)
+                   ++ undo_spool(rabbit_hot_backup_message_log:undo_status())
                    ++ standby(rabbit_hot_backup_standby_state:summary())].
 
 -spec copies(rabbit_hot_backup_monitor:metrics()) -> [family()].
@@ -101,6 +102,19 @@ spool(#{spool_bytes := Bytes, max_spool := Limit, dropping := IsDropping, proble
      {"message_log_dropping", gauge, "Whether the message log drops messages or cannot capture them",
       [case IsDropping orelse Problem =/= none of true -> 1; false -> 0 end]}];
 spool(off) ->
+    [].
+
+-spec undo_spool(map() | off) -> [family()].
+undo_spool(#{spool_bytes := Bytes, max_spool := Limit} = Status) ->
+    Dropping = case Status of
+                   #{dropping := false, problem := none} -> 0;
+                   #{} -> 1
+               end,
+    [{"undo_log_spool_bytes", gauge, "Size of the undo log's spool", [Bytes]},
+     {"undo_log_spool_limit_bytes", gauge, "Size at which the undo log's spool is full", [Limit]},
+     {"undo_log_dropping", gauge, "Whether the undo log drops records or cannot capture them",
+      [Dropping]}];
+undo_spool(off) ->
     [].
 
 -spec log_gaps(rabbit_hot_backup_monitor:metrics()) -> [family()].

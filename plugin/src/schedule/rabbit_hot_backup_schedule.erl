@@ -9,7 +9,8 @@
 %% A frequent schedule, one below a minute, differs: a backup that is due begins as soon as the one
 %% before it has ended, and only each whole minute of that wait counts as a failure.
 %%
-%% A backup also starts when the message log's spool is half full, with or without a schedule.
+%% A backup also starts when the spool of the message log or the undo log is half full, with or
+%% without a schedule.
 %%
 %% Nothing is due on a standby until it is promoted.
 %%
@@ -217,10 +218,15 @@ look(Known) ->
     #state{plans = Plans} = State = plan(tell_problems(Known)),
     Next = maps:fold(fun(Kind, Plan, Looked) -> look(Kind, Plan, Now, Looked) end, State, Plans),
     ok = tell(Next),
-    case rabbit_hot_backup_message_log:status() of
-        #{spool_bytes := Bytes, max_spool := Limit} when 2 * Bytes >= Limit -> drain_spool(Next);
-        _ -> Next#state{spool_due_at = none}
+    Logs = [rabbit_hot_backup_message_log:status(), rabbit_hot_backup_message_log:undo_status()],
+    case lists:any(fun is_half_full/1, Logs) of
+        true -> drain_spool(Next);
+        false -> Next#state{spool_due_at = none}
     end.
+
+-spec is_half_full(LogStatus :: map() | off) -> boolean().
+is_half_full(#{spool_bytes := Bytes, max_spool := Limit}) -> 2 * Bytes >= Limit;
+is_half_full(off) -> false.
 
 -spec drain_spool(#state{}) -> #state{}.
 %% The spools of a cluster fill at the same time and one backup drains them all, so the nodes take turns.
@@ -229,7 +235,7 @@ drain_spool(#state{spool_due_at = none} = State) ->
 drain_spool(#state{spool_due_at = Due, runs = Runs} = State) ->
     case now_ms() >= Due andalso not is_map_key(backup, Runs) andalso rabbit_hot_backup_jobs:running_in(backup) of
         none ->
-            rabbit_hot_backup_compat:log(info, "starting a backup: the message log's spool is half full", []),
+            rabbit_hot_backup_compat:log(info, "starting a backup: the spool is half full", []),
             start(backup, backup, State#state{spool_due_at = now_ms() + ?SPOOL_RETRY});
         _ ->
             State

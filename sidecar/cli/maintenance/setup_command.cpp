@@ -38,7 +38,9 @@ void bind_setup(CLI::App& command, SetupArguments& arguments) {
               "storage URL.");
     add_value(command, "--message-log", "PATTERN", wishes.message_log,
               "Also log every message of the queues that match this regular expression, so that "
-              "`undo` is exact.");
+              "consumed messages can be replayed.");
+    command.add_flag("--no-undo-log", wishes.no_undo_log,
+                     "Do not turn on the undo log, which makes `undo` exact.");
     command.add_flag("--transient", wishes.transient,
                      "Also back up the transient messages of durable classic queues.");
     command.add_flag("--dry-run", arguments.dry_run, "Show what would be set, and change nothing.");
@@ -81,13 +83,21 @@ std::vector<std::string> setup_notes(const SetupPlan& plan, std::uint64_t bytes)
         disk += " If all data is replaced every hour, the repository grows to " +
                 format_bytes(31 * bytes) + '.';
     }
-    std::vector<std::string> notes{disk};
-    notes.emplace_back(has("message_log.queues")
-                           ? "The message log adds the size of every logged message; twice that "
-                             "for a quorum queue."
-                           : "A message that arrives and is lost between two backups cannot be "
-                             "recovered. The message log (--message-log PATTERN) keeps those too.");
-    if (!has("transient_messages")) {
+    std::vector<std::string> notes{disk, plan.undo_note};
+    if (has("message_log.queues")) {
+        notes.emplace_back(
+            "The message log adds the size of every logged message; twice that for a quorum "
+            "queue.");
+    } else if (!plan.is_before_3_13) {
+        notes.emplace_back(
+            "Backups do not keep a message that arrives and is consumed between two of them. The "
+            "message log (--message-log PATTERN) keeps those too.");
+    }
+    if (plan.is_before_3_13) {
+        notes.emplace_back(
+            "Transient messages cannot be backed up before RabbitMQ 3.13. Publish them as "
+            "persistent.");
+    } else if (!has("transient_messages")) {
         notes.emplace_back(
             "Transient messages are not backed up unless you include them (--transient).");
     }
@@ -190,7 +200,7 @@ void define_setup(Commands& commands) {
         .name = "setup",
         .description = "Protect a broker: set up backups, copies and drills, and test them.",
         .examples = "  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite --dry-run\n"
-                    "  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite\n",
+                    "  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite --transient\n",
         .bind = bind_setup,
         .traits = [](const auto&) -> CommandTraits {
             return {.prints_data = true, .setup = RepositorySetup::none};

@@ -1,0 +1,86 @@
+// What setup decides about the undo log, and what `check` says about it.
+#include "sidecar/diagnostics/check_message_log.hpp"
+#include "sidecar/diagnostics/setup_undo_log.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace setup_plan_cases {
+
+using namespace hot_backup;
+using Catch::Contains;
+
+constexpr std::uint64_t mib = 1U << 20U;
+
+TEST_CASE("the undo log's spool fits the disk") {
+    const std::vector<std::pair<std::optional<std::uint64_t>, std::uint64_t>> limits{
+        {0, 0},
+        {256 * mib, 0},
+        {320 * mib - 1, 0},
+        {320 * mib, 16 * mib},
+        {950'000'000, 160 * mib},
+        {1'950'000'000, 400 * mib},  // 2 GB, less the default disk_free_limit
+        {8448 * mib - 1, 2032 * mib},
+        {8448 * mib, 2048 * mib},
+        {UINT64_MAX, 2048 * mib},
+        {std::nullopt, 256 * mib}};
+    for (const auto& [headroom, limit] : limits) {
+        INFO(headroom.value_or(0));
+        CHECK(undo_spool_limit(headroom) == limit);
+    }
+}
+
+TEST_CASE("setup turns on the undo log only if every member can run it") {
+    struct Row {
+        void (*change)(MemberSettings&);
+        SettingValues changes;
+        const char* note;
+    };
+    const auto on_with = [](const char* spool) {
+        return SettingValues{{"undo_log", "true"}, {"undo_log.max_spool", spool}};
+    };
+    const std::vector<Row> rows{
+        {[](auto&) {}, on_with("2048MiB"), "Purged messages stay in the backups"},
+        {[](auto& b) { b.disk_headroom = 1'950'000'000; }, on_with("400MiB"), "up to 400MiB"},
+        {[](auto& b) { b.chosen["undo_log"] = "true"; }, on_with("2048MiB"), "CPU"},
+        {[](auto& b) { b.chosen["undo_log.max_spool"] = "5GB"; }, {{"undo_log", "true"}}, "5GB"},
+        {[](auto& b) {
+             b.disk_headroom = 320 * mib;
+             b.undo_spool_bytes = 17 * mib;
+         },
+         {{"undo_log", "true"}},
+         "2048MiB"},
+        {[](auto& b) { b.chosen["undo_log"] = "false"; }, {}, "set to false on b"},
+        {[](auto& b) { b.is_before_3_13 = true; }, {}, "older than 3.13. Without it, undo may"},
+        {[](auto& b) { b.knows_undo_log = false; }, {}, "b runs an older version of the plugin"},
+        {[](auto& b) { b.can_capture = false; }, {}, "cannot capture"},
+        {[](auto& b) { b.disk_headroom = 300 * mib; }, {}, "too little free space"}};
+    MemberSettings roomy;
+    roomy.disk_headroom = 100'000 * mib;
+    for (const auto& row : rows) {
+        std::vector members(3, roomy);
+        members[1].node = "b";
+        row.change(members[1]);
+        const auto plan = plan_undo_log(members, true);
+        INFO(row.note);
+        CHECK(plan.changes == row.changes);
+        CHECK_THAT(plan.note, Contains(row.note));
+    }
+    CHECK(plan_undo_log({roomy}, false).changes.empty());
+    roomy.chosen = on_with("1GB");
+    CHECK(plan_undo_log({roomy}, true).changes.empty());
+    CHECK_THROWS_WITH(plan_undo_log({roomy}, false), Contains("already set to true"));
+}
+
+TEST_CASE("the undo log affects the verdict only if it is on and loses records") {
+    const auto verdict_with = [](const std::optional<SpoolStatus>& spool) {
+        ProtectionVerdict verdict;
+        verdict.add("undo_log", check_undo_log(spool));
+        return std::string(verdict.name());
+    };
+    CHECK(verdict_with(std::nullopt) == "protected");
+    CHECK(verdict_with(SpoolStatus{"^metrics", 1, mib}) == "protected");
+    CHECK(verdict_with(SpoolStatus{"", mib, mib, true}) == "warning");
+    CHECK(verdict_with(SpoolStatus{"", 0, mib, false, "stalled"}) == "warning");
+}
+
+}  // namespace setup_plan_cases
