@@ -3,37 +3,71 @@
 
 -export([methods/1, answer/3]).
 
+-type answer() :: rabbit_hot_backup_mgmt_reply:answer().
+-type plan() :: rabbit_hot_backup_program:object().
+
+%% In milliseconds. Planning tests the storage from every node.
 -define(PLAN_TIMEOUT, 300000).
--define(WEEK, 7 * 24 * 3600000).
 
 -spec methods(setup | run) -> [binary()].
 methods(_) -> [<<"POST">>].
 
--spec answer(post, setup | run, rabbit_hot_backup_mgmt_resource:request()) -> rabbit_hot_backup_mgmt_reply:answer().
+-spec answer(post, setup | run, rabbit_hot_backup_mgmt_resource:request()) -> answer().
 answer(post, run, #{body := Body, actor := Actor}) ->
     #{} = rabbit_hot_backup_mgmt_body:fields(Body, #{}),
     case rabbit_hot_backup_standby_state:is_standby() of
-        true -> refusal("a standby has no schedule", "Promote it first.");
-        false -> rabbit_hot_backup_audit:record(run_now, Actor, #{}, rabbit_hot_backup_schedule:run_now())
+        true ->
+            refusal("a standby has no schedule", "Promote it first.");
+        false ->
+            Result = rabbit_hot_backup_schedule:run_now(),
+            rabbit_hot_backup_audit:record(run_now, Actor, #{}, Result)
     end;
-answer(post, setup, #{body := Body, actor := #{user := User}}) ->
-    Fields = rabbit_hot_backup_mgmt_body:fields(Body, #{copy_to => text, message_log => text, transient => boolean,
-                                                        undo_log => boolean, dry_run => boolean, yes => boolean}),
-    Arguments = ["setup", ["--node=", atom_to_binary(node())], ["--user=", User]
-                 | [["--", string:replace(atom_to_list(Key), "_", "-") | [["=", Value] || is_binary(Value)]]
-                    || {Key, Value} <- maps:to_list(Fields), Key =/= dry_run, Key =/= undo_log, Value =/= false, Value =/= <<>>]]
-        ++ ["--no-undo-log" || not maps:get(undo_log, Fields, true)],
-    Objects = rabbit_hot_backup_mgmt_reply:must(rabbit_hot_backup_program:run(Arguments ++ ["--dry-run"], ?PLAN_TIMEOUT)),
-    [#{<<"retention">> := Affected} = Plan] = rabbit_hot_backup_program:of_type(<<"summary">>, Objects),
-    case Fields of
-        #{dry_run := true} ->
+answer(post, setup, #{body := Body, actor := Actor}) ->
+    Types = #{copy_to => text, message_log => text, transient => boolean, undo_log => boolean,
+              dry_run => boolean, yes => boolean},
+    Fields = rabbit_hot_backup_mgmt_body:fields(Body, Types),
+    Arguments = arguments(Fields, Actor),
+    Plan = plan(Arguments),
+    IsDryRun = maps:get(dry_run, Fields, false),
+    NeedsConsent = maps:get(<<"retention">>, Plan) =/= [],
+    HasConsent = maps:get(yes, Fields, false),
+    if
+        IsDryRun ->
             {ok, Plan};
-        _ when Affected =:= []; map_get(yes, Fields) ->
-            _ = spawn(fun() -> [rabbit_hot_backup_compat:log(error, "setup failed: ~ts", [Message])
-                                || {error, #{message := Message}} <- [rabbit_hot_backup_program:run(Arguments, ?WEEK)]] end),
-            {ok, Plan#{<<"dry_run">> := false}};
-        _ ->
-            refusal("retention would apply to existing backups", "Review the dry run, and agree with \"yes\": true.")
+        NeedsConsent andalso not HasConsent ->
+            refusal("retention would apply to existing backups",
+                    "Review the dry run, and agree with \"yes\": true.");
+        true ->
+            start(Arguments, Plan, Actor)
+    end.
+
+-spec arguments(Fields :: map(), rabbit_hot_backup_jobs:actor()) -> [iodata()].
+arguments(Fields, #{user := User}) ->
+    Options = lists:flatmap(fun option/1, maps:to_list(Fields)),
+    ["setup", ["--node=", atom_to_binary(node())], ["--user=", User] | Options].
+
+-spec option({Field :: atom(), Value :: binary() | boolean()}) -> [iodata()].
+option({_, <<>>}) -> [];
+option({copy_to, Location}) -> [["--copy-to=", Location]];
+option({message_log, Pattern}) -> [["--message-log=", Pattern]];
+option({transient, true}) -> ["--transient"];
+option({undo_log, false}) -> ["--no-undo-log"];
+option({yes, true}) -> ["--yes"];
+option(_) -> [].
+
+-spec plan(Arguments :: [iodata()]) -> plan().
+plan(Arguments) ->
+    Result = rabbit_hot_backup_program:run(Arguments ++ ["--dry-run"], ?PLAN_TIMEOUT),
+    Objects = rabbit_hot_backup_mgmt_reply:must(Result),
+    [Plan] = rabbit_hot_backup_program:of_type(<<"summary">>, Objects),
+    Plan.
+
+-spec start(Arguments :: [iodata()], plan(), rabbit_hot_backup_jobs:actor()) -> answer().
+start(Arguments, Plan, Actor) ->
+    Order = #{kind => setup, repository => rabbit_hot_backup_settings:repository(), actor => Actor},
+    case rabbit_hot_backup_task:start(Order, Arguments ++ ["--as-job"]) of
+        {ok, Job} -> {ok, Plan#{<<"dry_run">> := false, <<"job">> => Job}};
+        {error, Error} -> {error, Error}
     end.
 
 -spec refusal(string(), string()) -> {error, rabbit_hot_backup_protocol:error()}.

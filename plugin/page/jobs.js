@@ -1,7 +1,7 @@
 // Jobs, in words.
 
 var job_titles = {backup: 'Backup', verify: 'Verification', drill: 'Restore drill',
-                  restore: 'Restore', copy: 'Copy'};
+                  restore: 'Restore', copy: 'Copy', setup: 'Setup'};
 
 function is_over(job) {
     return job.state !== 'running' && job.state !== 'requested';
@@ -113,7 +113,8 @@ var cancelled_texts = {
     drill: 'The restore drill was cancelled before it finished. The backup is unchanged.',
     restore: 'The restore was cancelled. Messages that were already delivered remain in their ' +
         'queues. Start the same restore again to resume.',
-    copy: 'The copy was cancelled. The next copy resumes it.'
+    copy: 'The copy was cancelled. The next copy resumes it.',
+    setup: 'The setup was cancelled. Settings that it has made remain, and jobs that it has started continue.'
 };
 
 // What came of one that is over, besides an error.

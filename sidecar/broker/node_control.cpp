@@ -11,6 +11,11 @@ namespace hot_backup {
 namespace {
 
 constexpr std::chrono::milliseconds control_poll{200};
+constexpr const char* schedule_module = "rabbit_hot_backup_schedule";
+
+bool is_failed_call(const erlang::Term& answer) {
+    return answer.element(0) != nullptr && answer.element(0)->is_atom("badrpc");
+}
 
 // The error map of {error, Map}; null for any other answer.
 const erlang::Map* refusal_in(const erlang::Term& answer) {
@@ -48,6 +53,21 @@ void throw_setting_problems(const std::string& member, const Json& answer) {
     }
 }
 
+Error plugin_stopped(const std::string& node) {
+    return {ErrorCode::failed,
+            "RabbitMQ or the plugin was stopped on " + node + " before the work ended",
+            "Start it, and repeat the command. If nobody stopped it, see the broker's log."};
+}
+
+Error round_failure(const MapFields& failure) {
+    const auto step = failure.atom("step");
+    const auto error = failure.object("error");
+    return {ErrorCode::failed,
+            "the " + (step == "round" ? step : step + " step") + " failed on " +
+                failure.atom("node") + ": " + error.text("message"),
+            error.text("hint")};
+}
+
 }  // namespace
 
 NodeControl::NodeControl(const erlang::NodeOptions& options) : NodeInquiry(options) {
@@ -69,7 +89,7 @@ erlang::Term NodeControl::call_on(const std::string& member, const std::string& 
                          {erlang::atom(member), erlang::atom("rabbit_hot_backup_" + module),
                           erlang::atom(function), erlang::list(std::move(values))},
                          std::chrono::minutes(2));
-    if (answer.element(0) != nullptr && answer.element(0)->is_atom("badrpc")) {
+    if (is_failed_call(answer)) {
         throw Error(
             ErrorCode::unreachable, member + " is down, or does not run plugin 1.2.0 or later",
             "The settings apply to all nodes, so start or upgrade it first. Nothing was changed.");
@@ -141,10 +161,30 @@ Json NodeControl::preview_retention(const std::string& member, const std::string
                : as_json(granted(answer));
 }
 
+Json NodeControl::verdict() {
+    auto report = protection();
+    if (!report.is_object()) {
+        throw plugin_stopped(name());
+    }
+    return report;
+}
+
+erlang::Term NodeControl::ask_running(const char* module, const char* function,
+                                      std::vector<erlang::Term> values) {
+    auto answer = connection().rpc(module, function, std::move(values), std::chrono::minutes(2));
+    if (is_failed_call(answer)) {
+        throw plugin_stopped(name());
+    }
+    return answer;
+}
+
 erlang::Term NodeControl::start_when_idle(const char* module, const char* function,
-                                          const std::vector<erlang::Term>& values) {
+                                          const std::vector<erlang::Term>& values,
+                                          const Waiting& waiting) {
     for (;; sleep_interruptibly(std::chrono::seconds(1))) {
-        if (const auto answer = ask(module, function, values); !is_refused_as(answer, "busy")) {
+        waiting();
+        const auto answer = ask_running(module, function, values);
+        if (!is_refused_as(answer, "busy")) {
             return granted(answer);
         }
     }
@@ -152,56 +192,71 @@ erlang::Term NodeControl::start_when_idle(const char* module, const char* functi
 
 bool NodeControl::is_any_member_busy() {
     const auto answer = ask("rpc", "multicall",
-                            {erlang::atom("rabbit_hot_backup_schedule"), erlang::atom("is_busy"),
+                            {erlang::atom(schedule_module), erlang::atom("is_busy"),
                              erlang::list({}), erlang::integer(10'000)});
     const auto* answers =
         answer.element(0) != nullptr ? answer.element(0)->as<erlang::List>() : nullptr;
     return answers != nullptr && std::ranges::count(answers->elements, erlang::atom("true")) > 0;
 }
 
-bool NodeControl::has_round_since(Timestamp start) {
-    const auto last =
-        protection().at(settings().value("copy_to").empty() ? "last_backup" : "last_copy");
-    // The time of a copy may be that of its ID.
-    return last.is_object() && parse_timestamp(last.at("time").get<std::string>()) >=
-                                   std::chrono::floor<std::chrono::milliseconds>(start);
-}
-
-void NodeControl::throw_if_failed_since(Timestamp start) {
-    for (const auto& [kind, failure] : plugin_facts().failures) {
-        if (failure.time >= start && kind != "notify" && kind != "drill") {
-            throw Error(ErrorCode::failed, "the " + kind + " step failed: " + failure.message,
-                        failure.hint);
-        }
-    }
-}
-
-void NodeControl::run_round() {
-    const Timestamp start(std::chrono::milliseconds(
-        ask("os", "system_time", {erlang::atom("millisecond")}).as_unsigned().value_or(0)));
-    start_when_idle("rabbit_hot_backup_schedule", "run_now", {});
+// Plugin 1.2.0 has only the outcome of its last steps, and the ID of its last backup or copy.
+void NodeControl::run_round_without_id(const Waiting& waiting) {
+    const bool copies = !settings().value("copy_to").empty();
+    const auto newest = [&] { return verdict()[copies ? "last_copy" : "last_backup"]["id"]; };
+    const auto earlier = newest();
+    start_when_idle(schedule_module, "run_now", {}, waiting);
     // With a frequent schedule, the node may never be idle.
     const bool is_frequent = ask_plugin("settings", "is_frequent").is_atom("true");
-    while (is_any_member_busy() && !(is_frequent && has_round_since(start))) {
-        sleep_interruptibly(is_frequent ? 5 * control_poll : control_poll);
-        throw_if_failed_since(start);
+    while (is_any_member_busy() && !(is_frequent && newest() != earlier)) {
+        waiting();
+        sleep_interruptibly(std::chrono::seconds(1));
     }
-    const bool is_done = has_round_since(start);
-    // Waits until the monitor has handled the failures that were sent to it.
-    ask("sys", "statistics", {erlang::atom("rabbit_hot_backup_monitor"), erlang::atom("get")});
-    throw_if_failed_since(start);
-    if (!is_done) {
-        throw Error(ErrorCode::failed, "the round ended without a usable backup or copy",
-                    "It may have been cancelled. See `rabbitmq-hot-backup check`.");
+    const bool is_new = newest() != earlier;
+    const auto status = ask_map(schedule_module, "status");
+    const auto line = MapFields("schedule", status).object("backup");
+    const bool steps_failed = is_new && line.atom("running") == "false" &&
+                              line.object("last").atom("outcome") == "failed";
+    const bool copy_failed = copies && plugin_facts().failures.contains("copy");
+    if (!is_new || steps_failed || copy_failed) {
+        throw Error(ErrorCode::failed, "the round failed, or was cancelled",
+                    "See `rabbitmq-hot-backup check`.");
     }
 }
 
-void NodeControl::run_drill(const std::string& backup, const std::string& user) {
-    const auto id =
-        start_when_idle("rabbit_hot_backup", "start_drill",
-                        {erlang::binary(backup), erlang::map({{"user", erlang::binary(user)}})});
+CompletedRound NodeControl::run_round(const Waiting& waiting) {
+    const auto has_ids =
+        ask("erlang", "function_exported",
+            {erlang::atom(schedule_module), erlang::atom("start_round"), erlang::integer(0)});
+    if (!has_ids.is_atom("true")) {
+        run_round_without_id(waiting);
+        return {};
+    }
+    const auto id = start_when_idle(schedule_module, "start_round", {}, waiting);
+    auto answer = erlang::atom("running");
+    while (answer.is_atom("running")) {
+        waiting();
+        sleep_interruptibly(control_poll);
+        answer = ask_running(schedule_module, "round_result", {id});
+    }
+    const auto* map = answer.as<erlang::Map>();
+    if (map == nullptr) {
+        throw plugin_stopped(name());  // and started again, so it does not know the round
+    }
+    const MapFields result("result of the round", *map);
+    if (const auto failures = result.maps("failures"); !failures.empty()) {
+        throw round_failure(failures.front());
+    }
+    return {as_json(id).get<std::string>(), result.text("backup")};
+}
+
+void NodeControl::run_drill(const std::string& backup, const std::string& user,
+                            const Waiting& waiting) {
+    const auto id = start_when_idle(
+        "rabbit_hot_backup", "start_drill",
+        {erlang::binary(backup), erlang::map({{"user", erlang::binary(user)}})}, waiting);
     for (;; sleep_interruptibly(control_poll)) {
-        const auto answer = granted(ask("rabbit_hot_backup", "job", {id}));
+        waiting();
+        const auto answer = granted(ask_running("rabbit_hot_backup", "job", {id}));
         const auto* job = answer.as<erlang::Map>();
         const auto state = job != nullptr ? MapFields("job", *job).atom("state") : "cancelled";
         if (state == "done") {

@@ -3,6 +3,7 @@
 
 #include "sidecar/broker/node_inquiry.hpp"
 
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -22,6 +23,12 @@ struct MemberSettings {
     std::optional<std::uint64_t> disk_headroom;  // free bytes above disk_free_limit, if measured
 };
 
+// Both are empty with plugin 1.2.0.
+struct CompletedRound {
+    std::string id;
+    std::string backup;
+};
+
 // Every function throws the plugin's errors.
 class NodeControl : public NodeInquiry {
 public:
@@ -38,19 +45,25 @@ public:
     Json preview_retention(const std::string& member, const std::string& location, bool is_copy,
                            const SettingValues& changes);
 
-    // Both wait for the end. An interruption does not stop the node's work.
-    void run_round();
-    void run_drill(const std::string& backup, const std::string& user);
+    // The answer to GET /protection. Fails if the plugin has stopped.
+    Json verdict();
+
+    // Both wait for the end, and call `waiting` at least once a second. An interruption does not
+    // stop the node's work. A round ends when all members have made their copies.
+    using Waiting = std::function<void()>;
+    CompletedRound run_round(const Waiting& waiting);
+    void run_drill(const std::string& backup, const std::string& user, const Waiting& waiting);
 
 private:
     void read_capabilities(MemberSettings& member);
     erlang::Term call_on(const std::string& member, const std::string& module, const char* function,
                          std::vector<erlang::Term> values = {});
+    erlang::Term ask_running(const char* module, const char* function,
+                             std::vector<erlang::Term> values = {});
     erlang::Term start_when_idle(const char* module, const char* function,
-                                 const std::vector<erlang::Term>& values);
+                                 const std::vector<erlang::Term>& values, const Waiting& waiting);
     bool is_any_member_busy();
-    bool has_round_since(Timestamp start);
-    void throw_if_failed_since(Timestamp start);
+    void run_round_without_id(const Waiting& waiting);
 };
 
 }  // namespace hot_backup

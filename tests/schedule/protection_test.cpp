@@ -167,6 +167,16 @@ struct WatchedNode {
         CHECK_THAT(webhook.next().target, Contains("status=down"));
     }
 
+    void report_the_repaired_copy() {
+        set(broker, "notify_on", "success");
+        std::filesystem::create_directory(files / "unmounted");
+        const auto round = run_on(broker, {"run-now"}).line("summary")["round"];
+        wait_for("the round's success", [&] {
+            const auto event = json::parse(webhook.next().body);
+            return event["backup"] == round["backup"] && event["outcome"] == "done";
+        });
+    }
+
     // A run that changes nothing sends nothing, so the next request is that of the next change.
     void report_changes_to_teams() {
         write_file(files / "url",
@@ -217,6 +227,7 @@ TEST_CASE_METHOD(WatchedNode, "a node becomes protected, and reports its runs to
     report_changes_to_teams();
     miss_a_copy();
     report_a_failed_copy();
+    report_the_repaired_copy();
 
     const std::string warning = "(logged once an hour): the server answered";
     wait_for("the log", 60s, [&] { return broker.log().find(warning) != std::string::npos; });

@@ -9,6 +9,8 @@
 
 #include <catch2/catch.hpp>
 
+#include <future>
+
 namespace setup_cases {
 namespace {
 
@@ -143,6 +145,19 @@ struct NewBroker {
         CHECK(plan["set"].empty());
     }
 
+    void stop_during_round() const {
+        const auto hook = broker.directory() / "hook";
+        const auto started = broker.directory() / "hook-started";
+        write_hook(hook, "touch " + started.string() + "; exec sleep 600");
+        set(broker, "hook_before", '"' + hook.string() + '"');
+        auto command = std::async(std::launch::async, [&] { return run_on(broker, {"run-now"}); });
+        wait_for("the hook", [&] { return fs::exists(started); });
+        broker.eval("application:stop(rabbitmq_hot_backup).");
+        const auto result = command.get();
+        CHECK(result.exit_code == 1);
+        CHECK_THAT(result.output, Catch::Contains("the plugin was stopped"));
+    }
+
     void lose_packs() const {
         const auto packs = broker.repository() / "packs";
         const auto has_bad_backup = [&] {
@@ -167,6 +182,19 @@ struct NewBroker {
     }
 };
 
+void fail_copy_of_member(const Broker& coordinator, const Broker& member) {
+    const auto program = member.directory() / "cannot-copy";
+    write_hook(program, "[ \"$1\" != copy ] && exec " + cli_path().string() + " \"$@\"");
+    set(member, "executable", '"' + program.string() + '"');
+    const auto failed = run_on(coordinator, {"run-now"});
+    CHECK(failed.exit_code == 1);
+    CHECK_THAT(failed.output, Catch::Contains("the copy step failed on " + member.node()));
+
+    set(member, "executable", '"' + cli_path().string() + '"');
+    const auto round = summary_of(coordinator, {"run-now"})["round"];
+    CHECK(page_of(member)["last_copy"]["id"] == round["backup"]);
+}
+
 }  // namespace
 
 TEST_CASE_METHOD(NewBroker, "setup protects a node, and keeps its settings and backups") {
@@ -184,6 +212,7 @@ TEST_CASE_METHOD(NewBroker, "setup protects a node, and keeps its settings and b
     set_hot_backup(broker, "retention.keep_within", "5min");
     CHECK(problems_of(broker).contains("short_history"));
     CHECK_THAT(broker.log(), !Catch::Contains("s3/cret"));
+    stop_during_round();
 }
 
 TEST_CASE("setup on one node protects a cluster, which is restored from the copy alone") {
@@ -208,6 +237,7 @@ TEST_CASE("setup on one node protects a cluster, which is restored from the copy
         CHECK(page_of(cluster.at(node))["problems"] == json::array());
     }
     summary_of(cluster.at(0), {"check", "--strict"});
+    fail_copy_of_member(cluster.at(0), cluster.at(2));
 
     cluster.at(2).stop();
     CHECK(run_on(cluster.at(0), {"setup"}).exit_code == 12);

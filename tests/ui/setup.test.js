@@ -42,6 +42,7 @@ test('the form asks for consent, and sets everything up', async () => {
     assert.equal(await admin.page.locator('#main img').count(), 0);
     await admin.page.getByRole('button', {name: 'Agree and set up'}).click();
     await admin.see(/A restore was proven/);
+    await admin.outcome('setup', 'done').waitFor();
     assert.equal(await admin.page.isVisible('#hb-setup'), false);
     assert_no_complaints(admin, refused(400));
 });
@@ -57,6 +58,15 @@ test('"Run now" also makes a copy', async () => {
     const earlier = await last_copy();
     await admin.button('run_now').click();
     await until('the copy', patience, async () => await last_copy() !== earlier);
+});
+
+test('a setup that fails is a failed job, with the reason', async () => {
+    await broker.eval('application:set_env(rabbitmq_hot_backup, hook_before, "/bin/false").');
+    const {job} = await broker.api('POST', '/hot-backup/setup', {});
+    const read = () => broker.api('GET', `/hot-backup/jobs/${job}`);
+    await until('the failure', patience, async () => (await read()).state === 'failed');
+    assert.match((await read()).error.message, /the hook step failed/);
+    await broker.eval('application:set_env(rabbitmq_hot_backup, hook_before, none).');
 });
 
 test('a restore keeps the focus, and its result is announced', async () => {

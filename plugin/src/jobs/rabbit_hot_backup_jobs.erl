@@ -24,10 +24,11 @@
 -type id() :: pos_integer().
 %% Rises with every job of this life of the plugin.
 
--type kind() :: backup | verify | drill | restore | copy.
+-type kind() :: backup | verify | drill | restore | copy | setup.
 
--type slot() :: backup | check | restore | copy.
-%% What may run beside each other. A check never keeps a backup from being made.
+-type slot() :: backup | check | restore | copy | {setup, id()}.
+%% What may run beside each other. A check never keeps a backup from being made. A setup only
+%% starts other jobs and waits for them, so any number can run.
 
 -type actor() :: #{user := binary(), address => binary()}.
 %% The user who asked for a job.
@@ -204,7 +205,7 @@ find(Id) ->
 -spec running_in(slot()) -> {ok, job()} | none.
 %% The job that is in the way of another one of its slot.
 running_in(Slot) ->
-    case [Job || #{kind := Kind} = Job <- running(), slot(Kind) =:= Slot] of
+    case [Job || Job <- running(), slot(Job) =:= Slot] of
         [Job] -> {ok, Job};
         [] -> none
     end.
@@ -311,12 +312,13 @@ handle_info(_, Jobs) ->
 
 %% ------------------------------------------------------------------
 
--spec slot(kind()) -> slot().
-slot(backup) -> backup;
-slot(verify) -> check;
-slot(drill) -> check;
-slot(restore) -> restore;
-slot(copy) -> copy.
+-spec slot(#{kind := kind(), id := id(), atom() => term()}) -> slot().
+slot(#{kind := backup}) -> backup;
+slot(#{kind := verify}) -> check;
+slot(#{kind := drill}) -> check;
+slot(#{kind := restore}) -> restore;
+slot(#{kind := copy}) -> copy;
+slot(#{kind := setup, id := Id}) -> {setup, Id}.
 
 -spec running(#jobs{}) -> [job()].
 running(#jobs{current = Current}) ->
@@ -334,14 +336,14 @@ current(Id, Jobs) ->
     find(Id, running(Jobs)).
 
 -spec put_job(job(), #jobs{}) -> #jobs{}.
-put_job(#{kind := Kind} = Job, #jobs{current = Current} = Jobs) ->
-    {_, Monitor} = maps:get(slot(Kind), Current),
-    Jobs#jobs{current = Current#{slot(Kind) := {Job, Monitor}}}.
+put_job(Job, #jobs{current = Current} = Jobs) ->
+    {_, Monitor} = maps:get(slot(Job), Current),
+    Jobs#jobs{current = Current#{slot(Job) := {Job, Monitor}}}.
 
 -spec take(pid(), order(), #jobs{}) ->
           {ok, id(), #jobs{}} | {error, rabbit_hot_backup_protocol:error()}.
 take(Session, #{kind := Kind} = Order, #jobs{next = Id, current = Current} = Jobs) ->
-    Slot = slot(Kind),
+    Slot = slot(#{kind => Kind, id => Id}),
     case Current of
         #{Slot := {Job, _}} ->
             {error, busy(Job)};
@@ -384,7 +386,8 @@ describe(#{kind := backup, repository := Repository}) -> ["backup to ", Reposito
 describe(#{kind := verify, backup := Backup}) -> ["verification of ", Backup];
 describe(#{kind := drill, backup := Backup}) -> ["restore drill of ", Backup];
 describe(#{kind := restore, backup := Backup}) -> ["restore of ", Backup];
-describe(#{kind := copy, repository := Repository}) -> ["copy to ", Repository].
+describe(#{kind := copy, repository := Repository}) -> ["copy to ", Repository];
+describe(#{kind := setup}) -> "setup".
 
 -spec begin_requested(pid(), id(), #jobs{}) ->
           {reply, {ok, id()} | {error, rabbit_hot_backup_protocol:error()}, #jobs{}}.
@@ -399,7 +402,7 @@ finish(Id, Outcome, Details, #jobs{current = Current, finished = Known, findings
                                   published = Published} = Jobs) ->
     {ok, #{kind := Kind} = Job} = current(Id, Jobs),
     {State, Told} = told(Outcome, maps:with([backup, bytes, result, notices, error], Details), Job),
-    {{_, Monitor}, Others} = maps:take(slot(Kind), Current),
+    {{_, Monitor}, Others} = maps:take(slot(Job), Current),
     erlang:demonitor(Monitor, [flush]),
     Findings = maps:get(findings, Details, []),
     Ended = maps:merge(maps:remove(cancelled_for, Job), Told#{state => State, finished => os:system_time(millisecond),

@@ -1,5 +1,5 @@
 %% A job that the program does without a session: a verification, a restore drill, a restore into
-%% this node.
+%% this node, a copy, a setup.
 %%
 %% The task runs the program, tells its progress to rabbit_hot_backup_jobs, and ends with it. What it
 %% found is kept with the job, bounded.
@@ -9,6 +9,7 @@
 
 -export([start/2, start_link/3, cancel/1, runs/2]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
+-import(rabbit_hot_backup_time, [now_ms/0]).
 
 %% What of all that a program has to say is kept. A backup whose disk is failing has a finding for
 %% each of its files.
@@ -25,7 +26,7 @@
 -record(state, {job :: rabbit_hot_backup_jobs:id(),
                 program :: rabbit_hot_backup_program:program(),
                 cancelled = false :: boolean(),
-                heard = erlang:monotonic_time(millisecond) :: integer(),
+                heard = now_ms() :: integer(),
                 result = #{} :: map(),
                 %% The latest first.
                 findings = [] :: [map()],
@@ -98,7 +99,7 @@ handle_info({timeout, _, cancelled}, #state{program = Program} = State) ->
     ok = rabbit_hot_backup_program:kill(Program),
     finish(cancelled, State);
 handle_info({timeout, _, silence}, #state{program = Program, heard = Heard} = State) ->
-    case erlang:monotonic_time(millisecond) - Heard > ?SILENCE of
+    case now_ms() - Heard > ?SILENCE of
         true ->
             ok = rabbit_hot_backup_program:kill(Program),
             finish(failed, State#state{error = silent()});
@@ -109,9 +110,9 @@ handle_info({timeout, _, silence}, #state{program = Program, heard = Heard} = St
 handle_info(Message, #state{program = Program} = State) ->
     case rabbit_hot_backup_program:received(Message, Program) of
         {printed, #{<<"message_type">> := Type} = Object, Read} ->
-            {noreply, printed(Type, Object, State#state{program = Read, heard = erlang:monotonic_time(millisecond)})};
+            {noreply, printed(Type, Object, State#state{program = Read, heard = now_ms()})};
         {more, Read} ->
-            {noreply, State#state{program = Read, heard = erlang:monotonic_time(millisecond)}};
+            {noreply, State#state{program = Read, heard = now_ms()}};
         {broken, Error} ->
             ok = rabbit_hot_backup_program:kill(Program),
             finish(failed, State#state{error = Error});

@@ -14,7 +14,7 @@
 -export([failed/2, failed/3, done/1, planned/1, copy_checked/1, copy_recorded/0, round_ended/0]).
 
 %% Asking.
--export([metrics/0, last_failure/0]).
+-export([metrics/0, last_failure/0, sync/0]).
 
 -export([init/1, handle_continue/2, handle_call/3, handle_cast/2, handle_info/2]).
 
@@ -129,6 +129,11 @@ copy_recorded() ->
 round_ended() ->
     gen_server:cast(?MODULE, round_ended).
 
+-spec sync() -> ok.
+%% Returns when metrics/0 reflects everything that was reported before.
+sync() ->
+    gen_server:call(?MODULE, sync, infinity).
+
 -spec metrics() -> {ok, metrics()} | none.
 %% None while the plugin starts or stops.
 metrics() ->
@@ -171,9 +176,9 @@ handle_continue({start, Collector}, Metrics) ->
     self() ! look,
     {noreply, Metrics}.
 
--spec handle_call(term(), gen_server:from(), metrics()) -> {noreply, metrics()}.
-handle_call(_, _, Metrics) ->
-    {noreply, Metrics}.
+-spec handle_call(sync, gen_server:from(), metrics()) -> {reply, ok, metrics()}.
+handle_call(sync, _, Metrics) ->
+    {reply, ok, Metrics}.
 
 -spec handle_cast(term(), metrics()) -> {noreply, metrics()}.
 handle_cast({failed, Step, Error, Id}, Metrics) ->
@@ -235,6 +240,9 @@ with_running(#{kind := Kind}, Change, #{running := Running} = Metrics) ->
     Metrics#{running := Running#{Kind => maps:get(Kind, Running, 0) + Change}}.
 
 -spec with_outcome(rabbit_hot_backup_jobs:job(), metrics()) -> metrics().
+with_outcome(#{kind := setup}, Metrics) ->
+    %% The jobs that it started are counted, and their next success resolves a failure.
+    Metrics;
 with_outcome(#{kind := Kind, state := done} = Job, Metrics) ->
     with_backup(Job, with_done(Kind, Metrics));
 with_outcome(#{kind := Kind, state := State} = Job, Metrics) ->

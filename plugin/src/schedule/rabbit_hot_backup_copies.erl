@@ -7,16 +7,22 @@
 
 -behaviour(gen_server).
 
--export([start_link/0, copy/1, leave_to/1, is_busy/0]).
+-export([start_link/0, copy/1, leave_to/1, await/0, is_busy/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 -type stuck() :: rabbit_hot_backup_os_process:os_process() | none.
 %% A probe of the directory that has not returned.
 
+-type result() :: ok | {error, rabbit_hot_backup_protocol:error()}.
+
 -record(state, {copying = none :: pid() | resting | none,
                 began = 0 :: integer(),  % in milliseconds of the monotonic clock
                 again = none :: binary() | none,  % the newest backup that is waiting
-                stuck = none :: stuck()}).
+                stuck = none :: stuck(),
+                %% The callers of await/0 that wait for the current run, and for the next one.
+                waiting = [] :: [gen_server:from()],
+                waiting_next = [] :: [gen_server:from()],
+                last = ok :: result()}).
 
 %% How long the directory may take to answer, in milliseconds.
 -define(GLANCE, 10000).
@@ -36,9 +42,15 @@ copy(Backup) ->
     gen_server:cast(?MODULE, {copy, Backup}).
 
 -spec leave_to(node()) -> ok.
-%% Leaves the copy of the new backup, and reporting its age, to a node that shares this repository.
+%% Leaves the new backup's copy, and reporting its age, to a node that shares this repository.
 leave_to(Node) ->
     gen_server:cast(?MODULE, {leave_to, Node}).
+
+-spec await() -> result().
+%% Waits for the run that serves the latest request, including its verification and retention.
+%% Returns `ok` if that request needed no copy.
+await() ->
+    gen_server:call(?MODULE, await, infinity).
 
 -spec is_busy() -> boolean().
 is_busy() ->
@@ -51,7 +63,14 @@ init([]) ->
     process_flag(trap_exit, true),
     {ok, #state{}}.
 
--spec handle_call(is_busy, gen_server:from(), #state{}) -> {reply, boolean(), #state{}}.
+-spec handle_call(await | is_busy, gen_server:from(), #state{}) ->
+          {reply, result() | boolean(), #state{}} | {noreply, #state{}}.
+handle_call(await, From, #state{again = Again} = State) when Again =/= none ->
+    {noreply, State#state{waiting_next = [From | State#state.waiting_next]}};
+handle_call(await, From, #state{copying = Copying} = State) when is_pid(Copying) ->
+    {noreply, State#state{waiting = [From | State#state.waiting]}};
+handle_call(await, _, #state{last = Result} = State) ->
+    {reply, Result, State};
 handle_call(is_busy, _, #state{copying = Copying, again = Again} = State) ->
     {reply, is_pid(Copying) orelse Again =/= none, State}.
 
@@ -59,37 +78,30 @@ handle_call(is_busy, _, #state{copying = Copying, again = Again} = State) ->
 handle_cast({leave_to, Node}, State) ->
     ok = rabbit_hot_backup_last_copy:left_to(Node),
     ok = rabbit_hot_backup_monitor:copy_recorded(),
-    {noreply, State};
+    {noreply, State#state{last = ok}};
 handle_cast({copy, Backup}, #state{copying = none, stuck = Stuck} = State) ->
     case rabbit_hot_backup_settings:copy_to() of
         none ->
-            {noreply, State};
+            {noreply, answer(ok, State)};
         Directory ->
             ok = rabbit_hot_backup_last_copy:take_over(Directory),
             ok = rabbit_hot_backup_monitor:copy_recorded(),
-            Copying = proc_lib:spawn_link(fun() -> exit({shutdown, run(Directory, Backup, Stuck)}) end),
-            {noreply, State#state{copying = Copying, again = none,
-                                  began = erlang:monotonic_time(millisecond)}}
+            Run = fun() -> exit({shutdown, run(Directory, Backup, Stuck)}) end,
+            {noreply, State#state{copying = proc_lib:spawn_link(Run), again = none,
+                                  began = rabbit_hot_backup_time:now_ms()}}
     end;
 handle_cast({copy, Backup}, State) ->
     {noreply, State#state{again = Backup}}.
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}}.
 handle_info({'EXIT', Copying, Reason}, #state{copying = Copying, began = Began} = State) ->
-    Stuck = case Reason of
-                {shutdown, Left} ->
-                    Left;
-                _ ->
-                    ok = failed(rabbit_hot_backup_protocol:error(
-                                  failed, "the copy was interrupted: ~ts",
-                                  [rabbit_hot_backup_reason:describe(Reason)]), none),
-                    none
-            end,
-    Rest = rabbit_hot_backup_upkeep:rest(erlang:monotonic_time(millisecond) - Began),
+    {Result, Stuck} = run_ended(Reason),
+    Rest = rabbit_hot_backup_upkeep:rest(rabbit_hot_backup_time:now_ms() - Began),
     _ = erlang:send_after(Rest, self(), rested),
-    {noreply, State#state{copying = resting, stuck = Stuck}};
+    {noreply, answer(Result, State#state{copying = resting, stuck = Stuck})};
 handle_info(rested, #state{copying = resting, again = Again} = State) ->
-    Idle = State#state{copying = none, again = none},
+    Idle = State#state{copying = none, again = none,
+                       waiting = State#state.waiting_next, waiting_next = []},
     case Again of
         none -> {noreply, Idle};
         Backup -> handle_cast({copy, Backup}, Idle)
@@ -97,30 +109,44 @@ handle_info(rested, #state{copying = resting, again = Again} = State) ->
 handle_info(_, State) ->
     {noreply, State}.
 
+-spec run_ended(ExitReason :: term()) -> {result(), stuck()}.
+run_ended({shutdown, {Result, Stuck}}) ->
+    {Result, Stuck};
+run_ended(Crash) ->
+    Error = rabbit_hot_backup_protocol:error(failed, "the copy was interrupted: ~ts",
+                                             [rabbit_hot_backup_reason:describe(Crash)]),
+    {failed(Error, none), none}.
+
+-spec answer(result(), #state{}) -> #state{}.
+answer(Result, #state{waiting = Waiting} = State) ->
+    lists:foreach(fun(From) -> gen_server:reply(From, Result) end, lists:reverse(Waiting)),
+    State#state{waiting = [], last = Result}.
+
 %% ------------------------------------------------------------------
 
--spec run(Directory :: binary(), Backup :: binary(), stuck()) -> stuck().
+-spec run(Directory :: binary(), Backup :: binary(), stuck()) -> {result(), stuck()}.
 run(Directory, Backup, Stuck) ->
     case glance(Directory, Stuck) of
         none ->
             ok = rabbit_hot_backup_jobs:subscribe(),
             case copy_making_room(Directory, Backup) of
-                ok -> ok;
-                {error, Error, Job} -> failed(Error, Job)
-            end,
-            none;
+                ok -> {ok, none};
+                {error, Error, Job} -> {failed(Error, Job), none}
+            end;
         Left ->
-            ok = failed(rabbit_hot_backup_protocol:error(
-                          stalled, "~ts, the copy destination, is not responding", [Directory],
-                          "Check its disk or network. Missed copies are made after the next backup."), none),
-            Left
+            Error = rabbit_hot_backup_protocol:error(
+                      stalled, "~ts, the copy destination, is not responding", [Directory],
+                      "Check its disk or network. Missed copies are made after the next backup."),
+            {failed(Error, none), Left}
     end.
 
--spec failed(rabbit_hot_backup_protocol:error(), rabbit_hot_backup_jobs:id() | none) -> ok.
+-spec failed(rabbit_hot_backup_protocol:error(), rabbit_hot_backup_jobs:id() | none) ->
+          {error, rabbit_hot_backup_protocol:error()}.
 failed(Error, Job) ->
     ok = rabbit_hot_backup_last_copy:assessed(unknown),
     ok = rabbit_hot_backup_notifier:ended(copy, none, [Error]),
-    rabbit_hot_backup_monitor:failed(copy, Error, Job).
+    ok = rabbit_hot_backup_monitor:failed(copy, Error, Job),
+    {error, Error}.
 
 -spec glance(Directory :: binary(), stuck()) -> stuck().
 %% Probes the destination, one process at a time: one that hangs on a dead server cannot be killed.
@@ -167,26 +193,32 @@ copy(Directory, Backup) ->
     case rabbit_hot_backup_task:start(Order, Arguments) of
         {ok, Id} ->
             receive
-                {job_ended, #{id := Id, state := done,
-                              result := #{<<"to_id">> := There, <<"copied">> := Copied}}} ->
-                    ok = remember(Directory, There, Known),
-                    verify_and_prune(Directory, to_verify(Copied, Backup), Backup);
-                {job_ended, #{id := Id, error := Error,
-                              result := #{<<"to_id">> := There, <<"copied">> := [_ | _] = Copied}}} ->
-                    %% An old backup that fails in every run must not stop the retention of the copies.
-                    ok = remember(Directory, There, Known),
-                    case lists:member(Backup, Copied)
-                        andalso verify_and_prune(Directory, to_verify(Copied, Backup), Backup) of
-                        {error, _, _} = Failed -> Failed;
-                        _ -> {error, Error, Id}
-                    end;
-                {job_ended, #{id := Id, error := Error}} ->
-                    {error, Error, Id};
-                {job_ended, #{id := Id}} ->
-                    {error, rabbit_hot_backup_protocol:error(cancelled, "the copy was cancelled"), Id}
+                {job_ended, #{id := Id} = Job} -> job_ended(Job, Directory, Backup, Known)
             end;
         {error, Error} ->
             {error, Error, none}
+    end.
+
+-spec job_ended(rabbit_hot_backup_jobs:job(), Directory :: binary(), Backup :: binary(),
+                Known :: {ok, binary()} | none) ->
+          ok | {error, rabbit_hot_backup_protocol:error(), rabbit_hot_backup_jobs:id() | none}.
+job_ended(#{id := Id} = Job, Directory, Backup, Known) ->
+    case Job of
+        #{state := done, result := #{<<"to_id">> := There, <<"copied">> := Copied}} ->
+            ok = remember(Directory, There, Known),
+            verify_and_prune(Directory, to_verify(Copied, Backup), Backup);
+        #{error := Error, result := #{<<"to_id">> := There, <<"copied">> := [_ | _] = Copied}} ->
+            %% An old backup that fails in every run must not stop the retention of the copies.
+            ok = remember(Directory, There, Known),
+            case lists:member(Backup, Copied)
+                andalso verify_and_prune(Directory, to_verify(Copied, Backup), Backup) of
+                {error, _, _} = Failed -> Failed;
+                _ -> {error, Error, Id}
+            end;
+        #{error := Error} ->
+            {error, Error, Id};
+        #{} ->
+            {error, rabbit_hot_backup_protocol:error(cancelled, "the copy was cancelled"), Id}
     end.
 
 -spec remember(Directory :: binary(), Id :: binary(), Known :: {ok, binary()} | none) -> ok.
@@ -204,8 +236,13 @@ remember(Directory, Id, _) ->
 
 -spec to_verify(Copied :: [binary()], Newest :: binary()) -> [binary()].
 %% If nothing was copied, an earlier run took the newest backup along, and its copy may be corrupt.
-to_verify([], Newest) -> to_verify([Newest], Newest);
-to_verify(Copied, _) -> [Backup || rabbit_hot_backup_settings:verify_after_backup(), Backup <- Copied].
+to_verify([], Newest) ->
+    to_verify([Newest], Newest);
+to_verify(Copied, _) ->
+    case rabbit_hot_backup_settings:verify_after_backup() of
+        true -> Copied;
+        false -> []
+    end.
 
 -spec verify_and_prune(Directory :: binary(), Copied :: [binary()], Newest :: binary()) ->
           ok | {error, rabbit_hot_backup_protocol:error(), none}.
@@ -220,14 +257,17 @@ verify_and_prune(Directory, [Backup | Others], Newest) ->
             verify_and_prune(Directory, Others, Newest);
         {error, #{code := damaged}} ->
             ok = rabbit_hot_backup_monitor:copy_checked(false),
-            {error, rabbit_hot_backup_protocol:error(
+            Error = rabbit_hot_backup_protocol:error(
                       damaged, "the copy of backup ~ts in ~ts is corrupt", [Backup, Directory],
-                      "Run `rabbitmq-hot-backup verify --all` on that repository, and check its storage."), none};
+                      "Run `rabbitmq-hot-backup verify --all` on that repository, and check its "
+                      "storage."),
+            {error, Error, none};
         {error, Error} ->
             {error, Error, none}
     end;
 verify_and_prune(Directory, [], Newest) ->
-    ok = rabbit_hot_backup_last_copy:assessed(rabbit_hot_backup_catalogue:assess(Directory, ?GLANCE)),
+    Assessment = rabbit_hot_backup_catalogue:assess(Directory, ?GLANCE),
+    ok = rabbit_hot_backup_last_copy:assessed(Assessment),
     ok = rabbit_hot_backup_last_copy:copied(Directory, Newest),
     ok = rabbit_hot_backup_monitor:copy_recorded(),
     case prune(Directory) of
@@ -238,7 +278,8 @@ verify_and_prune(Directory, [], Newest) ->
 -spec prune(Directory :: binary()) ->
           {ok, Removed :: [binary()]} | {error, rabbit_hot_backup_protocol:error()}.
 prune(Directory) ->
-    case rabbit_hot_backup_settings:retention_options(rabbit_hot_backup_settings:copy_retention()) of
+    Retention = rabbit_hot_backup_settings:copy_retention(),
+    case rabbit_hot_backup_settings:retention_options(Retention) of
         [] ->
             {ok, []};
         Rules ->
@@ -253,7 +294,8 @@ prune(Directory) ->
 
 -spec sync_and_prune(Directory :: binary(), PruneArguments :: [iodata()]) ->
           {ok, [rabbit_hot_backup_program:object()]} | {error, rabbit_hot_backup_protocol:error()}.
-%% A backup may have been protected or tagged during the copy and its verification, which can take hours.
+%% A backup may have been protected or tagged during the copy and its verification, which can take
+%% hours.
 sync_and_prune(Directory, PruneArguments) ->
     Sync = ["copy", "--annotations-only", "--to", Directory,
             "--repository", rabbit_hot_backup_settings:repository()],

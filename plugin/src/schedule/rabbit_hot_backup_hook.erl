@@ -57,9 +57,10 @@ wait(#hook{path = Path, port = Port, output = Output} = Hook, Deadline, Millisec
 
 -spec ended(Status :: non_neg_integer(), #hook{}) ->
           ok | {error, rabbit_hot_backup_protocol:error()}.
-ended(0, #hook{output = Output} = Hook) ->
-    report(case Output of <<>> -> debug; _ -> info end, "has exited", Hook),
-    ok;
+ended(0, #hook{output = <<>>} = Hook) ->
+    report(debug, "has exited", Hook);
+ended(0, Hook) ->
+    report(info, "has exited", Hook);
 ended(Status, #hook{path = Path} = Hook) ->
     How = case Status of
               _ when Status > 128 -> io_lib:format("was killed by signal ~b", [Status - 128]);

@@ -11,26 +11,46 @@ configured() ->
         {[], _, _} ->
             #{obstacle => <<"hot_backup.retention has no rule, or depends on an invalid setting">>};
         {_, {Node, _}, _} ->
-            #{obstacle => <<Node/binary, " has not verified its part of the last backup as intact">>};
+            #{obstacle => <<Node/binary,
+                            " has not verified its part of the last backup as intact">>};
         {_, none, none} ->
             #{obstacle => <<"the identity of its data is not known yet">>};
         {_, none, Identity} ->
             Options = ["--repository", rabbit_hot_backup_settings:repository(),
                        rabbit_hot_backup_assessment:option(Identity) | Rules],
-            maps:from_list([{options, [iolist_to_binary(Option) || Option <- Options]}
-                            | [{tz, unicode:characters_to_binary(Zone)}
-                               || Zone <- [os:getenv("TZ")], Zone =/= false]])
+            with_time_zone(#{options => [iolist_to_binary(Option) || Option <- Options]})
     end.
 
--spec preview(Location :: binary(), retention | copy_retention, rabbit_hot_backup_parameter:changes()) ->
+-spec with_time_zone(#{options := [binary()]}) -> #{options := [binary()], tz => binary()}.
+with_time_zone(Answer) ->
+    case os:getenv("TZ") of
+        false -> Answer;
+        Zone -> Answer#{tz => unicode:characters_to_binary(Zone)}
+    end.
+
+-spec preview(Location :: binary(), retention | copy_retention,
+              rabbit_hot_backup_parameter:changes()) ->
           {ok, Summary :: map()} | none | {error, rabbit_hot_backup_protocol:error()}.
+%% What retention would delete after these changes. `none`: there would be no rule.
 preview(Location, Key, Changes) ->
-    {Changed, []} = rabbit_hot_backup_parameter:changed(Changes, rabbit_hot_backup_parameter:read()),
-    Rules = rabbit_hot_backup_settings:retention_options(rabbit_hot_backup_settings:retention(Key, Changed)),
-    case Rules =/= [] andalso rabbit_hot_backup_catalogue:plan_prune(Location, Rules, rabbit_hot_backup_identity:current()) of
-        false -> none;
-        {ok, Objects} -> {ok, hd(rabbit_hot_backup_program:of_type(<<"summary">>, Objects))};
-        Failed -> Failed
+    Parameter = rabbit_hot_backup_parameter:read(),
+    {Changed, []} = rabbit_hot_backup_parameter:changed(Changes, Parameter),
+    Retention = rabbit_hot_backup_settings:retention(Key, Changed),
+    case rabbit_hot_backup_settings:retention_options(Retention) of
+        [] -> none;
+        Rules -> dry_run(Location, Rules)
+    end.
+
+-spec dry_run(Location :: binary(), Rules :: [iodata()]) ->
+          {ok, Summary :: map()} | {error, rabbit_hot_backup_protocol:error()}.
+dry_run(Location, Rules) ->
+    Identity = rabbit_hot_backup_identity:current(),
+    case rabbit_hot_backup_catalogue:plan_prune(Location, Rules, Identity) of
+        {ok, Objects} ->
+            [Summary | _] = rabbit_hot_backup_program:of_type(<<"summary">>, Objects),
+            {ok, Summary};
+        {error, Error} ->
+            {error, Error}
     end.
 
 -spec unverified_part() -> none | {Node :: binary(), later | damaged}.
@@ -38,9 +58,11 @@ preview(Location, Key, Changes) ->
 unverified_part() ->
     ok = rabbit_hot_backup_catalogue:changed(),
     Newest = fun({Backups, _}) ->
-                     rabbit_hot_backup_listing:newest_verified(rabbit_hot_backup_listing:of_node(Backups))
+                     Own = rabbit_hot_backup_listing:of_node(Backups),
+                     rabbit_hot_backup_listing:newest_verified(Own)
              end,
-    case rabbit_hot_backup_settings:verify_after_backup() andalso rabbit_hot_backup_catalogue:view(Newest) of
+    case rabbit_hot_backup_settings:verify_after_backup()
+        andalso rabbit_hot_backup_catalogue:view(Newest) of
         {ok, #{<<"backup">> := Backup}} -> rabbit_hot_backup_contents:unverified(Backup);
         _ -> none
     end.

@@ -10,7 +10,7 @@
 %% verification is enabled. When the disk is full, the newest verified backup takes its place.
 -module(rabbit_hot_backup_round).
 
--export([new/2, next/3, subject/1]).
+-export([new/2, next/3, backup/1]).
 
 -export_type([round/0, order/0, memory/0, context/0, step/0, summary/0, failure/0, note/0]).
 
@@ -94,10 +94,9 @@ new(Order, Memory) ->
            sharing = maps:get(sharing, Memory, unknown),
            is_upkeep_due = maps:get(upkeep, Memory, true)}.
 
--spec subject(round()) -> {backup | drill | part | make_room, Backup :: binary() | none}.
-subject(#round{order = Order}) when Order =:= drill; Order =:= make_room -> {Order, none};
-subject(#round{order = {part, Backup, _}}) -> {part, Backup};
-subject(#round{backup = Backup}) -> {backup, Backup}.
+-spec backup(round()) -> binary() | none.
+backup(#round{backup = Backup}) ->
+    Backup.
 
 -spec next(Result :: term(), context(), round()) -> next().
 %% `Result` is that of the previous step, or `ok` for a new round.
@@ -175,7 +174,8 @@ next({prune, _}, Failure, _, Round) ->
 
 next(invalidate_list, ok, _, Round) -> end_upkeep(Round);
 next({end_upkeep, _}, ok, _, Round) -> finish(Round);
-next({after_hook, _, _, _}, {failed, hook, Error, _}, _, #round{failures = [{_, _, _, Job}]} = Round) ->
+next({after_hook, _, _, _}, {failed, hook, Error, _}, _,
+     #round{failures = [{_, _, _, Job}]} = Round) ->
     stop(with_result({failed, hook, Error, Job}, Round));
 next({after_hook, _, _, _}, Result, _, Round) ->
     stop(with_result(Result, Round)).
@@ -186,7 +186,8 @@ start(due, _, Round) -> {{elect, backup}, Round};
 start({missed, IsMissed}, _, Round) -> {{await_missed, IsMissed}, Round};
 start(drill, _, Round) -> {{elect, drill}, Round};
 start(make_room, _, Round) -> {find_verified, Round};
-start({part, Backup, Node}, Context, #round{is_upkeep_due = false, sharing = {Node, IsShared}} = Round) ->
+start({part, Backup, Node}, Context,
+      #round{is_upkeep_due = false, sharing = {Node, IsShared}} = Round) ->
     next({check_sharing, Backup, Node}, IsShared, Context, Round);
 start({part, Backup, Node}, #{now := Now}, Round) ->
     %% The check lists the repository, which is all the upkeep that a shared one needs here.

@@ -9,6 +9,7 @@
 -import(rabbit_hot_backup_time, [now_ms/0]).
 
 -type failure() :: rabbit_hot_backup_round:failure().
+-type ended() :: {rabbit_hot_backup_round:summary(), Backup :: binary() | none}.
 -type is_missed() :: fun((Newest :: rabbit_hot_backup_cron:seconds()) -> boolean()).
 
 %% In milliseconds: the wait for another writer of a shared repository, for another node's
@@ -21,7 +22,8 @@
 -define(LIST_ATTEMPTS, 10).
 
 -spec start_link(rabbit_hot_backup_round:order(), rabbit_hot_backup_round:memory()) -> pid().
-%% The exit reason is `{shutdown, done | failed | nothing}`. The caller receives deferred
+%% The exit reason is `{shutdown, nothing}`, or `{shutdown, Result}` with the result of the steps.
+%% The caller receives the other participants of a cluster backup as `{members, Nodes}`, deferred
 %% verifications as `{unverified, Backup}` or `{backlog, Backups}`, and for later rounds
 %% `{sharing, Node, IsShared}` and the duration `{upkeep, Milliseconds}`.
 start_link(Order, Memory) ->
@@ -36,8 +38,8 @@ start_link(Order, Memory) ->
 -spec make_room() -> HasRemoved :: boolean().
 %% Applies the configured retention, which always keeps the newest intact backup.
 make_room() ->
-    {_, Removed} = Summary = run(ok, rabbit_hot_backup_round:new(make_room, #{}), none),
-    _ = report(Summary),
+    {{_, Removed}, _} = Ended = run(ok, rabbit_hot_backup_round:new(make_room, #{}), none),
+    _ = report(Ended),
     %% The cached free space is out of date.
     ok = rabbit_hot_backup_catalogue:view(fun(_) -> ok end),
     _ = [rabbit_hot_backup_compat:log(
@@ -46,7 +48,7 @@ make_room() ->
     Removed > 0.
 
 -spec run(Result :: term(), rabbit_hot_backup_round:round(), Schedule :: pid() | none) ->
-          rabbit_hot_backup_round:summary().
+          ended().
 run(Result, Round, Schedule) ->
     Retention = rabbit_hot_backup_settings:retention(),
     Context = #{now => now_ms(),
@@ -54,23 +56,20 @@ run(Result, Round, Schedule) ->
                 verify => rabbit_hot_backup_settings:verify_after_backup(),
                 retention => rabbit_hot_backup_settings:retention_options(Retention)},
     case rabbit_hot_backup_round:next(Result, Context, Round) of
-        {stop, nothing} ->
-            nothing;
-        {stop, {Failures, _} = Summary} ->
-            {Kind, Backup} = rabbit_hot_backup_round:subject(Round),
-            ok = rabbit_hot_backup_notifier:ended(Kind, Backup, [Error || {failed, _, Error, _} <- Failures]),
-            Summary;
-        {Step, Next} ->
-            run(perform(Step, Schedule), Next, Schedule)
+        {stop, Summary} -> {Summary, rabbit_hot_backup_round:backup(Round)};
+        {Step, Next} -> run(perform(Step, Schedule), Next, Schedule)
     end.
 
--spec report(rabbit_hot_backup_round:summary()) -> done | failed | nothing.
-report(nothing) -> nothing;
-report({[], _}) -> done;
-report({Failures, _}) ->
-    _ = [ok = rabbit_hot_backup_monitor:failed(Step, Error, Job)
-         || {failed, Step, Error, Job} <- Failures],
-    failed.
+-spec report(ended()) -> rabbit_hot_backup_rounds:result() | nothing.
+report({nothing, _}) ->
+    nothing;
+report({{Failures, _}, Backup}) ->
+    #{backup => Backup, failures => lists:map(fun report_failure/1, Failures)}.
+
+-spec report_failure(failure()) -> rabbit_hot_backup_rounds:failure().
+report_failure({failed, Step, Error, Job}) ->
+    ok = rabbit_hot_backup_monitor:failed(Step, Error, Job),
+    #{node => node(), step => Step, error => Error}.
 
 -spec perform(rabbit_hot_backup_round:step(), Schedule :: pid() | none) -> Result :: term().
 perform({elect, backup}, _) ->
@@ -94,9 +93,9 @@ perform(before_hook, _) ->
         {ok, Note} -> {ok, Note};
         {Failure, _} -> Failure
     end;
-perform({back_up, Note}, _) ->
+perform({back_up, Note}, Schedule) ->
     case rabbit_hot_backup_space:check() of
-        ok -> back_up(Note);
+        ok -> back_up(Note, Schedule);
         {error, Error} -> {failed, space, Error, none}
     end;
 perform(make_room_on_all, _) ->
@@ -313,19 +312,27 @@ manifest(Backup, Attempts) ->
 %% ------------------------------------------------------------------
 %% Jobs
 
--spec back_up(rabbit_hot_backup_round:note()) ->
+-spec back_up(rabbit_hot_backup_round:note(), Schedule :: pid()) ->
           {node | cluster, Backup :: binary(), Manifest :: binary()} | failure().
 %% The program itself waits for another writer of the repository, so that the wait is part of one job.
-back_up(Note) ->
+back_up(Note, Schedule) ->
     Deadline = now_ms() + ?LOCK_TIMEOUT,
     case do_job(backup, fun() -> order_backup(Deadline) end, infinity) of
         {ok, #{backup := Backup} = Job} ->
+            Schedule ! {members, other_members(Job)},
             Manifest = manifest(Backup),
             ok = note(Backup, Note),
             {case Job of #{part := _} -> cluster; #{} -> node end, Backup, Manifest};
         {error, Error, Id} ->
             {failed, backup, Error, Id}
     end.
+
+-spec other_members(rabbit_hot_backup_jobs:job()) -> [node()].
+other_members(#{part := #{cluster_backup := Backup}}) ->
+    Parts = rabbit_hot_backup_cluster:nodes_of(Backup),
+    lists:delete(node(), [binary_to_atom(Name) || #{node := Name} <- Parts]);
+other_members(#{}) ->
+    [].
 
 -spec order_backup(Deadline :: integer()) ->
           {ok, rabbit_hot_backup_jobs:id()} | {error, rabbit_hot_backup_protocol:error()}.

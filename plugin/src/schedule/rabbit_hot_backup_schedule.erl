@@ -19,7 +19,9 @@
 
 -behaviour(gen_server).
 
--export([start_link/0, status/0, run_now/0, is_busy/0]).
+-export([start_link/0, status/0, run_now/0, await_round/1]).
+%% Called by the program.
+-export([start_round/0, round_result/1, is_busy/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 -import(rabbit_hot_backup_time, [now_ms/0]).
 
@@ -46,6 +48,12 @@
                 %% Settings that are not taken, which the log has.
                 problems :: [rabbit_hot_backup_parameter:problem()],
                 runs = #{} :: #{run() => pid()},
+                rounds = rabbit_hot_backup_rounds:new() :: rabbit_hot_backup_rounds:rounds(),
+                %% The rounds that `runs` execute, and the other members in this node's.
+                round_ids = #{} :: #{backup | part => rabbit_hot_backup_rounds:id()},
+                members = [] :: [node()],
+                %% The rounds that are notified when they have their result, the newest first.
+                to_notify = [] :: [rabbit_hot_backup_rounds:id()],
                 last = #{} :: #{run() => map()},
                 booted = false :: boolean(),
                 %% The newest that nothing has been done for yet; none or one.
@@ -89,12 +97,30 @@ status() ->
 -spec run_now() -> ok | {error, rabbit_hot_backup_protocol:error()}.
 %% Does now what is done by schedule, hooks and retention included.
 run_now() ->
-    gen_server:call(?MODULE, run_now).
+    case start_round() of
+        {ok, _} -> ok;
+        {error, Error} -> {error, Error}
+    end.
+
+-spec start_round() -> {ok, Id :: binary()} | {error, rabbit_hot_backup_protocol:error()}.
+%% The same, for a caller that wants the result.
+start_round() ->
+    gen_server:call(?MODULE, start_round).
+
+-spec round_result(Id :: binary()) -> rabbit_hot_backup_rounds:result() | running | unknown.
+%% `unknown`: the plugin has restarted since.
+round_result(Id) ->
+    gen_server:call(?MODULE, {round_result, Id}, infinity).
+
+-spec await_round(rabbit_hot_backup_rounds:id()) -> rabbit_hot_backup_rounds:result() | unknown.
+await_round(Id) ->
+    gen_server:call(?MODULE, {await_round, Id}, infinity).
 
 -spec is_busy() -> boolean().
 %% Whether any step of a round is running here. It asks in the order in which they hand over.
 is_busy() ->
-    rabbit_hot_backup_jobs:running_in(backup) =/= none orelse gen_server:call(?MODULE, is_busy)
+    rabbit_hot_backup_jobs:running_in(backup) =/= none
+        orelse gen_server:call(?MODULE, is_busy)
         orelse rabbit_hot_backup_copies:is_busy().
 
 %% ------------------------------------------------------------------
@@ -108,7 +134,8 @@ init([]) ->
     self() ! look,
     {ok, State}.
 
--spec handle_call(status | is_busy | run_now, gen_server:from(), #state{}) -> {reply, term(), #state{}}.
+-spec handle_call(term(), gen_server:from(), #state{}) ->
+          {reply, term(), #state{}} | {noreply, #state{}}.
 handle_call(status, _, Known) ->
     State = plan(Known),
     {reply, #{time_zone => rabbit_hot_backup_settings:time_zone(),
@@ -116,13 +143,18 @@ handle_call(status, _, Known) ->
               backup => line(backup, State),
               drill => line(drill, State)}, State};
 handle_call(is_busy, _, #state{runs = Runs} = State) ->
-    {reply, maps:remove(drill, Runs) =/= #{}, State};
-handle_call(run_now, _, #state{runs = #{backup := _}} = State) ->
+    {reply, is_map_key(backup, Runs) orelse is_map_key(part, Runs), State};
+handle_call({round_result, Id}, _, #state{rounds = Rounds} = State) ->
+    {reply, rabbit_hot_backup_rounds:result(Id, Rounds), State};
+handle_call({await_round, Id}, From, #state{rounds = Rounds} = State) ->
+    {noreply, State#state{rounds = rabbit_hot_backup_rounds:subscribe(Id, From, Rounds)}};
+handle_call(start_round, _, #state{runs = #{backup := _}} = State) ->
     {reply, {error, rabbit_hot_backup_protocol:error(
                       busy, "a scheduled backup is already running", [],
                       "Wait until it has finished.")}, State};
-handle_call(run_now, _, State) ->
-    {reply, ok, start(backup, backup, State#state{upkeep_at = now_ms()})}.
+handle_call(start_round, _, State) ->
+    Started = start(backup, backup, State#state{upkeep_at = now_ms()}),
+    {reply, {ok, maps:get(backup, Started#state.round_ids)}, Started}.
 
 -spec line(kind(), #state{}) -> line().
 line(Kind, #state{plans = Plans, runs = Runs, last = Last}) ->
@@ -143,8 +175,12 @@ handle_info(look, State) ->
     _ = erlang:send_after(pause(Next), self(), look),
     {noreply, Next};
 handle_info({'EXIT', Pid, Reason}, #state{runs = Runs} = State) ->
-    Ended = [Kind || {Kind, Run} <- maps:to_list(Runs), Run =:= Pid],
-    {noreply, follow(lists:foldl(fun(Run, Left) -> ended(Run, Reason, Left) end, State, Ended))};
+    case lists:keyfind(Pid, 2, maps:to_list(Runs)) of
+        {Kind, _} -> {noreply, follow(ended(Kind, Reason, State))};
+        false -> {noreply, waiter_ended(Pid, Reason, State)}
+    end;
+handle_info({members, Nodes}, State) ->
+    {noreply, State#state{members = Nodes}};
 handle_info({unverified, Backup}, #state{unverified = Unverified} = State) ->
     Later = {Backup, #{user => <<"schedule (later)">>}},
     {noreply, verify(State#state{unverified = Unverified ++ [Later]})};
@@ -302,24 +338,86 @@ start(Kind, Order, #state{runs = Runs, backlog = Backlog, sharing = Sharing} = S
             Order, #{backlog => Backlog, sharing => Sharing, upkeep => Upkeep}),
     Started = State#state{runs = Runs#{Kind => Run}, backlog = []},
     case Kind of
-        backup -> Started#state{too_slow_at = now_ms() + ?TOO_SLOW};
-        part -> Started
+        backup ->
+            Id = rabbit_hot_backup_rounds:new_id(),
+            Started#state{too_slow_at = now_ms() + ?TOO_SLOW,
+                          members = [],
+                          round_ids = maps:put(backup, Id, State#state.round_ids),
+                          rounds = rabbit_hot_backup_rounds:open(Id, State#state.rounds)};
+        part ->
+            {part, Backup, _} = Order,
+            Started#state{round_ids = maps:put(part, {part, Backup}, State#state.round_ids)}
     end.
 
 -spec ended(run(), Reason :: term(), #state{}) -> #state{}.
-ended(Kind, Reason, #state{runs = Runs, last = Last} = State) ->
-    Left = State#state{runs = maps:remove(Kind, Runs)},
-    case Reason of
-        {shutdown, nothing} ->
-            Left;
-        {shutdown, Outcome} when Outcome =:= done; Outcome =:= failed ->
-            Left#state{last = Last#{Kind => #{finished => now_s(), outcome => Outcome}}};
-        _ ->
-            Error = rabbit_hot_backup_protocol:error(
-                      failed, "the scheduled run failed: ~ts", [rabbit_hot_backup_reason:describe(Reason)]),
-            ok = rabbit_hot_backup_monitor:failed(step(Kind), Error),
-            ok = rabbit_hot_backup_notifier:ended(Kind, none, [Error]),
-            Left#state{last = Last#{Kind => #{finished => now_s(), outcome => failed}}}
+ended(Kind, {shutdown, nothing}, #state{runs = Runs} = State) ->
+    steps_ended(Kind, nothing, State#state{runs = maps:remove(Kind, Runs)});
+ended(Kind, {shutdown, #{failures := Failures} = Steps}, #state{runs = Runs} = State) ->
+    Outcome = case Failures of
+                  [] -> done;
+                  _ -> failed
+              end,
+    Last = maps:put(Kind, #{finished => now_s(), outcome => Outcome}, State#state.last),
+    steps_ended(Kind, Steps, State#state{runs = maps:remove(Kind, Runs), last = Last});
+ended(Kind, Crash, State) ->
+    Error = rabbit_hot_backup_protocol:error(
+              failed, "the scheduled run failed: ~ts", [rabbit_hot_backup_reason:describe(Crash)]),
+    ok = rabbit_hot_backup_monitor:failed(step(Kind), Error),
+    Failure = #{node => node(), step => step(Kind), error => Error},
+    ended(Kind, {shutdown, #{backup => none, failures => [Failure]}}, State).
+
+-spec steps_ended(run(), rabbit_hot_backup_rounds:result() | nothing, #state{}) -> #state{}.
+steps_ended(drill, nothing, State) ->
+    State;
+steps_ended(drill, #{failures := Failures}, State) ->
+    ok = rabbit_hot_backup_notifier:ended(drill, none, [Error || #{error := Error} <- Failures]),
+    State;
+steps_ended(part, nothing, State) ->
+    %% The repository is shared, but the copy may still be this node's.
+    steps_ended(part, #{backup => none, failures => []}, State);
+steps_ended(part, Steps, #state{round_ids = #{part := Id}} = State) ->
+    conclude(Id, Steps, [], State);
+steps_ended(backup, nothing, #state{round_ids = #{backup := Id}, rounds = Rounds} = State) ->
+    State#state{rounds = rabbit_hot_backup_rounds:discard(Id, Rounds)};
+steps_ended(backup, Steps, #state{round_ids = #{backup := Id}, members = Members} = State) ->
+    conclude(Id, Steps, Members, plan_notification(Id, Steps, State)).
+
+-spec conclude(rabbit_hot_backup_rounds:id(), rabbit_hot_backup_rounds:result(), [node()],
+               #state{}) -> #state{}.
+conclude(Id, #{backup := Backup} = Steps, Members, #state{rounds = Rounds} = State) ->
+    Wait = fun() -> rabbit_hot_backup_round_end:await(Steps, Members) end,
+    State#state{rounds = rabbit_hot_backup_rounds:conclude(Id, Backup, Wait, Rounds)}.
+
+-spec plan_notification(rabbit_hot_backup_rounds:id(), rabbit_hot_backup_rounds:result(),
+                        #state{}) -> #state{}.
+%% A failure is final. A frequent schedule copies only now and then, which its heartbeat cannot
+%% wait for.
+plan_notification(Id, #{failures := Failures} = Steps, #state{to_notify = Earlier} = State) ->
+    case Failures =/= [] orelse rabbit_hot_backup_settings:is_frequent() of
+        true ->
+            ok = rabbit_hot_backup_round_end:notify(Steps),
+            State#state{to_notify = []};
+        false ->
+            State#state{to_notify = [Id | Earlier]}
+    end.
+
+-spec waiter_ended(pid(), Reason :: term(), #state{}) -> #state{}.
+waiter_ended(Pid, Reason, #state{rounds = Rounds} = State) ->
+    case rabbit_hot_backup_rounds:waiter_ended(Pid, Reason, Rounds) of
+        {Id, Result, Closed} -> notify(Id, Result, State#state{rounds = Closed});
+        unknown -> State
+    end.
+
+-spec notify(rabbit_hot_backup_rounds:id(), rabbit_hot_backup_rounds:result(), #state{}) ->
+          #state{}.
+%% No round is notified after a newer one, whose outcome it would hide.
+notify(Id, Result, #state{to_notify = Ids} = State) ->
+    case lists:splitwith(fun(Other) -> Other =/= Id end, Ids) of
+        {Newer, [Id | _]} ->
+            ok = rabbit_hot_backup_round_end:notify(Result),
+            State#state{to_notify = Newer};
+        {_, []} ->
+            State
     end.
 
 -spec step(run()) -> rabbit_hot_backup_monitor:step().
@@ -357,9 +455,17 @@ to_follow(_) ->
 -spec with_part([{Backup :: binary(), Coordinator :: node()}], #state{}) -> #state{}.
 with_part([], State) ->
     State;
-with_part(Part, #state{parts = Passed} = State) ->
-    with_backlog([Backup || {Backup, _} <- Passed, rabbit_hot_backup_settings:is_frequent()],
-                 State#state{parts = Part}).
+with_part([{Backup, _}] = Part, #state{parts = [], rounds = Rounds} = State) ->
+    State#state{parts = Part, rounds = rabbit_hot_backup_rounds:open({part, Backup}, Rounds)};
+with_part([{Newer, _}] = Part, #state{parts = [{Skipped, _}], rounds = Rounds} = State) ->
+    %% The newer part's copy takes the skipped one along, so they share a result.
+    Wait = fun() -> rabbit_hot_backup_round_end:await_part(Newer) end,
+    Concluded = rabbit_hot_backup_rounds:conclude({part, Skipped}, Skipped, Wait, Rounds),
+    Next = with_part(Part, State#state{parts = [], rounds = Concluded}),
+    case rabbit_hot_backup_settings:is_frequent() of
+        true -> with_backlog([Skipped], Next);
+        false -> Next
+    end.
 
 -spec with_backlog([Backup :: binary()], #state{}) -> #state{}.
 %% IDs sort by age.

@@ -23,6 +23,7 @@ struct SetupArguments : RoundArguments {
     SetupWishes wishes;
     bool dry_run = false;
     bool yes = false;
+    bool is_job = false;  // the plugin runs it, and ends a program that stays silent
     std::string user = "rabbitmq-hot-backup setup";  // for the broker's log
 };
 
@@ -47,6 +48,7 @@ void bind_setup(CLI::App& command, SetupArguments& arguments) {
     command.add_flag("-y,--yes", arguments.yes,
                      "Agree that retention applies to existing backups.");
     command.add_option("--user", arguments.user)->group("");
+    command.add_flag("--as-job", arguments.is_job)->group("");
     bind_round(command, arguments);
 }
 
@@ -136,14 +138,20 @@ OrderedJson report_setup_plan(const SetupPlan& plan, std::uint64_t bytes, Output
             {"retention", effects}};
 }
 
-void run_reported_round(NodeControl& node, Output& output) {
+// Returns the summary's `round`.
+OrderedJson run_reported_round(NodeControl& node, const NodeControl::Waiting& waiting,
+                               Output& output) {
     output.line("running a scheduled round on " + printable(node.name()) + " ...");
     output.finish();
-    node.run_round();
+    const auto round = node.run_round(waiting);
+    if (round.id.empty()) {
+        return nullptr;
+    }
+    return {{"id", round.id}, {"backup", round.backup}};
 }
 
 ExitCode end_with_verdict(NodeControl& node, OrderedJson summary, Output& output) {
-    const auto report = node.protection();
+    const auto report = node.verdict();
     print_protection(report, output);
     summary["protection"] = report;
     output.summary(std::move(summary));
@@ -157,8 +165,10 @@ ExitCode end_with_verdict(NodeControl& node, OrderedJson summary, Output& output
 
 ExitCode round_command(const RoundArguments& arguments, Output& output) {
     NodeControl node(node_access(arguments.node.credentials, arguments.node.name));
-    run_reported_round(node, output);
-    return end_with_verdict(node, OrderedJson::object(), output);
+    OrderedJson summary;
+    summary["round"] = run_reported_round(
+        node, [] {}, output);
+    return end_with_verdict(node, std::move(summary), output);
 }
 
 ExitCode setup_command(const SetupArguments& arguments, Output& output) {
@@ -184,11 +194,18 @@ ExitCode setup_command(const SetupArguments& arguments, Output& output) {
     if (!plan.changes.empty()) {
         node.change_settings(plan.changes, arguments.user);
     }
-    run_reported_round(node, output);
-    if (const auto backup = node.protection().at("last_backup"); backup.is_object()) {
+    const char* phase = "backup and copy";
+    const auto waiting = [&] {
+        if (arguments.is_job) {
+            output.report_status(phase, 0, 0);
+        }
+    };
+    summary["round"] = run_reported_round(node, waiting, output);
+    if (const auto backup = node.verdict().at("last_backup"); backup.is_object()) {
         output.line("running a restore drill ...");
         output.finish();
-        node.run_drill(backup.at("id"), arguments.user);
+        phase = "restore drill";
+        node.run_drill(backup.at("id"), arguments.user, waiting);
     }
     return end_with_verdict(node, std::move(summary), output);
 }
