@@ -63,11 +63,18 @@ function back_up_first(form) {
             setTimeout(function() { request('GET', '/jobs/' + job.id).then(follow); }, 150);
         } else if (job.state !== 'done') {
             show({error: job.error || {message: 'it was cancelled'}});
-        } else if (omissions_of_job(job).length > 0) {
-            form.hb_backup = job;
-            show({notices: omissions_of_job(job)});
         } else {
-            form.hb_backup = job;
+            find_omissions(target_of_form(form), job).catch(function(error) {
+                return {notices: [omission_notice('its contents could not be checked: ' + error.message)]};
+            }).then(function(omissions) { decide(job, omissions); });
+        }
+    }
+    function decide(job, omissions) {
+        if (!is_wanted()) return;
+        form.hb_backup = omissions.is_absent ? undefined : job;
+        if (omissions.notices.length > 0) {
+            show({notices: omissions.notices});
+        } else {
             end_backup_first(form);
             submit_delayed(form);
         }
@@ -77,8 +84,12 @@ function back_up_first(form) {
     start();
 }
 
-function omissions_of_job(job) {
-    return (job.notices || []).filter(function(notice) { return /transient|unflushed/.test(notice.kind); });
+function target_of_form(form) {
+    function field(name) {
+        return $(form).find('[name=' + name + ']').val();
+    }
+    return {kind: form.getAttribute('action').slice(2, -1), vhost: field('vhost'), name: field('name'),
+            is_purge: field('mode') === 'purge'};
 }
 
 // The event starts above the form, so that the user does not confirm twice. The UI's request is synchronous.
@@ -92,14 +103,11 @@ function submit_delayed(form) {
 
 // The offer is outside the page, because a deletion opens another one.
 function offer_undo(form, job) {
-    function field(name) {
-        return $(form).find('[name=' + name + ']').val();
-    }
-    var kind = form.getAttribute('action').slice(2, -1);
-    var subject = {vhost: field('vhost'), since: job.finished};
-    subject[kind] = field('name');
+    var target = target_of_form(form);
+    var subject = {vhost: target.vhost, since: job.finished};
+    subject[target.kind] = target.name;
     $('#hb-undo-offer').remove();
-    $(templates.undo_offer({text: (field('mode') === 'purge' ? 'Purged ' : 'Deleted ') + thing_text(kind, field('name'), field('vhost')),
+    $(templates.undo_offer({text: (target.is_purge ? 'Purged ' : 'Deleted ') + thing_text(target.kind, target.name, target.vhost),
                             link: undo_link(subject)}).trim())
         .on('click', 'a, button', function() { setTimeout(function() { $('#hb-undo-offer').remove(); }, 0); })
         .appendTo(document.body);

@@ -6,11 +6,16 @@
 // Answers {ok, status, body, text, error: {message, hint}}; the status of a broker that cannot be
 // reached is 0. `signal` may abort it.
 function request(method, path, body, signal) {
+    return management_request(method, '/hot-backup' + path, body, signal);
+}
+
+// The same for any path of the management API.
+function management_request(method, path, body, signal) {
     var options = {method: method, signal: signal, headers: {'content-type': 'application/json'}};
     var authorization = authorization_of_session();
     if (authorization) options.headers.authorization = authorization;
     if (body !== undefined) options.body = JSON.stringify(body);
-    return fetch('api/hot-backup' + path, options).then(read_answer, function() {
+    return fetch('api' + path, options).then(read_answer, function() {
         return failure(0, {reason: 'the broker cannot be reached'});
     });
 }

@@ -49,10 +49,10 @@ async function accept_offer(state) {
     return admin.outcome('restore', state);
 }
 
-async function purged(queue) {
+async function purged(queue, vhost = '/') {
     await admin.page.click('.form-popup-info span');
     await admin.page.locator('.form-popup-info').waitFor({state: 'detached'});
-    assert.equal(await broker.messagesIn('/', queue), 0);
+    assert.equal(await broker.messagesIn(vhost, queue), 0);
 }
 
 test('a purge is confirmed once, backed up first, and undone in green', async () => {
@@ -118,6 +118,36 @@ test('a plain restore is not green, and the list of events undoes the rest', asy
     await admin.outcome('restore', 'done').getByText(/ 3 messages delivered/).waitFor();
     assert.equal(await broker.messagesIn('/', 'late'), 5);
     assert_no_complaints(admin);
+});
+
+test('nothing is removed unasked that the backup does not hold', async () => {
+    if (!await broker.isBefore('4.3')) {
+        await broker.eval('application:set_env(rabbit, permit_deprecated_features, #{transient_nonexcl_queues => true}).');
+    }
+    // The backup has this name in another virtual host, and as a part of a longer one.
+    await broker.addQueue('sales', 'later', 1);
+    await broker.api('PUT', '/queues/sales/late', {durable: false});
+    await broker.api('POST', '/exchanges/sales/amq.default/publish',
+                     {properties: {}, routing_key: 'late', payload: 'unsaved', payload_encoding: 'string'});
+    await broker.api('PUT', '/exchanges/sales/scratch', {type: 'topic', durable: false});
+
+    let form = await submit('#/exchanges/sales/scratch', 'Delete');
+    await form.getByText('do not hold non-durable exchanges').waitFor();
+    form = await submit('#/vhosts/sales', 'Delete this virtual host');
+    await form.getByText('Queue late is not in the backup').waitFor();
+
+    await admin.page.route('**/backups/*/queues?*', route => route.fulfill({status: 503, json: {reason: 'busy'}}), {times: 1});
+    form = await submit('#/queues/sales/later', 'Purge Messages');
+    await form.getByText('could not be checked: busy').waitFor();
+    assert.equal(await broker.messagesIn('sales', 'later'), 1);
+
+    form = await submit('#/queues/sales/late', 'Purge Messages');
+    await form.getByText('Queue late is not in the backup').waitFor();
+    assert.equal(await broker.messagesIn('sales', 'late'), 1);
+    await form.getByText('Continue anyway').click();
+    await purged('late', 'sales');
+    assert.equal(await admin.page.locator('#hb-undo-offer').count(), 0);
+    assert_no_complaints(admin, refused(503));
 });
 
 test('if the backup fails or takes long, the user decides', async () => {
