@@ -27,7 +27,7 @@ status() ->
       timeline_change => change(timeline, [concurrent], Changes),
       in_doubt => [Id || Running =:= [], Id <- maps:get(<<"in_doubt">>, Assessment, [])],
       message_log => message_log(rabbit_hot_backup_message_log:status(), Assessment),
-      undo_log => undo_log(rabbit_hot_backup_message_log:undo_status()),
+      undo_log => undo_log(rabbit_hot_backup_undo_log:status()),
       standby => standby(rabbit_hot_backup_standby_runner:status()),
       repository => repository(Path, Space, Error),
       program => rabbit_hot_backup_json:program(Port),
@@ -96,7 +96,11 @@ undo_log(off) ->
     null;
 undo_log(#{exclude := Exclude, spool_bytes := Bytes, max_spool := Limit, dropping := IsDropping,
            problem := Problem}) ->
-    #{exclude => text(Exclude), spool_bytes => Bytes, max_spool_bytes => Limit,
+    Pattern = case Exclude of
+                  <<>> -> null;
+                  _ -> Exclude
+              end,
+    #{exclude => Pattern, spool_bytes => Bytes, max_spool_bytes => Limit,
       dropping => IsDropping, problem => text(Problem)}.
 
 -spec standby(rabbit_hot_backup_standby_runner:status() | none) -> part() | null.

@@ -55,7 +55,7 @@ function queue_omissions(names, stored, job) {
     // If a queue's files were not read, any omission of the backup may concern it.
     var is_uncounted = names.some(function(name) { return stored.get(name).estimated; });
     if (!is_uncounted) return [];
-    return (job.notices || []).filter(function(notice) { return /transient|unflushed|short/.test(notice.kind); });
+    return (job.notices || []).filter(function(notice) { return /transient|unflushed/.test(notice.kind); });
 }
 
 // Empty if the backup has all messages of the queue.

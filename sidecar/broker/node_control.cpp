@@ -134,7 +134,7 @@ void NodeControl::read_capabilities(MemberSettings& member) {
     if (!headroom.is_atom("unknown")) {
         member.disk_headroom = headroom.as_unsigned().value_or(0);  // negative during an alarm
     }
-    const auto status = call_on(member.node, "message_log", "undo_status");
+    const auto status = call_on(member.node, "undo_log", "status");
     if (const auto* spool = status.as<erlang::Map>()) {
         member.undo_spool_bytes = MapFields("status of the undo log", *spool).count("spool_bytes");
     }

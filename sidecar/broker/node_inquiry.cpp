@@ -58,13 +58,11 @@ std::optional<SpoolStatus> spool_status_of(const erlang::Term& answer, const cha
         return std::nullopt;
     }
     const MapFields fields("status of the spool", *map);
-    const auto text_or_none = [&](const char* key) {
-        const auto* value = fields.find(key);
-        return value != nullptr && value->is_atom("none") ? "" : fields.text(key);
-    };
-    return SpoolStatus{text_or_none(pattern_key), fields.count("spool_bytes"),
-                       fields.count("max_spool"), fields.atom("dropping") == "true",
-                       text_or_none("problem")};
+    const auto* problem = fields.find("problem");
+    return SpoolStatus{
+        fields.text(pattern_key), fields.count("spool_bytes"), fields.count("max_spool"),
+        fields.atom("dropping") == "true",
+        problem != nullptr && problem->is_atom("none") ? "" : fields.text("problem")};
 }
 
 }  // namespace
@@ -197,7 +195,7 @@ std::vector<std::string> NodeInquiry::running_jobs() {
 PluginFacts NodeInquiry::plugin_facts() {
     PluginFacts facts;
     facts.spool = spool();
-    facts.undo_spool = spool_status_of(ask_plugin("message_log", "undo_status"), "exclude");
+    facts.undo_spool = spool_status_of(ask_plugin("undo_log", "status"), "exclude");
     facts.limits = limits();
     const auto features = ask_plugin("features", "warnings");
     if (const auto* warnings = features.as<erlang::List>()) {

@@ -79,7 +79,7 @@ uptime() ->
 families(Metrics) ->
     [Family || {_, _, _, [_ | _]} = Family <- jobs(Metrics) ++ repository(Metrics) ++ copies(Metrics)
                    ++ spool(rabbit_hot_backup_message_log:status()) ++ log_gaps(Metrics)
-                   ++ undo_spool(rabbit_hot_backup_message_log:undo_status())
+                   ++ undo_spool(rabbit_hot_backup_undo_log:status())
                    ++ standby(rabbit_hot_backup_standby_state:summary())].
 
 -spec copies(rabbit_hot_backup_monitor:metrics()) -> [family()].

@@ -254,15 +254,18 @@ look(Known) ->
     #state{plans = Plans} = State = plan(tell_problems(Known)),
     Next = maps:fold(fun(Kind, Plan, Looked) -> look(Kind, Plan, Now, Looked) end, State, Plans),
     ok = tell(Next),
-    Logs = [rabbit_hot_backup_message_log:status(), rabbit_hot_backup_message_log:undo_status()],
-    case lists:any(fun is_half_full/1, Logs) of
+    case is_spool_half_full() of
         true -> drain_spool(Next);
         false -> Next#state{spool_due_at = none}
     end.
 
--spec is_half_full(LogStatus :: map() | off) -> boolean().
-is_half_full(#{spool_bytes := Bytes, max_spool := Limit}) -> 2 * Bytes >= Limit;
-is_half_full(off) -> false.
+-spec is_spool_half_full() -> boolean().
+is_spool_half_full() ->
+    case {rabbit_hot_backup_message_log:status(), rabbit_hot_backup_undo_log:status()} of
+        {#{spool_bytes := Bytes, max_spool := Limit}, _} when 2 * Bytes >= Limit -> true;
+        {_, #{needs_backup := true}} -> true;
+        _ -> false
+    end.
 
 -spec drain_spool(#state{}) -> #state{}.
 %% The spools of a cluster fill at the same time and one backup drains them all, so the nodes take turns.
