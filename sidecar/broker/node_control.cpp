@@ -11,7 +11,6 @@ namespace hot_backup {
 namespace {
 
 constexpr std::chrono::milliseconds control_poll{200};
-constexpr const char* schedule_module = "rabbit_hot_backup_schedule";
 
 bool is_failed_call(const erlang::Term& answer) {
     return answer.element(0) != nullptr && answer.element(0)->is_atom("badrpc");
@@ -192,7 +191,7 @@ erlang::Term NodeControl::start_when_idle(const char* module, const char* functi
 
 bool NodeControl::is_any_member_busy() {
     const auto answer = ask("rpc", "multicall",
-                            {erlang::atom(schedule_module), erlang::atom("is_busy"),
+                            {erlang::atom("rabbit_hot_backup_schedule"), erlang::atom("is_busy"),
                              erlang::list({}), erlang::integer(10'000)});
     const auto* answers =
         answer.element(0) != nullptr ? answer.element(0)->as<erlang::List>() : nullptr;
@@ -204,7 +203,7 @@ void NodeControl::run_round_without_id(const Waiting& waiting) {
     const bool copies = !settings().value("copy_to").empty();
     const auto newest = [&] { return verdict()[copies ? "last_copy" : "last_backup"]["id"]; };
     const auto earlier = newest();
-    start_when_idle(schedule_module, "run_now", {}, waiting);
+    start_when_idle("rabbit_hot_backup_schedule", "run_now", {}, waiting);
     // With a frequent schedule, the node may never be idle.
     const bool is_frequent = ask_plugin("settings", "is_frequent").is_atom("true");
     while (is_any_member_busy() && !(is_frequent && newest() != earlier)) {
@@ -212,7 +211,7 @@ void NodeControl::run_round_without_id(const Waiting& waiting) {
         sleep_interruptibly(std::chrono::seconds(1));
     }
     const bool is_new = newest() != earlier;
-    const auto status = ask_map(schedule_module, "status");
+    const auto status = ask_map("rabbit_hot_backup_schedule", "status");
     const auto line = MapFields("schedule", status).object("backup");
     const bool steps_failed = is_new && line.atom("running") == "false" &&
                               line.object("last").atom("outcome") == "failed";
@@ -224,19 +223,18 @@ void NodeControl::run_round_without_id(const Waiting& waiting) {
 }
 
 CompletedRound NodeControl::run_round(const Waiting& waiting) {
-    const auto has_ids =
-        ask("erlang", "function_exported",
-            {erlang::atom(schedule_module), erlang::atom("start_round"), erlang::integer(0)});
-    if (!has_ids.is_atom("true")) {
+    const bool has_ids =
+        ask_plugin("schedule", "round_result", {erlang::binary("")}).is_atom("unknown");
+    if (!has_ids) {
         run_round_without_id(waiting);
         return {};
     }
-    const auto id = start_when_idle(schedule_module, "start_round", {}, waiting);
+    const auto id = start_when_idle("rabbit_hot_backup_schedule", "start_round", {}, waiting);
     auto answer = erlang::atom("running");
     while (answer.is_atom("running")) {
         waiting();
         sleep_interruptibly(control_poll);
-        answer = ask_running(schedule_module, "round_result", {id});
+        answer = ask_running("rabbit_hot_backup_schedule", "round_result", {id});
     }
     const auto* map = answer.as<erlang::Map>();
     if (map == nullptr) {
