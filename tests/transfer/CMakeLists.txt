@@ -29,6 +29,10 @@ add_hot_backup_test(transfer.parts
         selection_test.cpp
         ${PROJECT_SOURCE_DIR}/tests/definitions/snapshot_builder.cpp
     LIBRARIES hot_backup_transfer)
+add_hot_backup_test(transfer.undo_rules
+    LABEL unit
+    SOURCES undo_rules_test.cpp
+    LIBRARIES hot_backup_transfer)
 add_fuzzer(fuzz_content_filter hot_backup_transfer)
 add_fuzzer(fuzz_message_input hot_backup_transfer)
 add_hot_backup_test(transfer.messages

@@ -9,6 +9,7 @@
 #include "sidecar/contents/removals/removal_search.hpp"
 #include "sidecar/repository/tags.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
+#include "sidecar/transfer/undo/receipt_rules.hpp"
 #include "sidecar/transfer/undo/undo.hpp"
 
 namespace hot_backup {

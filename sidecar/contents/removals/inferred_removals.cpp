@@ -1,5 +1,5 @@
 // Inferred removals: what two images show of a queue whose log does not explain their difference.
-#include "sidecar/contents/removals/removal.hpp"
+#include "sidecar/contents/removals/removal_rules.hpp"
 #include "sidecar/contents/replay/classic_replay.hpp"
 
 #include <algorithm>
@@ -96,13 +96,11 @@ QueueResult result_of_image(const BackupInterval& interval) {
 
 void infer_removal(const BackupInterval& interval, FoundRemovals& found) {
     const auto& queue = interval.queue;
-    if (!interval.earlier || !interval.earlier->files().is_durable(queue) ||
-        std::ranges::count(found.removals, RemovalEvent::Kind::deletion, &RemovalEvent::kind) > 0) {
+    if (!interval.earlier || !interval.earlier->files().is_durable(queue) || has_deletion(found)) {
         return;
     }
     const bool is_deleted = was_deleted(interval);
-    if (!is_deleted && (found.unobserved.empty() || !found.removals.empty() ||
-                        interval.had_type(QueueType::stream))) {
+    if (!is_deleted && (!may_hide_purge(found) || interval.had_type(QueueType::stream))) {
         return;
     }
     const auto image = interval.earlier->files().open(queue);

@@ -1,5 +1,6 @@
 #include "sidecar/contents/removals/removal_search.hpp"
 
+#include "sidecar/contents/removals/removal_rules.hpp"
 #include "sidecar/definitions/records.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 
@@ -21,14 +22,6 @@ std::shared_ptr<LoggedBackup> open_if_readable(BackupChain& chain, std::size_t i
         throw;
     }
     return nullptr;
-}
-
-bool is_worth_listing(const RemovalEvent& removal, BackupChain& chain) {
-    constexpr std::uint64_t smallest_drop = 10;
-    if (removal.kind == RemovalEvent::Kind::drop) {
-        return removal.messages >= smallest_drop && !removal.may_be_transient;
-    }
-    return removal.messages != 0U || chain.open(removal.before)->files().is_durable(removal.name);
 }
 
 }  // namespace
@@ -77,11 +70,7 @@ FoundRemovals QueueRemovalSearch::before(std::size_t backup) {
     std::erase_if(found.removals, [&](const RemovalEvent& removal) {
         return removal.to < since_ || !found_.insert(removal.id()).second;
     });
-    // An inferred deletion precedes whatever happened to the queue that replaced it.
-    const bool exists = later->files().has_queue(queue_);
-    std::ranges::sort(found.removals, std::greater(), [&](const RemovalEvent& one) {
-        return std::pair(exists ? one.from : one.to, one.position);
-    });
+    sort_last_first(found.removals, later->files().has_queue(queue_));
     return found;
 }
 
@@ -165,7 +154,8 @@ RemovalList list_removals(BackupChain& chain, Timestamp since,
         for (auto& removal : searches.try_emplace(queue, chain, queue, since)
                                  .first->second.before(index)
                                  .removals) {
-            if (is_worth_listing(removal, chain)) {
+            const bool was_durable = chain.open(removal.before)->files().is_durable(queue);
+            if (is_worth_listing(removal, was_durable)) {
                 removal.locate = nullptr;
                 list.removals.push_back(std::move(removal));
             }

@@ -1,9 +1,11 @@
 #include "sidecar/transfer/undo/event_choice.hpp"
 
 #include "sidecar/base/moment.hpp"
+#include "sidecar/contents/removals/removal_rules.hpp"
 #include "sidecar/contents/removals/removal_search.hpp"
 #include "sidecar/definitions/records.hpp"
 #include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/transfer/undo/queue_event_choice.hpp"
 
 #include <algorithm>
 
@@ -13,23 +15,6 @@ namespace {
 bool ends_before(BackupChain& chain, std::size_t backup, Timestamp time) {
     // An ID is earlier than its backup's point in time.
     return time_of_backup(chain.ids()[backup]) <= time && chain.open(backup)->set().instant <= time;
-}
-
-Error no_such_event(const UndoSubject& subject, const QueueName& name,
-                    const std::string& detail = {}, const std::string& hint = {}) {
-    const bool is_queue = subject.object == RemovalEvent::Object::queue;
-    return {ErrorCode::failed,
-            "the backups show no " +
-                (!subject.event.empty() ? "event " + subject.event
-                 : is_queue             ? "purge or deletion"
-                                        : "deletion") +
-                " of " +
-                (subject.object == RemovalEvent::Object::vhost
-                     ? ""
-                     : name_of(subject.object) + ' ' + name.name + " in ") +
-                "vhost " + name.vhost +
-                (subject.since ? " since " + moment_text(*subject.since) : "") + detail,
-            "Nothing was restored. `rabbitmq-hot-backup undo` lists the recent events." + hint};
 }
 
 QueueName resolve_queue(BackupChain& chain, const std::vector<QueueName>& names) {
@@ -44,131 +29,19 @@ QueueName resolve_queue(BackupChain& chain, const std::vector<QueueName>& names)
     return names.front();
 }
 
-class QueueEventChoice {
-public:
-    QueueEventChoice(BackupChain& chain, const UndoSubject& subject, const Receipts& receipts)
-        : chain_(chain),
-          subject_(subject),
-          queue_(resolve_queue(chain, subject.names)),
-          receipts_(receipts.of(queue_)) {}
-
-    ChosenEvent choose() {
-        auto event = find_last();
-        ChosenEvent chosen{event, {event}};
-        if (!subject_.event.empty()) {
-            return chosen;
+ChosenEvent search_queue_event(BackupChain& chain, const UndoSubject& subject,
+                               const Receipts& receipts) {
+    const auto queue = resolve_queue(chain, subject.names);
+    QueueRemovalSearch search(chain, queue, subject.since.value_or(Timestamp()));
+    auto unsearched = chain.ids().size();
+    const auto step_back = [&](Timestamp limit) -> std::optional<FoundRemovals> {
+        if (unsearched == 0 || ends_before(chain, unsearched - 1, limit)) {
+            return std::nullopt;
         }
-        if (event.kind == RemovalEvent::Kind::drop && !find_undo(receipts_, event)) {
-            refuse_if_doubtful(event);
-        }
-        std::ranges::copy_if(doubts_, std::back_inserter(chosen.doubts),
-                             [&](const ResultGap& gap) { return gap.to > event.to; });
-        std::ranges::copy_if(
-            pending_, std::back_inserter(chosen.earlier), [&](const RemovalEvent& other) {
-                return other.kind != RemovalEvent::Kind::drop && !find_undo(receipts_, other);
-            });
-        return chosen;
-    }
-
-private:
-    // Without proof that nothing happened since, an old event is unlikely to be the one.
-    bool search_further() {
-        const bool is_open_ended = doubts_.empty() || !subject_.event.empty();
-        const auto limit =
-            subject_.since.value_or(is_open_ended ? Timestamp() : now() - recent_event_age);
-        if (next_ == 0 || ends_before(chain_, next_ - 1, limit)) {
-            return false;
-        }
-        auto found = search_.before(--next_);
-        std::ranges::move(found.removals, std::back_inserter(pending_));
-        for (auto& gap : found.unobserved) {
-            gap.cause = "a purge in that time would have left no record: " + gap.cause;
-            if (!doubts_.empty() && doubts_.back().from == gap.to &&
-                doubts_.back().cause == gap.cause && pending_.empty()) {
-                doubts_.back().from = gap.from;
-            } else {
-                doubts_.push_back(std::move(gap));
-            }
-        }
-        return true;
-    }
-
-    RemovalEvent find_last() {
-        while (!pending_.empty() || search_further()) {
-            if (pending_.empty()) {
-                continue;
-            }
-            auto event = std::move(pending_.front());
-            pending_.pop_front();
-            if (subject_.event.empty() ? !follows_undo(event) : event.id() == subject_.event) {
-                return event;
-            }
-            if (subject_.event.empty()) {
-                doubts_.insert(doubts_.begin(),
-                               {event.from, event.to,
-                                plural(event.messages.value_or(0), "message", "messages") +
-                                    " left it after an undo, probably to consumers. If they were "
-                                    "purged, add --event " +
-                                    event.id()});
-            }
-        }
-        if (doubts_.empty() || !subject_.event.empty()) {
-            throw no_such_event(subject_, queue_);
-        }
-        const auto& [from, to, cause] = doubts_.front();
-        throw no_such_event(
-            subject_, queue_,
-            ". The time " + (from == Timestamp() ? "up" : "from " + moment_text(from)) + " to " +
-                moment_text(to) + " is not covered: " + cause,
-            " --since looks further back than a day. " + exact_undo_hint(QueueType::classic));
-    }
-
-    // When consumers take the restored messages, the backups show another drop.
-    bool follows_undo(const RemovalEvent& event) const {
-        return event.kind == RemovalEvent::Kind::drop &&
-               std::ranges::none_of(
-                   receipts_, [&](const Receipt& receipt) { return is_about(receipt, event); }) &&
-               std::ranges::any_of(receipts_, [&](const Receipt& receipt) {
-                   return receipt.event && receipt.event->to <= event.from &&
-                          receipt.time >= subject_.since.value_or(event.from - recent_event_age);
-               });
-    }
-
-    // Consumers cause small drops all the time, also after the purge that the user means.
-    void refuse_if_doubtful(const RemovalEvent& drop) {
-        constexpr int backups_to_check = 60;
-        constexpr std::uint64_t much_larger = 10;
-        for (int checked = 0; checked < backups_to_check && search_further(); ++checked) {
-            for (auto& other : pending_) {
-                other.locate = nullptr;
-            }
-        }
-        for (const auto& other : pending_) {
-            if (find_undo(receipts_, other)) {
-                return;
-            }
-            if (other.kind != RemovalEvent::Kind::drop
-                    ? other.messages != 0U
-                    : other.messages > drop.messages.value_or(0) * much_larger) {
-                throw Error(ErrorCode::failed,
-                            "consumers may have caused " + describe(drop) + " (" +
-                                plural(drop.messages.value_or(0), "message", "messages") +
-                                "), so you may mean " + describe(other),
-                            "Nothing was restored. Add --event " + drop.id() +
-                                " for the first, or --event " + other.id() + " for the second.");
-            }
-        }
-    }
-
-    BackupChain& chain_;
-    const UndoSubject& subject_;
-    QueueName queue_;
-    std::vector<Receipt> receipts_;
-    QueueRemovalSearch search_{chain_, queue_, subject_.since.value_or(Timestamp())};
-    std::size_t next_ = chain_.ids().size();
-    std::deque<RemovalEvent> pending_;
-    std::vector<ResultGap> doubts_;
-};
+        return search.before(--unsearched);
+    };
+    return choose_queue_event({queue, now(), receipts.of(queue), step_back}, subject);
+}
 
 bool has_permissions(LoggedBackup& backup, const std::string& vhost) {
     bool found = false;
@@ -222,12 +95,15 @@ bool lost_its_queues(BackupChain& chain, std::size_t backup, const std::string& 
             continue;
         }
         const auto found = QueueRemovalSearch(chain, queue).before(backup);
-        if (std::ranges::count(found.removals, RemovalEvent::Kind::deletion, &RemovalEvent::kind) >
-            0) {
+        if (has_deletion(found)) {
             has_lost = true;
-        } else if (found.unobserved.empty() ||
-                   (found.removals.empty() &&
-                    earlier->files().open(queue)->counts().messages > 0)) {
+            continue;
+        }
+        const bool is_fully_logged = found.unobserved.empty();
+        const auto kept_messages = [&, &name = queue] {
+            return found.removals.empty() && earlier->files().open(name)->counts().messages > 0;
+        };
+        if (is_fully_logged || kept_messages()) {
             return false;
         }
     }
@@ -263,11 +139,12 @@ std::optional<RemovalEvent> find_deletion_before(BackupChain& chain, std::size_t
     return std::nullopt;
 }
 
-// If it exists, an old deletion is unlikely to be the one.
+// Takes the last deletion. If the exchange or vhost exists again, an old one is unlikely to be
+// meant, so the search covers a day unless the user names a time or an event.
 ChosenEvent choose_deleted_definition(BackupChain& chain, UndoSubject subject) {
     const auto present = vhosts_and_exchanges(*chain.open(chain.ids().size() - 1));
-    if (!subject.since && subject.event.empty() &&
-        std::ranges::find_first_of(subject.names, present) != subject.names.end()) {
+    const bool exists = std::ranges::find_first_of(subject.names, present) != subject.names.end();
+    if (exists && !subject.since && subject.event.empty()) {
         subject.since = now() - recent_event_age;
     }
     for (auto index = chain.ids().size() - 1;
@@ -294,21 +171,29 @@ ChosenEvent choose_deleted_definition(BackupChain& chain, UndoSubject subject) {
 
 ChosenEvent choose_event(BackupChain& chain, const UndoSubject& subject, const Receipts& receipts) {
     return subject.object == RemovalEvent::Object::queue
-               ? QueueEventChoice(chain, subject, receipts).choose()
+               ? search_queue_event(chain, subject, receipts)
                : choose_deleted_definition(chain, subject);
 }
 
-bool is_about(const Receipt& receipt, const RemovalEvent& event) {
-    const auto& undone = receipt.event;
-    return undone && (undone->id == event.id() ||
-                      (!event.is_recorded() && undone->from < event.to && undone->to > event.from));
-}
-
-std::optional<Receipt> find_undo(const std::vector<Receipt>& receipts, const RemovalEvent& event) {
-    const auto found =
-        std::find_if(receipts.rbegin(), receipts.rend(),
-                     [&](const Receipt& receipt) { return is_about(receipt, event); });
-    return found != receipts.rend() && found->messages ? std::optional(*found) : std::nullopt;
+Error no_such_event(const UndoSubject& subject, const QueueName& name, const std::string& detail,
+                    const std::string& hint) {
+    std::string message = "the backups show no ";
+    if (!subject.event.empty()) {
+        message += "event " + subject.event + " of ";
+    } else if (subject.object == RemovalEvent::Object::queue) {
+        message += "purge or deletion of ";
+    } else {
+        message += "deletion of ";
+    }
+    if (subject.object != RemovalEvent::Object::vhost) {
+        message += name_of(subject.object) + ' ' + name.name + " in ";
+    }
+    message += "vhost " + name.vhost;
+    if (subject.since) {
+        message += " since " + moment_text(*subject.since);
+    }
+    return {ErrorCode::failed, message + detail,
+            "Nothing was restored. `rabbitmq-hot-backup undo` lists the recent events." + hint};
 }
 
 std::string exact_undo_hint(const AnyQueueType& type) {

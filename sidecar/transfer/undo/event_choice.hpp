@@ -26,10 +26,9 @@ struct ChosenEvent {
 // Error failed: there is no such event, or the choice would be a guess.
 ChosenEvent choose_event(BackupChain& chain, const UndoSubject& subject, const Receipts& receipts);
 
-// Whether the receipt is about this event. Deleting backups may have widened the event's time.
-bool is_about(const Receipt& receipt, const RemovalEvent& event);
-// The last finished undo of the event.
-std::optional<Receipt> find_undo(const std::vector<Receipt>& receipts, const RemovalEvent& event);
+// `detail` and `hint` are appended to its message and its hint.
+Error no_such_event(const UndoSubject& subject, const QueueName& name,
+                    const std::string& detail = {}, const std::string& hint = {});
 // Names the setting with which a later undo of this queue is exact.
 std::string exact_undo_hint(const AnyQueueType& type);
 

@@ -2,6 +2,7 @@
 
 #include "sidecar/transfer/restore/restore_account.hpp"
 #include "sidecar/transfer/target/live_messages.hpp"
+#include "sidecar/transfer/undo/receipt_rules.hpp"
 
 #include <algorithm>
 
@@ -102,13 +103,7 @@ private:
         auto& result = messages.result;
         const auto receipts = receipts_.of(target_of(queue));
         if (const auto done = options_.again ? std::nullopt : find_undo(receipts, removal)) {
-            if (done->is_proven && removal.is_recorded()) {
-                result.gaps.clear();
-            } else if (result.gaps.empty()) {
-                result.gaps.push_back({result.from, result.to,
-                                       "the earlier undo was not exact; --again adds the messages "
-                                       "that the queue lacks"});
-            }
+            result.gaps = gaps_of_earlier_undo(*done, removal, result);
             result_.earlier[queue] = *done;
             skipped_.push_back(std::move(result));
         } else if (!is_defined) {
@@ -119,11 +114,12 @@ private:
             skipped_.push_back(std::move(result));
         } else {
             oldest_ = std::min(oldest_, messages.oldest_backup);
-            const auto before = restored_since(removal, receipts);
-            // An exact undo does not compare: a message that the queue kept may equal a removed
-            // one.
-            if (before != 0U || removal.kind == RemovalEvent::Kind::drop ||
-                (options_.again && !undo_.undefined_type)) {
+            const bool ignores_attempts = options_.again || can_resume(target_of(queue));
+            const auto before = restored_since(
+                removal, receipts, ignores_attempts ? OwnAttempts::ignore : OwnAttempts::count);
+            // A queue that is not durable has no files to compare with.
+            const bool repeats = options_.again && !undo_.undefined_type;
+            if (repeats || may_be_in_queue(removal, before)) {
                 request_.non_empty = NonEmptyPolicy::only_missing;
             }
             request_.scope.queues.push_back(queue);
@@ -132,30 +128,16 @@ private:
         }
     }
 
-    // Other recorded events removed other messages, and a journal resumes an attempt exactly.
-    std::optional<std::uint64_t> restored_since(const RemovalEvent& removal,
-                                                const std::vector<Receipt>& receipts) const {
-        std::uint64_t total = 0;
-        for (const auto& receipt : receipts) {
-            const bool is_own = is_about(receipt, removal);
-            if (is_own ? options_.again || can_resume(target_of(removal.name))
-                       : receipt.time < removal.from ||
-                             (receipt.event && receipt.is_proven && removal.is_recorded())) {
-                continue;
-            }
-            if (!receipt.messages) {
-                return std::nullopt;
-            }
-            total += *receipt.messages;
-        }
-        return total;
-    }
-
-    // A journal forgets a queue that has lost some of its messages.
+    // A journal resumes by position, unless its attempt compared with the live queue, or it has
+    // forgotten the queue because that lost some of its messages.
     bool can_resume(const QueueName& queue) const {
-        return journal_ && journal_->is_own() && !journal_->used_missing() &&
-               (journal_->find(queue).sent > 0 || journal_->find(queue).done ||
-                !journal_->progress().contains(queue));
+        if (!journal_ || !journal_->is_own() || journal_->used_missing()) {
+            return false;
+        }
+        const auto progress = journal_->find(queue);
+        const bool is_forgotten =
+            journal_->progress().contains(queue) && progress.sent == 0 && !progress.done;
+        return !is_forgotten;
     }
 
     // No queue has an empty name, so that lock stands for the undos of a vhost.

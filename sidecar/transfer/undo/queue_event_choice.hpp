@@ -1,0 +1,22 @@
+// Queue event choice: which of a queue's events the user means. It is a function of the events and
+// the receipts, and reads neither backups nor the broker. docs/undo.md, "Which event".
+#pragma once
+
+#include "sidecar/transfer/undo/event_choice.hpp"
+
+namespace hot_backup {
+
+struct QueuePast {
+    QueueName queue;
+    Timestamp now;
+    std::vector<Receipt> receipts;
+    // Each call goes one backup further back, and returns what happened just before it. None: no
+    // backup after `limit` is left.
+    std::function<std::optional<FoundRemovals>(Timestamp limit)> step_back;
+};
+
+// Takes the event that the subject names, or else the last one that consumers do not explain.
+// Error failed: there is none, or an earlier one is more likely to be meant.
+ChosenEvent choose_queue_event(const QueuePast& past, const UndoSubject& subject);
+
+}  // namespace hot_backup

@@ -1,0 +1,208 @@
+// The decisions of `undo`, as tables of events and receipts. Backups are hourly.
+#include "sidecar/contents/removals/removal_rules.hpp"
+#include "sidecar/transfer/undo/queue_event_choice.hpp"
+#include "sidecar/transfer/undo/receipt_rules.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace undo_rules_cases {
+namespace {
+
+using namespace hot_backup;
+using Kind = RemovalEvent::Kind;
+using Count = std::optional<std::uint64_t>;
+
+Timestamp ago(int hours) {
+    return Timestamp(std::chrono::hours(500'000 - hours));
+}
+
+RemovalEvent inferred(Kind kind, int hours, Count messages) {
+    return {.kind = kind,
+            .name = {"/", "q"},
+            .from = ago(hours + 1),
+            .to = ago(hours),
+            .messages = messages};
+}
+
+RemovalEvent drop(int hours, Count messages) {
+    return inferred(Kind::drop, hours, messages);
+}
+
+RemovalEvent recorded(Kind kind, int hours, Count messages) {
+    auto event = inferred(kind, hours, messages);
+    event.from = event.to;
+    return event;
+}
+
+RemovalEvent purge(int hours, Count messages = 5) {
+    return recorded(Kind::purge, hours, messages);
+}
+
+Receipt undo_of(const RemovalEvent& event, Count messages = 5) {
+    return {event.to, UndoneEvent{event.id(), event.from, event.to}, messages, event.is_recorded()};
+}
+
+Receipt restore_at(int hours, Count messages) {
+    return {.time = ago(hours), .messages = messages, .is_proven = true};
+}
+
+enum class Witness { log, none };
+
+struct Situation {
+    Witness witness = Witness::log;
+    std::vector<RemovalEvent> events;
+    std::vector<Receipt> receipts = {};
+    std::string named = {};
+    std::optional<Timestamp> since = {};
+};
+
+ChosenEvent choose(const Situation& given) {
+    constexpr int backups = 100;
+    int hours = 0;
+    const auto step_back = [&](Timestamp limit) -> std::optional<FoundRemovals> {
+        if (hours == backups || ago(hours) <= limit) {
+            return std::nullopt;
+        }
+        FoundRemovals found;
+        std::ranges::copy_if(given.events, std::back_inserter(found.removals),
+                             [&](const auto& event) { return event.to == ago(hours); });
+        if (given.witness != Witness::log) {
+            found.unobserved.push_back({ago(hours + 1), ago(hours), "no log"});
+        }
+        ++hours;
+        return found;
+    };
+    return choose_queue_event({{"/", "q"}, ago(0), given.receipts, step_back},
+                              {.names = {}, .event = given.named, .since = given.since});
+}
+
+}  // namespace
+
+TEST_CASE("undo chooses the event that the user most likely means") {
+    using enum Witness;
+    struct Row {
+        const char* what;
+        Situation given;
+        int chosen_age;
+        bool has_doubts;
+    };
+    const std::vector<Row> rows{
+        {"the last one", {log, {purge(1), purge(2)}}, 1, false},
+        {"even if it is undone", {log, {purge(1), purge(2)}, {undo_of(purge(1))}}, 1, false},
+        {"of any age with a log", {log, {purge(90)}}, 90, false},
+        {"a named one", {none, {purge(1), purge(90)}, {}, purge(90).id()}, 90, false},
+        {"a drop just now", {none, {drop(0, 5)}}, 0, false},
+        {"unobserved time follows", {none, {drop(3, 5)}}, 3, true},
+        {"--since looks further", {none, {drop(30, 5)}, {}, "", ago(40)}, 30, true},
+        {"ten times the size", {none, {drop(0, 5), drop(1, 50)}}, 0, false},
+        {"after an empty deletion", {none, {drop(0, 5), recorded(Kind::deletion, 1, 0)}}, 0, false},
+        {"a drop after an undo", {none, {drop(0, 5), purge(2)}, {undo_of(purge(2))}}, 2, true},
+        {"a day after an undo", {none, {drop(0, 5)}, {undo_of(purge(26))}}, 0, false},
+        {"--since after the undo", {none, {drop(0, 5)}, {undo_of(purge(2))}, "", ago(1)}, 0, false},
+        {"an interrupted undo of the drop",
+         {none, {drop(0, 5), purge(2)}, {undo_of(purge(2)), undo_of(drop(0, 5), {})}},
+         0,
+         false},
+    };
+    for (const auto& row : rows) {
+        INFO(row.what);
+        const auto chosen = choose(row.given);
+        CHECK(chosen.event.to == ago(row.chosen_age));
+        CHECK(chosen.doubts.empty() != row.has_doubts);
+    }
+}
+
+TEST_CASE("undo refuses to choose an unlikely event") {
+    using enum Witness;
+    const std::vector<std::pair<Situation, std::string>> rows{
+        {{log, {}}, "no purge or deletion of queue q in vhost /"},
+        {{log, {purge(1)}, {}, "12345678"}, "no event 12345678"},
+        {{log, {purge(3)}, {}, "", ago(2)}, " since "},
+        {{none, {drop(24, 5)}}, "would have left no record"},
+        {{none, {drop(0, 5), drop(1, 51)}}, "you may mean the drop"},
+        {{none, {drop(0, 500), purge(1, 1)}}, "you may mean the purge"},
+        {{none, {drop(0, 500), purge(1, {})}}, "you may mean the purge"},
+        {{none, {drop(0, 5)}, {undo_of(purge(2))}}, "add --event " + drop(0, 5).id()},
+    };
+    for (const auto& row : rows) {
+        CHECK_THROWS_WITH(choose(row.first), Catch::Contains(row.second));
+    }
+}
+
+TEST_CASE("receipts show whether an event is undone, and what may have been delivered") {
+    auto widened = drop(2, 5);
+    widened.from = ago(9);
+    struct Row {
+        const char* what;
+        RemovalEvent event;
+        std::vector<Receipt> receipts;
+        bool is_undone;
+        Count restored;
+        Count restored_by_others;
+    };
+    const std::vector<Row> rows{
+        {"no receipt", purge(2), {}, false, 0, 0},
+        {"its undo", purge(2), {undo_of(purge(2))}, true, 5, 0},
+        {"an interrupted repeat",
+         purge(2),
+         {undo_of(purge(2)), undo_of(purge(2), {})},
+         false,
+         {},
+         0},
+        {"backups were deleted", widened, {undo_of(drop(4, 5))}, true, 5, 0},
+        {"an adjacent drop", drop(2, 5), {undo_of(drop(1, 5))}, false, 5, 5},
+        {"an earlier restore", purge(2), {restore_at(3, {})}, false, 0, 0},
+        {"later restores", purge(2), {restore_at(1, 3), restore_at(0, 4)}, false, 7, 7},
+        {"an interrupted restore", purge(2), {restore_at(1, {})}, false, {}, {}},
+        {"another exact undo", purge(2), {undo_of(purge(1))}, false, 0, 0},
+        {"an exact undo after a drop", drop(2, 5), {undo_of(purge(1))}, false, 5, 5},
+        {"an inexact undo", purge(2), {undo_of(drop(0, 5))}, false, 5, 5},
+    };
+    for (const auto& row : rows) {
+        INFO(row.what);
+        CHECK(find_undo(row.receipts, row.event).has_value() == row.is_undone);
+        CHECK(restored_since(row.event, row.receipts, OwnAttempts::count) == row.restored);
+        CHECK(restored_since(row.event, row.receipts, OwnAttempts::ignore) ==
+              row.restored_by_others);
+    }
+}
+
+TEST_CASE("undo compares with the live queue only if that may have the messages") {
+    CHECK_FALSE(may_be_in_queue(purge(1), 0));
+    CHECK(may_be_in_queue(purge(1), 1));
+    CHECK(may_be_in_queue(purge(1), std::nullopt));
+    CHECK(may_be_in_queue(drop(1, 5), 0));
+}
+
+TEST_CASE("a repeated undo is as exact as the first one was") {
+    const QueueResult whole{.queue = {}};
+    const QueueResult with_gap{.queue = {}, .gaps = {{ago(2), ago(1), "expired"}}};
+    auto receipt = undo_of(purge(1));
+    CHECK(gaps_of_earlier_undo(receipt, purge(1), with_gap).empty());
+    CHECK(gaps_of_earlier_undo(receipt, drop(1, 5), with_gap).at(0).cause == "expired");
+    receipt.is_proven = false;
+    CHECK_THAT(gaps_of_earlier_undo(receipt, purge(1), whole).at(0).cause,
+               Catch::Contains("--again"));
+}
+
+TEST_CASE("the list of events omits what happens all day") {
+    auto transient = drop(1, 50);
+    transient.may_be_transient = true;
+    CHECK(is_worth_listing(drop(1, 10), true));
+    CHECK_FALSE(is_worth_listing(drop(1, 9), true));
+    CHECK_FALSE(is_worth_listing(transient, true));
+    CHECK(is_worth_listing(purge(1, 1), false));
+    CHECK(is_worth_listing(recorded(Kind::deletion, 1, 0), true));
+    CHECK_FALSE(is_worth_listing(recorded(Kind::deletion, 1, 0), false));
+}
+
+TEST_CASE("an inferred deletion precedes the events of the queue that replaced it") {
+    std::vector events{inferred(Kind::deletion, 0, 5), purge(1)};
+    events.front().from = ago(2);
+    sort_last_first(events, true);
+    CHECK(events.front().kind == Kind::purge);
+    sort_last_first(events, false);
+    CHECK(events.front().kind == Kind::deletion);
+}
+
+}  // namespace undo_rules_cases
