@@ -5,6 +5,7 @@
 #include "sidecar/backup/configuration_files.hpp"
 #include "sidecar/backup/coverage_notices.hpp"
 #include "sidecar/backup/creation_log.hpp"
+#include "sidecar/backup/flow_capture.hpp"
 #include "sidecar/backup/image.hpp"
 #include "sidecar/backup/log_slice.hpp"
 #include "sidecar/backup/node_files.hpp"
@@ -78,6 +79,7 @@ struct Plan {
     Compression compression = Compression::zstd;
     NamedFiles named_files = NamedFiles::definitions;
     bool has_census = false;
+    bool has_flow = false;
     bool transient = false;
     PauseBudget* pause_budget = nullptr;
     BackupStamp stamp;
@@ -95,6 +97,7 @@ Plan make_plan(Broker& broker, const BackupRequest& request, const Job& job) {
     plan.pacing = job.pacing;
     plan.compression = request.compression.value_or(job.compression);
     plan.has_census = job.has_census;
+    plan.has_flow = job.has_flow;
     plan.transient = request.transient || job.transient;
     if (request.secrets || job.secrets) {
         plan.named_files = NamedFiles::all;
@@ -274,6 +277,7 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
     // Before the instant: what a queue counts that was not used for a while is then exact, whatever
     // begins right after it.
     QueueStatisticsFile counted;
+    NodeFlow flow;
     ImageCalls calls;
     calls.listener = [&](const std::string& phase, std::uint64_t done, std::uint64_t total) {
         work.progress(phase, done, total);
@@ -282,6 +286,9 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
         counted = {};
         broker.stream_statistics([&](const QueueStatistics& queue) { counted.add(queue); });
         work.log.counted(counted.totals());
+        if (work.plan.has_flow) {
+            flow = capture_flow(broker);
+        }
     };
     if (work.part) {
         calls.ready = [&](const Remainder& left) { return work.part->ready(left); };
@@ -318,6 +325,7 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
             "plugin");
     }
     counted.write(work.writer, summary);
+    write_flow(work.writer, flow);
 
     auto [files, unknown_files] = entries.get();
     for (const auto& warning : {unknown_files, tiered_streams_warning(summary)}) {

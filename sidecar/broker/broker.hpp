@@ -95,6 +95,7 @@ struct Job {
     std::chrono::milliseconds pacing{0};  // over how long the copy may be spread
     bool transient = false;               // whether transient messages are backed up
     bool has_census = false;              // the plugin can flush and count queues
+    bool has_flow = false;                // it can read their counters
     bool has_message_log = false;         // this backup stores a slice of it
     bool is_scheduled = false;
 };

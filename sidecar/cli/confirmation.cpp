@@ -44,8 +44,8 @@ std::string process_status(pid_t process, const std::string& key) {
     return {};
 }
 
-}  // namespace
-
+// Whether an interactive shell has started this command, directly or through sudo. A script can
+// have a terminal too, but does not make its commands jobs.
 bool is_typed_command() {
     pid_t command = ::getpid();
     for (pid_t parent = ::getppid(); process_status(parent, "Name") == "sudo";) {
@@ -55,8 +55,15 @@ bool is_typed_command() {
     return ::getpgid(command) == command && ::getsid(command) != command;
 }
 
+}  // namespace
+
 bool is_interactive(const Output& output) {
     return !output.json() && ::isatty(STDIN_FILENO) == 1 && ::isatty(STDERR_FILENO) == 1;
+}
+
+// A script that captures the output may still have a terminal as its input.
+bool is_attended(const Output& output) {
+    return is_interactive(output) && output.width() && is_typed_command();
 }
 
 bool confirm(const std::string& question, const std::function<void()>& poll) {

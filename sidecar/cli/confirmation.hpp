@@ -10,9 +10,9 @@ namespace hot_backup {
 
 // False without a terminal, and with --json.
 bool is_interactive(const Output& output);
-// Whether an interactive shell has started this command, directly or through sudo. A script can
-// have a terminal too, but does not make its commands jobs.
-bool is_typed_command();
+// Whether a person has typed this command and sees its output. False in a script, even on a
+// terminal.
+bool is_attended(const Output& output);
 
 // Whether the answer is yes. `poll` is called while it waits, and may throw to end that.
 bool confirm(const std::string& question, const std::function<void()>& poll);

@@ -6,11 +6,11 @@
 namespace hot_backup {
 namespace {
 
-std::optional<FileEntry> find_statistics(const Repository& repository,
-                                         const std::string& backup_id) {
+std::optional<FileEntry> find_statistics(const Repository& repository, const std::string& backup_id,
+                                         std::string_view path) {
     ManifestReader manifest = repository.read_manifest(backup_id);
     while (auto entry = manifest.next_file()) {
-        if (entry->path == statistics_path) {
+        if (entry->path == path) {
             return entry;
         }
     }
@@ -21,7 +21,7 @@ std::optional<FileEntry> find_statistics(const Repository& repository,
 
 void read_statistics(const Repository& repository, const std::string& backup_id,
                      const QueueStatisticsReader::Consume& consume) {
-    auto entry = find_statistics(repository, backup_id);
+    auto entry = find_statistics(repository, backup_id, statistics_path);
     if (!entry) {
         return;
     }
@@ -32,6 +32,18 @@ void read_statistics(const Repository& repository, const std::string& backup_id,
         lines.add(*piece);
     }
     lines.finish();
+}
+
+std::string read_statistics_file(const Repository& repository, const std::string& backup_id,
+                                 std::string_view path) {
+    std::string content;
+    if (auto entry = find_statistics(repository, backup_id, path)) {
+        FileReader reader(repository, std::move(*entry), backup_id);
+        while (const auto piece = reader.next()) {
+            content += *piece;
+        }
+    }
+    return content;
 }
 
 }  // namespace hot_backup

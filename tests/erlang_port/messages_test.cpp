@@ -110,6 +110,7 @@ TEST_CASE("recorded requests and their replies") {
         {"statistics_stream", "statistics_stream_reply"},
         {"inventory_stream", "inventory_stream_reply"},
         {"census_stream", "census_stream_reply"},
+        {"flow_stream", "flow_stream_reply"},
         {"message_log_seal", "message_log_seal_reply"},
         {"message_log_release", "message_log_release_reply"},
         {"transient_stream", "transient_stream_reply"},

@@ -101,8 +101,8 @@ public:
         REQUIRE(result.exit_code <= 1);
         if (type_ == "stream" || (type_ == "classic" && !is_logged())) {
             CHECK(result.exit_code == 1);
-            CHECK_THAT(result.output, Catch::Contains(type_ == "stream" ? "hot_backup.schedule"
-                                                                        : "message_log.queues"));
+            CHECK_THAT(result.output,
+                       Catch::Contains(type_ == "stream" ? "hot_backup.schedule" : "undo_log"));
         } else if (!is_disturbed_) {
             CHECK(result.exit_code == 0);
         }

@@ -137,16 +137,40 @@ TEST_CASE("a queue that no backup defines is undone once it is declared", "[undo
     }
 }
 
+TEST_CASE("a logged queue that is deleted again after an undo is restored again", "[undo]") {
+    for (auto& queue : both_types()) {
+        AmqpClient client(site().front().amqp_port());
+        client.bind_queue(queue.name, "amq.direct", queue.name);
+        auto all = queue.publish(2);
+        site().back_up();
+        // No backup sees the queue between the first undo and the second deletion.
+        for (const auto& arguments :
+             {Texts{queue.name, "--no-backup"}, Texts{queue.name}, Texts{queue.name}}) {
+            site().await_links();
+            queue.remove();
+            site().back_up();
+            CHECK(undo_expecting(0, arguments) == all.size());
+            client.publish("amq.direct", queue.name, all.emplace_back("routed"));
+        }
+        CHECK(drain(queue.name) == all);
+    }
+}
+
 TEST_CASE("a drop is not called a purge, and a small one does not hide a large one", "[undo]") {
     const auto since = moment();
     AmqpClient client(site().front().amqp_port());
     client.declare_queue("dropped");
     fill(client, "dropped", 30);
     site().back_up();
-    client.purge_queue("dropped");
+    // With a consumer, the counters cannot show which messages were purged.
+    const auto consume_and_purge = [&] {
+        REQUIRE(client.get("dropped"));
+        client.purge_queue("dropped");
+    };
+    consume_and_purge();
     fill(client, "dropped", 2, "new");
     site().back_up();
-    drain("dropped");
+    consume_and_purge();
     const auto events = events_of("dropped", since);
     REQUIRE(events.size() == 1);
     CHECK(events[0].at("kind") == "drop");

@@ -31,7 +31,7 @@ add_hot_backup_test(transfer.parts
     LIBRARIES hot_backup_transfer)
 add_hot_backup_test(transfer.undo_rules
     LABEL unit
-    SOURCES undo_rules_test.cpp
+    SOURCES undo_evidence_test.cpp undo_rules_test.cpp
     LIBRARIES hot_backup_transfer)
 add_fuzzer(fuzz_content_filter hot_backup_transfer)
 add_fuzzer(fuzz_message_input hot_backup_transfer)
@@ -39,6 +39,12 @@ add_hot_backup_test(transfer.messages
     LABEL integration
     SOURCES transfer_test.cpp
     LIBRARIES transfer_support)
+add_hot_backup_test(transfer.undo_without_log
+    LABEL integration
+    TIMEOUT 600
+    SOURCES undo_without_log_test.cpp
+    LIBRARIES transfer_support)
+also_on_debian(transfer.undo_without_log)
 add_hot_backup_test(transfer.interrupted
     LABEL integration
     TIMEOUT 600

@@ -28,6 +28,12 @@ RemovalEvent drop(int hours, Count messages) {
     return inferred(Kind::drop, hours, messages);
 }
 
+RemovalEvent consumed(int hours, Count messages) {
+    auto event = drop(hours, messages);
+    event.is_consumed = true;
+    return event;
+}
+
 RemovalEvent recorded(Kind kind, int hours, Count messages) {
     auto event = inferred(kind, hours, messages);
     event.from = event.to;
@@ -46,7 +52,7 @@ Receipt restore_at(int hours, Count messages) {
     return {.time = ago(hours), .messages = messages, .is_proven = true};
 }
 
-enum class Witness { log, none };
+enum class Witness { log, counters, none };
 
 struct Situation {
     Witness witness = Witness::log;
@@ -68,6 +74,9 @@ ChosenEvent choose(const Situation& given) {
                              [&](const auto& event) { return event.to == ago(hours); });
         if (given.witness != Witness::log) {
             found.unobserved.push_back({ago(hours + 1), ago(hours), "no log"});
+        }
+        if (given.witness == Witness::counters) {
+            found.unexplained = 0;
         }
         ++hours;
         return found;
@@ -93,6 +102,9 @@ TEST_CASE("undo chooses the event that the user most likely means") {
         {"a named one", {none, {purge(1), purge(90)}, {}, purge(90).id()}, 90, false},
         {"a drop just now", {none, {drop(0, 5)}}, 0, false},
         {"unobserved time follows", {none, {drop(3, 5)}}, 3, true},
+        {"counters explain that time", {counters, {consumed(1, 400), drop(3, 5)}}, 3, false},
+        {"a consumed backlog has no weight", {none, {drop(0, 5), consumed(1, 400)}}, 0, false},
+        {"a consumed backlog by name", {none, {consumed(1, 5)}, {}, drop(1, 5).id()}, 1, false},
         {"--since looks further", {none, {drop(30, 5)}, {}, "", ago(40)}, 30, true},
         {"ten times the size", {none, {drop(0, 5), drop(1, 50)}}, 0, false},
         {"after an empty deletion", {none, {drop(0, 5), recorded(Kind::deletion, 1, 0)}}, 0, false},
@@ -118,6 +130,8 @@ TEST_CASE("undo refuses to choose an unlikely event") {
         {{log, {}}, "no purge or deletion of queue q in vhost /"},
         {{log, {purge(1)}, {}, "12345678"}, "no event 12345678"},
         {{log, {purge(3)}, {}, "", ago(2)}, " since "},
+        {{counters, {drop(24, 5)}}, "no purge or deletion"},
+        {{none, {consumed(1, 400)}}, "no purge or deletion"},
         {{none, {drop(24, 5)}}, "would have left no record"},
         {{none, {drop(0, 5), drop(1, 51)}}, "you may mean the drop"},
         {{none, {drop(0, 500), purge(1, 1)}}, "you may mean the purge"},
@@ -185,11 +199,25 @@ TEST_CASE("a repeated undo is as exact as the first one was") {
                Catch::Contains("--again"));
 }
 
+TEST_CASE("only an undo that may deliver the wrong messages is a guess") {
+    auto stream = inferred(Kind::deletion, 1, 5);
+    stream.type = QueueType::stream;
+    for (const auto& event : {purge(1), inferred(Kind::purge, 1, 5), stream}) {
+        CHECK_FALSE(is_guess(event, {}));
+        CHECK(is_guess(event, {{ago(1), ago(0), "no log"}}));
+    }
+    for (const auto& event : {drop(1, 5), purge(1, {}), inferred(Kind::deletion, 1, 5)}) {
+        CHECK(is_guess(event, {}));
+    }
+    CHECK_FALSE(is_guess(inferred(Kind::deletion, 1, 0), {}));
+}
+
 TEST_CASE("the list of events omits what happens all day") {
     auto transient = drop(1, 50);
     transient.may_be_transient = true;
     CHECK(is_worth_listing(drop(1, 10), true));
     CHECK_FALSE(is_worth_listing(drop(1, 9), true));
+    CHECK_FALSE(is_worth_listing(consumed(1, 400), true));
     CHECK_FALSE(is_worth_listing(transient, true));
     CHECK(is_worth_listing(purge(1, 1), false));
     CHECK(is_worth_listing(recorded(Kind::deletion, 1, 0), true));

@@ -94,6 +94,7 @@ plan(job_begin, #{kind := backup, repository := Repository} = Arguments, #{sessi
                          compression => rabbit_hot_backup_settings:compression(),
                          secrets => rabbit_hot_backup_settings:secrets(),
                          transient => rabbit_hot_backup_settings:transient_messages(),
+                         flow => true,
                          published => rabbit_hot_backup_jobs:published()},
             {now, {ok, with_schedule(Id, maps:merge(Settings#{job => Id, census => true},
                                                     maps:merge(Log, wishes(Id, Part)))),
@@ -170,6 +171,8 @@ plan(inventory_stream, #{stream := Stream, timeout := Timeout}, _)
                              rabbit_hot_backup_inventory:run(min(Timeout, ?LONGEST_INQUIRY),
                                                              HandOver)
                      end};
+plan(flow_stream, #{stream := Stream}, _) when is_integer(Stream), Stream >= 0 ->
+    {stream, Stream, fun rabbit_hot_backup_flow:run/1};
 plan(census_stream, #{stream := Stream, flush := Flush, timeout := Timeout}, _)
   when is_integer(Stream), Stream >= 0, is_boolean(Flush), is_integer(Timeout), Timeout > 0 ->
     {stream, Stream, fun(HandOver) ->
@@ -288,7 +291,7 @@ plan(Operation, _, _)
        Operation =:= census_stream; Operation =:= transient_stream; Operation =:= stamp;
        Operation =:= message_log_seal; Operation =:= message_log_release; Operation =:= receipts;
        Operation =:= declare; Operation =:= withdraw_queue; Operation =:= route;
-       Operation =:= lock_queue; Operation =:= fingerprint_stream;
+       Operation =:= lock_queue; Operation =:= fingerprint_stream; Operation =:= flow_stream;
        Operation =:= hash_ring; Operation =:= retain_messages;
        Operation =:= stream_info; Operation =:= store_tracking;
        Operation =:= look_at_queues; Operation =:= keep_queues ->

@@ -2,7 +2,7 @@
 %% rules stated in rabbit_hot_backup_compat apply here too.
 -module(rabbit_hot_backup_classic_compat).
 
--export([is_hibernating/1, count/2, sync/2, sync_stores/2]).
+-export([is_hibernating/1, count/2, sync/2, sync_stores/2, with_lanes/3]).
 -export([can_read_memory/0, list_memory/2, read_memory/4, encode/1]).
 -export([contents/1, next_sequences/1, in_memory/1, inventory/1]).
 

@@ -8,6 +8,7 @@
 %% rabbit_hot_backup_log_compat (serves the message log),
 %% rabbit_hot_backup_guard (reaches its processes),
 %% rabbit_hot_backup_dead_letter_compat (follows dead letters),
+%% rabbit_hot_backup_flow_compat (reads the counters of queues),
 %% rabbit_hot_backup_queue_compat (queries queue contents), rabbit_hot_backup_khepri (the newer
 %% metadata store) and rabbit_hot_backup_sandbox (boots another broker). The functions called here
 %% exist from 3.8 to 4.3 unless a comment says otherwise.

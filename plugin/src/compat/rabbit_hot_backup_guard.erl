@@ -6,7 +6,7 @@
 %% - A failure raises an exception in the caller.
 -module(rabbit_hot_backup_guard).
 
--export([protect/2, ping/2, run_in/2, call/4, cast/3]).
+-export([protect/2, ping/2, run_in/2, read_state/3, call/4, cast/3]).
 -export([with_state/3, drain/2, fire_timer/3, install_tap/3, call_tap/4, remind_tap/3,
          remove_tap/3]).
 -export([local_query/3, quorum_overview/2, quorum_barrier/3, await_retention/2]).
@@ -41,6 +41,18 @@ run_in(Server, Fun) when node(Server) =:= node() ->
                   State
           end,
     sys:replace_state(Server, Run, infinity).
+
+-spec read_state(pid(), fun((State :: term()) -> Result), timeout()) -> Result.
+%% Applies `Fun`, in the caller, to a copy of the server's state. If the state has changed
+%% meanwhile, the server's tables may not have matched it, and this is tried once more.
+read_state(Server, Fun, Timeout) when node(Server) =:= node() ->
+    Read = fun() ->
+                   State = sys:get_state(Server, Timeout),
+                   Result = Fun(State),
+                   State = sys:get_state(Server, Timeout),
+                   Result
+           end,
+    try Read() catch error:{badmatch, _} -> Read() end.
 
 -spec call(streams | retained | delayed, pid() | {atom(), node()}, Request :: term(), timeout()) ->
           term().

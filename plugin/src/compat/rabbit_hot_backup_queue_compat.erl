@@ -4,7 +4,7 @@
 
 -export([durable/0, exists/1, name/1, type/1, nodes/1, numbers/2, occupancy/2, flush/2,
          member_uid/3, depth/2, stored/0, local/0, is_local/1, server/1, leader_count/2, capacity/1,
-         has_local_classic/0, non_durable/0, is_stored/1]).
+         has_local_classic/0, non_durable/0, is_stored/1, local_classic/1]).
 %% Plugins up to 1.1.0 on other nodes have this node's quorum queues call it.
 -export([count/1]).
 
@@ -50,6 +50,11 @@ local() ->
     [#{name => name(Queue), server => Server, dead_letters => dead_letter_route(Queue)}
      || Queue <- stored(), Server <- [amqqueue:get_pid(Queue)], is_local(Server),
         lists:member(type(Queue), [<<"classic">>, <<"quorum">>])].
+
+-spec local_classic([term()]) -> [{rabbit_hot_backup_compat:queue(), pid()}].
+local_classic(Queues) ->
+    [{name(Queue), amqqueue:get_pid(Queue)}
+     || Queue <- Queues, type(Queue) =:= <<"classic">>, is_local(amqqueue:get_pid(Queue))].
 
 -spec is_local(Leader :: term()) -> boolean().
 is_local({_, Node}) -> Node =:= node();

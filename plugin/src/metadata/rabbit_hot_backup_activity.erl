@@ -4,7 +4,7 @@
 %% The functions wait for the queue without a timeout, so the calling process must be disposable.
 -module(rabbit_hot_backup_activity).
 
--export([new/0, count/1, once/3, flush/1, is_flushed/1, forget_dead/0]).
+-export([new/0, count/1, once/3, flush/1, is_flushed/1, remember/3, recall/2, forget_dead/0]).
 
 %% Reductions. A queue needs about 20 to go back to waiting after a count, and over 100 for any
 %% message that changes it. The test production.resources checks both.
@@ -78,6 +78,19 @@ is_unchanged_since_flush(Queue) ->
     case ets:lookup(?MODULE, {Queue, flush}) of
         [{_, Count}] -> unchanged_count(Queue) =:= {ok, Count};
         [] -> false
+    end.
+
+-spec remember(Topic :: atom(), pid(), term()) -> ok.
+%% Keeps a value for as long as the queue's process lives.
+remember(Topic, Queue, Value) ->
+    true = ets:insert(?MODULE, {{Queue, Topic}, Value}),
+    ok.
+
+-spec recall(Topic :: atom(), pid()) -> term() | undefined.
+recall(Topic, Queue) ->
+    case ets:lookup(?MODULE, {Queue, Topic}) of
+        [{_, Value}] -> Value;
+        [] -> undefined
     end.
 
 -spec forget_dead() -> ok.

@@ -249,9 +249,7 @@ DeleteArguments ask_to_delete(const Repository& repository, DeleteArguments argu
 ExitCode delete_command(const DeleteArguments& given, Output& output) {
     const auto repository = open_repository(given.repository.path);
     prepare_as_peer(repository, given.peers, given.backup.ids);
-    // A script that captures the output may still have a terminal as its input.
-    const bool asks = !given.yes && !given.dry_run && is_interactive(output) && output.width() &&
-                      is_typed_command();
+    const bool asks = !given.yes && !given.dry_run && is_attended(output);
     const auto arguments = asks ? ask_to_delete(repository, given, output) : given;
     if (arguments.peers.all_nodes) {
         delete_on_all_nodes(repository, arguments, output);

@@ -1,7 +1,10 @@
 // `undo`: lists purges and deletions, or restores what one has removed. docs/undo.md.
+#include "sidecar/backup/delegated_backup.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/moment.hpp"
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/confirmation.hpp"
+#include "sidecar/cli/output/result_output.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/transfer/log_catch_up.hpp"
 #include "sidecar/cli/transfer/restore_printer.hpp"
@@ -9,6 +12,7 @@
 #include "sidecar/contents/removals/removal_search.hpp"
 #include "sidecar/repository/tags.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
+#include "sidecar/transfer/undo/queue_event_choice.hpp"
 #include "sidecar/transfer/undo/receipt_rules.hpp"
 #include "sidecar/transfer/undo/undo.hpp"
 
@@ -27,6 +31,7 @@ struct UndoArguments {
     std::optional<Timestamp> since;
     bool again = false;
     bool no_backup = false;
+    bool yes = false;
 
     bool lists() const { return !queue && !exchange && !vhost; }
 };
@@ -47,6 +52,7 @@ void bind_undo(CLI::App& command, UndoArguments& arguments) {
              "Look for events from this time on. Default for the list: the last day.");
     command.add_flag("--dry-run", request.dry_run,
                      "Show what would be restored, and change nothing in the broker.");
+    command.add_flag("-y,--yes", arguments.yes, "Do not ask before restoring a guess.");
     add_value(command, "--as", "NAME", request.scope.as,
               "Restore the messages into a queue of this name, without bindings.")
         ->needs(queue);
@@ -58,7 +64,7 @@ void bind_undo(CLI::App& command, UndoArguments& arguments) {
         "--again", arguments.again,
         "Repeat an undo that was already done. Messages that the queue still has are skipped.");
     command.add_flag("--no-backup", arguments.no_backup,
-                     "Create no backup first, and so find no event after the last one.");
+                     "Create no backup, and so find no event after the last one.");
     command.add_flag("--allow-eviction", request.allow_eviction,
                      "Restore even if a queue's limits would then drop live messages.");
     command.add_flag("--hold-links", request.scope.definitions.hold_links,
@@ -132,7 +138,7 @@ OrderedJson event_json(const RemovalEvent& event, const std::string& line) {
 
 std::string event_size(const RemovalEvent& event) {
     return !event.messages ? ""
-                           : (event.is_recorded() ? ", " : ", about ") +
+                           : (event.is_proven() ? ", " : ", about ") +
                                  plural(*event.messages, "message", "messages");
 }
 
@@ -157,7 +163,7 @@ void list_events(BackupChain& chain, const Receipts& receipts, const UndoArgumen
         const auto line =
             row(event.id(), (event.is_recorded() ? "at " : "by ") + moment_text(event.to),
                 name_of(event.kind),
-                event.messages ? (event.is_recorded() ? "" : "~") + std::to_string(*event.messages)
+                event.messages ? (event.is_proven() ? "" : "~") + std::to_string(*event.messages)
                 : is_queue     ? "?"
                                : "-",
                 name_of(event.object) + ' ' +
@@ -202,7 +208,9 @@ void print_chosen_event(const ChosenEvent& chosen, Output& output) {
     const auto line = printable("event " + event.id() + ": " + describe(event) + event_size(event));
     output.line(line);
     output.message(event_json(event, line));
-    if (event.kind == RemovalEvent::Kind::drop) {
+    if (event.is_consumed) {
+        output.warning("the broker's counters show that consumers took these messages");
+    } else if (event.kind == RemovalEvent::Kind::drop) {
         output.warning(event.object == RemovalEvent::Object::queue
                            ? "nothing proves a purge: consumers may have taken these messages"
                            : "nothing proves a deletion: it has only lost its bindings or queues "
@@ -221,6 +229,78 @@ void print_chosen_event(const ChosenEvent& chosen, Output& output) {
         output.warning(printable("this leaves " + describe(other) + event_size(other) +
                                  ". To undo that too, add --event " + other.id()));
     }
+}
+
+// A copy reaches no consumer, and an event that is already undone delivers nothing.
+bool needs_confirmation(const UndoArguments& arguments, const ChosenEvent& chosen,
+                        const Receipts& receipts) {
+    if (arguments.yes || arguments.request.dry_run || arguments.request.scope.as) {
+        return false;
+    }
+    return std::ranges::any_of(chosen.queues, [&](const RemovalEvent& removal) {
+        const bool delivers = arguments.again || !find_undo(receipts.of(removal.name), removal);
+        return delivers && is_guess(removal, chosen.doubts);
+    });
+}
+
+void confirm_guess(const ChosenEvent& chosen, const RestoreResult& dry_run, Output& output) {
+    for (const auto& queue : dry_run.queues) {
+        output.line(result_line(queue));
+    }
+    const std::string copy =
+        chosen.event.object == RemovalEvent::Object::queue
+            ? "--as NAME restores the messages into another queue, where you can inspect them."
+            : "`undo QUEUE --as NAME` restores a queue's messages into another queue, where you "
+              "can inspect them.";
+    output.warning(
+        "this is a guess: it may deliver messages that consumers have processed, or that were "
+        "removed on purpose. " +
+        copy);
+    if (!confirm("Restore them anyway?", throw_if_interrupted)) {
+        throw Error(ErrorCode::failed, "cancelled: nothing was restored",
+                    "Answer y, or add --yes. " + copy);
+    }
+}
+
+// Whatever deleted a queue may do so again, and only a backup that has seen it can show that.
+void back_up_after_undo(const UndoArguments& arguments, const ChosenEvent& chosen,
+                        const RestoreResult& result, Output& output) try {
+    const bool has_revived_queue = chosen.event.kind == RemovalEvent::Kind::deletion &&
+                                   !result.plan.queues.empty() && !arguments.request.dry_run &&
+                                   !arguments.request.scope.as;
+    if (has_revived_queue && !arguments.no_backup) {
+        output.note("creating a backup of what was restored");
+        request_configured_backup(
+            node_access(arguments.target.credentials, arguments.target.node().name),
+            {std::string(undo_tag)},
+            [&](std::string_view phase, std::uint64_t done, std::uint64_t total) {
+                output.progress("backup: " + std::string(phase), done, total);
+            });
+    }
+} catch (const Error& error) {
+    throw_if_interrupted();
+    output.warning("cannot back up what was restored: " + printable(error.what()));
+}
+
+void print_undo_result(const UndoResult& result, const ChosenEvent& chosen,
+                       const NodeIdentity& node, const UndoOptions& options,
+                       RestorePrinter& printer) {
+    for (const auto& [queue, receipt] : result.earlier) {
+        printer.warning(describe(queue) + " gets nothing: this was undone at " +
+                        moment_text(receipt.time) + ", with " +
+                        plural(receipt.messages.value_or(0), "message", "messages") +
+                        ". --again repeats it");
+    }
+    printer.conclude(
+        result.restore,
+        {{"node", node.node},
+         {"event", chosen.event.id()},
+         {"already_undone", result.earlier.size()},
+         {"line", options.request.dry_run
+                      ? "Nothing was changed"
+                      : "Restored " + plural(result.restore.messages, "message", "messages") +
+                            " and " +
+                            plural(result.restore.declared, "definition", "definitions")}});
 }
 
 ExitCode undo_command(const UndoArguments& arguments, Output& output) {
@@ -257,24 +337,17 @@ ExitCode undo_command(const UndoArguments& arguments, Output& output) {
     print_chosen_event(chosen, output);
     UndoOptions options{arguments.request, node.cluster, arguments.again};
     options.request.scratch = scratch_parent(arguments.sandbox);
+    if (needs_confirmation(arguments, chosen, receipts) && is_attended(output)) {
+        auto rehearsal = options;
+        rehearsal.request.dry_run = true;
+        RestorePrinter plan_printer(rehearsal.request, output, true);
+        const auto plan = undo_event(chain, chosen, receipts, rehearsal, environment, plan_printer);
+        confirm_guess(chosen, plan.restore, output);
+    }
     RestorePrinter printer(options.request, output, true);
     const auto result = undo_event(chain, chosen, receipts, options, environment, printer);
-    for (const auto& [queue, receipt] : result.earlier) {
-        printer.warning(describe(queue) + " gets nothing: this was undone at " +
-                        moment_text(receipt.time) + ", with " +
-                        plural(receipt.messages.value_or(0), "message", "messages") +
-                        ". --again repeats it");
-    }
-    printer.conclude(
-        result.restore,
-        {{"node", node.node},
-         {"event", chosen.event.id()},
-         {"already_undone", result.earlier.size()},
-         {"line", options.request.dry_run
-                      ? "Nothing was changed"
-                      : "Restored " + plural(result.restore.messages, "message", "messages") +
-                            " and " +
-                            plural(result.restore.declared, "definition", "definitions")}});
+    back_up_after_undo(arguments, chosen, result.restore, output);
+    print_undo_result(result, chosen, node, options, printer);
     return exit_done;
 }
 

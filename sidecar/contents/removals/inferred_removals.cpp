@@ -78,56 +78,104 @@ std::vector<std::uint64_t> vanished_positions(BackupQueue& earlier, BackupQueue&
     return vanished;
 }
 
-QueueResult result_of_image(const BackupInterval& interval) {
-    QueueResult result{interval.queue, QueueResult::Source::backup, interval.from(),
-                       interval.from()};
-    result.gaps.push_back(
-        {interval.from(), interval.to(),
-         interval.had_type(QueueType::stream)
-             ? "no backup has the end of the stream"
-             : "no log shows which messages arrived or were consumed after the backup"});
-    if (const auto omitted = interval.earlier->recorded().of(interval.queue).transient_omitted) {
-        result.not_covered.push_back(omitted_transient(*omitted));
+// The result has one gap for the whole time, unless `gap_cause` is empty. No `positions`: all.
+RemovalEvent removal_from_image(const BackupInterval& interval, RemovalEvent::Kind kind,
+                                const std::optional<std::vector<std::uint64_t>>& positions,
+                                const std::string& gap_cause) {
+    const auto& queue = interval.queue;
+    auto& files = interval.earlier->files();
+    QueueResult result{queue, QueueResult::Source::backup, interval.from(), interval.from()};
+    if (!gap_cause.empty()) {
+        result.gaps.push_back({interval.from(), interval.to(), gap_cause});
+        if (const auto omitted = interval.earlier->recorded().of(queue).transient_omitted) {
+            result.not_covered.push_back(omitted_transient(*omitted));
+        }
     }
-    return result;
+    const auto count = positions ? positions->size() : files.open(queue)->counts().messages;
+    const auto open = [&chain = interval.chain, queue, before = interval.before, positions] {
+        return std::make_unique<VanishedMessages>(chain.open(before), queue, positions);
+    };
+    const RemovedMessages removed{result, count, interval.before, open};
+    return {.kind = kind,
+            .name = queue,
+            .type = files.definitions().at(queue).type,
+            .from = interval.from(),
+            .to = interval.to(),
+            .before = interval.before,
+            .after = interval.after,
+            .messages = count,
+            .locate = [removed] { return removed; }};
+}
+
+std::string unknown_traffic_text(const QueueTraffic& traffic) {
+    std::string text = "no log shows which messages arrived or were consumed after the backup";
+    if (traffic.channels && traffic.channels->consumed > 0) {
+        text += "; consumers took at least " + std::to_string(traffic.channels->consumed);
+    }
+    return text;
+}
+
+RemovalEvent inferred_deletion(const BackupInterval& interval) {
+    return removal_from_image(interval, RemovalEvent::Kind::deletion, std::nullopt,
+                              interval.had_type(QueueType::stream)
+                                  ? "no backup has the end of the stream"
+                                  : unknown_traffic_text(interval.traffic()));
+}
+
+RemovalEvent counted_purge(const BackupInterval& interval,
+                           const std::vector<std::uint64_t>& vanished, std::uint64_t purged) {
+    const auto lost = purged - vanished.size();
+    auto purge = removal_from_image(
+        interval, RemovalEvent::Kind::purge, vanished,
+        lost == 0 ? "" : "no backup has " + std::to_string(lost) + " of the purged messages");
+    purge.messages = purged;
+    return purge;
+}
+
+// A backlog that vanished is a purge if the counters prove that, and otherwise a drop.
+std::optional<RemovalEvent> find_vanished_backlog(const BackupInterval& interval,
+                                                  const QueueTraffic& traffic) {
+    const auto earlier = interval.earlier->files().open(interval.queue);
+    if (earlier->counts().messages == 0) {
+        return std::nullopt;
+    }
+    const auto later = interval.later->files().open(interval.queue);
+    const auto vanished = vanished_positions(*earlier, *later);
+    if (vanished.empty()) {
+        return std::nullopt;
+    }
+    const VanishedBacklog backlog{earlier->counts().messages, vanished.size(),
+                                  later->counts().messages, interval.had_type(QueueType::quorum)};
+    // Without a flush, an image may have messages that were already acknowledged.
+    const bool was_flushed = !interval.earlier->recorded().of(interval.queue).unflushed;
+    if (was_flushed && proves_purge(traffic, backlog)) {
+        return counted_purge(interval, vanished, traffic.own.value().departed);
+    }
+    auto drop = removal_from_image(interval, RemovalEvent::Kind::drop, vanished,
+                                   unknown_traffic_text(traffic));
+    drop.is_consumed = shows_consumption(traffic, backlog);
+    drop.may_be_transient =
+        vanished.size() <= earlier->counts().transient &&
+        vanished.size() <= interval.later->recorded().of(interval.queue).transient_omitted;
+    return drop;
 }
 
 }  // namespace
 
 void infer_removal(const BackupInterval& interval, FoundRemovals& found) {
-    const auto& queue = interval.queue;
-    if (!interval.earlier || !interval.earlier->files().is_durable(queue) || has_deletion(found)) {
+    const bool has_image = interval.earlier && interval.earlier->files().is_durable(interval.queue);
+    if (!has_image || has_deletion(found)) {
         return;
     }
-    const bool is_deleted = was_deleted(interval);
-    if (!is_deleted && (!may_hide_purge(found) || interval.had_type(QueueType::stream))) {
-        return;
+    if (was_deleted(interval)) {
+        found.removals.push_back(inferred_deletion(interval));
+    } else if (may_hide_purge(found) && !interval.had_type(QueueType::stream)) {
+        const auto traffic = interval.traffic();
+        found.unexplained = unexplained_departures(traffic);
+        if (auto removal = find_vanished_backlog(interval, traffic)) {
+            found.removals.push_back(std::move(*removal));
+        }
     }
-    const auto image = interval.earlier->files().open(queue);
-    std::optional<std::vector<std::uint64_t>> positions;  // none: all
-    if (!is_deleted &&
-        (image->counts().messages == 0 ||
-         positions.emplace(vanished_positions(*image, *interval.later->files().open(queue)))
-             .empty())) {
-        return;
-    }
-    const auto count = positions ? positions->size() : image->counts().messages;
-    const auto open = [&chain = interval.chain, queue, before = interval.before, positions] {
-        return std::make_unique<VanishedMessages>(chain.open(before), queue, positions);
-    };
-    found.removals.push_back(
-        {.kind = is_deleted ? RemovalEvent::Kind::deletion : RemovalEvent::Kind::drop,
-         .name = queue,
-         .type = interval.earlier->files().definitions().at(queue).type,
-         .from = interval.from(),
-         .to = interval.to(),
-         .before = interval.before,
-         .after = interval.after,
-         .messages = count,
-         .may_be_transient = !is_deleted && count <= image->counts().transient &&
-                             count <= interval.later->recorded().of(queue).transient_omitted,
-         .locate = [removed = RemovedMessages{result_of_image(interval), count, interval.before,
-                                              open}] { return removed; }});
 }
 
 }  // namespace hot_backup

@@ -1,6 +1,7 @@
 // Quorum removals: the purges and deletions in a quorum queue's Raft log. Replaying the log up to
 // the entry gives exactly the messages that it removed.
 #include "sidecar/base/plural.hpp"
+#include "sidecar/contents/removals/log_holes.hpp"
 #include "sidecar/contents/removals/removal.hpp"
 #include "sidecar/rabbitmq/message/stored_form.hpp"
 #include "sidecar/rabbitmq/queue/quorum_queue.hpp"
@@ -20,6 +21,7 @@ struct QueueLife {
     std::string config = {};
     MergedLog entries = {};
 
+    std::uint64_t last_index_before() const { return before ? before->last().second : 0; }
     erlang::TermView entry(std::uint64_t index) const {
         return erlang::TermView::of_message(entries.read(index));
     }
@@ -145,12 +147,14 @@ private:
 
 class RemovalScan {
 public:
-    RemovalScan(const BackupInterval& interval, std::shared_ptr<QueueLife> life,
-                FoundRemovals& found)
-        : interval_(interval), life_(std::move(life)), found_(found) {}
+    // `life` is one of `lives`.
+    RemovalScan(const BackupInterval& interval,
+                const std::vector<std::shared_ptr<QueueLife>>& lives,
+                std::shared_ptr<QueueLife> life, FoundRemovals& found)
+        : interval_(interval), lives_(lives), life_(std::move(life)), found_(found) {}
 
     void run() {
-        auto visited = life_->before ? life_->before->last().second : 0;
+        auto visited = life_->last_index_before();
         auto reached = interval_.from();
         const auto skip_to = [&](std::uint64_t index, Timestamp time) {
             if (index > visited) {
@@ -203,31 +207,36 @@ private:
         }
     }
 
-    // After a hole, only the messages that follow the last acknowledgement are certain to be there.
-    fifo::State with_last_publications(fifo::State state, std::uint64_t index) const {
-        fifo::Entries last;
-        for (auto at = index - 1; at > state.index && life_->entries.has(at); --at) {
-            const auto entry = life_->entry(at);
-            if (!entry.is_record("$usr")) {
-                continue;
-            }
-            const auto command = entry[2];
-            if (fifo::is_publication(command)) {
-                last.push_front({at});
-            } else if (command.is_record("settle") || command.is_record("discard") ||
-                       command.is_record("checkout")) {
-                break;
-            }
+    // The counters belong to the queue's name, so they cover all its lives.
+    std::optional<ChannelFlow> counted_in_hole() const {
+        const auto counted = interval_.traffic().channels;
+        if (!counted) {
+            return std::nullopt;
         }
-        for (const auto& entry : last) {
-            state.ready[fifo::normal_priority].push_back(entry);
+        SurvivingTraffic surviving;
+        for (const auto& life : lives_) {
+            surviving.add(life->entries, life->last_index_before());
         }
-        return state;
+        return traffic_in_hole(*counted, surviving);
+    }
+
+    // The sorted indexes of the messages that a purge has left. An estimated state does not show
+    // which ones consumers held, but the later backup may still have them.
+    std::vector<std::uint64_t> kept_by_purge(fifo::State state, std::uint64_t index,
+                                             bool is_exact) const {
+        fifo::apply_entry(state, index, life_->entry(index));
+        auto kept = fifo::backlog_of(state).indexes;
+        if (!is_exact && life_->after) {
+            const auto last = replay_until(first_state(*life_->after), life_->entries, fifo::never);
+            std::ranges::copy(fifo::backlog_of(last.state).indexes, std::back_inserter(kept));
+        }
+        std::ranges::sort(kept);
+        return kept;
     }
 
     void add(RemovalEvent::Kind kind, std::uint64_t index, Timestamp time) {
         replay_to(index - 1);
-        auto state = with_last_publications(state_.value(), index);
+        auto state = state_.value();
         const bool is_exact = state.index == index - 1;
         QueueResult result{interval_.queue,
                            interval_.later->has_log(interval_.queue)
@@ -238,21 +247,25 @@ private:
             result.gaps.push_back(
                 {std::min(time, std::max(from_raft_time(state.now), interval_.from())), time,
                  "no backup has all its log entries after " + std::to_string(state.index)});
+            state =
+                estimate_across_holes(std::move(state), life_->entries, index, counted_in_hole());
         }
         auto removed = std::make_shared<RemovedEntries>(
             RemovedEntries{life_, QuorumMessages(state), interval_.later->files().version()});
-        fifo::apply_entry(state, index, life_->entry(index));
-        auto kept = kind == RemovalEvent::Kind::purge ? fifo::backlog_of(state).indexes
-                                                      : std::vector<std::uint64_t>();
-        std::ranges::sort(kept);
+        const auto kept = kind == RemovalEvent::Kind::purge
+                              ? kept_by_purge(std::move(state), index, is_exact)
+                              : std::vector<std::uint64_t>();
         const auto& held = removed->backlog.indexes();
+        std::uint64_t count = 0;
         for (std::size_t position = 0; position < held.size(); ++position) {
-            if (!std::ranges::binary_search(kept, held[position]) &&
-                life_->entries.has(held[position])) {
+            if (std::ranges::binary_search(kept, held[position])) {
+                continue;
+            }
+            ++count;
+            if (life_->entries.has(held[position])) {
                 removed->positions.push_back(position);
             }
         }
-        const auto count = held.size() - kept.size();
         if (const auto lost = count - removed->positions.size(); lost > 0) {
             result.gaps.push_back(
                 {interval_.from(), time,
@@ -272,6 +285,7 @@ private:
     }
 
     const BackupInterval& interval_;
+    const std::vector<std::shared_ptr<QueueLife>>& lives_;
     std::shared_ptr<QueueLife> life_;
     FoundRemovals& found_;
     std::optional<fifo::State> state_;  // always exact, but it stops at a hole
@@ -286,7 +300,7 @@ void find_quorum_removals(const BackupInterval& interval, FoundRemovals& found) 
                                     "its log does not continue that of the backup before"});
     }
     for (const auto& life : lives) {
-        RemovalScan(interval, life, found).run();
+        RemovalScan(interval, lives, life, found).run();
     }
 }
 

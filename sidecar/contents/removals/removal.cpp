@@ -14,6 +14,13 @@ std::string RemovalEvent::id() const {
         .substr(0, 8);
 }
 
+QueueTraffic BackupInterval::traffic() const {
+    if (!earlier) {
+        return {};
+    }
+    return traffic_between({earlier->flow(), from()}, {later->flow(), to()}, queue);
+}
+
 std::string name_of(RemovalEvent::Kind kind) {
     return std::array{"purge", "deletion", "drop"}.at(static_cast<std::size_t>(kind));
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sidecar/contents/queue_result.hpp"
+#include "sidecar/contents/removals/traffic.hpp"
 #include "sidecar/contents/replay/backup_chain.hpp"
 
 namespace hot_backup {
@@ -32,9 +33,12 @@ struct RemovalEvent {
     std::size_t after = 0;
     std::optional<std::uint64_t> messages = {};
     bool may_be_transient = false;  // a drop that the later backup's omissions could explain
+    bool is_consumed = false;       // a drop that the broker's counters attribute to consumers
     std::function<RemovedMessages()> locate = {};  // only of a queue
 
     bool is_recorded() const noexcept { return from == to; }
+    // Whether a log or the broker's counters show which messages it removed.
+    bool is_proven() const noexcept { return is_recorded() || kind == Kind::purge; }
     // Eight hexadecimal digits, which are the same in every search.
     std::string id() const;
 };
@@ -59,6 +63,7 @@ struct BackupInterval {
     bool had_type(QueueType type) const {
         return earlier && earlier->files().has_type(queue, type);
     }
+    QueueTraffic traffic() const;
     RemovalEvent recorded(RemovalEvent::Kind kind, QueueType type, Timestamp time,
                           std::uint64_t position) const {
         return {
@@ -69,6 +74,8 @@ struct BackupInterval {
 struct FoundRemovals {
     std::vector<RemovalEvent> removals;
     std::vector<ResultGap> unobserved;  // times in which no log would show one
+    // At most how many messages an event in those times removed, by the counters. None: unknown.
+    std::optional<std::uint64_t> unexplained = {};
 };
 
 // Each adds what one source shows.

@@ -16,7 +16,8 @@ bool may_hide_purge(const FoundRemovals& found) {
 bool is_worth_listing(const RemovalEvent& removal, bool was_durable) {
     constexpr std::uint64_t smallest_drop = 10;
     if (removal.kind == RemovalEvent::Kind::drop) {
-        return removal.messages >= smallest_drop && !removal.may_be_transient;
+        return removal.messages >= smallest_drop && !removal.may_be_transient &&
+               !removal.is_consumed;
     }
     return removal.messages != 0U || was_durable;
 }

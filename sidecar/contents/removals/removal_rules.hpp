@@ -11,8 +11,8 @@ bool has_deletion(const FoundRemovals& found);
 // that explains their difference.
 bool may_hide_purge(const FoundRemovals& found);
 
-// The list omits what happens all day: drops of fewer than ten messages, drops that omitted
-// transient messages explain, and deletions of empty queues that were not durable.
+// The list omits what happens all day: drops of fewer than ten messages, drops that consumers or
+// omitted transient messages explain, and deletions of empty queues that were not durable.
 bool is_worth_listing(const RemovalEvent& removal, bool was_durable);
 
 // Sorts the events between two backups, the last first. An inferred deletion is the last event of a

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sidecar/contents/backup_queues.hpp"
+#include "sidecar/contents/queue_flow.hpp"
 #include "sidecar/contents/queue_result.hpp"
 #include "sidecar/contents/recorded_counts.hpp"
 #include "sidecar/message_log/slice_reader.hpp"
@@ -40,6 +41,7 @@ public:
     const BackupSet& set() const noexcept { return backup_; }
     BackupQueues& files();
     const RecordedCounts& recorded() { return recorded_ ? *recorded_ : recorded_.emplace(backup_); }
+    const BackupFlow& flow() { return flow_ ? *flow_ : flow_.emplace(read_flow(backup_)); }
     const std::list<Slice>& slices();
     // Null if the backup lacks the node, or a slice of it whose pattern selects the queue.
     const Summary* node(const std::string& name) const;
@@ -60,6 +62,7 @@ private:
     Options options_;
     std::optional<BackupQueues> files_;
     std::optional<RecordedCounts> recorded_;
+    std::optional<BackupFlow> flow_;
     std::optional<std::list<Slice>> slices_;
     std::multimap<QueueName, std::pair<const Slice*, std::size_t>> logs_;
 };

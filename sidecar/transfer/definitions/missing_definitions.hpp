@@ -77,6 +77,8 @@ struct DefinitionWishes {
     // to themselves and their users.
     std::set<std::string> whole_vhosts = {};
     std::set<QueueName> exchanges = {};  // with their bindings, where the other end exists
+    // A classic queue may have been replaced by a quorum queue, or the reverse.
+    bool accepts_live_type = false;
 };
 
 // Whether a queue of the backup may be a quorum queue in the broker although it was none: it was

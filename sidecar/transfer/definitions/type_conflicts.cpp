@@ -4,6 +4,14 @@
 
 namespace hot_backup {
 
+bool adopts_live_type(const AnyQueueType& ours, const AnyQueueType& theirs,
+                      const DefinitionWishes& wishes) {
+    const auto is_interchangeable = [](const AnyQueueType& type) {
+        return type == QueueType::classic || type == QueueType::quorum;
+    };
+    return wishes.accepts_live_type && is_interchangeable(ours) && is_interchangeable(theirs);
+}
+
 void require_same_types(const std::vector<QueueMove>& queues, const QueueDefinitions& backup,
                         const DefinitionSet& target, const DefinitionWishes& wishes) {
     std::string wrong;
@@ -15,6 +23,9 @@ void require_same_types(const std::vector<QueueMove>& queues, const QueueDefinit
         }
         const auto& ours = backup.at(move.from);
         const auto theirs = queue_type_of(found->second);
+        if (adopts_live_type(ours.type, theirs, wishes)) {
+            continue;
+        }
         if (ours.type != theirs && !(theirs == QueueType::quorum && may_be_quorum(ours, wishes))) {
             convertible |= theirs == QueueType::quorum && ours.type == QueueType::classic;
             wrong += (wrong.empty() ? "" : "; ") + describe(move.to) + " is a " + theirs.name() +

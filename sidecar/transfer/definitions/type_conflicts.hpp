@@ -5,7 +5,11 @@
 
 namespace hot_backup {
 
-// Error usage: names all conflicts, except those that may_be_quorum() allows.
+// Whether the restore treats the queue as one of the type that it has in the target.
+bool adopts_live_type(const AnyQueueType& ours, const AnyQueueType& theirs,
+                      const DefinitionWishes& wishes);
+
+// Error usage: names all conflicts, except those that this or may_be_quorum() allows.
 void require_same_types(const std::vector<QueueMove>& queues, const QueueDefinitions& backup,
                         const DefinitionSet& target, const DefinitionWishes& wishes);
 

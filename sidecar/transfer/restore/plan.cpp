@@ -5,6 +5,7 @@
 #include "sidecar/transfer/definitions/adaptation.hpp"
 #include "sidecar/transfer/definitions/isolated_copy.hpp"
 #include "sidecar/transfer/definitions/links.hpp"
+#include "sidecar/transfer/definitions/type_conflicts.hpp"
 #include "sidecar/transfer/definitions/version_changes.hpp"
 #include "sidecar/transfer/restore/delayed_messages.hpp"
 #include "sidecar/transfer/restore/eviction.hpp"
@@ -94,6 +95,13 @@ std::vector<QueueName> select_for_plan(TransferPlan& plan, Snapshot& backup,
                                    [&](const auto& vhost) { return one.covers_vhost(vhost); });
     });
     return queues;
+}
+
+AnyQueueType planned_type(const AnyQueueType& ours, const QueueName& queue,
+                          const DefinitionSet& target, const DefinitionWishes& wishes) {
+    const auto live = target.find(queue_key(queue));
+    const auto theirs = live != target.end() ? queue_type_of(live->second) : ours;
+    return adopts_live_type(ours, theirs, wishes) ? theirs : ours;
 }
 
 void look_at_existing(TransferPlan& plan, TransferTarget& target) {
@@ -228,7 +236,7 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
         if (request.except.contains(name)) {
             continue;
         }
-        const auto type = queue.type.supported();
+        const auto type = planned_type(queue.type, to, theirs, wishes).supported();
         if (!type) {
             plan.left_out.push_back(
                 {name, "queues of type " + queue.type.name() + " are not supported"});

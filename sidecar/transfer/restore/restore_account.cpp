@@ -71,6 +71,14 @@ void RestoreAccount::delivered(const QueueOutcome& outcome) {
     if (request_.undo && outcome.doubtful_end > outcome.doubtful_begin) {
         add_gap(from, "messages that were in flight at an interruption may be duplicated");
     }
+    if (request_.undo && outcome.audit.may_have_evicted) {
+        if (request_.allow_eviction) {
+            queues_.at(from).result.not_covered.emplace_back(
+                "messages that its length limit has evicted, as --allow-eviction permits");
+        } else {
+            add_gap(from, "it has reached its length limit, which may have evicted messages");
+        }
+    }
     finish(from, outcome.present.value_or(PresentCounts{}).messages);
     receipt.is_proven = result_of(queues_.at(from)).gaps.empty();
 }

@@ -61,6 +61,17 @@ std::optional<DropCause> find_drop_cause(const Occupancy& before, const Delivere
     return possible;
 }
 
+// The limits apply to ready messages, and only `bytes` shows whether there are any.
+bool is_at_length_limit(const Occupancy& queue) {
+    if (queue.is_stream || queue.messages == 0 || queue.bytes == 0) {
+        return false;
+    }
+    const auto& limits = queue.limits;
+    const auto with_one_more = queue.bytes + queue.bytes / queue.messages;
+    return (limits.max_length && queue.messages >= *limits.max_length) ||
+           (limits.max_length_bytes && with_one_more > *limits.max_length_bytes);
+}
+
 std::string advice_after_loss(const AuditResult& result, const Occupancy& after) {
     if (after.limits.dead_letters) {
         return "The dropped messages went to the queue's dead letter exchange. Recover them from "
@@ -93,6 +104,7 @@ AuditResult compare_counts(const Occupancy& before, const DeliveredTotals& deliv
                            const Occupancy& after) {
     const auto expected = before.messages + delivered.messages;
     AuditResult result{after.messages, expected - std::min(expected, after.messages)};
+    result.may_have_evicted = after.messages != expected && is_at_length_limit(after);
     if (result.shortfall == 0) {
         return result;
     }

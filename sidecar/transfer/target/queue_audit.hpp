@@ -32,6 +32,8 @@ struct AuditResult {
     std::string finding = {};
     std::uint64_t evicted = 0;  // of the shortfall, older messages that a length limit pushed out
     std::string advice = {};  // why delivering the lost messages again would not help; may be empty
+    // It has ended at a length limit, with another count than the delivery explains.
+    bool may_have_evicted = false;
 };
 
 // Consumers, basic.get and a purge shorten a queue too. So messages count as lost only if the queue

@@ -199,8 +199,8 @@ Error no_such_event(const UndoSubject& subject, const QueueName& name, const std
 std::string exact_undo_hint(const AnyQueueType& type) {
     return type == QueueType::stream
                ? "A more frequent hot_backup.schedule would have covered more of that time."
-               : "The message log would have covered that time: hot_backup.message_log.queues must "
-                 "select the queue, and message_log.keep reach back to its oldest message.";
+               : "The undo log makes later undos exact, from RabbitMQ 3.13: `rabbitmqctl "
+                 "set_hot_backup undo_log true`.";
 }
 
 }  // namespace hot_backup

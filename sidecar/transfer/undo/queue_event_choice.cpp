@@ -16,26 +16,34 @@ std::string messages_of_event(const RemovalEvent& event) {
     return plural(event.messages.value_or(0), "message", "messages");
 }
 
+std::string hint_at_consumed(const RemovalEvent& drop) {
+    return " Consumers took the " + messages_of_event(drop) + " that it had at " +
+           moment_text(drop.from) + "; --event " + drop.id() + " delivers them again.";
+}
+
+bool was_attempted(const RemovalEvent& event, const std::vector<Receipt>& receipts) {
+    return std::ranges::any_of(receipts,
+                               [&](const Receipt& receipt) { return is_about(receipt, event); });
+}
+
 // When consumers take restored messages, the backups show another drop. So a drop is attributed to
-// them if an earlier event was undone within the day before it, or after `since`, and nobody has
-// chosen to undo the drop itself.
+// them if an earlier event was undone within the day before it, or after `since`.
 bool follows_undo(const RemovalEvent& event, const std::vector<Receipt>& receipts,
                   std::optional<Timestamp> since) {
-    const auto is_own = [&](const Receipt& receipt) { return is_about(receipt, event); };
     const auto is_recent_undo = [&](const Receipt& receipt) {
         const bool is_of_earlier_event = receipt.event && receipt.event->to <= event.from;
         return is_of_earlier_event && receipt.time >= since.value_or(event.from - recent_event_age);
     };
-    return is_drop(event) && std::ranges::none_of(receipts, is_own) &&
-           std::ranges::any_of(receipts, is_recent_undo);
+    return is_drop(event) && std::ranges::any_of(receipts, is_recent_undo);
 }
 
 // Consumers cause small drops all the time, also after the purge that the user means. A drop is
-// outweighed by any purge or deletion of messages, and by a drop of more than ten times its size.
+// outweighed by any purge or deletion of messages, and by an unexplained drop of more than ten
+// times its size.
 bool outweighs(const RemovalEvent& earlier, const RemovalEvent& drop) {
     constexpr std::uint64_t much_larger = 10;
     if (is_drop(earlier)) {
-        return earlier.messages > drop.messages.value_or(0) * much_larger;
+        return !earlier.is_consumed && earlier.messages > drop.messages.value_or(0) * much_larger;
     }
     return earlier.messages != 0U;
 }
@@ -76,7 +84,7 @@ private:
     // An event of any age is taken if it is named, or if logs prove that it is the last one.
     // Otherwise the search covers a day. --since overrides both.
     Timestamp search_limit() const {
-        const bool is_open_ended = doubts_.empty() || !subject_.event.empty();
+        const bool is_open_ended = is_fully_logged_ || !subject_.event.empty();
         return subject_.since.value_or(is_open_ended ? Timestamp() : past_.now - recent_event_age);
     }
 
@@ -86,14 +94,22 @@ private:
             return false;
         }
         std::ranges::move(found->removals, std::back_inserter(pending_));
+        is_fully_logged_ = is_fully_logged_ && found->unobserved.empty();
         for (auto& gap : found->unobserved) {
-            add_unobserved(std::move(gap));
+            add_unobserved(std::move(gap), found->unexplained);
         }
         return true;
     }
 
-    void add_unobserved(ResultGap gap) {
-        gap.cause = "a purge in that time would have left no record: " + gap.cause;
+    // A time without a log is in doubt, unless the counters explain every message that left.
+    void add_unobserved(ResultGap gap, std::optional<std::uint64_t> unexplained) {
+        if (unexplained == 0U) {
+            return;
+        }
+        const auto purge = unexplained
+                               ? "a purge of up to " + plural(*unexplained, "message", "messages")
+                               : "a purge";
+        gap.cause = purge + " in that time would have left no record: " + gap.cause;
         const bool extends_last =
             !doubts_.empty() && doubts_.back().from == gap.to && doubts_.back().cause == gap.cause;
         if (extends_last && pending_.empty()) {
@@ -114,10 +130,18 @@ private:
         return event;
     }
 
+    // A drop that consumers explain is passed over, unless somebody has chosen to undo it before.
     RemovalEvent find_last() {
+        std::string consumed_hint;
         while (auto event = next_event()) {
-            if (!follows_undo(*event, past_.receipts, subject_.since)) {
+            const bool is_explained =
+                event->is_consumed || follows_undo(*event, past_.receipts, subject_.since);
+            if (!is_explained || was_attempted(*event, past_.receipts)) {
                 return std::move(*event);
+            }
+            if (event->is_consumed) {
+                consumed_hint = consumed_hint.empty() ? hint_at_consumed(*event) : consumed_hint;
+                continue;
             }
             doubts_.insert(doubts_.begin(),
                            {event->from, event->to,
@@ -126,19 +150,22 @@ private:
                                 "purged, add --event " +
                                 event->id()});
         }
-        throw nothing_found();
+        throw nothing_found(consumed_hint);
     }
 
-    Error nothing_found() const {
+    Error nothing_found(std::string hint) const {
+        if (!is_fully_logged_) {
+            hint += " --since looks further back than a day.";
+        }
         if (doubts_.empty()) {
-            return no_such_event(subject_, past_.queue);
+            return no_such_event(subject_, past_.queue, "", hint);
         }
         const auto& [from, to, cause] = doubts_.front();
-        return no_such_event(
-            subject_, past_.queue,
-            ". The time " + (from == Timestamp() ? "up" : "from " + moment_text(from)) + " to " +
-                moment_text(to) + " is not covered: " + cause,
-            " --since looks further back than a day. " + exact_undo_hint(QueueType::classic));
+        return no_such_event(subject_, past_.queue,
+                             ". The time " +
+                                 (from == Timestamp() ? "up" : "from " + moment_text(from)) +
+                                 " to " + moment_text(to) + " is not covered: " + cause,
+                             hint + ' ' + exact_undo_hint(QueueType::classic));
     }
 
     // Only events after the last one that was undone compete with the drop.
@@ -167,6 +194,7 @@ private:
     const UndoSubject& subject_;
     std::deque<RemovalEvent> pending_;  // found and not yet considered, the last first
     std::vector<ResultGap> doubts_;
+    bool is_fully_logged_ = true;  // the time that was searched so far
 };
 
 }  // namespace
@@ -174,6 +202,16 @@ private:
 ChosenEvent choose_queue_event(const QueuePast& past, const UndoSubject& subject) {
     QueueEventChoice choice(past, subject);
     return subject.event.empty() ? choice.choose_last() : choice.choose_named();
+}
+
+bool is_guess(const RemovalEvent& removal, const std::vector<ResultGap>& doubts) {
+    if (removal.messages == 0U) {
+        return false;
+    }
+    // After a hole, a log shows the event but not its messages. A stream keeps what is consumed.
+    const bool knows_messages =
+        (removal.is_proven() && removal.messages) || removal.type == QueueType::stream;
+    return !knows_messages || !doubts.empty();
 }
 
 }  // namespace hot_backup

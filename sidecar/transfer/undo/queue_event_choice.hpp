@@ -19,4 +19,8 @@ struct QueuePast {
 // Error failed: there is none, or an earlier one is more likely to be meant.
 ChosenEvent choose_queue_event(const QueuePast& past, const UndoSubject& subject);
 
+// An undo is a guess if it may deliver messages that consumers have processed, or if a later event
+// may be the one that the user means. Messages that it is known to lack do not make it one.
+bool is_guess(const RemovalEvent& removal, const std::vector<ResultGap>& doubts);
+
 }  // namespace hot_backup

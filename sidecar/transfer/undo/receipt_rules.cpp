@@ -10,7 +10,7 @@ namespace {
 bool may_share_messages(const Receipt& other, const RemovalEvent& event) {
     const bool is_later = other.time >= event.from;
     const bool is_exact_undo = other.event && other.is_proven;
-    return is_later && !(is_exact_undo && event.is_recorded());
+    return is_later && !(is_exact_undo && event.is_proven());
 }
 
 }  // namespace
@@ -33,7 +33,7 @@ std::optional<Receipt> find_undo(const std::vector<Receipt>& receipts, const Rem
 
 std::vector<ResultGap> gaps_of_earlier_undo(const Receipt& undo, const RemovalEvent& event,
                                             const QueueResult& result) {
-    if (undo.is_proven && event.is_recorded()) {
+    if (undo.is_proven && event.is_proven()) {
         return {};
     }
     if (!result.gaps.empty()) {

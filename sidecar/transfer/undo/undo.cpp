@@ -1,7 +1,9 @@
 #include "sidecar/transfer/undo/undo.hpp"
 
+#include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/transfer/restore/restore_account.hpp"
 #include "sidecar/transfer/target/live_messages.hpp"
+#include "sidecar/transfer/undo/live_check.hpp"
 #include "sidecar/transfer/undo/receipt_rules.hpp"
 
 #include <algorithm>
@@ -12,7 +14,8 @@ namespace {
 class UndoJob {
 public:
     UndoJob(const std::shared_ptr<BackupChain>& chain, const ChosenEvent& chosen,
-            const Receipts& receipts, const UndoOptions& options, RestoreEnvironment& environment)
+            const Receipts& receipts, const UndoOptions& options,
+            const RestoreEnvironment& environment)
         : chain_(*chain),
           chosen_(chosen),
           receipts_(receipts),
@@ -32,14 +35,13 @@ public:
             for (auto index = oldest_; index <= event_.after; ++index) {
                 undo_.backups.push_back(chain_.ids()[index]);
             }
-            if (definitions_ > event_.after) {
+            if (definitions_ < oldest_ || definitions_ > event_.after) {
                 undo_.backups.push_back(restore.origin.id);
             }
-            environment_.choose_backup = [origin = restore.origin] { return origin; };
-            environment_.connect = [this, connect = environment_.connect] {
-                return claim(connect());
-            };
-            restore = restore_queues(request_, environment_, listener);
+            auto environment = environment_;
+            environment.choose_backup = [origin = restore.origin] { return origin; };
+            environment.connect = [this] { return claim(environment_.connect()); };
+            restore = restore_queues(request_, environment, listener);
         }
         std::ranges::move(skipped_, std::back_inserter(restore.queues));
         conclude();
@@ -54,6 +56,7 @@ private:
 
     void choose_scope() {
         auto& wishes = request_.scope.definitions;
+        wishes.accepts_live_type = true;
         if (event_.object == RemovalEvent::Object::exchange) {
             wishes.exchanges = {event_.name};
         } else if (event_.object == RemovalEvent::Object::vhost) {
@@ -64,32 +67,45 @@ private:
         }
     }
 
-    // A purge changes no definition, so it must not bring back a binding that was removed since.
-    void choose_queue_definition() {
-        const auto& queue = event_.name;
-        const auto newest = chain_.ids().size() - 1;
-        const auto type_in = [&](std::size_t index) {
-            const auto backup = chain_.open(index);
-            return backup->files().is_durable(queue)
-                       ? std::optional(backup->files().definitions().at(queue).type)
-                       : std::nullopt;
-        };
-        const auto present = type_in(newest);
-        std::vector order{event_.before, event_.after, newest};
-        if (event_.kind == RemovalEvent::Kind::purge ||
-            (present && present != type_in(event_.before))) {
+    // The backups that may define the queue, in order of preference. A deletion takes the last one
+    // before it. A purge changes no definition, so it must not bring back a binding that was
+    // removed since. A queue that no backup has seen since an undo is as that undo declared it.
+    std::vector<std::size_t> definition_candidates() const {
+        std::vector order{event_.before, event_.after, chain_.ids().size() - 1};
+        if (event_.kind == RemovalEvent::Kind::purge) {
             std::ranges::reverse(order);
         }
-        const auto found = std::ranges::find_if(order, [&](std::size_t index) {
-            const auto type = type_in(index);
-            return event_.type == QueueType::stream ? index == event_.before
-                                                    : type && *type != QueueType::stream;
-        });
-        if (found != order.end()) {
-            definitions_ = *found;
-        } else {
-            undo_.undefined_type = event_.type.supported();
+        auto receipts = receipts_.of(event_.name);
+        std::ranges::reverse(receipts);
+        for (const auto& receipt : receipts) {
+            if (receipt.event) {
+                order.push_back(last_backup_before(receipt.event->from));
+            }
         }
+        return order;
+    }
+
+    std::size_t last_backup_before(Timestamp time) const {
+        auto index = event_.before;
+        while (index > 0 && time_of_backup(chain_.ids()[index]) > time) {
+            --index;
+        }
+        return index;
+    }
+
+    void choose_queue_definition() {
+        if (event_.type == QueueType::stream) {
+            return;
+        }
+        for (const auto index : definition_candidates()) {
+            const auto backup = chain_.open(index);
+            if (backup->files().is_durable(event_.name) &&
+                !backup->files().is_stream(event_.name)) {
+                definitions_ = index;
+                return;
+            }
+        }
+        undo_.undefined_type = event_.type.supported();
     }
 
     void add_queue(const RemovalEvent& removal) {
@@ -163,23 +179,69 @@ private:
                     "Nothing was restored. Wait until it has finished, and run the command again.");
     }
 
-    void conclude() {
-        auto& restore = result_.restore;
-        const auto total =
+    // The queues that this run or an earlier one has restored, by their names in the broker.
+    std::vector<ExpectedQueue> expected_queues() const {
+        const bool with_bindings = event_.kind != RemovalEvent::Kind::purge && !request_.scope.as;
+        std::vector<ExpectedQueue> queues;
+        for (const auto& [queue, receipt] : result_.earlier) {
+            queues.push_back({target_of(queue), with_bindings, false});
+        }
+        // A queue that has failed may have been withdrawn.
+        if (!request_.dry_run && result_.restore.failures.empty()) {
+            for (const auto& queue : result_.restore.plan.queues) {
+                queues.push_back({queue.move.to, with_bindings, true});
+            }
+        }
+        return queues;
+    }
+
+    std::map<QueueName, std::string> check_live_broker() const {
+        const auto queues = expected_queues();
+        if (queues.empty()) {
+            return {};
+        }
+        const DefinitionScope scope{{event_.name.vhost}};
+        const auto backup = chain_.open(definitions_);
+        auto metadata = backup->files().metadata();
+        const auto defined = read_definitions(metadata, backup->set().rabbitmq_version, scope);
+        const auto target = environment_.connect();
+        // The broker's definitions omit a queue that is not durable.
+        if (undo_.undefined_type && target->look_at_queues({queues.front().name}).at(0)) {
+            return {};
+        }
+        return find_live_defects(queues, defined, target->read_definitions(scope, {}, {}));
+    }
+
+    // Only the first gap is printed. A defect in the live broker comes first. If nothing was left
+    // to restore, the doubts come next, because the user probably means a later event.
+    void conclude_queue(QueueResult& result, const std::map<QueueName, std::string>& defects) {
+        auto& gaps = result.gaps;
+        gaps.insert(result_.earlier.empty() ? gaps.end() : gaps.begin(), chosen_.doubts.begin(),
+                    chosen_.doubts.end());
+        auto hint =
             request_.dry_run
                 ? "Nothing was changed."
-                : plural(restore.messages, "message was", "messages were") + " restored.";
-        for (auto& result : restore.queues) {
+                : plural(result_.restore.messages, "message was", "messages were") + " restored.";
+        if (const auto defect = defects.find(target_of(result.queue)); defect != defects.end()) {
+            gaps.insert(gaps.begin(), {result.to, result.to, defect->second});
+            hint +=
+                " --again declares what is missing, and restores the messages that the queue "
+                "lacks, even if consumers have taken them.";
+        } else if (!gaps.empty() && gaps.front().from != gaps.front().to) {
             const auto removal =
                 std::ranges::find(chosen_.queues, result.queue, &RemovalEvent::name);
-            result.gaps.insert(result_.earlier.empty() ? result.gaps.end() : result.gaps.begin(),
-                               chosen_.doubts.begin(), chosen_.doubts.end());
-            if (!result.gaps.empty()) {
-                const auto& gap = result.gaps.front();
-                restore.failures.push_back(incomplete_result(
-                    result,
-                    total + (gap.from == gap.to ? "" : " " + exact_undo_hint(removal->type))));
-            }
+            hint += ' ' + exact_undo_hint(removal->type);
+        }
+        if (!gaps.empty()) {
+            result_.restore.failures.push_back(incomplete_result(result, hint));
+        }
+    }
+
+    void conclude() {
+        auto& restore = result_.restore;
+        const auto defects = check_live_broker();
+        for (auto& result : restore.queues) {
+            conclude_queue(result, defects);
         }
         for (const auto& finding : restore.plan.difference.findings) {
             const bool is_held =
@@ -198,7 +260,7 @@ private:
     const RemovalEvent& event_ = chosen_.event;
     const Receipts& receipts_;
     const UndoOptions& options_;
-    RestoreEnvironment& environment_;
+    const RestoreEnvironment& environment_;
     RestoreRequest request_ = options_.request;
     RequestedUndo& undo_;
     std::optional<Journal> journal_ = try_inspect_journal(
@@ -213,7 +275,7 @@ private:
 
 UndoResult undo_event(const std::shared_ptr<BackupChain>& chain, const ChosenEvent& chosen,
                       const Receipts& receipts, const UndoOptions& options,
-                      RestoreEnvironment& environment, RestoreListener& listener) {
+                      const RestoreEnvironment& environment, RestoreListener& listener) {
     return UndoJob(chain, chosen, receipts, options, environment).run(listener);
 }
 

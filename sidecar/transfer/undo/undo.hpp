@@ -20,7 +20,8 @@ struct UndoResult {
 // `receipts` are those that the event was chosen with. Error locked: another undo has run since.
 [[nodiscard]] UndoResult undo_event(const std::shared_ptr<BackupChain>& chain,
                                     const ChosenEvent& chosen, const Receipts& receipts,
-                                    const UndoOptions& options, RestoreEnvironment& environment,
+                                    const UndoOptions& options,
+                                    const RestoreEnvironment& environment,
                                     RestoreListener& listener);
 
 }  // namespace hot_backup

@@ -1,0 +1,153 @@
+#include "sidecar/contents/removals/log_holes.hpp"
+
+#include "sidecar/contents/removals/backlog_estimate.hpp"
+#include "sidecar/contents/removals/traffic.hpp"
+#include "sidecar/rabbitmq/queue/fifo_commands.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+// Of `{settle | discard, Consumer, Ids}`.
+std::uint64_t deliveries_named_by(erlang::TermView command) {
+    std::uint64_t count = 0;
+    command[2].for_each([&](erlang::TermView) { ++count; });
+    return count;
+}
+
+// An acknowledgement, or a basic.get that needs none.
+std::uint64_t consumed_by(erlang::TermView command) {
+    if (command.is_record("settle")) {
+        return deliveries_named_by(command);
+    }
+    const bool is_get = command.is_record("checkout") && command[2].is_record("dequeue");
+    return is_get && command[2][1].is_atom("settled") ? 1 : 0;
+}
+
+class HoleCrossing {
+public:
+    explicit HoleCrossing(fifo::State state) : state_(std::move(state)) {
+        for (const auto index : fifo::backlog_of(state_).indexes) {
+            estimate_.add(index);
+        }
+        if (state_.ready.size() > state_.ready.count(fifo::normal_priority)) {
+            estimate_.note_priorities();
+        }
+    }
+
+    // Without counters, each missing entry may have been a publication.
+    void cross(std::uint64_t entries, const std::optional<ChannelFlow>& in_hole) {
+        const auto traffic = in_hole.value_or(ChannelFlow{.published = entries});
+        estimate_.add_unknown(std::min(entries, traffic.published));
+        estimate_.consume(traffic.consumed);
+    }
+
+    void apply(std::uint64_t index, erlang::TermView entry) {
+        if (!entry.is_record("$usr")) {
+            return;
+        }
+        const auto command = entry[2];
+        if (const auto publication = fifo::publication_in(command, entry.after(command))) {
+            if (is_first_attempt(*publication)) {
+                add(index, entry);
+            }
+        } else if (command.is_record("requeue")) {
+            requeued_.insert(static_cast<std::uint64_t>(command[3].integer()));
+            estimate_.consume(1);
+            add(index, entry);
+        } else if (command.is_record("purge")) {
+            estimate_.purge();
+        } else if (command.is_record("discard")) {
+            estimate_.consume(deliveries_named_by(command));
+        } else {
+            estimate_.consume(consumed_by(command));
+        }
+    }
+
+    fifo::State finish() {
+        auto remaining = estimate_.remaining();
+        std::ranges::sort(remaining);
+        const auto is_gone = [&](const fifo::Entry& entry) {
+            return requeued_.contains(entry.index) ||
+                   !std::ranges::binary_search(remaining, entry.index);
+        };
+        std::erase_if(state_.returned, is_gone);
+        for (auto& [priority, lane] : state_.ready) {
+            std::erase_if(lane, is_gone);
+        }
+        std::erase_if(state_.ready, [](const auto& lane) { return lane.second.empty(); });
+        for (auto& [key, consumer] : state_.consumers) {
+            std::erase_if(consumer.deliveries,
+                          [&](const auto& held) { return is_gone(held.second.entry); });
+        }
+        return std::move(state_);
+    }
+
+private:
+    // After a leader change, a publisher sends its unconfirmed messages again.
+    bool is_first_attempt(const fifo::Publication& publication) {
+        return !publication.publisher ||
+               sequences_[*publication.publisher].insert(publication.sequence).second;
+    }
+
+    void add(std::uint64_t index, erlang::TermView entry) {
+        // Some clients give every message the same priority.
+        priorities_.insert(fifo::facts_of(fifo::message_in(entry)).priority);
+        if (priorities_.size() > 1) {
+            estimate_.note_priorities();
+        }
+        estimate_.add(index);
+        state_.ready[fifo::normal_priority].push_back({index});
+    }
+
+    fifo::State state_;
+    BacklogEstimate estimate_;
+    std::map<fifo::Pid, std::set<std::int64_t>> sequences_;
+    std::set<std::optional<std::int64_t>> priorities_;
+    std::set<std::uint64_t> requeued_;  // a later entry has the same message
+};
+
+}  // namespace
+
+void SurvivingTraffic::add(const MergedLog& log, std::uint64_t after_index) {
+    auto visited = after_index;
+    while (const auto index = log.index_after(visited)) {
+        holes += *index > visited + 1 ? 1U : 0U;
+        visited = *index;
+        const auto entry = erlang::TermView::of_message(log.read(visited));
+        if (entry.is_record("$usr")) {
+            flow.published += fifo::is_publication(entry[2]) ? 1U : 0U;
+            flow.consumed += consumed_by(entry[2]);
+        }
+    }
+    holes += log.last_index() > visited ? 1U : 0U;
+}
+
+std::optional<ChannelFlow> traffic_in_hole(const ChannelFlow& counted,
+                                           const SurvivingTraffic& surviving) {
+    if (surviving.holes != 1 || counted.published < surviving.flow.published) {
+        return std::nullopt;
+    }
+    return ChannelFlow{counted.published - surviving.flow.published,
+                       excess_over(counted.consumed, surviving.flow.consumed)};
+}
+
+fifo::State estimate_across_holes(fifo::State state, const MergedLog& log, std::uint64_t index,
+                                  const std::optional<ChannelFlow>& in_hole) {
+    auto visited = state.index;
+    HoleCrossing crossing(std::move(state));
+    while (visited < index) {
+        const auto next = log.index_after(visited).value_or(index);
+        if (next > visited + 1) {
+            crossing.cross(next - visited - 1, in_hole);
+        }
+        if (next < index) {
+            crossing.apply(next, erlang::TermView::of_message(log.read(next)));
+        }
+        visited = next;
+    }
+    return crossing.finish();
+}
+
+}  // namespace hot_backup

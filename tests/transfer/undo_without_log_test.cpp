@@ -1,0 +1,293 @@
+// `undo` on a broker without any log: what its counters prove, and what remains a guess.
+#include "tests/cli/on_terminal.hpp"
+#include "tests/harness/live_queues.hpp"
+#include "tests/harness/wait.hpp"
+#include "tests/transfer/two_brokers.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <future>
+
+namespace undo_without_log_cases {
+namespace {
+
+using Catch::Contains;
+using harness::AmqpClient;
+using Texts = std::vector<std::string>;
+
+constexpr std::chrono::minutes patience{2};
+
+harness::Broker& node() {
+    static harness::Broker shared(
+        {.plugins = {"rabbitmq_management"}, .configuration = "hot_backup.max_pause = 10s\n"});
+    return shared;
+}
+
+void back_up() {
+    REQUIRE(harness::create_backup(node(), node().repository()).exit_code == 0);
+}
+
+Texts undo_arguments(Texts arguments) {
+    arguments.insert(arguments.begin(), {"undo", "--node", node().node(), "--repository",
+                                         node().repository(), "--scratch", node().directory()});
+    return arguments;
+}
+
+harness::CliResult undo(int status, Texts arguments) {
+    arguments.emplace_back("--json");
+    auto result = harness::run_cli(undo_arguments(arguments), node().client_options());
+    CAPTURE(arguments, result.output, result.error_output);
+    REQUIRE(result.exit_code == status);
+    return result;
+}
+
+void roll_over() {
+    const std::string logs =
+        "filelib:wildcard(\"" + node().data_directory().string() + "/quorum/*/*.wal\")";
+    node().eval("persistent_term:put(old_logs, " + logs +
+                "), ra_log_wal:force_roll_over(ra_log_wal).");
+    harness::wait_for("the rollover", patience, [] {
+        return node()
+            .eval("lists:any(fun filelib:is_file/1, persistent_term:get(old_logs)).")
+            .is_atom("false");
+    });
+}
+
+struct Queue {
+    explicit Queue(std::string queue, const std::string& type = "classic",
+                   const harness::AmqpTable& arguments = {})
+        : name(std::move(queue)) {
+        auto options = transfer_tests::of_type(type);
+        options.arguments.insert(options.arguments.end(), arguments.begin(), arguments.end());
+        client.declare_queue(name, options);
+    }
+
+    Texts publish(int messages, const harness::PublishOptions& options = {}) {
+        Texts bodies;
+        for (int number = 0; number < messages; ++number) {
+            client.publish("", name, bodies.emplace_back(std::to_string(++published)), options);
+        }
+        return bodies;
+    }
+
+    // With acknowledgements, on a channel that is closed afterwards.
+    Texts drain() {
+        const auto length = client.queue_length(name);
+        AmqpClient consumer(node().amqp_port());
+        consumer.consume(name, 50);
+        Texts bodies;
+        while (bodies.size() < length) {
+            const auto delivery = consumer.next_delivery(patience).value();
+            bodies.push_back(delivery.body);
+            consumer.acknowledge(delivery.tag);
+        }
+        harness::await_depth(node(), name, 0);
+        return bodies;
+    }
+
+    void purge() { client.purge_queue(name); }
+    void remove() { client.delete_queue(name); }
+
+    void await_hibernation() const {
+        const auto question =
+            harness::lookup_queue("/", name) +
+            "rabbit_hot_backup_classic_compat:is_hibernating(amqqueue:get_pid(Q)).";
+        harness::wait_for("the hibernation of " + name, patience,
+                          [&] { return node().eval(question).is_atom("true"); });
+    }
+
+    std::string name;
+    AmqpClient client{node().amqp_port()};
+    int published = 0;
+};
+
+}  // namespace
+
+TEST_CASE("a backlog that consumers took is no event") {
+    Queue jobs("jobs");
+    jobs.publish(40);
+    back_up();
+    jobs.drain();
+    back_up();
+    jobs.publish(30);
+    jobs.purge();
+    const auto error = undo(1, {"jobs"}).line("error");
+    CHECK_THAT(error.at("message"), Contains("a purge of up to 30 messages"));
+    CHECK_THAT(error.at("hint"), Contains("Consumers took the 40") && Contains("undo_log true"));
+    CHECK(jobs.drain().empty());
+    CHECK_THAT(undo(0, {"--no-backup"}).output, !Contains("//jobs"));
+}
+
+TEST_CASE("consumers just before the backup, or after the purge, do not hide a purge") {
+    Queue before("consumed-before");
+    Queue after("consumed-after");
+    before.publish(20);
+    before.drain();
+    const auto first = before.publish(20);
+    const auto second = after.publish(20);
+    back_up();
+    before.purge();
+    after.purge();
+    {
+        AmqpClient consumer(node().amqp_port());
+        consumer.consume(after.name, 0, {.acknowledge = false});
+        for (const auto& body : after.publish(20)) {
+            REQUIRE(consumer.next_delivery(patience).value().body == body);
+        }
+        consumer.cancel();
+    }
+    undo(1, {before.name});
+    undo(1, {after.name, "--no-backup"});
+    CHECK(before.drain() == first);
+    CHECK(after.drain() == second);
+}
+
+TEST_CASE("the counters prove a purge only if nothing else left the queue") {
+    Queue idle("idle", "classic", {{"x-max-priority", {2}}});
+    Queue late("late");
+    Queue taken("taken");
+    Queue expired("expired");
+    Queue limited("limited", "classic", {{"x-max-length", {5}}});
+    Queue replaced("replaced");
+    const auto purged = idle.publish(5);
+    const auto all = {&idle, &late, &taken, &expired, &limited, &replaced};
+    for (auto* queue : all) {
+        queue->publish(5 - queue->published);
+    }
+    back_up();
+    late.publish(2);
+    REQUIRE(taken.client.get(taken.name));
+    limited.publish(1);
+    replaced.remove();
+    Queue("replaced").publish(5);
+    std::ranges::for_each(all, &Queue::purge);
+    expired.publish(1, {.expiration = "1"});
+    harness::await_depth(node(), expired.name, 0);
+    auto expected = idle.publish(2);
+    std::ranges::for_each(all, &Queue::await_hibernation);
+    back_up();
+
+    const auto exact = undo(0, {idle.name});
+    CHECK(exact.line("event").at("kind") == "purge");
+    CHECK(exact.line("summary").at("complete") == true);
+    expected.insert(expected.end(), purged.begin(), purged.end());
+    CHECK(idle.drain() == expected);
+    CHECK(undo(0, {idle.name}).line("summary").at("messages") == 0);
+    CHECK_THAT(undo(1, {late.name, "--no-backup"}).output,
+               Contains("no backup has 2 of the purged"));
+    for (const auto* queue : {&taken, &expired, &limited, &replaced}) {
+        CHECK(undo(1, {queue->name, "--no-backup", "--dry-run"}).line("event").at("kind") ==
+              "drop");
+    }
+}
+
+TEST_CASE("after a hole in a Raft log, undo uses the surviving publications") {
+    Queue orders("orders", "quorum");
+    orders.publish(20);
+    back_up();
+    orders.publish(10);
+    orders.drain();
+    roll_over();
+    const auto surviving = orders.publish(30);
+    REQUIRE(orders.client.get(orders.name));
+    // A purge deletes the segments only with a later snapshot, but a deletion does so at once.
+    orders.remove();
+    CHECK_THAT(undo(1, {orders.name}).output, Contains("no backup has all its log entries"));
+    CHECK(orders.drain() == surviving);
+}
+
+TEST_CASE("a queue that was replaced by one of another type gets its bindings back") {
+    for (const auto& [old_type, new_type] :
+         std::map<std::string, std::string>{{"classic", "quorum"}, {"quorum", "classic"}}) {
+        Queue queue("was-" + old_type, old_type);
+        queue.client.bind_queue(queue.name, "amq.direct", queue.name);
+        queue.publish(1);
+        back_up();
+        queue.remove();
+        const Queue replacement(queue.name, new_type);
+        undo(queue.name == "was-quorum" ? 0 : 1, {queue.name});
+        queue.client.publish("amq.direct", queue.name, "routed");
+        CHECK(queue.drain() == Texts{"1", "routed"});
+    }
+}
+
+TEST_CASE("a queue that is deleted again after an undo is restored, or not called complete") {
+    Queue twice("twice", "quorum");
+    twice.client.bind_queue(twice.name, "amq.direct", "twice");
+    twice.publish(2);
+    back_up();
+    twice.remove();
+    undo(0, {twice.name});
+    twice.publish(1);
+    twice.remove();
+    back_up();
+    CHECK(undo(0, {twice.name, "--no-backup"}).line("summary").at("messages") == 3);
+
+    INFO("no backup has seen its third life");
+    twice.remove();
+    CHECK_THAT(undo(1, {twice.name}).output, Contains("after it was restored"));
+    const Queue unbound(twice.name, "quorum");
+    CHECK_THAT(undo(1, {twice.name}).output, Contains("lacks a binding from exchange amq.direct"));
+    undo(0, {twice.name, "--again", "--no-backup"});
+    CHECK(twice.drain() == Texts{"1", "2", "3"});
+}
+
+TEST_CASE("running clients do not make an undo incomplete, but an eviction does") {
+    Queue busy("busy", "quorum", {{"x-max-length", {1000}}});
+    Queue full("full", "quorum");
+    busy.publish(50);
+    full.publish(20);
+    back_up();
+    busy.purge();
+    full.remove();
+    back_up();
+    auto undone = std::async(std::launch::async, [&] {
+        return harness::run_cli(undo_arguments({busy.name}), node().client_options());
+    });
+    while (undone.wait_for(std::chrono::seconds(0)) != std::future_status::ready) {
+        busy.publish(1);
+        busy.client.get(busy.name);
+        busy.client.get(busy.name);
+    }
+    const auto result = undone.get();
+    CAPTURE(result.output, result.error_output);
+    CHECK(result.exit_code == 0);
+
+    Queue shorter(full.name, "quorum", {{"x-max-length", {5}}});
+    shorter.client.consume(full.name, 1);
+    CHECK_THAT(undo(1, {full.name, "--no-backup"}).output, Contains("reached its length limit"));
+}
+
+TEST_CASE("undo asks only a person, and only about a guess") {
+    Queue guess("guess");
+    Queue proven("proven");
+    guess.publish(3);
+    proven.publish(3);
+    back_up();
+    REQUIRE(guess.client.get(guess.name));
+    guess.purge();
+    proven.purge();
+    back_up();
+    // With job control, as in an interactive shell. The trap keeps the shell from using exec.
+    const std::string typed = "set -m; trap : EXIT; ";
+    const auto run = [](const std::string& shell, const std::string& words, const char* answer) {
+        auto options = node().client_options();
+        options.input = answer;
+        const auto command = cli_test::shell_command(undo_arguments({"--no-backup"}));
+        return cli_test::on_terminal(shell + command + ' ' + words, options, 500).output;
+    };
+    CHECK_THAT(run(typed, "guess", "n\n"),
+               Contains("[y/N]") && Contains("--as NAME") && Contains("consumers took at least 1"));
+    for (const auto* words : {"proven", "guess --dry-run", "guess --as copy"}) {
+        CHECK_THAT(run(typed, words, "n\n"), !Contains("[y/N]"));
+    }
+    CHECK(guess.drain().empty());
+    CHECK_THAT(run(typed, "guess", "y\n"), Contains("[y/N]"));
+    CHECK(guess.drain().size() == 3);
+    CHECK_THAT(run(typed, "guess --again --yes", "n\n"), !Contains("[y/N]"));
+    CHECK(guess.drain().size() == 3);
+    CHECK_THAT(run("", "guess --again", "n\n"), !Contains("[y/N]"));
+    CHECK(guess.drain().size() == 3);
+}
+
+}  // namespace undo_without_log_cases
