@@ -145,6 +145,9 @@ public:
     // Whether just this part is here: its manifest, or the one that it was relocated from, has
     // the named length and digest.
     bool has_part(const ClusterPart& part) const;
+    // The IDs of the parts that a cluster backup names and has_part() finds. Unlike parts_here(),
+    // it reads no other backup's manifest. Errors as of read_cluster().
+    std::vector<std::string> named_parts_here(std::string_view cluster_id) const;
     // The ID of the cluster backup that the manifest is of a part of. Nothing when it is of a
     // backup of its own, or there is none.
     std::optional<std::string> cluster_of(std::string_view backup_id) const;

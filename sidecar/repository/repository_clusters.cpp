@@ -171,6 +171,16 @@ std::vector<std::string> Repository::parts_here(std::string_view cluster_id) con
     return parts_by_cluster()[std::string(cluster_id)];
 }
 
+std::vector<std::string> Repository::named_parts_here(std::string_view cluster_id) const {
+    std::vector<std::string> ids;
+    for (const ClusterPart& part : read_cluster(cluster_id).parts) {
+        if (has_part(part)) {
+            ids.push_back(part.backup);
+        }
+    }
+    return ids;
+}
+
 PartsByCluster Repository::parts_by_cluster() const {
     const auto ids = list_manifests();
     std::vector<std::optional<std::string>> wholes(ids.size());

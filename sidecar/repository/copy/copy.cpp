@@ -170,15 +170,8 @@ void BackupCopy::repair_revealed() {
 }
 
 void BackupCopy::repair_missing(const std::string& backup_id) {
-    std::vector<std::string> manifests{backup_id};
-    if (target_.has_cluster(backup_id)) {
-        manifests.clear();
-        for (const ClusterPart& part : source_.read_cluster(backup_id).parts) {
-            if (source_.has_part(part)) {
-                manifests.push_back(part.backup);
-            }
-        }
-    }
+    const auto manifests = target_.has_cluster(backup_id) ? source_.named_parts_here(backup_id)
+                                                          : std::vector{backup_id};
     UsablePacks usable(target_);
     const auto inspect = [&](const std::string& pack, std::uint64_t end) {
         if (inspected_.insert(pack).second && !usable.reaches(pack, end) &&

@@ -28,19 +28,6 @@ std::vector<std::string> sample_of_manifests(const std::vector<std::string>& ids
     return sample;
 }
 
-std::vector<std::string> manifests_of(const Repository& repository, const std::string& backup) {
-    if (!repository.has_cluster(backup)) {
-        return {backup};
-    }
-    std::vector<std::string> ids;
-    for (const auto& part : repository.read_cluster(backup).parts) {
-        if (repository.has_part(part)) {
-            ids.push_back(part.backup);
-        }
-    }
-    return ids;
-}
-
 // `ids` were listed before this call, and a manifest is published after its packs.
 std::vector<std::string> manifests_without_packs(const Repository& repository,
                                                  const std::vector<std::string>& ids) {
@@ -116,7 +103,12 @@ void inspect_parts(const Repository& repository, const std::vector<ClusterPart>&
 
 std::set<std::string> backups_with_missing_packs(const Repository& repository,
                                                  const std::string& only) {
-    const auto ids = only.empty() ? repository.list_manifests() : manifests_of(repository, only);
+    std::vector<std::string> ids{only};
+    if (only.empty()) {
+        ids = repository.list_manifests();
+    } else if (repository.has_cluster(only)) {
+        ids = repository.named_parts_here(only);
+    }
     if (manifests_without_packs(repository, sample_of_manifests(ids)).empty()) {
         return {};
     }
