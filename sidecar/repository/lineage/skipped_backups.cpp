@@ -10,18 +10,19 @@ namespace hot_backup {
 namespace {
 
 void skip_beside_majority(auto&& origins) {
-    std::map<std::pair<std::string_view, std::string_view>, const BackupOrigin*> majorities;
+    // The nodes that the nearest backup of a majority lacks, by identity and timeline.
+    std::map<std::pair<std::string_view, std::string_view>, std::vector<std::string>> lacking;
     for (BackupOrigin& origin : origins) {
         if (!origin.of_cluster) {
             continue;
         }
-        auto& majority = majorities[{origin.identity, origin.timeline}];
+        auto& apart = lacking[{origin.identity, origin.timeline}];
         const auto is_apart = [&](const auto& node) {
-            return std::ranges::count(majority->missing_nodes(), node.first) > 0;
+            return std::ranges::count(apart, node.first) > 0;
         };
         if (!origin.is_of_minority()) {
-            majority = &origin;
-        } else if (majority != nullptr && std::ranges::all_of(origin.nodes, is_apart)) {
+            apart = origin.missing_nodes();
+        } else if (!apart.empty() && std::ranges::all_of(origin.nodes, is_apart)) {
             origin.skipped_because = "it is from the minority side of a network partition";
         }
     }
