@@ -42,12 +42,45 @@ private:
     std::uint64_t frame_max_ = 0;
 };
 
+// A directory in which the files of each message share the beginning of their names.
+class DirectoryInput : public MessageInput {
+public:
+    bool empty() const noexcept { return stems_.empty(); }
+
+    bool advance() final {
+        if (next_ == stems_.size()) {
+            return false;
+        }
+        stem_ = stems_[next_++];
+        return true;
+    }
+
+    std::string place(std::uint64_t /*number*/) const final { return stem_; }
+    WorkDone work_done() const final { return WorkDone::messages(next_, stems_.size()); }
+
+protected:
+    explicit DirectoryInput(const Path& directory) : files_(directory) {}
+
+    // One for each message, in their order.
+    void set_stems(std::vector<std::string> stems) { stems_ = std::move(stems); }
+    // A file of the current message.
+    std::string read_file(const char* suffix) { return files_.read(stem_ + suffix); }
+
+private:
+    BodyDirectory files_;
+    std::vector<std::string> stems_;
+    std::size_t next_ = 0;
+    std::string stem_;
+};
+
 constexpr std::string_view dump_prefix = "msg-";
 constexpr const char* dump_suffix = "-headers+properties.json";
 
-class DumpDirectory final : public MessageInput {
+class DumpDirectory final : public DirectoryInput {
 public:
-    explicit DumpDirectory(const Path& directory) : directory_(directory), files_(directory) {
+    explicit DumpDirectory(const Path& directory)
+        : DirectoryInput(directory), directory_(directory) {
+        std::vector<std::string> bodies;
         std::vector<std::string> described;
         for (auto& name : posix_file_system().list(directory)) {
             if (!name.starts_with(dump_prefix)) {
@@ -59,41 +92,31 @@ public:
                 (end < name.size() && name.substr(end) != dump_suffix)) {
                 fail("has an unexpected file " + name, "Move it out of the directory.");
             }
-            (end == name.size() ? bodies_ : described).push_back(name.substr(0, end));
+            (end == name.size() ? bodies : described).push_back(name.substr(0, end));
         }
-        if (bodies_.empty() && described.empty()) {
+        if (bodies.empty() && described.empty()) {
             fail("has no files of rabbitmq-dump-queue, such as msg-0000, or of rabtap",
                  "To import a JSON file, name the file itself.");
         }
-        std::ranges::sort(bodies_, numerically);
+        std::ranges::sort(bodies, numerically);
         std::ranges::sort(described, numerically);
         has_metadata_ = !described.empty();
-        if (has_metadata_ && bodies_ != described) {
-            const auto [body, other] = std::ranges::mismatch(bodies_, described);
+        if (has_metadata_ && bodies != described) {
+            const auto [body, other] = std::ranges::mismatch(bodies, described);
             const bool lacks_metadata =
-                other == described.end() || (body != bodies_.end() && numerically(*body, *other));
+                other == described.end() || (body != bodies.end() && numerically(*body, *other));
             fail("has no file " + (lacks_metadata ? *body + dump_suffix : *other),
                  "The dump is incomplete. Dump the queue again, or remove that message's other "
                  "file.");
         }
-    }
-
-    bool advance() override {
-        if (next_ == bodies_.size()) {
-            return false;
-        }
-        name_ = bodies_[next_++];
-        return true;
+        set_stems(std::move(bodies));
     }
 
     std::optional<Message> read(const std::string& queue, InputChanges*) override {
         return read_dumped_message(
-            files_.read(name_),
-            has_metadata_ ? std::optional(files_.read(name_ + dump_suffix)) : std::nullopt, queue);
+            read_file(""), has_metadata_ ? std::optional(read_file(dump_suffix)) : std::nullopt,
+            queue);
     }
-
-    std::string place(std::uint64_t /*number*/) const override { return name_; }
-    WorkDone work_done() const override { return WorkDone::messages(next_, bodies_.size()); }
 
 private:
     // msg-10000 follows msg-9999.
@@ -106,50 +129,33 @@ private:
     }
 
     Path directory_;
-    BodyDirectory files_;
-    std::vector<std::string> bodies_;
     bool has_metadata_ = false;
-    std::size_t next_ = 0;
-    std::string name_;
 };
 
 // rabtap-NANOSECONDS.json, and in the raw format rabtap-NANOSECONDS.dat.
-class RabtapDirectory final : public MessageInput {
+class RabtapDirectory final : public DirectoryInput {
 public:
-    explicit RabtapDirectory(const Path& directory) : files_(directory) {
+    explicit RabtapDirectory(const Path& directory) : DirectoryInput(directory) {
+        std::vector<std::string> stems;
         for (const Path name : posix_file_system().list(directory)) {
             if (name.native().starts_with("rabtap-") &&
                 (name.extension() == ".json" || name.extension() == ".dat")) {
-                stems_.push_back(name.stem());
+                stems.push_back(name.stem());
                 is_raw_ = is_raw_ || name.extension() == ".dat";
             }
         }
-        std::ranges::sort(stems_);
-        stems_.erase(std::unique(stems_.begin(), stems_.end()), stems_.end());
+        std::ranges::sort(stems);
+        stems.erase(std::unique(stems.begin(), stems.end()), stems.end());
+        set_stems(std::move(stems));
     }
 
-    bool empty() const noexcept { return stems_.empty(); }
-    bool advance() override {
-        if (next_ == stems_.size()) {
-            return false;
-        }
-        stem_ = stems_[next_++];
-        return true;
-    }
     std::optional<Message> read(const std::string& queue, InputChanges*) override {
-        return read_rabtap_files(
-            files_.read(stem_ + ".json"),
-            is_raw_ ? std::optional(files_.read(stem_ + ".dat")) : std::nullopt, queue);
+        return read_rabtap_files(read_file(".json"),
+                                 is_raw_ ? std::optional(read_file(".dat")) : std::nullopt, queue);
     }
-    std::string place(std::uint64_t /*number*/) const override { return stem_; }
-    WorkDone work_done() const override { return WorkDone::messages(next_, stems_.size()); }
 
 private:
-    BodyDirectory files_;
-    std::vector<std::string> stems_;
     bool is_raw_ = false;
-    std::size_t next_ = 0;
-    std::string stem_;
 };
 
 }  // namespace
