@@ -1,17 +1,13 @@
 #include "sidecar/transfer/restore/restore_job.hpp"
 
 #include "sidecar/base/plural.hpp"
-#include "sidecar/repository/pin_set.hpp"
 #include "sidecar/transfer/restore/amqp_limitations.hpp"
 #include "sidecar/transfer/restore/audit_log.hpp"
-#include "sidecar/transfer/restore/restore_account.hpp"
 #include "sidecar/transfer/restore/restore_forecast.hpp"
+#include "sidecar/transfer/restore/restore_source.hpp"
 #include "sidecar/transfer/restore/retained_messages.hpp"
 #include "sidecar/transfer/restore/routed_plan.hpp"
 #include "sidecar/transfer/restore/scope_comparison.hpp"
-#include "sidecar/transfer/restore/undo_source.hpp"
-#include "sidecar/transfer/source/period_queues.hpp"
-#include "sidecar/transfer/source/queue_gaps.hpp"
 #include "sidecar/transfer/source/sandbox_source.hpp"
 #include "sidecar/transfer/target/live_messages.hpp"
 
@@ -35,20 +31,20 @@ public:
           listener_(listener),
           scope_(request.full_scope()),
           pins_(restore_pin_command, [this](const auto& reason) { listener_.not_pinned(reason); }),
-          period_(choose_period()),
-          result_{choose_backup()},
+          chosen_(choose_source_backups(request_, environment, pins_, warn_)),
+          result_{chosen_.definitions},
           backup_(find_backup_set(repositories_, result_.origin.id)),
           target_(environment.connect()),
           files_(backup_, [this](std::uint64_t) { poll_(); }),
-          source_(make_source()),
-          gaps_(backup_, warn_) {
+          gaps_(backup_, warn_),
+          source_(open_restore_source(chosen_, source_context())) {
         if (request_.allow_minority) {
             files_.allow_minority(warn_);
         }
     }
 
     RestoreResult run() {
-        listener_.started(result_.origin, backup_, period_, target_->identity());
+        listener_.started(result_.origin, backup_, chosen_.period, target_->identity());
         inspect_journal();
         if (request_.rerouting) {
             route();
@@ -79,11 +75,10 @@ public:
         }
         // These keep neither the journal nor the pins: another attempt could not fix them.
         fail(gaps_.losses());
-        fail(log_gaps_);
+        fail(source_->losses());
         result_.queues = account_.results();
-        // An undo explains its gaps itself.
         for (const auto& queue : result_.queues) {
-            if (!queue.gaps.empty() && result_.failures.empty() && !request_.undo) {
+            if (!queue.gaps.empty() && result_.failures.empty() && source_->fails_on_gaps()) {
                 fail({incomplete_result(queue, "Run the command again with --missing.")});
             }
         }
@@ -94,87 +89,27 @@ public:
 private:
     bool only_missing() const { return request_.non_empty == NonEmptyPolicy::only_missing; }
 
-    std::string target_cluster() const { return environment_.connect()->identity().cluster; }
-
-    // A resumed restore reads the same backups, even if the period has gained new ones.
-    std::optional<Period> choose_period() {
-        if (!request_.period) {
-            return std::nullopt;
-        }
-        auto period =
-            find_interrupted_period(request_, repositories_.front(), target_cluster(), warn_);
-        if (!period) {
-            period = environment_.choose_period();
-        }
-        if (!request_.dry_run) {
-            pins_.add(repositories_, period->all_backups());
-        }
-        return period;
-    }
-
-    BackupOrigin choose_backup() {
-        if (period_) {
-            return read_origin(
-                repositories_.front(),
-                find_definitions(repositories_, *period_, scope_.selection, scope_.exclusion));
-        }
-        const auto begun = find_interrupted_backup(
-            request_, repositories_.front(), [this] { return target_cluster(); }, warn_);
-        auto origin =
-            begun ? read_origin(repositories_.front(), *begun) : environment_.choose_backup();
-        if (request_.undo && !request_.dry_run) {
-            pins_.add(repositories_, request_.undo->backups);
-        } else if (!request_.dry_run) {
-            pins_.add_one(repositories_, origin.id);
-        }
-        return origin;
-    }
-
-    std::unique_ptr<QueueSource> make_source() {
-        if (request_.undo) {
-            return std::make_unique<UndoSource>(*request_.undo, poll_);
-        }
-        if (!period_) {
-            return std::make_unique<FileSource>(files_);
-        }
-        const auto left_out = [this](const Error& error) {
-            if (journal_ && journal_->left_out().empty()) {
-                journal_->write_left_out(error.what());
-            }
-            if (period_errors_.insert(error.what()).second) {
-                fail({error});
-            }
-        };
-        const auto warn = [this](const std::string& text) {
-            if (period_errors_.insert(text).second) {
-                listener_.warning(text);
-            }
-        };
-        const auto gap = [this](const Error& error) {
-            if (period_errors_.insert(error.what()).second) {
-                log_gaps_.push_back(error);
-            }
-        };
-        return std::make_unique<PeriodSource>(
-            repositories_, files_,
-            PeriodSource::Options{*period_, scope_.selection, request_.messages, left_out, warn,
-                                  request_.allow_minority, gap, [this](QueueResult result) {
-                                      account_.vouch(std::move(result));
-                                  }});
+    SourceContext source_context() {
+        return {.request = request_,
+                .scope = scope_,
+                .repositories = repositories_,
+                .backup = backup_,
+                .files = files_,
+                .gaps = gaps_,
+                .target = *target_,
+                .account = account_,
+                .journal = journal_,
+                .listener = listener_,
+                .poll = poll_,
+                .fail = [this](const Error& error) { fail({error}); }};
     }
 
     // Replaces the selected queue with the destinations of its messages.
     void route() {
         auto snapshot = files_.metadata();
         const auto queue = choose_queue_to_route(snapshot, scope_);
-        warn_of_omissions(queue.from);
-        if (!period_) {
-            const auto counts = files_.open(queue.from)->counts();
-            gaps_.check_files(queue.from, counts);
-            listener_.surveyed({{{queue.from, counts}}, {}, {}});
-            require_numbers(choice_, queue.from, counts.messages);
-        }
-        routed_.emplace(*source_, queue, choice_, *request_.rerouting, *target_);
+        source_->survey_for_routing(queue.from, choice_);
+        routed_.emplace(source_->queues(), queue, choice_, *request_.rerouting, *target_);
         choice_ = {.match_by = choice_.match_by};
         for (const auto& [name, share] : routed_->destinations()) {
             survey_.readable[name].messages = share.count;
@@ -184,20 +119,10 @@ private:
         fail(routed_->failures());
     }
 
-    QueueSource& readable_source() { return routed_ ? *routed_ : *source_; }
-
-    // The message log has what the backup omits.
-    void warn_of_omissions(const QueueName& queue) const {
-        if (!period_ || !period_->logs(queue)) {
-            gaps_.warn_of_omissions(queue);
-        }
-    }
+    QueueSource& readable_source() { return routed_ ? *routed_ : source_->queues(); }
 
     void expect_queues() {
-        QueueResult asked{{},
-                          period_ ? QueueResult::Source::backups : QueueResult::Source::backup,
-                          period_ ? period_->first_time() : backup_.instant,
-                          period_ ? period_->until.value_or(now()) : backup_.instant};
+        auto asked = source_->asked();
         if (routed_) {
             asked.queue = routed_->source_queue().from;
             account_.expect(asked);
@@ -214,30 +139,19 @@ private:
             account_.finish(routed_->source_queue().from);
         }
         for (const auto& result : account_.results()) {
-            const auto& queue = result.queue;
-            if (account_.is_vouched(queue) || !account_.is_finished(queue)) {
-                continue;
-            }
-            if (!period_) {
-                account_.vouch(gaps_.result_of(queue));
-                continue;
-            }
-            // An earlier attempt has delivered the queue. Only reading it shows its gaps.
-            for (const auto reader = source_->open(queue, poll_); reader->next();) {
+            if (account_.is_finished(result.queue) && !account_.is_vouched(result.queue)) {
+                source_->vouch(result.queue);
             }
         }
     }
 
     void make_plan() {
-        if (const auto& undo = request_.undo; undo && undo->undefined_type) {
-            const auto& queue = undo->queues.begin()->first;
-            plan_ = plan_existing_queue({queue, {queue.vhost, scope_.as.value_or(queue.name)}},
-                                        *undo->undefined_type, *target_);
-            return;
+        if (routed_) {
+            auto snapshot = files_.metadata();
+            plan_ = plan_destinations(*routed_, snapshot, backup_.rabbitmq_version, *target_);
+        } else {
+            plan_ = source_->plan();
         }
-        auto snapshot = files_.metadata();
-        plan_ = routed_ ? plan_destinations(*routed_, snapshot, backup_.rabbitmq_version, *target_)
-                        : plan_transfer(snapshot, backup_.rabbitmq_version, *target_, scope_);
         if (target_->plugin() == nullptr) {
             limit_to_amqp(plan_, request_.keep_deadlines);
         }
@@ -268,40 +182,10 @@ private:
     }
 
     void survey() {
-        if (request_.undo) {
-            for (const auto& [name, queue] : request_.undo->queues) {
-                survey_.readable[name].messages = queue.messages.count;
-                account_.vouch(queue.messages.result);
-            }
-            listener_.surveyed(survey_);
+        if (!routed_) {
+            survey_ = source_->survey(plan_);
+            exclude_unreadable();
         }
-        if (routed_ || request_.undo) {
-            return;
-        }
-        for (const auto& queue : plan_.queues) {
-            warn_of_omissions(queue.move.from);
-        }
-        if (period_) {
-            auto metadata = files_.metadata();
-            std::ranges::copy(find_undefined_queues(repositories_, *period_, scope_.selection,
-                                                    scope_.exclusion, restorable_queues(metadata)),
-                              std::back_inserter(log_gaps_));
-            // A period has no fallback, and no counts until it is read.
-            for (const auto& queue : plan_.queues) {
-                survey_.readable.try_emplace(queue.move.from);
-            }
-            return;
-        }
-        if (request_.allow_minority &&
-            std::ranges::any_of(plan_.delayed, &DelayedMessages::wanted)) {
-            gaps_.check_node_local("delayed messages");
-        }
-        survey_ = survey_queues(plan_, files_, journal_.get(), request_.boot);
-        for (const auto& [queue, counts] : survey_.readable) {
-            gaps_.check_files(queue, counts);
-        }
-        listener_.surveyed(survey_);
-        exclude_unreadable();
     }
 
     // An unreadable queue is not declared either.
@@ -414,9 +298,7 @@ private:
             account_.add_gap(queue, error.what());
             fail({error});
         }
-        if (period_) {
-            record_period();
-        }
+        source_->begin_attempt(plan_);
         if (const auto booted = survey_.needs_boot(plan_) ? try_boot() : nullptr) {
             with_sandbox_source(*booted, poll_, [&](SandboxSource& sandbox) {
                 survey_sandbox(sandbox);
@@ -451,7 +333,7 @@ private:
             return !queue.there || queue.there->messages == 0 ||
                    journal_->find(queue.move.to).sent > 0;
         });
-        if (queues.empty() || only_missing() || request_.undo) {
+        if (queues.empty() || only_missing() || source_->expects_backlog()) {
             return;
         }
         if (request_.non_empty == NonEmptyPolicy::refuse) {
@@ -470,25 +352,6 @@ private:
             throw Error(
                 ErrorCode::failed, "cancelled: nothing was restored",
                 "Use --missing to avoid duplicates, or --as to restore under another name.");
-        }
-    }
-
-    void record_period() {
-        if (!journal_->period()) {
-            journal_->write_period(*period_);
-        }
-        // A completed queue is not read again, so it still lacks the backups that were skipped.
-        const auto is_done = [&](const PlannedQueue& queue) {
-            return !queue.to_declare && journal_->find(queue.move.to).done;
-        };
-        if (!journal_->left_out().empty() && std::ranges::any_of(plan_.queues, is_done)) {
-            for (const auto& queue : plan_.queues) {
-                if (is_done(queue)) {
-                    account_.add_gap(queue.move.from, journal_->left_out());
-                }
-            }
-            fail({Error(ErrorCode::failed, "in an earlier run, " + journal_->left_out(),
-                        "When it can be read again, add --missing.")});
         }
     }
 
@@ -625,24 +488,22 @@ private:
     WarningSink warn_ = [this](const std::string& text) { listener_.warning(text); };
     TransferRequest scope_;
     PinSet pins_;
-    std::optional<Period> period_;
+    SourceBackups chosen_;
     RestoreResult result_;
     BackupSet backup_;
     std::unique_ptr<TransferTarget> target_;
     Poll poll_ = [this] { target_->poll(); };
     RestoreAccount account_{request_, *target_};
     BackupQueues files_;
-    std::unique_ptr<QueueSource> source_;  // for the readable queues of the survey
+    QueueGaps gaps_;
+    std::unique_ptr<Journal> journal_;
+    std::unique_ptr<RestoreSource> source_;
     std::optional<RoutedSource> routed_;
     MessageChoice choice_ = request_.messages;  // what is left to filter after routing
-    QueueGaps gaps_;
-    Failures log_gaps_;
     QueueSurvey survey_;
     TransferPlan plan_;
     std::chrono::steady_clock::time_point planned_at_;
-    std::unique_ptr<Journal> journal_;
     bool changed_target_ = false;
-    std::set<std::string> period_errors_;  // already reported
     std::string boot_failure_;
 };
 
