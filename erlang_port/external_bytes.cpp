@@ -2,20 +2,22 @@
 
 #include "sidecar/base/error.hpp"
 
-#include <charconv>
-#include <cmath>
+#include <array>
 #include <string>
 
 namespace erlang {
 
-std::optional<double> parse_old_float(std::string_view digits) noexcept {
-    const auto text = digits.substr(0, digits.find('\0'));
-    double value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (error != std::errc() || end != text.data() + text.size() || !std::isfinite(value)) {
-        return std::nullopt;
-    }
-    return value;
+std::string_view item_of_byte(char byte) noexcept {
+    constexpr std::size_t item_length = 2;
+    static const auto items = [] {
+        std::array<char, 256 * item_length> all{};
+        int index = 0;
+        for (long value = 0; value < 256; ++value) {
+            ei_encode_long(all.data(), &index, value);
+        }
+        return all;
+    }();
+    return {items.data() + item_length * static_cast<unsigned char>(byte), item_length};
 }
 
 void malformed_term(std::string_view what, std::size_t offset) {

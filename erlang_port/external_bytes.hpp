@@ -2,11 +2,15 @@
 // erlang_port; the public face is external_term.hpp.
 //
 // The numbers are those of the ERTS User's Guide, "External Term Format".
+//
+// The codec does not call ei_init(). That only prepares connections, with a table whose size grows
+// with the limit of open files.
 #pragma once
+
+#include <ei.h>
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string_view>
 
 namespace erlang {
@@ -47,9 +51,9 @@ inline constexpr std::size_t max_atom_characters = 255;
 inline constexpr std::size_t max_reference_words = 5;
 inline constexpr std::size_t max_string_length = 65'535;
 
-// A float printed with "%.20e" and padded with zero bytes, as nodes before OTP 17 sent it; nothing
-// when it is not a finite number.
-std::optional<double> parse_old_float(std::string_view digits) noexcept;
+// The external form of a byte of a string, which carries its elements without tags. The view is
+// valid until the program ends.
+std::string_view item_of_byte(char byte) noexcept;
 
 // Throws the error that tells of bytes which are not a term.
 [[noreturn]] void malformed_term(std::string_view what, std::size_t offset);

@@ -7,6 +7,8 @@
 #include "sidecar/base/text.hpp"
 
 #include <algorithm>
+#include <charconv>
+#include <cmath>
 #include <vector>
 
 namespace erlang {
@@ -19,6 +21,14 @@ std::optional<std::size_t> count_characters(std::string_view bytes) noexcept {
     }
     return hot_backup::is_utf8(bytes) ? std::optional(hot_backup::count_code_points(bytes))
                                       : std::nullopt;
+}
+
+// A finite number, printed with "%.20e" and padded with zero bytes, as nodes before OTP 17 sent it.
+bool is_old_float(std::string_view digits) noexcept {
+    const auto text = digits.substr(0, digits.find('\0'));
+    double value = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+    return error == std::errc() && end == text.data() + text.size() && std::isfinite(value);
 }
 
 class Checker {
@@ -140,7 +150,7 @@ private:
     void old_float() {
         const auto at = position_;
         skip(old_float_length);
-        if (!parse_old_float(bytes_.substr(at, old_float_length))) {
+        if (!is_old_float(bytes_.substr(at, old_float_length))) {
             fail("invalid float", at);
         }
     }

@@ -4,125 +4,138 @@
 #include "sidecar/base/error.hpp"
 
 #include <algorithm>
-#include <bit>
-#include <limits>
+#include <new>
+#include <utility>
 
 namespace erlang {
 namespace {
 
+// libei grows its buffer by a constant, so a long term moves to the output in pieces of this size.
+constexpr int encoded_piece_size = 4096;
+// libei's lengths have the type int. RabbitMQ's largest message has 512 MiB.
+constexpr std::size_t max_encoded_length = 2'000'000'000;
+
+// libei encodes an integer of 29 to 32 bits as a big one. Erlang does not, and stored files and
+// fingerprints depend on its bytes.
+bool libei_widens(std::int64_t value) {
+    constexpr std::int64_t limit = std::int64_t{1} << 27;
+    return std::in_range<std::int32_t>(value) && (value < -limit || value >= limit);
+}
+
+// Appends terms to a string with ei_x_encode_*.
 class Encoder {
 public:
-    explicit Encoder(std::string& out) : out_(out) {}
+    explicit Encoder(std::string& out) : out_(out) {
+        if (ei_x_new(&piece_) != 0) {
+            throw std::bad_alloc();
+        }
+    }
+    Encoder(const Encoder&) = delete;
+    Encoder& operator=(const Encoder&) = delete;
+    ~Encoder() { ei_x_free(&piece_); }
 
-    void term(const Term& term) {
-        std::visit([this](const auto& value) { put(value); }, term.value());
+    void message(const Term& whole) {
+        require(ei_x_encode_version(&piece_));
+        item(whole);
+    }
+
+    void item(const Term& whole) {
+        term(whole);
+        flush();
     }
 
 private:
-    void put(const Atom& atom) {
-        const bool small = atom.name.size() <= 255;
-        tag(small ? Tag::small_atom_utf8 : Tag::atom_utf8);
-        if (small) {
-            number<1>(atom.name.size());
-        } else {
-            number<2>(length_within(atom.name.size(), 65'535));
+    void term(const Term& term) {
+        std::visit([this](const auto& value) { put(value); }, term.value());
+        if (piece_.index >= encoded_piece_size) {
+            flush();
         }
-        out_ += atom.name;
+    }
+
+    void put(const Atom& atom) {
+        require(ei_x_encode_atom_len_as(&piece_, atom.name.data(), length_of(atom.name),
+                                        ERLANG_UTF8, ERLANG_UTF8),
+                "an atom is too long, or not valid UTF-8");
     }
 
     void put(std::int64_t value) {
-        if (value >= 0 && value <= 255) {
-            tag(Tag::small_integer);
-            number<1>(static_cast<std::uint64_t>(value));
-        } else if (value >= std::numeric_limits<std::int32_t>::min() &&
-                   value <= std::numeric_limits<std::int32_t>::max()) {
-            tag(Tag::integer);
-            number<4>(static_cast<std::uint64_t>(value));
+        if (libei_widens(value)) {
+            std::string external(1, static_cast<char>(Tag::integer));
+            hot_backup::append_big_endian(external, static_cast<std::uint64_t>(value), 4);
+            append(external);
         } else {
-            // The negation in unsigned arithmetic is right for the smallest value too.
-            auto magnitude = static_cast<std::uint64_t>(value);
-            magnitude = value < 0 ? 0 - magnitude : magnitude;
-            BigInteger big;
-            big.negative = value < 0;
-            for (; magnitude != 0; magnitude >>= 8) {
-                big.magnitude.push_back(static_cast<std::uint8_t>(magnitude & 0xff));
-            }
-            put(big);
+            require(ei_x_encode_longlong(&piece_, value));
         }
     }
 
     void put(const BigInteger& big) {
-        const bool small = big.magnitude.size() <= 255;
-        tag(small ? Tag::small_big : Tag::large_big);
-        if (small) {
-            number<1>(big.magnitude.size());
-        } else {
-            number<4>(length(big.magnitude.size()));
+        std::vector<std::uint16_t> digits((big.magnitude.size() + 1) / 2);
+        for (std::size_t i = 0; i < big.magnitude.size(); ++i) {
+            digits[i / 2] |= static_cast<std::uint16_t>(big.magnitude[i] << (i % 2 * 8));
         }
-        number<1>(big.negative ? 1 : 0);
-        out_.append(big.magnitude.begin(), big.magnitude.end());
+        erlang_big number{static_cast<unsigned>(length_of(big.magnitude)), big.negative ? 1 : 0,
+                          digits.data()};
+        require(ei_x_encode_big(&piece_, &number));
     }
 
-    void put(double value) {
-        tag(Tag::new_float);
-        number<8>(std::bit_cast<std::uint64_t>(value));
-    }
+    void put(double value) { require(ei_x_encode_double(&piece_, value), "a float is not finite"); }
 
     void put(const Binary& binary) {
-        tag(Tag::binary);
-        number<4>(length(binary.bytes.size()));
-        out_ += binary.bytes;
+        const int length = length_of(binary.bytes);
+        if (length < encoded_piece_size) {
+            require(ei_x_encode_binary(&piece_, binary.bytes.data(), length));
+            return;
+        }
+        // A large body is encoded in place, or it would be in memory once more.
+        flush();
+        int size = 0;
+        require(ei_encode_binary(nullptr, &size, binary.bytes.data(), length));
+        const auto start = out_.size();
+        out_.resize(start + static_cast<std::size_t>(size));
+        int index = 0;
+        require(ei_encode_binary(&out_[start], &index, binary.bytes.data(), length));
     }
 
     void put(const BitString& bits) {
-        tag(Tag::bit_binary);
-        number<4>(length(bits.bytes.size()));
-        number<1>(bits.bits_in_last_byte);
-        out_ += bits.bytes;
+        const auto whole_bytes = static_cast<std::size_t>(length_of(bits.bytes) - 1);
+        require(ei_x_encode_bitstring(&piece_, bits.bytes.data(), 0,
+                                      8 * whole_bytes + bits.bits_in_last_byte));
     }
 
     void put(const Tuple& tuple) {
-        const bool small = tuple.elements.size() <= 255;
-        tag(small ? Tag::small_tuple : Tag::large_tuple);
-        if (small) {
-            number<1>(tuple.elements.size());
-        } else {
-            number<4>(length(tuple.elements.size()));
-        }
+        require(ei_x_encode_tuple_header(&piece_, length_of(tuple.elements)));
         terms(tuple.elements);
     }
 
     void put(const List& list) {
         if (is_string(list)) {
-            tag(Tag::string);
-            number<2>(list.elements.size());
+            std::string bytes;
             for (const auto& element : list.elements) {
-                out_.push_back(static_cast<char>(*element.as<std::int64_t>()));
+                bytes.push_back(static_cast<char>(*element.as<std::int64_t>()));
             }
+            require(ei_x_encode_string_len(&piece_, bytes.data(), length_of(bytes)));
             return;
         }
         if (!list.elements.empty()) {
-            tag(Tag::list);
-            number<4>(length(list.elements.size()));
+            require(ei_x_encode_list_header(&piece_, length_of(list.elements)));
             terms(list.elements);
         }
         if (list.proper()) {
-            tag(Tag::nil);
+            require(ei_x_encode_empty_list(&piece_));
         } else {
             terms(list.tail);
         }
     }
 
     void put(const Map& map) {
-        tag(Tag::map);
-        number<4>(length(map.pairs.size()));
+        require(ei_x_encode_map_header(&piece_, length_of(map.pairs)));
         for (const auto& [key, value] : map.pairs) {
             term(key);
             term(value);
         }
     }
 
-    void put(const Opaque& opaque) { out_ += opaque.external; }
+    void put(const Opaque& opaque) { append(opaque.external); }
 
     // Erlang sends a list of bytes as a string when its length fits.
     static bool is_string(const List& list) {
@@ -140,39 +153,51 @@ private:
         }
     }
 
-    void tag(Tag tag) { out_.push_back(static_cast<char>(tag)); }
-
-    template <std::size_t length>
-    void number(std::uint64_t value) {
-        hot_backup::append_big_endian(out_, value, length);
+    void append(std::string_view external) {
+        require(ei_x_append_buf(&piece_, external.data(), length_of(external)));
     }
 
-    static std::size_t length(std::size_t value) {
-        return length_within(value, std::numeric_limits<std::uint32_t>::max());
+    void flush() {
+        out_.append(piece_.buff, static_cast<std::size_t>(piece_.index));
+        piece_.index = 0;
     }
 
-    static std::size_t length_within(std::size_t value, std::size_t limit) {
-        if (value > limit) {
-            throw hot_backup::Error(
-                hot_backup::ErrorCode::failed,
-                "cannot encode an Erlang term with an element of length " + std::to_string(value),
-                hot_backup::bug_hint);
+    static int length_of(const auto& elements) {
+        if (elements.size() > max_encoded_length) {
+            fail("an element is too long");
         }
-        return value;
+        return static_cast<int>(elements.size());
+    }
+
+    void require(int status, const char* reason = "rejected by erl_interface") const {
+        if (status == 0) {
+            return;
+        }
+        if (piece_.buff == nullptr) {
+            throw std::bad_alloc();
+        }
+        fail(reason);
+    }
+
+    [[noreturn]] static void fail(const char* reason) {
+        throw hot_backup::Error(hot_backup::ErrorCode::failed,
+                                std::string("cannot encode an Erlang term: ") + reason,
+                                "If the value came from a backup, verify the backup. Otherwise "
+                                "check the names in the command.");
     }
 
     std::string& out_;
+    ei_x_buff piece_{};
 };
 
 }  // namespace
 
 void encode_message(const Term& term, std::string& out) {
-    out.push_back(version_byte);
-    encode_item(term, out);
+    Encoder(out).message(term);
 }
 
 void encode_item(const Term& term, std::string& out) {
-    Encoder(out).term(term);
+    Encoder(out).item(term);
 }
 
 }  // namespace erlang

@@ -1,11 +1,10 @@
 #include "erlang_port/external_term.hpp"
 
 #include "erlang_port/external_bytes.hpp"
-#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
 
+#include <algorithm>
 #include <array>
-#include <bit>
 #include <iterator>
 #include <limits>
 #include <utility>
@@ -21,123 +20,128 @@ constexpr const char* large_term_hint =
     "RabbitMQ does not write such records. If the term came from a backup, verify the backup; "
     "otherwise check the broker's log.";
 
-// Builds the term of bytes that check_term() has accepted: no function here looks for their end.
+// What ei_get_type() reports. It gives all forms of an atom one tag, and likewise floats and pids.
+struct TermHeader {
+    Tag tag;
+    std::size_t size;  // in bytes or elements
+};
+
+TermHeader header_at(const char* item) {
+    const int index = 0;
+    int tag = 0;
+    int size = 0;
+    ei_get_type(item, &index, &tag, &size);
+    return {static_cast<Tag>(tag), static_cast<unsigned>(size)};
+}
+
+// Builds a term with ei_decode_*. These do not look for the end of the bytes, so check_term() must
+// have accepted them.
 class Decoder {
 public:
-    Decoder(std::string_view bytes, std::size_t start) : bytes_(bytes), position_(start) {}
+    Decoder(std::string_view bytes, int start) : bytes_(bytes), index_(start) {}
 
     Term term() {
-        const auto start = position_;
-        const auto tag = static_cast<Tag>(number<1>());
+        const auto [tag, size] = header_at(bytes_.data() + index_);
         switch (tag) {
             case Tag::small_integer:
-                return static_cast<std::int64_t>(number<1>());
             case Tag::integer:
-                return std::int64_t{static_cast<std::int32_t>(number<4>())};
-            case Tag::new_float:
-                return std::bit_cast<double>(number<8>());
+            case Tag::small_big:
+            case Tag::large_big:
+                return integer(size);
             case Tag::old_float:
-                return parse_old_float(take(old_float_length)).value_or(0);
+                return floating_point();
             case Tag::atom:
-                return latin1_atom(number<2>());
-            case Tag::small_atom:
-                return latin1_atom(number<1>());
-            case Tag::atom_utf8:
-                return Atom{std::string(take(number<2>()))};
-            case Tag::small_atom_utf8:
-                return Atom{std::string(take(number<1>()))};
+                return atom(size);
             case Tag::binary:
-                return Binary{std::string(take(number<4>()))};
             case Tag::bit_binary:
                 return bit_string();
-            case Tag::small_big:
-                return big_integer(number<1>());
-            case Tag::large_big:
-                return big_integer(number<4>());
-            default:
-                return compound(tag, start);
-        }
-    }
-
-private:
-    Term compound(Tag tag, std::size_t start) {
-        switch (tag) {
             case Tag::small_tuple:
-                return Tuple{terms(number<1>())};
             case Tag::large_tuple:
-                return Tuple{terms(number<4>())};
+                return Tuple{terms(arity(ei_decode_tuple_header))};
             case Tag::nil:
+                arity(ei_decode_list_header);
                 return List{};
             case Tag::string:
-                return string();
+                return string(size);
             case Tag::list:
                 return list();
             case Tag::map:
                 return map();
             case Tag::pid:
-            case Tag::new_pid:
-                return opaque(Opaque::Kind::pid, start);
+                return opaque(Opaque::Kind::pid);
             case Tag::port:
-            case Tag::new_port:
-            case Tag::v4_port:
-                return opaque(Opaque::Kind::port, start);
+            case Tag::v4_port:  // unknown to the libei of OTP 23
+                return opaque(Opaque::Kind::port);
             case Tag::reference:
             case Tag::new_reference:
-            case Tag::newer_reference:
-                return opaque(Opaque::Kind::reference, start);
+                return opaque(Opaque::Kind::reference);
             default:
-                return opaque(Opaque::Kind::fun, start);
+                return opaque(Opaque::Kind::fun);
         }
     }
 
-    Term latin1_atom(std::size_t length) {
-        Atom atom;
-        for (const char c : take(length)) {
-            const auto byte = static_cast<unsigned char>(c);
-            if (byte < 0x80) {
-                atom.name.push_back(c);
-            } else {
-                atom.name.push_back(static_cast<char>(0xc0U | (byte >> 6)));
-                atom.name.push_back(static_cast<char>(0x80U | (byte & 0x3fU)));
-            }
+private:
+    Term integer(std::size_t digit_bytes) {
+        long long value = 0;
+        const bool fits = ei_decode_longlong(bytes_.data(), &index_, &value) == 0;
+        return fits ? Term(std::int64_t{value}) : big_integer(digit_bytes);
+    }
+
+    Term big_integer(std::size_t digit_bytes) {
+        std::vector<std::uint16_t> digits((digit_bytes + 1) / 2);
+        erlang_big decoded{static_cast<unsigned>(digit_bytes), 0, digits.data()};
+        require(ei_decode_big(bytes_.data(), &index_, &decoded));
+        BigInteger big{decoded.is_neg != 0, {}};
+        for (const auto digit : digits) {
+            big.magnitude.push_back(static_cast<std::uint8_t>(digit));
+            big.magnitude.push_back(static_cast<std::uint8_t>(digit >> 8U));
         }
-        return atom;
+        while (!big.magnitude.empty() && big.magnitude.back() == 0) {
+            big.magnitude.pop_back();
+        }
+        return big;
+    }
+
+    // libei reads the old form with sscanf(), so it gets a copy that ends with a zero byte.
+    Term floating_point() {
+        std::array<char, 1 + old_float_length + 1> item{};
+        bytes_.copy(item.data(), item.size() - 1, position());
+        int length = 0;
+        double value = 0;
+        require(ei_decode_double(item.data(), &length, &value));
+        index_ += length;
+        return value;
+    }
+
+    Term atom(std::size_t stored_length) {
+        std::array<char, MAXATOMLEN_UTF8> name;
+        erlang_char_encoding stored{};
+        erlang_char_encoding decoded{};
+        require(ei_decode_atom_as(bytes_.data(), &index_, name.data(), MAXATOMLEN_UTF8, ERLANG_UTF8,
+                                  &stored, &decoded));
+        // libei returns no length, and a name may contain zero bytes. A Latin-1 character beyond
+        // ASCII has become two bytes.
+        auto length = stored_length;
+        if (stored == ERLANG_LATIN1 && decoded != ERLANG_ASCII) {
+            const auto latin1 = bytes_.substr(position() - stored_length, stored_length);
+            const auto is_beyond_ascii = [](char byte) { return (byte & 0x80) != 0; };
+            length += static_cast<std::size_t>(std::ranges::count_if(latin1, is_beyond_ascii));
+        }
+        return Atom{std::string(name.data(), length)};
     }
 
     Term bit_string() {
-        const auto length = number<4>();
-        const auto bits = static_cast<std::uint8_t>(number<1>());
-        std::string bytes(take(length));
-        if (bits == 0 || bits == 8) {
-            return Binary{std::move(bytes)};
+        const char* first = nullptr;
+        std::size_t bits = 0;
+        require(ei_decode_bitstring(bytes_.data(), &index_, &first, nullptr, &bits));
+        const auto last_bits = static_cast<std::uint8_t>(bits % 8);
+        if (last_bits == 0) {
+            return Binary{std::string(first, bits / 8)};
         }
+        std::string bytes(first, bits / 8 + 1);
         bytes.back() = static_cast<char>(static_cast<unsigned char>(bytes.back()) &
-                                         static_cast<unsigned char>(0xff00U >> bits));
-        return BitString{std::move(bytes), bits};
-    }
-
-    Term big_integer(std::size_t length) {
-        BigInteger big;
-        big.negative = number<1>() == 1;
-        auto digits = take(length);
-        digits = digits.substr(0, digits.find_last_not_of('\0') + 1);
-        big.magnitude.assign(digits.begin(), digits.end());
-        if (digits.size() > sizeof(std::uint64_t)) {
-            return big;
-        }
-        std::uint64_t magnitude = 0;
-        for (std::size_t i = digits.size(); i > 0; --i) {
-            magnitude = (magnitude << 8) | big.magnitude[i - 1];
-        }
-        constexpr auto limit = std::uint64_t{1} << 63;
-        if (magnitude < limit) {
-            const auto value = static_cast<std::int64_t>(magnitude);
-            return big.negative ? -value : value;
-        }
-        if (magnitude == limit && big.negative) {
-            return std::numeric_limits<std::int64_t>::min();
-        }
-        return big;
+                                         static_cast<unsigned char>(0xff00U >> last_bits));
+        return BitString{std::move(bytes), last_bits};
     }
 
     std::vector<Term> terms(std::size_t count) {
@@ -156,8 +160,9 @@ private:
         return result;
     }
 
-    Term string() {
-        const auto bytes = take(number<2>());
+    Term string(std::size_t length) {
+        std::string bytes(length, '\0');
+        require(ei_decode_string(bytes_.data(), &index_, bytes.data()));
         List list;
         list.elements.reserve(bytes.size());
         for (const char byte : bytes) {
@@ -168,9 +173,9 @@ private:
 
     Term list() {
         List list;
-        list.elements = terms(number<4>());
-        if (bytes_[position_] == static_cast<char>(Tag::nil)) {
-            ++position_;
+        list.elements = terms(arity(ei_decode_list_header));
+        if (header_at(bytes_.data() + index_).tag == Tag::nil) {
+            arity(ei_decode_list_header);
             return list;
         }
         auto tail = terms(1);
@@ -190,7 +195,7 @@ private:
 
     Term map() {
         Map map;
-        auto keys_and_values = terms(2 * number<4>());
+        auto keys_and_values = terms(2 * arity(ei_decode_map_header));
         map.pairs.reserve(keys_and_values.size() / 2);
         for (std::size_t i = 0; i < keys_and_values.size(); i += 2) {
             map.pairs.emplace_back(std::move(keys_and_values[i]),
@@ -199,29 +204,39 @@ private:
         return map;
     }
 
-    Term opaque(Opaque::Kind kind, std::size_t start) {
-        const auto length = check_term(bytes_, start).length;
-        position_ = start + length;
-        return Opaque{kind, std::string(bytes_.substr(start, length))};
+    // libei would write an identifier back in another form, and ei_skip_term() recurses without a
+    // limit into the variables of a fun.
+    Term opaque(Opaque::Kind kind) {
+        const auto external = bytes_.substr(position(), check_term(bytes_, position()).length);
+        index_ += static_cast<int>(external.size());
+        return Opaque{kind, std::string(external)};
     }
 
-    std::string_view take(std::size_t length) {
-        const auto taken = bytes_.substr(position_, length);
-        position_ += length;
-        return taken;
+    // Moves past the header of a tuple, list or map.
+    std::size_t arity(int (*decode_header)(const char*, int*, int*)) {
+        int count = 0;
+        require(decode_header(bytes_.data(), &index_, &count));
+        return static_cast<std::size_t>(count);
     }
 
-    template <std::size_t length>
-    std::uint64_t number() {
-        return hot_backup::load_big_endian<length>(take(length).data());
+    void require(int status) const {
+        if (status != 0) {
+            malformed_term("rejected by erl_interface", position());
+        }
     }
+
+    std::size_t position() const noexcept { return static_cast<std::size_t>(index_); }
 
     std::string_view bytes_;
-    std::size_t position_;
+    int index_;
     std::size_t nesting_ = 0;
 };
 
-Term decode(std::string_view bytes, std::size_t start, const CheckedTerm& checked) {
+Term decode(std::string_view bytes, int start, const CheckedTerm& checked) {
+    // libei's offsets have the type int.
+    if (std::cmp_greater(bytes.size(), std::numeric_limits<int>::max())) {
+        throw Error(ErrorCode::failed, "an Erlang term takes 2 GiB or more", large_term_hint);
+    }
     if (checked.terms > max_terms) {
         throw Error(ErrorCode::failed,
                     "an Erlang term has more than " + std::to_string(max_terms) + " elements",
@@ -263,15 +278,12 @@ ListReader::ListReader(std::string_view message) : message_(message) {
     if (message.size() < header) {
         malformed_term("truncated", message.size());
     }
-    if (tag == Tag::list) {
-        remaining_ = hot_backup::load_big_endian<4>(message.data() + 2);
-        needs_tail_ = true;
-    } else if (tag == Tag::string) {
-        remaining_ = hot_backup::load_big_endian<2>(message.data() + 2);
-        string_ = true;
-    } else if (tag != Tag::nil) {
+    needs_tail_ = tag == Tag::list;
+    string_ = tag == Tag::string;
+    if (!needs_tail_ && !string_ && tag != Tag::nil) {
         malformed_term("expected a list", 1);
     }
+    remaining_ = header_at(message.data() + 1).size;
     position_ = header;
 }
 
@@ -299,20 +311,10 @@ std::optional<std::string_view> ListReader::next() {
 }
 
 std::string_view ListReader::string_item() {
-    // Every byte's own external form: a string carries bare bytes.
-    static constexpr auto items = [] {
-        std::array<char, 512> forms{};
-        for (std::size_t byte = 0; byte < 256; ++byte) {
-            forms[2 * byte] = static_cast<char>(Tag::small_integer);
-            forms[2 * byte + 1] = static_cast<char>(byte);
-        }
-        return forms;
-    }();
     if (position_ >= message_.size()) {
         malformed_term("truncated", message_.size());
     }
-    const auto byte = static_cast<unsigned char>(message_[position_++]);
-    return {items.data() + 2 * std::size_t{byte}, 2};
+    return item_of_byte(message_[position_++]);
 }
 
 }  // namespace erlang

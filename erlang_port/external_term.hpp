@@ -1,5 +1,5 @@
-// Erlang's external term format: bytes that came from somewhere, checked and then read; and terms
-// written as Erlang writes them.
+// Erlang's external term format, encoded and decoded by erl_interface (libei), whose decoders take
+// no buffer length.
 //
 // check_term() walks the bytes without recursion and without building anything, never looks
 // beyond their end, and must pass before any other code sees them; everything else here calls it
@@ -45,7 +45,7 @@ Term decode_item(std::string_view item);
 std::string node_of(const Opaque& pid);
 
 // Appends the bytes that term_to_binary(Term, [{minor_version, 2}]) gives, a map's pairs in the
-// order in which the term holds them.
+// order in which the term holds them. Error failed: Erlang has no such term.
 void encode_message(const Term& term, std::string& out);
 void encode_item(const Term& term, std::string& out);
 

@@ -5,8 +5,6 @@
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
 
-#include <array>
-#include <limits>
 #include <string>
 
 namespace erlang {
@@ -24,16 +22,6 @@ std::uint64_t number_after_tag(std::string_view bytes, std::size_t size) {
     throw hot_backup::Error(hot_backup::ErrorCode::failed,
                             std::string("an Erlang term is not the expected ") + name);
 }
-
-// A list of bytes is sent as a string, whose elements have no external form of their own.
-constexpr auto small_integers = [] {
-    std::array<char, 512> forms{};
-    for (std::size_t byte = 0; byte < 256; ++byte) {
-        forms[2 * byte] = static_cast<char>(Tag::small_integer);
-        forms[2 * byte + 1] = static_cast<char>(byte);
-    }
-    return forms;
-}();
 
 // The length of `terms` terms that of_message() has checked. The common types are not checked
 // again.
@@ -149,23 +137,12 @@ std::string_view TermView::atom() const {
 
 std::int64_t TermView::integer() const {
     expect(Type::integer, "integer");
-    if (first_tag(bytes_) == Tag::small_integer) {
-        return static_cast<std::int64_t>(number_after_tag(bytes_, 1));
-    }
-    if (first_tag(bytes_) == Tag::integer) {
-        return static_cast<std::int32_t>(number_after_tag(bytes_, 4));
-    }
-    const auto digits = bytes_.substr(3);
-    std::uint64_t magnitude = 0;
-    for (auto left = digits.size(); left > 0; --left) {
-        magnitude = magnitude << 8U | static_cast<unsigned char>(digits[left - 1]);
-    }
-    if (digits.size() > sizeof magnitude ||
-        magnitude > std::uint64_t{std::numeric_limits<std::int64_t>::max()}) {
+    int index = 0;
+    long long value = 0;
+    if (ei_decode_longlong(bytes_.data(), &index, &value) != 0) {
         not_the_type("64-bit integer");
     }
-    const auto value = static_cast<std::int64_t>(magnitude);
-    return bytes_[2] == 0 ? value : -value;
+    return value;
 }
 
 std::string_view TermView::binary() const {
@@ -213,8 +190,7 @@ std::optional<TermView> TermView::for_each(const std::function<void(TermView)>& 
     }
     if (first_tag(rest.bytes_) == Tag::string) {
         for (const char byte : rest.bytes_.substr(3)) {
-            consume(
-                TermView({&small_integers[2 * std::size_t{static_cast<unsigned char>(byte)}], 2}));
+            consume(TermView(item_of_byte(byte)));
         }
     }
     return rest.type() == Type::list ? std::nullopt : std::optional(rest);

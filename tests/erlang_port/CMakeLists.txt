@@ -9,12 +9,13 @@ function(add_erlang_port_test name)
     endif()
     add_hot_backup_test(erlang_port.${name} LABEL unit ${optimized}
         SOURCES ${name}_test.cpp ${unit_UNPARSED_ARGUMENTS}
-        LIBRARIES erlang_port erlang_port_recorded)
+        LIBRARIES erlang_port erlang_port_recorded ei)
 endfunction()
 
 add_erlang_port_test(term)
 add_erlang_port_test(term_view)
 add_erlang_port_test(external_term)
+add_erlang_port_test(libei)
 add_erlang_port_test(mutation OPTIMIZED)
 add_erlang_port_test(frame)
 add_erlang_port_test(cookie)

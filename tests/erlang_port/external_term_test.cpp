@@ -6,6 +6,8 @@
 
 #include <catch2/catch.hpp>
 
+#include <sys/mman.h>
+
 #include <limits>
 
 namespace external_term_cases {
@@ -334,6 +336,45 @@ TEST_CASE("a message of very many tiny terms is not decoded") {
 TEST_CASE("what has no external form is not encoded") {
     std::string bytes;
     CHECK_THROWS_AS(encode_item(atom(std::string(70'000, 'a')), bytes), Error);
+    CHECK_THROWS_AS(encode_item(atom(std::string(256, 'a')), bytes), Error);
+    CHECK_THROWS_AS(encode_item(atom("\xe9"), bytes), Error);
+    CHECK_THROWS_AS(encode_item(std::numeric_limits<double>::infinity(), bytes), Error);
+}
+
+TEST_CASE("the longest atoms survive in each encoding") {
+    std::string accents;
+    std::string emoji;
+    for (int i = 0; i < 255; ++i) {
+        accents += "\xc3\xa9";
+        emoji += "\xf0\x9f\x90\x87";
+    }
+    CHECK(decode_item("s\xff" + std::string(255, '\xe9')) == atom(accents));
+    CHECK(encoded(atom(emoji)) == from_hex("837603fc") + emoji);
+    CHECK(decode_message(encoded(atom(emoji))) == atom(emoji));
+}
+
+TEST_CASE("small and large binaries are appended in their order") {
+    std::vector<Term> elements;
+    for (const std::size_t size : {0U, 1U, 4'095U, 4'096U, 3'000U, 3'000U, 1'000'000U, 2U}) {
+        elements.push_back(tuple({integer(size), binary(std::string(size, 'x'))}));
+    }
+    std::string bytes = "p";
+    encode_message(list(elements), bytes);
+    CHECK(bytes.front() == 'p');
+    CHECK(decode_message(std::string_view(bytes).substr(1)) == list(elements));
+}
+
+TEST_CASE("a term beyond the reach of libei's offsets is not decoded") {
+    // Only its first page is ever touched.
+    const auto header = from_hex("6d80000000");
+    const std::size_t size = header.size() + (std::size_t{1} << 31U);
+    void* const pages = ::mmap(nullptr, size, PROT_READ | PROT_WRITE,
+                               MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    REQUIRE(pages != MAP_FAILED);
+    auto* const item = static_cast<char*>(pages);
+    header.copy(item, header.size());
+    CHECK_THROWS_WITH(decode_item({item, size}), "an Erlang term takes 2 GiB or more");
+    ::munmap(pages, size);
 }
 
 TEST_CASE("a list is a string while its length fits") {

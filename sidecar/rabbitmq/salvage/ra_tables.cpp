@@ -1,6 +1,5 @@
 #include "sidecar/rabbitmq/salvage/ra_tables.hpp"
 
-#include "sidecar/base/text.hpp"
 #include "sidecar/rabbitmq/dets.hpp"
 #include "sidecar/rabbitmq/salvage/ra_terms.hpp"
 
@@ -14,11 +13,7 @@ std::string utf8_of_atom(erlang::TermView atom) {
     if (!atom.bytes().starts_with('d')) {
         return std::string(atom.atom());
     }
-    std::string name;
-    for (const char c : atom.atom()) {
-        append_utf8(name, static_cast<unsigned char>(c));
-    }
-    return name;
+    return erlang::decode_item(atom.bytes()).as<erlang::Atom>()->name;
 }
 
 template <class Row, class Add>
