@@ -1,5 +1,6 @@
 %% The rules of a scheduled round. A row is {Name, Order, Given, Script, Summary}: `Given` overrides
-%% the context and the memory, and the script lists every expected step with the result that it gets.
+%% the context and the memory, and the script lists every expected step with the result that it
+%% gets.
 -module(rabbit_hot_backup_round_tests).
 
 -include_lib("eunit/include/eunit.hrl").
@@ -32,7 +33,8 @@ pruning_is_safe_test_() ->
            {"the backlog is verified first", backup, #{frequent => true, backlog => [?OLD]},
             [created(node), {{verify, ?OLD, 0}, ok}, verified(0), pruned(), hook(done)], {[], 2}},
            {"the backlog was deleted", backup, #{frequent => true, backlog => [?OLD]},
-            [created(node), {{verify, ?OLD, 0}, deleted()}, verified(0), pruned(), hook(done)], {[], 2}},
+            [created(node), {{verify, ?OLD, 0}, deleted()}, verified(0), pruned(), hook(done)],
+            {[], 2}},
            {"failed pruning is a success for the hook", backup, #{},
             [created(node), verified(?LONG), {{prune, ?RULES}, failure(prune)}, kept(), hook(done)],
             {[failure(prune)], 0}}]).
@@ -47,10 +49,12 @@ nothing_is_pruned_test_() ->
            {"the backup fails", backup, #{},
             [attempted(failure(backup)), no_backup(failure(backup))], {[failure(backup)], 0}},
            {"the backup is corrupt", backup, #{},
-            [created(node), {{verify, ?NEW, ?LONG}, failure(verify)}, kept(), hook(failure(verify))],
+            [created(node), {{verify, ?NEW, ?LONG}, failure(verify)}, kept(),
+             hook(failure(verify))],
             {[failure(verify)], 0}},
            {"the backup was deleted", backup, #{},
-            [created(node), {{verify, ?NEW, ?LONG}, deleted()}, kept(), hook(deleted())], {[deleted()], 0}},
+            [created(node), {{verify, ?NEW, ?LONG}, deleted()}, kept(), hook(deleted())],
+            {[deleted()], 0}},
            {"the backlog is corrupt", backup, #{frequent => true, backlog => [?OLD]},
             [created(node), {{verify, ?OLD, 0}, failure(verify)}, kept(), hook(failure(verify))],
             {[failure(verify)], 0}},
@@ -61,26 +65,31 @@ nothing_is_pruned_test_() ->
             [created(node), {{verify, ?OLD, 0}, later}, {{defer, next_round, [?OLD, ?NEW]}, ok},
              copied(), kept(), hook(done)], {[], 0}},
            {"a part is unverified", backup, #{},
-            [created(cluster), verified(?LONG), parts(?LONG, {<<"peer">>, later}), kept(), hook(done)],
+            [created(cluster), verified(?LONG), parts(?LONG, {<<"peer">>, later}), kept(),
+             hook(done)],
             {[bad_part()], 0}},
            {"a part is unverified, frequent", backup, #{frequent => true},
             [created(cluster), verified(0), parts(?BRIEF, {<<"peer">>, later}),
              {{postpone, cause(bad_part())}, ok}, kept(), hook(done)], {[], 0}},
            {"a part is corrupt, frequent", backup, #{frequent => true},
-            [created(cluster), verified(0), parts(?BRIEF, {<<"peer">>, damaged}), kept(), hook(done)],
+            [created(cluster), verified(0), parts(?BRIEF, {<<"peer">>, damaged}), kept(),
+             hook(done)],
             {[bad_part()], 0}}]).
 
 the_cause_decides_test() ->
-    ?assert(rabbit_hot_backup_disk_full:is_cause_of(#{cause => <<"no_space">>, message => <<"403 QuotaExceeded">>})),
-    ?assertNot(rabbit_hot_backup_disk_full:is_cause_of(#{cause => <<"repository_lost">>, message => <<"/min_free_space">>})).
+    ?assert(rabbit_hot_backup_disk_full:is_cause_of(#{cause => <<"no_space">>,
+                                                      message => <<"403 QuotaExceeded">>})),
+    ?assertNot(rabbit_hot_backup_disk_full:is_cause_of(#{cause => <<"repository_lost">>,
+                                                         message => <<"/min_free_space">>})).
 
 full_disk_test_() ->
     Full = {failed, backup, #{code => failed, message => <<"No space left on device">>}, 7},
     table([{"retried", backup, #{},
-            [attempted(Full), {make_room_on_all, true}, tl(created(node)), verified(?LONG), pruned(),
-             hook(done)], {[], 2}},
+            [attempted(Full), {make_room_on_all, true}, tl(created(node)), verified(?LONG),
+             pruned(), hook(done)], {[], 2}},
            {"retried only once", backup, #{},
-            [attempted(Full), {make_room_on_all, true}, tl(attempted(Full)), no_backup(Full)], {[Full], 0}},
+            [attempted(Full), {make_room_on_all, true}, tl(attempted(Full)), no_backup(Full)],
+            {[Full], 0}},
            {"nothing was deleted", backup, #{},
             [attempted(Full), {make_room_on_all, false}, no_backup(Full)], {[Full], 0}},
            {"all parts are verified", make_room, #{},
@@ -97,8 +106,10 @@ part_test_() ->
     table([{"own repository", ?PART, #{sharing => {peer, true}},
             [{Check, false}, verified(?LONG), parts(?LONG, ok), pruned()], {[], 2}},
            {"corrupt", ?PART, #{},
-            [{Check, false}, {{verify, ?NEW, ?LONG}, failure(verify)}, kept()], {[failure(verify)], 0}},
-           {"shared repository", ?PART, #{}, [{Check, true}, Shared, {{end_upkeep, ?NOW}, ok}], nothing},
+            [{Check, false}, {{verify, ?NEW, ?LONG}, failure(verify)}, kept()],
+            {[failure(verify)], 0}},
+           {"shared repository", ?PART, #{}, [{Check, true}, Shared, {{end_upkeep, ?NOW}, ok}],
+            nothing},
            {"known to be shared", ?PART, #{upkeep => false, sharing => {peer, true}},
             [Shared, {invalidate_list, ok}], nothing},
            {"known not to be shared", ?PART, #{upkeep => false, sharing => {peer, false}},
@@ -109,10 +120,12 @@ part_test_() ->
 after_hook_fails_test_() ->
     Failure = {failed, hook, cause(failure(hook)), none},
     table([{"after a success", backup, #{},
-            [created(node), verified(?LONG), pruned(), {{after_hook, ?NEW, <<"path">>, done}, Failure}],
+            [created(node), verified(?LONG), pruned(),
+             {{after_hook, ?NEW, <<"path">>, done}, Failure}],
             {[Failure], 2}},
            {"after a failed job, which it refers to", backup, #{},
-            [attempted(failure(backup)), kept(), {{after_hook, none, <<>>, cause(failure(backup))}, Failure}],
+            [attempted(failure(backup)), kept(),
+             {{after_hook, none, <<>>, cause(failure(backup))}, Failure}],
             {[failure(backup), failure(hook)], 0}}]).
 
 attempted(Result) -> [{before_hook, {ok, {"note", 1}}}, {{back_up, {"note", 1}}, Result}].
@@ -138,8 +151,9 @@ bad_part() ->
 
 table(Rows) ->
     Defaults = #{now => ?NOW, frequent => false, verify => true, retention => ?RULES},
-    [{Name, ?_assertEqual({stop, Summary}, play(lists:flatten(Script), ok, maps:merge(Defaults, Given),
-                                                rabbit_hot_backup_round:new(Order, Given)))}
+    [{Name,
+      ?_assertEqual({stop, Summary}, play(lists:flatten(Script), ok, maps:merge(Defaults, Given),
+                                          rabbit_hot_backup_round:new(Order, Given)))}
      || {Name, Order, Given, Script, Summary} <- Rows].
 
 play([], Previous, Context, Round) ->
