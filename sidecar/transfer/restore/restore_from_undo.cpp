@@ -1,6 +1,7 @@
 // The restore source for an undo: the messages that an event has removed. The undo has counted and
 // judged them before the job starts.
 #include "sidecar/transfer/restore/restore_source.hpp"
+#include "sidecar/transfer/restore/routed_plan.hpp"
 
 namespace hot_backup {
 namespace {

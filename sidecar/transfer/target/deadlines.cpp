@@ -1,5 +1,6 @@
 #include "sidecar/transfer/target/deadlines.hpp"
 
+#include "sidecar/base/plural.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/base/timestamp.hpp"
 #include "sidecar/transfer/definitions/lifetimes.hpp"
