@@ -115,7 +115,8 @@ private:
         if (captured.status.kind != NodeFileKind::file) {
             return false;
         }
-        if (file && captured.status.names > 1 && !tree_.note_names(captured.status)) {
+        if (file && file->may_change_unseen(captured.status) &&
+            !tree_.note_names(captured.status)) {
             throw Failed{Cut::Outcome::events_lost, task.path + " was renamed since the last pass"};
         }
         task.before = confirmed(descriptor, captured.status, task, limits_.block_size);

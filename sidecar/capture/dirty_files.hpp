@@ -22,6 +22,11 @@ struct NodeFile {
     CopyRule rule = CopyRule::in_place;
     std::uint64_t mark = 0;  // its number in DirtyFiles; 0: it is not there
     FileCopyPtr copy;
+
+    // A write through another name causes no event, so the pause has to check such a file.
+    bool may_change_unseen(const NodeFileStatus& status) const {
+        return status.names > 1 && !is_linked_by_spools(name);
+    }
 };
 using NodeFilePtr = std::shared_ptr<NodeFile>;
 

@@ -266,7 +266,7 @@ private:
             const auto done = in_flight.extract(result.id);
             const NodeFilePtr& file = done.mapped();
             if (result.copy) {
-                if (result.copy->status.names > 1) {
+                if (file->may_change_unseen(result.copy->status)) {
                     tree_.note_names(result.copy->status);
                 }
                 look_for_unseen_change(*file, *result.copy);

@@ -330,7 +330,7 @@ bool WatchedTree::take_over(const SeenFile& seen) {
     if (!copy->up_to_date) {
         return false;
     }
-    if (seen.now.status.names > 1) {
+    if (seen.file->may_change_unseen(seen.now.status)) {
         note_names(seen.now.status);
     }
     ++unchanged_files_;

@@ -128,6 +128,11 @@ Area area_of(std::string_view image_path) {
     return area == Area::any ? area_of_file(image_path) : area;
 }
 
+bool is_linked_by_spools(std::string_view name) {
+    return name.ends_with(".wal") || name.ends_with(".segment") || name == "snapshot.dat" ||
+           name == "config";
+}
+
 bool is_in_spool(std::string_view path) {
     return ('/' + std::string(path) + '/').find("/hot_backup_spool/") != std::string::npos;
 }

@@ -40,6 +40,8 @@ Area area_of(std::string_view image_path);
 
 // Whether the path is, or is inside, a spool of the message log. No image includes one.
 bool is_in_spool(std::string_view path);
+// Whether the spools keep hard links to files with this name. Nothing writes through those.
+bool is_linked_by_spools(std::string_view name);
 
 // The rule for a file by its path in the image, such as
 // "data/quorum/rabbit@a/UID/00000001.segment".
