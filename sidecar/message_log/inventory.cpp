@@ -33,7 +33,29 @@ Inventory::Lane read_inventory_lane(FieldReader& reader, Inventory::Kind kind) {
     return lane;
 }
 
+// The tail has no holes from this number on.
+std::uint64_t end_of_holes(const Inventory::Lane& lane) {
+    const auto [first, end] = lane.tail;
+    return end - first == lane.tail_count ? first : std::clamp(lane.threshold, first, end);
+}
+
 }  // namespace
+
+std::vector<Inventory::Range> Inventory::Lane::certain() const {
+    auto ranges = others;
+    ranges.push_back({end_of_holes(*this), tail.end});
+    std::erase_if(ranges, [](const Range& range) { return range.first == range.end; });
+    std::ranges::sort(ranges, {}, &Range::first);
+    return ranges;
+}
+
+Inventory::Range Inventory::Lane::possible() const {
+    return possible_count() > 0 ? Range{tail.first, end_of_holes(*this)} : Range();
+}
+
+std::uint64_t Inventory::Lane::possible_count() const {
+    return tail_count - std::min(tail_count, tail.end - end_of_holes(*this));
+}
 
 std::uint64_t Inventory::messages() const {
     std::uint64_t total = 0;

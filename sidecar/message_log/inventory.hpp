@@ -10,6 +10,9 @@
 
 namespace hot_backup {
 
+// A key, as in QueueContents::key(), has the lane above these bits of the sequence number.
+inline constexpr unsigned lane_shift = 56;
+
 struct Inventory {
     enum class Kind { backlog, purge, deletion };  // the last two were taken just before the event
     struct Range {
@@ -29,6 +32,12 @@ struct Inventory {
         std::uint64_t tail_count = 0;
         Range tail = {};
         std::vector<Range> others = {};  // ascending; a purge leaves the unacknowledged ones out
+
+        // The ranges whose numbers all are in the queue, in ascending order.
+        std::vector<Range> certain() const;
+        // The part of the tail that has holes, and how many of its numbers are in the queue.
+        Range possible() const;
+        std::uint64_t possible_count() const;
     };
 
     std::uint64_t count = 0;  // of the run's messages so far

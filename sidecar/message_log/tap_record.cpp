@@ -1,10 +1,9 @@
 #include "sidecar/message_log/tap_record.hpp"
 
-#include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/message_log/inventory.hpp"
 #include "sidecar/message_log/slice_reader.hpp"
-#include "sidecar/rabbitmq/zlib_checksums.hpp"
+#include "sidecar/message_log/spool_record.hpp"
 
 namespace hot_backup {
 namespace {
@@ -60,19 +59,9 @@ std::optional<TapRecord> parse_tap_record(std::string_view body, std::uint64_t e
 
 std::optional<TapRecord> read_tap_record(DataDirectory& files, const DataFile& file,
                                          std::uint64_t offset) {
-    constexpr std::uint64_t header_size = 8;
-    const auto header = files.read(file, offset, header_size);
-    if (header.size() < header_size) {
-        return std::nullopt;
-    }
-    const auto size = from_big_endian(header.substr(0, 4));
-    const auto crc = from_big_endian(header.substr(4));
-    const auto end = offset + header_size + size;
-    if (end > file.size) {
-        return std::nullopt;
-    }
-    const auto body = files.read(file, offset + header_size, size);
-    return crc32_of(body) == crc ? parse_tap_record(body, end) : std::nullopt;
+    const auto body = read_spool_record(files, file, offset);
+    return body ? parse_tap_record(*body, offset + spool_record_header + body->size())
+                : std::nullopt;
 }
 
 }  // namespace hot_backup

@@ -220,16 +220,11 @@ private:
         return traffic_in_hole(*counted, surviving);
     }
 
-    // The sorted indexes of the messages that a purge has left. An estimated state does not show
-    // which ones consumers held, but the later backup may still have them.
-    std::vector<std::uint64_t> kept_by_purge(fifo::State state, std::uint64_t index,
-                                             bool is_exact) const {
-        fifo::apply_entry(state, index, life_->entry(index));
-        auto kept = fifo::backlog_of(state).indexes;
-        if (!is_exact && life_->after) {
-            const auto last = replay_until(first_state(*life_->after), life_->entries, fifo::never);
-            std::ranges::copy(fifo::backlog_of(last.state).indexes, std::back_inserter(kept));
-        }
+    // An estimated state does not show which messages consumers held at a purge, but the later
+    // backup may still have them. Returns its sorted indexes.
+    std::vector<std::uint64_t> survivors() const {
+        const auto last = replay_until(first_state(*life_->after), life_->entries, fifo::never);
+        auto kept = fifo::backlog_of(last.state).indexes;
         std::ranges::sort(kept);
         return kept;
     }
@@ -252,12 +247,13 @@ private:
         }
         auto removed = std::make_shared<RemovedEntries>(
             RemovedEntries{life_, QuorumMessages(state), interval_.later->files().version()});
-        const auto kept = kind == RemovalEvent::Kind::purge
-                              ? kept_by_purge(std::move(state), index, is_exact)
-                              : std::vector<std::uint64_t>();
+        const bool is_estimated_purge = kind == RemovalEvent::Kind::purge && !is_exact;
+        const auto kept =
+            is_estimated_purge && life_->after ? survivors() : std::vector<std::uint64_t>();
         const auto& held = removed->backlog.indexes();
         std::uint64_t count = 0;
-        for (std::size_t position = 0; position < held.size(); ++position) {
+        for (const auto position :
+             removed->backlog.removed_by(std::move(state), index, life_->entry(index))) {
             if (std::ranges::binary_search(kept, held[position])) {
                 continue;
             }

@@ -11,9 +11,6 @@
 namespace hot_backup {
 namespace {
 
-// As in QueueContents::key().
-constexpr unsigned lane_shift = 56;
-
 // The search for the messages of one priority.
 struct LaneSearch {
     std::vector<Inventory::Range> certain;
@@ -27,19 +24,13 @@ struct LaneSearch {
     IntervalSet numbers;                 // of `found`
     std::deque<std::pair<std::uint64_t, MessagePlace>> found;
 
-    explicit LaneSearch(const Inventory::Lane& lane) : certain(lane.others), next(lane.next) {
-        const auto [first, end] = lane.tail;
-        const auto split =
-            end - first == lane.tail_count ? first : std::clamp(lane.threshold, first, end);
-        certain.push_back({split, end});
-        std::erase_if(certain, [](const auto& range) { return range.first == range.end; });
-        std::ranges::sort(certain, {}, &Inventory::Range::first);
+    explicit LaneSearch(const Inventory::Lane& lane)
+        : certain(lane.certain()),
+          possible(lane.possible()),
+          possible_count(lane.possible_count()),
+          next(lane.next) {
         for (const auto& range : certain) {
             certain_left += range.end - range.first;
-        }
-        if (lane.tail_count > end - split) {
-            possible = {first, split};
-            possible_count = lane.tail_count - (end - split);
         }
     }
 

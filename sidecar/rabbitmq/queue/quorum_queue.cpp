@@ -153,6 +153,23 @@ StoredMessage QuorumMessages::message(std::uint64_t position, std::string_view e
             .expires = backlog_.expiries.find(position)};
 }
 
+std::vector<std::uint64_t> QuorumMessages::removed_by(fifo::State state, std::uint64_t index,
+                                                      erlang::TermView entry) const {
+    std::vector<std::uint64_t> kept;
+    if (!fifo::is_deletion(entry)) {
+        fifo::apply_entry(state, index, entry);
+        kept = fifo::backlog_of(state).indexes;
+        std::ranges::sort(kept);
+    }
+    std::vector<std::uint64_t> positions;
+    for (std::uint64_t position = 0; position < indexes().size(); ++position) {
+        if (!std::ranges::binary_search(kept, indexes()[position])) {
+            positions.push_back(position);
+        }
+    }
+    return positions;
+}
+
 std::optional<RaLog> newest_log(std::span<RaSystem* const> nodes, const std::string& vhost,
                                 const std::string& name) {
     std::optional<RaLog> best;

@@ -46,6 +46,9 @@ public:
     bool is_annotated(std::uint64_t index) const { return annotations_.contains(index); }
     // `entry` is the log entry at indexes()[position]. The result is valid until the next call.
     StoredMessage message(std::uint64_t position, std::string_view entry);
+    // The positions of the messages that a purge or a deletion at `index` takes from their state.
+    std::vector<std::uint64_t> removed_by(fifo::State state, std::uint64_t index,
+                                          erlang::TermView entry) const;
 
 private:
     fifo::Backlog backlog_;
