@@ -49,7 +49,8 @@ add_layer(rabbitmq rabbitmq rabbitmq/message rabbitmq/queue)
 add_layer(salvage rabbitmq/salvage)
 add_layer(repository definitions repository/format repository/encryption repository
     repository/lineage repository/maintenance repository/write repository/copy)
-add_layer(capture message_log contents contents/history contents/replay contents/removals contents/node capture)
+add_layer(capture message_log undo_log contents contents/history contents/replay contents/removals
+    contents/node undo_log/sweep capture)
 add_layer(backup broker relay restore backup sandbox)
 add_layer(transfer transfer/messages transfer/definitions transfer/target transfer/amqp
     transfer/source transfer/restore transfer/undo standby recovery drill diagnostics)

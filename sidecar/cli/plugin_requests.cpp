@@ -6,6 +6,7 @@
 #include "sidecar/diagnostics/cached_check.hpp"
 #include "sidecar/diagnostics/check_storage.hpp"
 #include "sidecar/diagnostics/notification.hpp"
+#include "sidecar/undo_log/sweep/sweep.hpp"
 
 #include <iostream>
 
@@ -39,6 +40,28 @@ ExitCode notify_command(Output& output) {
     return exit_done;
 }
 
+ExitCode sweep_command(Output& output) {
+    const auto json = read_plugin_request();
+    SweepRequest request{
+        .directory = json.at("directory"),
+        .links = json.at("links"),
+        .members = json.at("members"),
+        .wal_directory = json.at("wal_directory"),
+        .started = Timestamp(std::chrono::microseconds(json.at("started").get<std::int64_t>())),
+        .exclude = json.at("exclude"),
+        .room = json.at("room"),
+        .compacts = json.at("compact")};
+    for (const auto& wal : json.at("wals")) {
+        request.wals.push_back({wal.at("path"), wal.at("name"), wal.at("retained")});
+    }
+    auto summary = OrderedJson::object();
+    if (const auto kept = sweep_undo_spool(request)) {
+        summary["kept_bytes"] = *kept;
+    }
+    output.summary(summary);
+    return exit_done;
+}
+
 ExitCode port_command(const NoArguments&, Output&) {
     configure_object_storage(RepositoryArguments());
     run_port_program(std::make_unique<erlang::StdioChannel>());
@@ -59,6 +82,7 @@ void define_plugin_requests(Commands& commands) {
     commands.add(plugin_request<protection_command>("protection"));
     commands.add(plugin_request<probe_command>("probe"));
     commands.add(plugin_request<notify_command>("notify"));
+    commands.add(plugin_request<sweep_command>("sweep"));
 }
 
 }  // namespace hot_backup

@@ -1,0 +1,28 @@
+// Undo slicer: takes from an undo spool what a backup stores. That is a small table, and a removal
+// file for each purge or deletion. Without one, it reads no message.
+#pragma once
+
+#include "sidecar/undo_log/undo_spool.hpp"
+
+namespace hot_backup {
+
+struct UndoSeal {
+    Timestamp covered;  // as in UndoCursor
+    Timestamp instant;
+    Timestamp sealed;
+    std::string exclude = {};
+    std::vector<QueueName> untapped = {};  // an empty name: all classic queues
+};
+
+struct UndoSlice {
+    UndoTable table;
+    UndoCursor cursor;  // for the node, once the backup is published
+};
+
+// Appends to the file of UndoTable::removals[number]. The numbers ascend.
+using StoreRemoval = std::function<void(std::size_t number, std::string_view bytes)>;
+
+// Throws what reading or storing throws.
+UndoSlice slice_undo_log(const UndoSpool& spool, const UndoSeal& seal, const StoreRemoval& store);
+
+}  // namespace hot_backup
