@@ -103,6 +103,7 @@ title(schedule) -> "[Schedule](schedule.md)";
 title(retention) -> "[Retention](schedule.md#retention)";
 title(copies) -> "[Off-site copies](schedule.md#off-site-copies)";
 title(message_log) -> "[Message log](message-log.md)";
+title(undo_log) -> "[Undo log](undo-log.md)";
 title(s3) -> "[S3](s3.md)";
 title(azure) -> "[Azure](azure.md)";
 title(google) -> "[Google Cloud Storage](google.md)";

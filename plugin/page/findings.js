@@ -79,7 +79,8 @@ function result_text(result) {
     function period(one) {
         return one.from === one.to ? 'at ' + fmt_time(one.to) : fmt_time(one.from) + ' to ' + fmt_time(one.to);
     }
-    var sources = {backup: 'a backup', backups: 'the backups', message_log: 'the message log', raft_log: 'its Raft log'};
+    var sources = {backup: 'a backup', backups: 'the backups', message_log: 'the message log', raft_log: 'its Raft log',
+        undo_log: 'the undo log'};
     var missing = result.gaps.slice(0, 3).map(period).concat(result.gaps.length > 3 ? 'more' : [], result.not_covered);
     return queue_text(result) + ', from ' + sources[result.source] + ', ' + period(result) + ': ' +
         (result.complete ? 'complete' : 'not complete. Not covered: ' + missing.join('; '));

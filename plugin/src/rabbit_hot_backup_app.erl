@@ -66,6 +66,7 @@ prep_stop(State) ->
     ok = rabbit_hot_backup_unseen:keep(),
     ok = rabbit_hot_backup_root_sup:leave(),
     ok = rabbit_hot_backup_programs:end_all(),
+    ok = rabbit_hot_backup_undo_log:prepare_stop(),
     State.
 
 -spec stop(term()) -> ok.

@@ -45,8 +45,9 @@ off_by_default() ->
     ?assertMatch({error, #{message := <<"the message log is turned off">>}}, ?LOG:seal(fun(_) -> ok end)),
     turn_on(),
     ?assertMatch({ok, #file_info{mode = 8#40700}}, file:read_file_info(spool(""))),
-    ?assert(?LOG:is_stored_in(<<(rabbit_hot_backup_settings:repository())/binary, "/">>)),
-    ?assertNot(?LOG:is_stored_in(<<"/elsewhere">>)),
+    Repository = <<(rabbit_hot_backup_settings:repository())/binary, "/">>,
+    ?assertEqual(#{message_log => true}, rabbit_hot_backup_log_control:stored_in(Repository)),
+    ?assertEqual(#{}, rabbit_hot_backup_log_control:stored_in(<<"/elsewhere">>)),
     publish(<<"a.classic">>, 10),
     ?assertEqual([{10, 10, 0}], runs(<<"a.classic">>)),
     ?assertEqual([], amqqueue:get_decorators(record(<<"a.classic">>))).
@@ -139,7 +140,7 @@ stalled_writer() ->
 
 failed_write() ->
     release(),
-    [{Number, _}] = rabbit_hot_backup_spool_files:taps(),
+    [{Number, _}] = rabbit_hot_backup_spool_files:numbered(message_log, ".tap"),
     Unwritable = spool(lists:concat([Number + 1, ".tap"])),
     ok = file:make_dir(Unwritable),
     seal(),

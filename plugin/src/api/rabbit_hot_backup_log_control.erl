@@ -1,34 +1,61 @@
-%% Turns the message log on and off as the settings and the standby's state require, and logs its
-%% problems. The log's processes start before the plugin's and end after them, so they are not
-%% children of the plugin's supervisor: this process restarts them.
+%% Turns the message log and the undo log on and off as the settings and the standby's state
+%% require, and logs their problems. Their processes start before the plugin's and end after them,
+%% so they are not children of the plugin's supervisor: this process restarts them.
 -module(rabbit_hot_backup_log_control).
 
 -behaviour(gen_server).
 
--export([boot/0, cleanup/0, start_link/0, refresh/0]).
+-export([boot/0, cleanup/0, start_link/0, refresh/0, stored_in/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 -type problem() :: binary() | {exception, Reason :: term()} | none.
+-type log() :: rabbit_hot_backup_spool_files:spool().
+-type state() :: #{log() => Logged :: problem()}.
+
+-define(LOGS, [message_log, undo_log]).
 
 %% In milliseconds.
 -define(INTERVAL, 1000).
 
 -spec boot() -> ok.
-%% The boot step: other nodes and dead letters reach a queue before plugins start. RabbitMQ also runs
-%% it when the plugin is enabled later. It deletes nothing, because other nodes may have newer settings.
+%% The boot step: other nodes and dead letters reach a queue before plugins start. RabbitMQ also
+%% runs it when the plugin is enabled later. It deletes nothing, because other nodes may have newer
+%% settings.
 boot() ->
-    Start = fun() ->
-                    [rabbit_hot_backup_message_log:configure(Settings)
-                     || rabbit_hot_backup_approval:applies(), rabbit_hot_backup_log_compat:is_before_recovery(),
-                        {_, Parameter} <- [hd(rabbit_hot_backup_approval:load() ++ [{0, #{}}])],
-                        #{} = Settings <- [settings(Parameter)]]
-            end,
-    log(guarded(Start), none).
+    for_each_log(fun boot/1).
+
+-spec boot(log()) -> ok.
+boot(Log) ->
+    IsBoot = rabbit_hot_backup_log_compat:is_before_recovery(),
+    case IsBoot andalso rabbit_hot_backup_approval:applies() andalso settings(Log, approved()) of
+        #{} = Settings -> configure(Log, Settings);
+        _ -> ok
+    end.
+
+-spec approved() -> rabbit_hot_backup_parameter:parameter().
+approved() ->
+    case rabbit_hot_backup_approval:load() of
+        [{_, Parameter} | _] -> Parameter;
+        [] -> #{}
+    end.
 
 -spec cleanup() -> ok.
 %% Runs when the plugin is disabled, but not at a shutdown.
 cleanup() ->
-    log(guarded(fun() -> rabbit_hot_backup_message_log:configure(off) end), none).
+    for_each_log(fun(Log) -> configure(Log, off) end).
+
+-spec for_each_log(fun((log()) -> term())) -> ok.
+for_each_log(Step) ->
+    lists:foreach(fun(Log) -> log(Log, guarded(fun() -> Step(Log) end), none) end, ?LOGS).
+
+-spec stored_in(Repository :: binary()) -> #{log() => true}.
+%% The logs that are stored in this repository. A backup to any other must not consume a spool.
+stored_in(Repository) ->
+    Parts = fun(Place) -> [Part || Part <- filename:split(Place), Part =/= <<".">>] end,
+    case Parts(Repository) =:= Parts(rabbit_hot_backup_settings:repository()) of
+        true -> maps:from_list([{Log, true} || Log <- ?LOGS, status(Log) =/= off]);
+        false -> #{}
+    end.
 
 -spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
@@ -42,58 +69,79 @@ start_link() ->
 refresh() ->
     try gen_server:call(?MODULE, refresh) catch exit:_ -> ok end.
 
--spec init([]) -> {ok, problem()}.
+-spec init([]) -> {ok, state()}.
 init([]) ->
     self() ! check,
-    {ok, none}.
+    {ok, maps:from_list([{Log, none} || Log <- ?LOGS])}.
 
--spec handle_call(refresh, gen_server:from(), problem()) -> {reply, ok, problem()}.
+-spec handle_call(refresh, gen_server:from(), state()) -> {reply, ok, state()}.
 handle_call(refresh, _, Logged) ->
-    {reply, ok, check(Logged)}.
+    {reply, ok, maps:map(fun check/2, Logged)}.
 
--spec handle_cast(term(), problem()) -> {noreply, problem()}.
+-spec handle_cast(term(), state()) -> {noreply, state()}.
 handle_cast(_, Logged) ->
     {noreply, Logged}.
 
--spec handle_info(term(), problem()) -> {noreply, problem()}.
+-spec handle_info(term(), state()) -> {noreply, state()}.
 handle_info(check, Logged) ->
     _ = erlang:send_after(?INTERVAL, self(), check),
-    {noreply, check(Logged)};
-handle_info(check_taps, Logged) ->
-    _ = guarded(fun rabbit_hot_backup_message_log:check_taps/0),
+    {noreply, maps:map(fun check/2, Logged)};
+handle_info({check_taps, Log}, Logged) ->
+    _ = guarded(fun() -> check_taps(Log) end),
     {noreply, Logged};
 handle_info(_, Logged) ->
     {noreply, Logged}.
 
--spec check(Logged :: problem()) -> problem().
-check(Logged) ->
-    Before = taps(),
-    Failure = guarded(fun() ->
-                              [rabbit_hot_backup_message_log:configure(Settings)
-                               || Settings <- [settings(rabbit_hot_backup_parameter:read())], Settings =/= invalid]
-                      end),
+-spec check(log(), Logged :: problem()) -> problem().
+check(Log, Logged) ->
+    Before = taps(Log),
+    Apply = fun() -> configure(Log, settings(Log, rabbit_hot_backup_parameter:read())) end,
+    Failure = guarded(Apply),
     %% A declaration that was in progress has missed both the decorator and the list of queues.
-    _ = taps() =:= Before orelse erlang:send_after(?INTERVAL, self(), check_taps),
-    Problem = case {Failure, rabbit_hot_backup_message_log:status()} of
+    _ = case taps(Log) of
+            Before -> ok;
+            _ -> erlang:send_after(?INTERVAL, self(), {check_taps, Log})
+        end,
+    Problem = case {Failure, status(Log)} of
                   {none, #{problem := none, dropping := true}} ->
                       <<"the spool is full, or its disk is slow or low on space">>;
                   {none, #{problem := Reported}} -> Reported;
                   _ -> Failure
               end,
-    ok = log(Problem, Logged),
+    ok = log(Log, Problem, Logged),
     Problem.
 
--spec taps() -> term().
-%% Changes whenever taps are installed in existing queues.
-taps() ->
-    [{Pattern, whereis(rabbit_hot_backup_tap_writer)} || #{pattern := Pattern} <- [rabbit_hot_backup_message_log:status()]].
+-spec configure(log(), map() | off | invalid) -> ok.
+configure(_, invalid) -> ok;
+configure(message_log, Settings) -> rabbit_hot_backup_message_log:configure(Settings);
+configure(undo_log, Settings) -> rabbit_hot_backup_undo_log:configure(Settings).
 
--spec settings(rabbit_hot_backup_parameter:parameter()) -> rabbit_hot_backup_settings:message_log() | invalid.
+-spec status(log()) -> map() | off.
+status(message_log) -> rabbit_hot_backup_message_log:status();
+status(undo_log) -> rabbit_hot_backup_undo_log:status().
+
+-spec check_taps(log()) -> term().
+check_taps(message_log) -> rabbit_hot_backup_message_log:check_taps();
+check_taps(undo_log) -> rabbit_hot_backup_undo_log:check_taps().
+
+-spec taps(log()) -> term().
+%% Changes whenever taps are installed in existing queues.
+taps(Log) ->
+    case status(Log) of
+        #{pattern := Pattern} -> {Pattern, whereis(rabbit_hot_backup_tap_writer)};
+        #{exclude := Pattern} -> {Pattern, whereis(rabbit_hot_backup_undo_writer)};
+        off -> off
+    end.
+
+-spec settings(log(), rabbit_hot_backup_parameter:parameter()) -> map() | off | invalid.
 %% A promoted standby appears to be `waiting` while its state cannot be read, as during a boot.
-settings(Parameter) ->
-    Settings = rabbit_hot_backup_settings:message_log(Parameter),
+settings(Log, Parameter) ->
+    Settings = case Log of
+                   message_log -> rabbit_hot_backup_settings:message_log(Parameter);
+                   undo_log -> rabbit_hot_backup_settings:undo_log(Parameter)
+               end,
     IsStandby = case Settings =/= off andalso rabbit_hot_backup_standby_state:summary() of
-                    #{state := waiting} -> not rabbit_hot_backup_spool_files:exists();
+                    #{state := waiting} -> not rabbit_hot_backup_spool_files:exists(Log);
                     #{state := Phase} -> Phase =/= promoted;
                     _ -> false
                 end,
@@ -111,9 +159,15 @@ guarded(Fun) ->
         _:Reason -> {exception, Reason}
     end.
 
--spec log(problem(), Logged :: problem()) -> ok.
-log(Problem, Logged) when Problem =:= none; Problem =:= Logged -> ok;
+-spec log(log(), problem(), Logged :: problem()) -> ok.
+log(_, Problem, Logged) when Problem =:= none; Problem =:= Logged ->
+    ok;
 %% Reasons contain pids, so one persistent failure has many.
-log({exception, _}, {exception, _}) -> ok;
-log({exception, Reason}, _) -> log(rabbit_hot_backup_reason:describe(Reason), none);
-log(Problem, _) -> rabbit_hot_backup_compat:log(error, "messages are not being logged: ~ts", [Problem]).
+log(_, {exception, _}, {exception, _}) ->
+    ok;
+log(Log, {exception, Reason}, _) ->
+    log(Log, rabbit_hot_backup_reason:describe(Reason), none);
+log(message_log, Problem, _) ->
+    rabbit_hot_backup_compat:log(error, "messages are not being logged: ~ts", [Problem]);
+log(undo_log, Problem, _) ->
+    rabbit_hot_backup_compat:log(error, "the undo log is incomplete: ~ts", [Problem]).

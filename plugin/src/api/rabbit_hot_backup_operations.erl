@@ -88,7 +88,7 @@ plan(job_begin, #{kind := backup, repository := Repository} = Arguments, #{sessi
            Session, maps:with([kind, repository, job], Arguments)) of
         {ok, Id} ->
             Part = rabbit_hot_backup_part:of_job(Id),
-            Log = maps:from_list([{message_log, true} || rabbit_hot_backup_message_log:is_stored_in(Repository)]),
+            Log = rabbit_hot_backup_log_control:stored_in(Repository),
             Settings = #{max_pause => rabbit_hot_backup_settings:max_pause(),
                          rate_limit => rabbit_hot_backup_settings:rate_limit(),
                          compression => rabbit_hot_backup_settings:compression(),
@@ -192,6 +192,10 @@ plan(receipts, #{add := Receipt}, _) when is_binary(Receipt) ->
 plan(message_log_release, #{files := Files, deleted_members := Uids, cursor := Cursor}, _)
   when length(Files) >= 0, length(Uids) >= 0, is_binary(Cursor) ->
     {later, fun() -> answer_of(rabbit_hot_backup_message_log:release(Files, Uids, Cursor)) end};
+plan(undo_log_seal, #{stream := Stream}, _) when is_integer(Stream), Stream >= 0 ->
+    {stream, Stream, fun rabbit_hot_backup_undo_log:seal/1};
+plan(undo_log_release, #{cursor := Cursor}, _) when is_binary(Cursor) ->
+    {later, fun() -> answer_of(rabbit_hot_backup_undo_log:release(Cursor)) end};
 plan(checkpoint_end, _, #{session := Session, checkpoint := Checkpoint}) ->
     {end_checkpoint, fun() ->
                              _ = [rabbit_hot_backup_instant:release(Checkpoint)
@@ -290,6 +294,7 @@ plan(Operation, _, _)
        Operation =:= inventory_stream; Operation =:= remember_repository;
        Operation =:= census_stream; Operation =:= transient_stream; Operation =:= stamp;
        Operation =:= message_log_seal; Operation =:= message_log_release; Operation =:= receipts;
+       Operation =:= undo_log_seal; Operation =:= undo_log_release;
        Operation =:= declare; Operation =:= withdraw_queue; Operation =:= route;
        Operation =:= lock_queue; Operation =:= fingerprint_stream; Operation =:= flow_stream;
        Operation =:= hash_ring; Operation =:= retain_messages;

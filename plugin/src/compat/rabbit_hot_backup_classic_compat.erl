@@ -4,9 +4,9 @@
 
 -export([is_hibernating/1, count/2, sync/2, sync_stores/2, with_lanes/3]).
 -export([can_read_memory/0, list_memory/2, read_memory/4, encode/1]).
--export([contents/1, next_sequences/1, in_memory/1, inventory/1]).
+-export([contents/1, next_sequences/1, sizes/1, added/2, may_hold/1, inventory/3]).
 
--export_type([count/0, lane/0, contents/0]).
+-export_type([count/0, lane/0, contents/0, key/0, inventory_kind/0]).
 
 -type count() :: #{process := non_neg_integer(), messages := non_neg_integer(),
                    persistent := non_neg_integer(), arrivals := non_neg_integer()}.
@@ -19,11 +19,19 @@
 
 -type contents() :: [{Next :: sequence(), Threshold :: sequence(), Persistent :: non_neg_integer(),
                       Head :: term(), Tail :: tuple(), InMemory :: map(), OnDisk :: map()}].
-%% For each priority, references to the ready messages (a head in memory, a tail on disk) and the unacknowledged ones.
+%% For each priority, references to the ready messages (a head in memory, a tail on disk) and the
+%% unacknowledged ones.
+
+-type key() :: {Lane :: byte(), sequence()}.
+%% A message in its queue. Lanes count from 0, the highest priority.
+
+-type inventory_kind() :: backlog | purge | deletion.
 
 %% The depth of wrappers around a backing queue: priorities, mirroring, plugins.
 -define(WRAPPERS, 4).
 -define(PAGE_BYTES, (4 bsl 20)).
+%% The inventory of a backlog has no lanes if it would have to sort more entries than this.
+-define(MOST_ENTRIES, 10000).
 
 -spec is_hibernating(pid()) -> boolean().
 %% Hibernation discards the stack. Asking for the current function would schedule each process.
@@ -36,7 +44,12 @@ is_hibernating(Queue) ->
 -spec count(pid(), timeout()) -> {count(), Reductions :: non_neg_integer()}.
 %% Returns the queue's message counts, and its reductions at that moment.
 count(Queue, Timeout) ->
-    with_lanes(Queue, fun(Lanes) -> Count = count(Lanes), {Count, element(2, process_info(self(), reductions))} end, Timeout).
+    Measure = fun(Lanes) ->
+                      Count = count(Lanes),
+                      {reductions, Reductions} = process_info(self(), reductions),
+                      {Count, Reductions}
+              end,
+    with_lanes(Queue, Measure, Timeout).
 
 -spec count([tuple()]) -> count().
 count(Lanes) ->
@@ -48,7 +61,8 @@ count(Lanes) ->
 
 -spec next_sequence(tuple()) -> sequence().
 next_sequence(Lane) ->
-    {_, Next} = lists:keyfind(next_seq_id, 1, rabbit_variable_queue:info(backing_queue_status, Lane)),
+    Status = rabbit_variable_queue:info(backing_queue_status, Lane),
+    {_, Next} = lists:keyfind(next_seq_id, 1, Status),
     Next.
 
 -spec sync(pid(), timeout()) -> ok.
@@ -74,7 +88,7 @@ can_read_memory() ->
     rabbit_hot_backup_compat:has(mc, prepare, 2).
 
 -spec list_memory(pid(), timeout()) -> {count(), [lane()]}.
-%% Lists the memory-only messages. Lanes are in delivery order; their sequence numbers are unordered.
+%% Lists the memory-only messages. Lanes are in delivery order; their numbers are unordered.
 list_memory(Queue, Timeout) ->
     with_lanes(Queue,
                fun(Lanes) ->
@@ -98,7 +112,8 @@ read_memory(Queue, Lane, [First | _] = Sequences, Timeout) ->
     Last = lists:last(Sequences),
     Read = fun(Lanes) ->
                    {Ready, Unacknowledged, _} = fields(lists:nth(Lane, Lanes)),
-                   Found = [Message || Status <- maps:values(maps:with(Sequences, Unacknowledged)) ++ Ready,
+                   Statuses = maps:values(maps:with(Sequences, Unacknowledged)) ++ Ready,
+                   Found = [Message || Status <- Statuses,
                                        {Sequence, _} = Message <- only_in_memory(Status),
                                        First =< Sequence, Sequence =< Last],
                    take_bytes(lists:keysort(1, Found), ?PAGE_BYTES)
@@ -106,8 +121,10 @@ read_memory(Queue, Lane, [First | _] = Sequences, Timeout) ->
     with_lanes(Queue, Read, Timeout).
 
 -spec take_bytes([Term], Bytes :: integer()) -> [Term].
-take_bytes([Term | Terms], Bytes) when Bytes > 0 -> [Term | take_bytes(Terms, Bytes - erlang:external_size(Term))];
-take_bytes(_, _) -> [].
+take_bytes([Term | Terms], Bytes) when Bytes > 0 ->
+    [Term | take_bytes(Terms, Bytes - erlang:external_size(Term))];
+take_bytes(_, _) ->
+    [].
 
 -spec encode(Message :: term()) -> [binary()].
 %% Encodes a message as the queue would store it. A large body is not copied.
@@ -120,7 +137,8 @@ fields(Lane) ->
     {lqueue:to_list(Head), Unacknowledged, Threshold}.
 
 -spec only_in_memory(tuple()) -> [{sequence(), Message :: term()}].
-only_in_memory({msg_status, Sequence, _, Message, IsPersistent, _, Location, IsIndexed, Store, _}) ->
+only_in_memory(Status) ->
+    {msg_status, Sequence, _, Message, IsPersistent, _, Location, IsIndexed, Store, _} = Status,
     IsStored = IsIndexed andalso (Location =/= memory orelse Store =:= queue_index),
     [{Sequence, Message} || not IsPersistent, not IsStored].
 
@@ -130,29 +148,88 @@ only_in_memory({msg_status, Sequence, _, Message, IsPersistent, _, Location, IsI
 -spec contents(QueueState :: tuple()) -> contents().
 %% Copies nothing. Empty for a state of an unknown shape.
 contents(State) ->
-    try [lane_contents(Lane) || Lane <- lanes(element(6, State), ?WRAPPERS)] catch error:_ -> [] end.
+    try
+        [lane_contents(Lane) || Lane <- lanes(element(6, State), ?WRAPPERS)]
+    catch
+        error:_ -> []
+    end.
 
 -spec lane_contents(tuple()) -> tuple().
-%% The state has no accessors for these. The guards check the field `durable`: 3.13 to 4.2, then 4.3.
+%% The state has no accessors for these. The guards check the field `durable`: 3.13 to 4.2,
+%% then 4.3.
 lane_contents(S) when tuple_size(S) =:= 46, is_boolean(element(16, S)) ->
-    {element(7, S), element(17, S), element(22, S), element(5, S), element(4, S), element(9, S), element(10, S)};
+    {element(7, S), element(17, S), element(22, S), element(5, S), element(4, S),
+     element(9, S), element(10, S)};
 lane_contents(S) when tuple_size(S) =:= 33, is_boolean(element(12, S)) ->
-    {element(4, S), element(14, S), element(23, S), element(2, S), element(3, S), element(7, S), element(8, S)}.
+    {element(4, S), element(14, S), element(23, S), element(2, S), element(3, S),
+     element(7, S), element(8, S)}.
 
 -spec next_sequences(contents()) -> binary().
 next_sequences(Contents) ->
     << <<(element(1, Lane)):64>> || Lane <- Contents >>.
 
--spec in_memory(contents()) -> Entries :: non_neg_integer().
-in_memory(Contents) ->
-    lists:sum([lqueue:len(Head) + map_size(InMemory) + map_size(OnDisk) || {_, _, _, Head, _, InMemory, OnDisk} <- Contents]).
+-spec sizes(contents()) -> {Depth :: Count, Ready :: Count, OnlyOnDisk :: Count}
+              when Count :: non_neg_integer().
+sizes([]) ->
+    {0, 0, 0};
+sizes([{_, _, _, Head, Tail, InMemory, OnDisk} | Lanes]) ->
+    {Depth, Ready, Paged} = sizes(Lanes),
+    InTail = element(3, Tail),
+    Waiting = lqueue:len(Head) + InTail,
+    {Depth + Waiting + map_size(InMemory) + map_size(OnDisk), Ready + Waiting, Paged + InTail}.
 
--spec inventory(contents()) -> iolist().
-inventory(Contents) ->
-    [[<<Next:64, Threshold:64, Persistent:64, (element(3, Tail)):64>>,
-      [<<(element(2, Tail)):64, (element(tuple_size(Tail), Tail)):64>> || element(3, Tail) > 0],
-      ranges([element(2, Status) || Status <- lqueue:to_list(Head)]), ranges(maps:keys(InMemory) ++ maps:keys(OnDisk))]
-     || {Next, Threshold, Persistent, Head, Tail, InMemory, OnDisk} <- Contents].
+-spec added(Before :: contents(), After :: contents()) -> key() | none.
+%% The key that the queue gave to a message between two states.
+added(Before, After) ->
+    added(Before, After, 0).
+
+-spec added(contents(), contents(), Lane :: non_neg_integer()) -> key() | none.
+added([Before | _], [After | _], Lane) when element(1, After) > element(1, Before) ->
+    {Lane, element(1, Before)};
+added([_ | Before], [_ | After], Lane) ->
+    added(Before, After, Lane + 1);
+added([], [], _) ->
+    none.
+
+-spec may_hold(contents()) -> fun((key()) -> boolean()).
+%% A test that is false only for a message that has left. Ready messages are in sequence order.
+may_hold(Contents) ->
+    Lanes = list_to_tuple([{first_ready(Next, Head, Tail), InMemory, OnDisk}
+                           || {Next, _, _, Head, Tail, InMemory, OnDisk} <- Contents]),
+    fun({Lane, Sequence}) ->
+            {FirstReady, InMemory, OnDisk} = element(Lane + 1, Lanes),
+            Sequence >= FirstReady
+                orelse is_map_key(Sequence, InMemory)
+                orelse is_map_key(Sequence, OnDisk)
+    end.
+
+-spec first_ready(Next :: sequence(), Head :: term(), Tail :: tuple()) -> sequence().
+first_ready(Next, Head, Tail) ->
+    case lqueue:peek(Head) of
+        {value, Status} -> element(2, Status);
+        empty when element(3, Tail) > 0 -> element(2, Tail);
+        empty -> Next
+    end.
+
+-spec inventory(inventory_kind(), Count :: non_neg_integer(), contents()) -> binary().
+inventory(Kind, Count, Contents) ->
+    {Depth, _, Paged} = sizes(Contents),
+    Lanes = case Kind =:= backlog andalso Depth - Paged > ?MOST_ENTRIES of
+                true -> [];
+                false -> lists:map(fun lane_inventory/1, Contents)
+            end,
+    Code = case Kind of backlog -> 0; purge -> 1; deletion -> 2 end,
+    iolist_to_binary([<<Count:64, (os:system_time(microsecond)):64, Code>> | Lanes]).
+
+-spec lane_inventory(tuple()) -> iolist().
+lane_inventory({Next, Threshold, Persistent, Head, Tail, InMemory, OnDisk}) ->
+    Paged = case element(3, Tail) of
+                0 -> <<0:64>>;
+                Count -> <<Count:64, (element(2, Tail)):64, (element(tuple_size(Tail), Tail)):64>>
+            end,
+    [<<Next:64, Threshold:64, Persistent:64>>, Paged,
+     ranges([element(2, Status) || Status <- lqueue:to_list(Head)]),
+     ranges(maps:keys(InMemory) ++ maps:keys(OnDisk))].
 
 -spec ranges([sequence()]) -> iolist().
 ranges(Sequences) ->
@@ -165,11 +242,14 @@ ranges(Sequences) ->
 
 -spec with_lanes(pid(), fun(([tuple(), ...]) -> Result), timeout()) -> Result.
 with_lanes(Queue, Fun, Timeout) ->
-    rabbit_hot_backup_guard:with_state(Queue, fun(State) -> Fun([_ | _] = lanes(State, ?WRAPPERS)) end, Timeout).
+    Apply = fun(State) -> Fun([_ | _] = lanes(State, ?WRAPPERS)) end,
+    rabbit_hot_backup_guard:with_state(Queue, Apply, Timeout).
 
 -spec lanes(term(), Depth :: non_neg_integer()) -> [tuple()].
 %% The states of rabbit_variable_queue: one, or one for each priority.
 lanes(State, _) when element(1, State) =:= vqstate ->
+    [State];
+lanes({passthrough, _, State}, _) when element(1, State) =:= vqstate ->
     [State];
 lanes({state, _, [{Highest, _} | _] = ByPriority, Highest}, Depth) ->
     [Lane || {_, Inner} <- ByPriority, Lane <- lanes(Inner, Depth)];

@@ -2,8 +2,10 @@
 %% rules stated in rabbit_hot_backup_compat apply here too.
 -module(rabbit_hot_backup_log_compat).
 
--export([unsupported/0, is_before_recovery/0, disk_headroom/0, start_child/3, stop_child/1]).
--export([add_decorator/1, remove_decorator/0, is_declaration/1, queues/0, describe/1, inspect/1]).
+-export([unsupported/0, unsupported/1, is_before_recovery/0, disk_headroom/0]).
+-export([start_child/3, stop_child/1]).
+-export([add_decorator/2, remove_decorator/1, is_declaration/1, queues/0, durable_queues/0]).
+-export([describe/1, inspect/1, delivery/1]).
 -export([ra_system/0, members/0, member_uid/1, member_index/1]).
 
 -export_type([queue/0]).
@@ -13,11 +15,24 @@
                | other.
 
 -spec unsupported() -> Reason :: binary() | none.
+%% Both logs have the same requirements. `setup` asks this of every member, also of version 1.2.0.
 unsupported() ->
+    unsupported(message_log).
+
+-spec unsupported(message_log | undo_log) -> Reason :: binary() | none.
+unsupported(Log) ->
     Version = rabbit_hot_backup_compat:rabbitmq_version(),
     case Version =:= <<"unknown">> orelse rabbit_hot_backup_compat:has(mc, prepare, 2) of
-        true -> try rabbit_hot_backup_features:require(message_log, node()), none catch error:{turned_off, Why} -> Why end;
-        false -> <<"the message log requires RabbitMQ 3.13 or later, but this node runs ", Version/binary>>
+        true ->
+            try rabbit_hot_backup_features:require(message_log, node()) of
+                true -> none
+            catch
+                error:{turned_off, Why} -> Why
+            end;
+        false ->
+            Name = case Log of message_log -> "the message log"; undo_log -> "the undo log" end,
+            iolist_to_binary([Name, " requires RabbitMQ 3.13 or later, but this node runs ",
+                              Version])
     end.
 
 -spec is_before_recovery() -> boolean().
@@ -33,8 +48,8 @@ disk_headroom() ->
     end.
 
 -spec start_child(module(), Argument :: term(), Shutdown :: pos_integer()) -> ok.
-%% Starts a registered gen_server that outlives the queues: plugins stop before RabbitMQ, and Ra after
-%% it. The failure of a temporary child does not affect its supervisor.
+%% Starts a registered gen_server that outlives the queues: plugins stop before RabbitMQ, and Ra
+%% after it. The failure of a temporary child does not affect its supervisor.
 start_child(Module, Argument, Shutdown) ->
     Start = {gen_server, start_link, [{local, Module}, Module, Argument, []]},
     {ok, _} = supervisor:start_child(ra_sup, #{id => Module, start => Start, modules => [Module],
@@ -49,13 +64,13 @@ stop_child(Module) ->
 %% ------------------------------------------------------------------
 %% Queues
 
--spec add_decorator(module()) -> ok.
-add_decorator(Module) ->
-    rabbit_registry:register(queue_decorator, <<"hot_backup">>, Module).
+-spec add_decorator(Name :: binary(), module()) -> ok.
+add_decorator(Name, Module) ->
+    rabbit_registry:register(queue_decorator, Name, Module).
 
--spec remove_decorator() -> ok.
-remove_decorator() ->
-    rabbit_registry:unregister(queue_decorator, <<"hot_backup">>).
+-spec remove_decorator(Name :: binary()) -> ok.
+remove_decorator(Name) ->
+    rabbit_registry:unregister(queue_decorator, Name).
 
 -spec is_declaration({current_stacktrace, [tuple()]}) -> boolean().
 %% Whether a decorator is called for a queue that is being declared, recovered or restarted, rather
@@ -67,23 +82,38 @@ is_declaration({current_stacktrace, Stack}) ->
 queues() ->
     lists:map(fun describe/1, rabbit_db_queue:get_all()).
 
+-spec durable_queues() -> [queue()].
+durable_queues() ->
+    [describe(Queue) || Queue <- rabbit_db_queue:get_all(),
+                        rabbit_hot_backup_queue_compat:is_stored(Queue)].
+
 -spec describe(Record :: term()) -> queue().
 describe(Queue) ->
     Name = rabbit_hot_backup_queue_compat:name(Queue),
     case {rabbit_hot_backup_queue_compat:type(Queue), amqqueue:get_pid(Queue)} of
-        {<<"classic">>, Pid} when node(Pid) =:= node() -> {classic, Name, Pid};
-        {<<"quorum">>, {Member, _}} -> {quorum, Name, {Member, rabbit_hot_backup_queue_compat:nodes(Queue)}};
-        _ -> other
+        {<<"classic">>, Pid} when node(Pid) =:= node() ->
+            {classic, Name, Pid};
+        {<<"quorum">>, {Member, _}} ->
+            {quorum, Name, {Member, rabbit_hot_backup_queue_compat:nodes(Queue)}};
+        _ ->
+            other
     end.
 
 -spec inspect(State :: term()) -> {IsEmpty :: boolean(), RejectsPublishes :: boolean()} | unknown.
 %% Reads the state of a classic queue's process. `unknown`: a mirror, or not initialized yet.
-inspect(State) when element(1, State) =:= q, tuple_size(State) >= 22, element(6, State) =/= undefined ->
+inspect(State)
+  when element(1, State) =:= q, tuple_size(State) >= 22, element(6, State) =/= undefined ->
     BackingQueue = element(5, State),
     %% If the field has moved, rejections are assumed, which a replay reports.
     {BackingQueue:depth(element(6, State)) =:= 0, element(22, State) =/= 'drop-head'};
 inspect(_) ->
     unknown.
+
+-spec delivery(Cast :: tuple()) -> {Sender :: pid() | undefined, Message :: term()}.
+%% Reads a `deliver` cast to a classic queue.
+delivery(Cast) ->
+    {delivery, _, _, Sender, Message, _, _} = element(2, Cast),
+    {Sender, Message}.
 
 %% ------------------------------------------------------------------
 %% Ra
@@ -108,7 +138,8 @@ member_uid(Member) ->
 %% The last entry that is both committed and written here, from the member's counters.
 member_index(Member) ->
     case ra:key_metrics({Member, node()}) of
-        #{state := State, commit_index := Committed, last_written_index := Written} when State =/= noproc ->
+        #{state := State, commit_index := Committed, last_written_index := Written}
+          when State =/= noproc ->
             max(0, min(Committed, Written));
         _ ->
             0

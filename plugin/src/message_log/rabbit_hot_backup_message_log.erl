@@ -7,7 +7,7 @@
 
 -behaviour(rabbit_queue_decorator).
 
--export([configure/1, check_taps/0, status/0, is_stored_in/1, seal/1, release/3]).
+-export([configure/1, check_taps/0, status/0, matches/2, seal/1, release/3]).
 -export([active_for/1]).
 
 -export_type([status/0]).
@@ -19,6 +19,7 @@
 
 -type settings() :: rabbit_hot_backup_settings:message_log().
 
+-define(DECORATOR, <<"hot_backup">>).
 -define(SPOOL, rabbit_hot_backup_spool).
 -define(WRITER, rabbit_hot_backup_tap_writer).
 
@@ -26,16 +27,15 @@
 -define(TIMEOUT, 3000).
 %% Backtracking steps for one name. A name that needs more is selected.
 -define(MATCH_LIMIT, 10000).
-%% Marks are never dropped, so a stalled writer is replaced when its mailbox is this long.
--define(LONGEST_MAILBOX, 200000).
 
 -spec configure(settings()) -> ok.
-%% Applies the settings, and restarts what has failed. `off` deletes the spool. One caller at a time.
+%% Applies the settings, and restarts what has failed. `off` deletes the spool. One caller at a
+%% time.
 configure(Settings) ->
     case current() of
         {Settings, Selector} when Settings =:= off; is_binary(Selector) -> ok;
         {Settings, _} -> repair(Settings);
-        _ -> change(Settings, rabbit_hot_backup_log_compat:unsupported())
+        _ -> change(Settings, rabbit_hot_backup_log_compat:unsupported(message_log))
     end.
 
 -spec current() -> {settings() | unknown, CompiledPatternOrProblem :: tuple() | binary() | none}.
@@ -46,14 +46,20 @@ current() ->
 change(off, none) ->
     ok = stop_writer(),
     ok = rabbit_hot_backup_log_compat:stop_child(?SPOOL),
-    ok = rabbit_hot_backup_spool_files:remove(),
+    ok = rabbit_hot_backup_spool_files:remove(message_log),
     persistent_term:put(?MODULE, {off, none});
 change(#{pattern := Pattern} = Settings, none) ->
     {ok, Compiled} = re:compile(Pattern),
     ok = persistent_term:put(?MODULE, {Settings, Compiled}),
-    _ = whereis(?WRITER) =/= undefined andalso check_taps(),
+    _ = case whereis(?WRITER) of
+            undefined -> [];
+            _ -> check_taps()
+        end,
     ok = repair(Settings),
-    _ = rabbit_hot_backup_log_compat:is_before_recovery() orelse ?SPOOL:configure(Settings),
+    _ = case rabbit_hot_backup_log_compat:is_before_recovery() of
+            true -> ok;
+            false -> ?SPOOL:configure(Settings)
+        end,
     ok;
 change(Settings, Problem) ->
     persistent_term:put(?MODULE, {Settings, Problem}).
@@ -62,23 +68,26 @@ change(Settings, Problem) ->
 %% The taps come first, so that a new spool covers all queues from its start.
 repair(Settings) ->
     HasSpool = whereis(?SPOOL) =/= undefined,
-    case [process_info(Writer, message_queue_len) || HasSpool, Writer <- [whereis(?WRITER)], is_pid(Writer)] of
-        [{_, Length}] when Length < ?LONGEST_MAILBOX ->
+    case HasSpool andalso rabbit_hot_backup_log_health:keeps_up(?WRITER) of
+        true ->
             ok;
-        _ ->
+        false ->
             ok = stop_writer(),
             ok = rabbit_hot_backup_log_compat:start_child(?WRITER, [], ?TIMEOUT),
-            ok = rabbit_hot_backup_log_compat:add_decorator(?MODULE),
+            ok = rabbit_hot_backup_log_compat:add_decorator(?DECORATOR, ?MODULE),
             _ = check_taps(),
-            _ = HasSpool orelse rabbit_hot_backup_log_compat:start_child(?SPOOL, Settings, 1000),
-            ok
+            case HasSpool of
+                true -> ok;
+                false -> rabbit_hot_backup_log_compat:start_child(?SPOOL, Settings, 1000)
+            end
     end.
 
 -spec stop_writer() -> ok.
 stop_writer() ->
-    ok = rabbit_hot_backup_log_compat:remove_decorator(),
+    ok = rabbit_hot_backup_log_compat:remove_decorator(?DECORATOR),
     ok = rabbit_hot_backup_log_compat:stop_child(?WRITER),
-    _ = rabbit_hot_backup_inventory:ask_all(fun rabbit_hot_backup_tap:remove/2, selected(classic), ?TIMEOUT),
+    _ = rabbit_hot_backup_inventory:ask_all(fun rabbit_hot_backup_tap:remove/2, selected(classic),
+                                            ?TIMEOUT),
     ok.
 
 -spec check_taps() -> [{{pid(), rabbit_hot_backup_compat:queue()}, map()}].
@@ -93,55 +102,66 @@ check_taps(Check) ->
 
 -spec selected(classic | quorum) -> [{Server :: term(), rabbit_hot_backup_compat:queue()}].
 selected(Type) ->
-    [{Server, Name} || {#{}, _} <- [current()], not rabbit_hot_backup_log_compat:is_before_recovery(),
-                       {Found, Name, Server} <- rabbit_hot_backup_log_compat:queues(),
-                       Found =:= Type, is_selected(Name)].
+    case {current(), rabbit_hot_backup_log_compat:is_before_recovery()} of
+        {{#{}, _}, false} ->
+            [{Server, Name} || {Found, Name, Server} <- rabbit_hot_backup_log_compat:queues(),
+                               Found =:= Type, is_selected(Name)];
+        _ ->
+            []
+    end.
 
 -spec is_selected(rabbit_hot_backup_compat:queue()) -> boolean().
-is_selected({_, Name}) ->
+is_selected(Name) ->
     {#{}, Pattern} = current(),
-    re:run(Name, Pattern, [{capture, none}, {match_limit, ?MATCH_LIMIT}, report_errors]) =/= nomatch.
+    matches(Name, Pattern).
+
+-spec matches(rabbit_hot_backup_compat:queue(), CompiledPattern :: term()) -> boolean().
+matches({_, Name}, Pattern) ->
+    Options = [{capture, none}, {match_limit, ?MATCH_LIMIT}, report_errors],
+    re:run(Name, Pattern, Options) =/= nomatch.
 
 -spec active_for(Queue :: term()) -> false.
-%% RabbitMQ calls this before a declared, recovered or restarted queue takes messages. The result keeps
-%% this module out of the queue's record, so RabbitMQ calls no other function of the decorator.
+%% RabbitMQ calls this before a declared, recovered or restarted queue takes messages. The result
+%% keeps this module out of the queue's record, so RabbitMQ calls no other function of the
+%% decorator.
 active_for(Queue) ->
     try
-        IsNew = rabbit_hot_backup_log_compat:is_declaration(process_info(self(), current_stacktrace)),
-        _ = case rabbit_hot_backup_log_compat:describe(Queue) of
-                {classic, Name, Pid} ->
-                    %% Another process stores the record of a promoted mirror.
-                    is_selected(Name) andalso is_process_alive(Pid)
-                        andalso rabbit_hot_backup_tap:install(Pid, Name, IsNew andalso Pid =:= self());
-                {quorum, _, {Member, Nodes}} when IsNew -> ?SPOOL:expect(Member, Nodes);
-                _ -> ok
-            end,
+        Stack = process_info(self(), current_stacktrace),
+        IsNew = rabbit_hot_backup_log_compat:is_declaration(Stack),
+        ok = capture(rabbit_hot_backup_log_compat:describe(Queue), IsNew),
         false
     catch
         _:_ -> false
     end.
 
+-spec capture(rabbit_hot_backup_log_compat:queue(), IsNew :: boolean()) -> ok.
+%% Another process stores the record of a promoted mirror.
+capture({classic, Name, Queue}, IsNew) ->
+    case is_selected(Name) andalso is_process_alive(Queue) of
+        true -> rabbit_hot_backup_tap:install(Queue, Name, IsNew andalso Queue =:= self());
+        false -> ok
+    end;
+capture({quorum, _, {Member, Nodes}}, true) ->
+    rabbit_hot_backup_raft_links:announce(?SPOOL, Member, Nodes);
+capture(_, _) ->
+    ok.
+
 -spec status() -> status().
 %% Returns the log's status without blocking.
 status() ->
     case current() of
-        {#{} = Settings, Selector} ->
-            [Spool, _] = Reports = lists:map(fun rabbit_hot_backup_log_health:read/1, [?SPOOL, ?WRITER]),
-            Problems = [Selector || is_binary(Selector)] ++ [Text || #{problem := <<Text/binary>>} <- Reports],
-            Settings#{spool_bytes => maps:get(spool_bytes, Spool, 0), problem => hd(Problems ++ [none]),
-                      dropping => maps:get(dropping, Spool, false) orelse rabbit_hot_backup_tap:is_dropping()};
+        {#{} = Settings, <<Problem/binary>>} ->
+            Settings#{spool_bytes => 0, problem => Problem, dropping => false};
+        {#{} = Settings, _} ->
+            #{dropping := IsFull} = Health = rabbit_hot_backup_log_health:read(?SPOOL, ?WRITER),
+            maps:merge(Settings#{spool_bytes => 0},
+                       Health#{dropping := IsFull orelse rabbit_hot_backup_tap:is_dropping()});
         _ ->
             off
     end.
 
 %% ------------------------------------------------------------------
 %% Backups
-
--spec is_stored_in(Repository :: binary()) -> boolean().
-%% Whether the log is stored in this repository. A backup to any other must not consume the spool.
-is_stored_in(Repository) ->
-    Parts = fun(Place) -> [Part || Part <- filename:split(Place), Part =/= <<".">>] end,
-    status() =/= off andalso Parts(Repository) =:= Parts(rabbit_hot_backup_settings:repository()).
 
 -spec seal(rabbit_hot_backup_stream:hand_over()) -> ok | {error, term()}.
 seal(HandOver) ->
@@ -159,13 +179,19 @@ seal(Header, HandOver) ->
     case ?SPOOL:list(?TIMEOUT) of
         {ok, Started, Files, Uids} ->
             Members = maps:merge(members(fun(_) -> 0 end), Before),
-            Configs = [(maps:get(Uid, Members, #{}))#{uid => Uid, config => rabbit_hot_backup_spool_files:config(Uid)}
-                       || Uid <- Uids],
-            First = Header#{directory => rabbit_hot_backup_spool_files:directory(), started => Started},
-            rabbit_hot_backup_metadata:write_all([First | Files ++ Configs], rabbit_hot_backup_metadata:sink(HandOver));
+            Configs = [describe_member(Uid, Members) || Uid <- Uids],
+            First = Header#{directory => rabbit_hot_backup_spool_files:directory(message_log),
+                            started => Started},
+            Sink = rabbit_hot_backup_metadata:sink(HandOver),
+            rabbit_hot_backup_metadata:write_all([First | Files ++ Configs], Sink);
         {error, Problem} ->
             failed(Problem)
     end.
+
+-spec describe_member(Uid :: binary(), #{binary() => map()}) -> map().
+describe_member(Uid, Members) ->
+    Known = maps:get(Uid, Members, #{}),
+    Known#{uid => Uid, config => rabbit_hot_backup_raft_links:config(message_log, Uid)}.
 
 -spec seal_taps() -> ok.
 %% Without a working writer, the quorum queues are still covered.
@@ -174,8 +200,9 @@ seal_taps() ->
                     (_, Answer) -> is_map_key(asleep, Answer)
                  end,
     try
-        ?WRITER:seal([Queue || {{Queue, _}, Answer} <- check_taps(fun rabbit_hot_backup_tap:recheck/2),
-                               IsUnmarked(Queue, Answer)], ?TIMEOUT)
+        Answers = check_taps(fun rabbit_hot_backup_tap:recheck/2),
+        Unmarked = [Queue || {{Queue, _}, Answer} <- Answers, IsUnmarked(Queue, Answer)],
+        ?WRITER:seal(Unmarked, ?TIMEOUT)
     catch
         _:_ -> ok
     end.

@@ -1,12 +1,12 @@
-%% The spool: keeps Ra's write-ahead logs (WALs) and the members' configs by hard links until a backup
-%% has stored them, and enforces the size limit and the disk guard.
+%% The spool: keeps Ra's write-ahead logs (WALs) and the members' configs by hard links until a
+%% backup has stored them, and enforces the size limit and the disk guard.
 %%
 %% A full spool keeps what it has and drops what is new, so that the gap is one period.
 -module(rabbit_hot_backup_spool).
 
 -behaviour(gen_server).
 
--export([configure/1, expect/2, list/1, release/3]).
+-export([configure/1, list/1, release/3]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 -record(state, {limit :: pos_integer(),
@@ -21,15 +21,16 @@
                 %% Whether files were dropped since the last release.
                 dropped = false :: boolean()}).
 
-%% In milliseconds: how often it checks for a rollover, and for the config of a new member.
+-define(FILES, rabbit_hot_backup_spool_files).
+-define(LINKS, rabbit_hot_backup_raft_links).
+
+%% In milliseconds: how often it checks for a rollover.
 -define(POLL, 100).
--define(EXPECT, 1).
--define(EXPECT_ATTEMPTS, 2000).
 %% In polls: how often it measures the spool, and lists the members.
 -define(SCAN, 10).
 -define(MEMBERS, 100).
-%% The spool stops growing this far above disk_free_limit, or two WALs if that is more, and is emptied
-%% at half of it.
+%% The spool stops growing this far above disk_free_limit, or two WALs if that is more, and is
+%% emptied at half of it.
 -define(RESERVE, (256 bsl 20)).
 %% Marks are written to a full spool too. This far above the limit, it loses files.
 -define(EXCESS, (256 bsl 20)).
@@ -38,13 +39,8 @@
 configure(Settings) ->
     call({configure, Settings}, 2000).
 
--spec expect(Member :: atom(), [node()]) -> ok.
-%% Announces a new quorum queue, which may be deleted before the members are listed again. Never waits.
-expect(Member, Nodes) ->
-    _ = [erlang:send({?MODULE, Node}, {expect, Member, ?EXPECT_ATTEMPTS}, [noconnect, nosuspend]) || Node <- Nodes],
-    ok.
-
--spec list(timeout()) -> {ok, Started :: integer(), Files :: [map()], Uids :: [binary()]} | {error, binary()}.
+-spec list(timeout()) ->
+          {ok, Started :: integer(), Files :: [map()], Uids :: [binary()]} | {error, binary()}.
 %% Links any new files, then lists the spool.
 list(Timeout) ->
     call(list, Timeout).
@@ -85,17 +81,26 @@ answer({configure, #{max_spool := Limit} = Settings}, #state{limit = Limit} = St
 answer({configure, #{max_spool := Limit} = Settings}, State) ->
     {ok, scan([], State#state{limit = Limit, settings = Settings, kept = []})};
 answer(list, State) ->
-    #state{started = Started, configs = Configs} = Next = scan([fun link_configs/1], open(State)),
-    Wals = [#{wal => Path, name => list_to_binary(Name)} || {_, {Name, _}, Path} <- rabbit_hot_backup_spool_files:wals()],
-    Taps = [#{tap => Path, number => Number} || {Number, Path} <- closed(rabbit_hot_backup_spool_files:taps())],
-    {{ok, Started, Wals ++ Taps, maps:keys(Configs)},
-     Next#state{releasable = [Path || #{wal := Path} <- closed(Wals)] ++ [Path || #{tap := Path} <- Taps]}};
-answer({release, Files, Uids, Cursor}, #state{releasable = Releasable, configs = Configs} = State) ->
-    _ = Releasable =:= unsealed andalso throw({problem, <<"the message log was restarted during the backup">>}),
-    ok = rabbit_hot_backup_spool_files:write("cursor", Cursor),
-    _ = [prim_file:delete(Path) || Path <- Releasable, lists:member(Path, Files)],
-    _ = [prim_file:delete(rabbit_hot_backup_spool_files:config(Uid)) || Uid <- Uids, is_map_key(Uid, Configs)],
-    {ok, scan([], State#state{releasable = [], configs = maps:without(Uids, Configs), dropped = false})}.
+    Next = scan([fun link_configs/1], open(State)),
+    Wals = [#{wal => Path, name => list_to_binary(Name)}
+            || {_, {Name, _}, Path} <- ?LINKS:wals(message_log)],
+    Taps = [#{tap => Path, number => Number} || {Number, Path} <- closed(taps())],
+    Releasable = [Path || #{wal := Path} <- closed(Wals)] ++ [Path || #{tap := Path} <- Taps],
+    {{ok, Next#state.started, Wals ++ Taps, maps:keys(Next#state.configs)},
+     Next#state{releasable = Releasable}};
+answer({release, _, _, _}, #state{releasable = unsealed} = State) ->
+    {{error, <<"the message log was restarted during the backup">>}, State};
+answer({release, Files, Uids, Cursor}, #state{configs = Configs} = State) ->
+    ok = ?FILES:write(message_log, "cursor", Cursor),
+    Stored = [Path || Path <- State#state.releasable, lists:member(Path, Files)],
+    Obsolete = [?LINKS:config(message_log, Uid) || Uid <- Uids, is_map_key(Uid, Configs)],
+    lists:foreach(fun prim_file:delete/1, Stored ++ Obsolete),
+    Released = State#state{releasable = [], configs = maps:without(Uids, Configs), dropped = false},
+    {ok, scan([], Released)}.
+
+-spec taps() -> [{pos_integer(), Path :: binary()}].
+taps() ->
+    ?FILES:numbered(message_log, ".tap").
 
 -spec closed([File]) -> [File].
 closed([]) -> [];
@@ -108,15 +113,19 @@ handle_cast(_, State) ->
 -spec handle_info(term(), #state{}) -> {noreply, #state{}} | {stop, shutdown, #state{}}.
 handle_info({poll, Count}, #state{next_wal = Next} = State) ->
     _ = erlang:send_after(?POLL, self(), {poll, Count + 1}),
-    case Count rem ?SCAN =:= 0 orelse bytes(Next) > 0 of
-        true -> {noreply, scan([fun link_configs/1 || Count rem ?MEMBERS =:= 0], State)};
-        false -> {noreply, State}
+    HasRolledOver = ?FILES:total_bytes(Next) > 0,
+    if
+        Count rem ?MEMBERS =:= 0 -> {noreply, scan([fun link_configs/1], State)};
+        Count rem ?SCAN =:= 0; HasRolledOver -> {noreply, scan([], State)};
+        true -> {noreply, State}
     end;
-handle_info({expect, Member, Attempts}, #state{configs = Configs} = State) when Attempts > 0 ->
+handle_info({expect, Member, _} = Expectation, #state{configs = Configs} = State) ->
     Link = fun(Known) -> link_config(rabbit_hot_backup_log_compat:member_uid(Member), Known) end,
     {Next, Problems} = attempt(Link, {State, []}),
-    _ = [erlang:send_after(?EXPECT, self(), {expect, Member, Attempts - 1})
-         || Problems =:= [], map_size(Next#state.configs) =:= map_size(Configs)],
+    case Problems =:= [] andalso map_size(Next#state.configs) =:= map_size(Configs) of
+        true -> ?LINKS:expect_again(Expectation);
+        false -> ok
+    end,
     {noreply, Next};
 handle_info({'DOWN', _, _, {rabbit_sup, _}, _}, State) ->
     {stop, shutdown, State};
@@ -125,90 +134,104 @@ handle_info(_, State) ->
 
 -spec terminate(term(), #state{}) -> term().
 terminate(_, State) ->
-    rabbit_hot_backup_spool_files:exists() andalso attempt(fun link_wals/1, {State, []}).
+    ?FILES:exists(message_log) andalso attempt(fun link_wals/1, {State, []}).
 
 %% ------------------------------------------------------------------
 
 -spec scan(ExtraSteps :: [fun((#state{}) -> #state{})], #state{}) -> #state{}.
 %% A step that fails does not prevent the others: the limits apply even if nothing can be linked.
 scan(Extra, State) ->
+    Steps = [fun link_wals/1, fun limit/1, fun record_settings/1 | Extra],
     {Next, Problems} = case attempt(fun open/1, {State, []}) of
-                           {_, []} = Opened -> lists:foldl(fun attempt/2, Opened, [fun link_wals/1, fun limit/1, fun record_settings/1 | Extra]);
+                           {_, []} = Opened -> lists:foldl(fun attempt/2, Opened, Steps);
                            Failed -> Failed
                        end,
-    ok = rabbit_hot_backup_log_health:report(?MODULE, (Next#state.usage)#{problem => hd(Problems ++ [none])}),
+    Problem = case Problems of
+                  [First | _] -> First;
+                  [] -> none
+              end,
+    ok = rabbit_hot_backup_log_health:report(?MODULE, (Next#state.usage)#{problem => Problem}),
     Next.
 
--spec attempt(fun((#state{}) -> #state{}), Result) -> Result when Result :: {#state{}, Problems :: [binary()]}.
+-spec attempt(fun((#state{}) -> #state{}), Result) -> Result
+              when Result :: {#state{}, Problems :: [binary()]}.
 attempt(Step, {State, Problems}) ->
-    try
-        {Step(State), Problems}
-    catch
-        throw:{problem, Problem} -> {State, Problems ++ [Problem]};
-        error:Reason -> {State, Problems ++ [<<"the spool failed: ", (rabbit_hot_backup_reason:describe(Reason))/binary>>]}
+    case ?FILES:attempt(fun() -> Step(State) end) of
+        {ok, Next} -> {Next, Problems};
+        {error, Problem} -> {State, Problems ++ [Problem]}
     end.
 
 -spec open(#state{}) -> #state{}.
 open(#state{started = none} = State) ->
-    Started = rabbit_hot_backup_spool_files:open(),
+    Started = ?FILES:open(message_log),
     State#state{started = Started,
-                configs = maps:from_list([{Uid, true} || Uid <- rabbit_hot_backup_spool_files:configs()])};
+                configs = maps:from_list([{Uid, true} || Uid <- ?LINKS:configs(message_log)])};
 open(State) ->
     %% The migration to Khepri deletes the spool. The log then starts again, with a new writer.
-    _ = rabbit_hot_backup_spool_files:exists() orelse exit({shutdown, spool_deleted}),
-    State.
+    case ?FILES:exists(message_log) of
+        true -> State;
+        false -> exit({shutdown, spool_deleted})
+    end.
 
 -spec record_settings(#state{}) -> #state{}.
 %% For a backup of the stopped node's directory.
-record_settings(#state{settings = Settings, started = Started} = State) ->
-    _ = [rabbit_hot_backup_spool_files:write("settings", <<Started:64, Keep:64, Pattern/binary>>)
-         || #{keep := Keep, pattern := Pattern} <- [Settings]],
+record_settings(#state{settings = recorded} = State) ->
+    State;
+record_settings(#state{settings = #{keep := Keep, pattern := Pattern}} = State) ->
+    Started = State#state.started,
+    ok = ?FILES:write(message_log, "settings", <<Started:64, Keep:64, Pattern/binary>>),
     State#state{settings = recorded}.
 
 -spec link_wals(#state{}) -> #state{}.
 link_wals(State) ->
-    State#state{next_wal = rabbit_hot_backup_spool_files:link_wals()}.
+    State#state{next_wal = ?LINKS:link_wals(message_log)}.
 
 -spec link_configs(#state{}) -> #state{}.
 link_configs(State) ->
-    lists:foldl(fun link_config/2, State, [Uid || {_, Uid} <- rabbit_hot_backup_log_compat:members()]).
+    Uids = [Uid || {_, Uid} <- rabbit_hot_backup_log_compat:members()],
+    lists:foldl(fun link_config/2, State, Uids).
 
 -spec link_config(Uid :: binary() | undefined, #state{}) -> #state{}.
 link_config(Uid, #state{configs = Configs} = State) ->
-    case is_binary(Uid) andalso not is_map_key(Uid, Configs) andalso rabbit_hot_backup_spool_files:link_config(Uid) of
+    case not is_map_key(Uid, Configs) andalso ?LINKS:link_config(message_log, Uid) of
         true -> State#state{configs = Configs#{Uid => true}};
         false -> State
     end.
 
 -spec limit(#state{}) -> #state{}.
 limit(#state{limit = Limit, kept = Kept} = State) ->
-    Taps = [Path || {_, Path} <- rabbit_hot_backup_spool_files:taps()],
-    Wals = rabbit_hot_backup_spool_files:retained_wals(),
-    Total = bytes(Taps ++ Wals),
-    Reserve = lists:max([?RESERVE | [2 * Size || {Size, _} <- rabbit_hot_backup_compat:write_ahead_logs()]]),
+    Taps = [Path || {_, Path} <- taps()],
+    Wals = ?LINKS:retained_wals(message_log),
+    Total = ?FILES:total_bytes(Taps ++ Wals),
+    WalSizes = [Size || {Size, _} <- rabbit_hot_backup_compat:write_ahead_logs()],
+    Reserve = max(?RESERVE, 2 * lists:max([0 | WalSizes])),
     Spare = case rabbit_hot_backup_log_compat:disk_headroom() of
                 unknown -> Limit;
                 Headroom -> Headroom - Reserve
             end,
     New = lists:reverse(Wals -- Kept),
     All = lists:reverse(closed(Taps) ++ Wals),
-    IsWalDiskLow = Wals =/= [] andalso rabbit_hot_backup_spool_files:is_wal_disk_low(),
-    Rules = [{All, 0} || Spare < -Reserve div 2] ++ [{New, 0} || Spare < 0]
-        ++ [{[lists:last(Wals)], 0} || IsWalDiskLow] ++ [{New, Limit}, {All, Limit + ?EXCESS}],
-    Left = lists:foldl(fun drop/2, Total, Rules),
+    IsWalDiskLow = Wals =/= [] andalso ?LINKS:is_wal_disk_low(message_log),
+    %% Each rule has a condition, the files that it deletes, and the size at which it stops.
+    Rules = [{Spare < -Reserve div 2, All, 0},
+             {Spare < 0, New, 0},
+             {IsWalDiskLow, lists:sublist(lists:reverse(Wals), 1), 0},
+             {true, New, Limit},
+             {true, All, Limit + ?EXCESS}],
+    Left = lists:foldl(fun drop/2, Total, [{Files, Target} || {true, Files, Target} <- Rules]),
     Room = min(Limit - Left, Spare),
     ok = rabbit_hot_backup_tap_writer:allow(Room),
     Dropped = State#state.dropped orelse Left < Total,
-    State#state{kept = Wals, dropped = Dropped, usage = #{spool_bytes => Left, dropping => Dropped orelse Room =< 0}}.
+    State#state{kept = Wals, dropped = Dropped,
+                usage = #{spool_bytes => Left, dropping => Dropped orelse Room =< 0}}.
 
 -spec drop({Files :: [binary()], Target :: integer()}, Size :: integer()) -> integer().
 %% Deletes these files in order, until the spool is no larger than the target.
 drop({[Path | Others], Target}, Size) when Size > Target ->
-    Bytes = bytes([Path]),
-    drop({Others, Target}, case prim_file:delete(Path) of ok -> Size - Bytes; {error, _} -> Size end);
+    Bytes = ?FILES:bytes(Path),
+    case prim_file:delete(Path) of
+        ok -> drop({Others, Target}, Size - Bytes);
+        {error, _} -> drop({Others, Target}, Size)
+    end;
 drop(_, Size) ->
     Size.
-
--spec bytes([binary()]) -> non_neg_integer().
-bytes(Paths) ->
-    lists:sum(lists:map(fun rabbit_hot_backup_spool_files:bytes/1, Paths)).

@@ -5,34 +5,43 @@
 %% The tap never waits. When the writer is behind, it drops the message but still counts it.
 -module(rabbit_hot_backup_tap).
 
--export([new_sink/0, written/1, is_dropping/0, counters/1, install/3, stop/1, check/2, recheck/2, is_held/1, remove/2]).
+-export([new_sink/0, written/1, is_dropping/0, counters/1]).
+-export([install/3, stop/1, check/2, recheck/2, is_held/1, remove/2]).
+%% Shared with the undo tap.
+-export([request/3, nobody/0, new_run_id/0]).
 %% Called in the queue's process.
 -export([event/3]).
 
 -export_type([run/0, mark/0]).
 
--type run() :: #{id := non_neg_integer(), queue := rabbit_hot_backup_compat:queue(), opened := integer(),
-                 counters := atomics:atomics_ref(), fresh := boolean(), rejects := boolean(),
-                 stopped => true, ended => true, inventory => binary()}.
+-type run() :: #{id := non_neg_integer(), queue := rabbit_hot_backup_compat:queue(),
+                 opened := integer(), counters := atomics:atomics_ref(), fresh := boolean(),
+                 rejects := boolean(), stopped => true, ended => true, inventory => binary()}.
 
 -type mark() :: {Count :: non_neg_integer(), Time :: integer(), EmptyAt :: integer()}.
 
 %% `token` is a reference-counted binary that only taps keep: see check/2.
--record(sink, {writer :: pid(), pending :: atomics:atomics_ref(), token :: binary(), address :: integer()}).
--record(tap, {sink :: #sink{}, run :: run(), count = 0 :: non_neg_integer(), empty_at = 0 :: integer(),
-              contents = [] :: rabbit_hot_backup_classic_compat:contents(), has_changed = false :: boolean(),
+-record(sink, {writer :: pid(),
+               pending :: atomics:atomics_ref(),
+               token :: binary(),
+               address :: integer()}).
+-record(tap, {sink :: #sink{},
+              run :: run(),
+              count = 0 :: non_neg_integer(),
+              empty_at = 0 :: integer(),
+              contents = [] :: rabbit_hot_backup_classic_compat:contents(),
+              has_changed = false :: boolean(),
               reminder = none :: reference() | none}).
 
--type state() :: #tap{} | {new, #sink{}, rabbit_hot_backup_compat:queue(), FreshSince :: integer() | false}.
+-type state() :: #tap{}
+               | {new, #sink{}, rabbit_hot_backup_compat:queue(), FreshSince :: integer() | false}.
 
 %% In bytes: what may wait for the writer, and the memory of a waiting message besides its data.
 -define(MAX_PENDING, (32 bsl 20)).
 -define(OVERHEAD, 300).
 -define(TOKEN_SIZE, 101).
-%% An inventory follows a change after this many milliseconds, which is before the queue can hibernate,
-%% unless it would have to sort more entries than this.
+%% An inventory follows a change after this many milliseconds, before the queue can hibernate.
 -define(INVENTORY_DELAY, 500).
--define(MOST_ENTRIES, 10000).
 
 %% A run's counters.
 -define(COUNT, 1).
@@ -45,8 +54,8 @@ new_sink() ->
     Token = binary:copy(<<0>>, ?TOKEN_SIZE),
     {binary, Binaries} = process_info(self(), binary),
     {Address, _, _} = lists:keyfind(?TOKEN_SIZE, 2, Binaries),
-    true = ets:insert(ets:new(?MODULE, [named_table]),
-                      #sink{writer = self(), pending = atomics:new(1, []), token = Token, address = Address}),
+    Sink = #sink{writer = self(), pending = atomics:new(1, []), token = Token, address = Address},
+    true = ets:insert(ets:new(?MODULE, [named_table]), Sink),
     ok.
 
 -spec sink() -> #sink{}.
@@ -65,7 +74,10 @@ is_dropping() ->
 counters(#{counters := Counters}) ->
     Time = os:system_time(microsecond),
     Count = atomics:get(Counters, ?COUNT),
-    {Count, Time, case atomics:get(Counters, ?EMPTY_AT) of Later when Later > Time -> 0; At -> At end}.
+    case atomics:get(Counters, ?EMPTY_AT) of
+        Later when Later > Time -> {Count, Time, 0};
+        EmptyAt -> {Count, Time, EmptyAt}
+    end.
 
 -spec install(pid(), rabbit_hot_backup_compat:queue(), IsFresh :: boolean()) -> ok.
 %% Installs a tap asynchronously. The request overtakes deliveries, and keeps an existing tap.
@@ -76,25 +88,31 @@ install(Queue, Name, IsFresh) ->
 install(Queue, Name, FreshSince, ReplyTo) ->
     Tap = {?MODULE, fun ?MODULE:event/3, {new, sink(), Name, FreshSince}},
     ok = rabbit_hot_backup_guard:install_tap(Queue, Tap, ReplyTo),
-    request(Queue, mark, ReplyTo).
+    request(Queue, {?MODULE, mark}, ReplyTo).
 
 -spec stop(pid()) -> ok.
 %% Ends the run with a mark. Does not wait.
 stop(Queue) ->
-    request(Queue, stop, nobody()).
+    request(Queue, {?MODULE, stop}, nobody()).
 
--spec request(pid(), mark | stop, ReplyTo :: pid()) -> ok.
+-spec request(pid(), {Tap :: module(), Request :: atom()}, ReplyTo :: pid()) -> ok.
 request(Queue, Request, ReplyTo) ->
     IsLeader = fun(State) -> rabbit_hot_backup_log_compat:inspect(State) =/= unknown end,
-    rabbit_hot_backup_guard:call_tap(Queue, {?MODULE, Request}, IsLeader, ReplyTo).
+    rabbit_hot_backup_guard:call_tap(Queue, Request, IsLeader, ReplyTo).
+
+-spec new_run_id() -> non_neg_integer().
+new_run_id() ->
+    <<Id:58, _:6>> = crypto:strong_rand_bytes(8),
+    Id.
 
 -spec nobody() -> pid().
 nobody() ->
     spawn(erlang, self, []).
 
 -spec check({pid(), rabbit_hot_backup_compat:queue()}, timeout()) -> #{asleep => true}.
-%% Installs the tap if it is missing, and waits for its mark. The calling process must be disposable.
-%% A hibernating queue is not woken: it has no garbage, so it holds the token only if it has the tap.
+%% Installs the tap if it is missing, and waits for its mark. The calling process must be
+%% disposable. A hibernating queue is not woken: it has no garbage, so it holds the token only if it
+%% has the tap.
 check({Queue, Name}, _) ->
     case rabbit_hot_backup_classic_compat:is_hibernating(Queue) andalso is_held(Queue) of
         true ->
@@ -111,10 +129,19 @@ check({Queue, Name}, _) ->
 -spec recheck({pid(), rabbit_hot_backup_compat:queue()}, timeout()) -> #{asleep => true}.
 %% As check/2, but a queue without new messages is left to hibernate.
 recheck({Queue, _} = Tapped, Timeout) ->
-    case not rabbit_hot_backup_classic_compat:is_hibernating(Queue)
-        andalso rabbit_hot_backup_activity:once(tap, Queue, fun() -> check(Tapped, Timeout) end) of
-        {true, _} -> #{};
-        _ -> case is_held(Queue) of true -> #{asleep => true}; false -> check(Tapped, Timeout) end
+    Check = fun() -> check(Tapped, Timeout) end,
+    HasChecked = case rabbit_hot_backup_classic_compat:is_hibernating(Queue) of
+                     true -> false;
+                     false -> element(1, rabbit_hot_backup_activity:once(tap, Queue, Check))
+                 end,
+    case HasChecked of
+        true ->
+            #{};
+        false ->
+            case is_held(Queue) of
+                true -> #{asleep => true};
+                false -> Check()
+            end
     end.
 
 -spec is_held(pid()) -> boolean().
@@ -136,9 +163,8 @@ remove({Queue, _}, Timeout) ->
 -spec event(state(), Event :: term(), term()) -> state() | done.
 %% OTP removes a debug function that raises an exception or returns `done`.
 event({new, Sink, Name, FreshSince}, Event, Process) ->
-    <<Id:58, _:6>> = crypto:strong_rand_bytes(8),
     Opened = case FreshSince of false -> os:system_time(microsecond); _ -> FreshSince end,
-    Run = #{id => Id, queue => Name, opened => Opened, counters => atomics:new(2, []),
+    Run = #{id => new_run_id(), queue => Name, opened => Opened, counters => atomics:new(2, []),
             fresh => FreshSince =/= false, rejects => false},
     Sink#sink.writer ! {mark, self(), Run, {0, Opened, 0}},
     event(#tap{sink = Sink, run = Run}, Event, Process);
@@ -152,7 +178,7 @@ event(#tap{sink = #sink{writer = Writer}} = Tap, Event, _) ->
 -spec handle(Event :: term(), #tap{}) -> #tap{} | done.
 handle({in, {'$gen_cast', Cast}}, #tap{run = #{counters := Counters}, count = Count} = Tap)
   when element(1, Cast) =:= deliver ->
-    {delivery, _, _, Sender, Message, _, _} = element(2, Cast),
+    {Sender, Message} = rabbit_hot_backup_log_compat:delivery(Cast),
     ok = copy({Sender, Message, rabbit_hot_backup_classic_compat:next_sequences(Tap#tap.contents)},
               {Count + 1, os:system_time(microsecond), Tap#tap.empty_at}, Tap#tap.sink),
     Next = set_empty(false, Tap#tap{count = Count + 1}),
@@ -188,18 +214,22 @@ handle(_, Tap) ->
 %% The event of a request has no state, so the tap keeps the contents from the event before it.
 watch(State, #tap{contents = Before, sink = #sink{writer = Writer}} = Tap) ->
     case rabbit_hot_backup_classic_compat:contents(State) of
-        Same when Same =:= Before -> Tap#tap{contents = Same};
-        Contents when Before =:= [] -> take_inventory(backlog, Tap#tap{contents = Contents});
-        Contents when Tap#tap.reminder =/= none -> Tap#tap{contents = Contents, has_changed = true};
-        _ -> watch(State, Tap#tap{reminder = rabbit_hot_backup_guard:remind_tap(?INVENTORY_DELAY, {?MODULE, inventory}, Writer)})
+        Same when Same =:= Before ->
+            Tap#tap{contents = Same};
+        Contents when Before =:= [] ->
+            take_inventory(backlog, Tap#tap{contents = Contents});
+        Contents when Tap#tap.reminder =/= none ->
+            Tap#tap{contents = Contents, has_changed = true};
+        Contents ->
+            Request = {?MODULE, inventory},
+            Reminder = rabbit_hot_backup_guard:remind_tap(?INVENTORY_DELAY, Request, Writer),
+            Tap#tap{contents = Contents, has_changed = true, reminder = Reminder}
     end.
 
--spec take_inventory(backlog | purge | deletion, #tap{}) -> #tap{}.
+-spec take_inventory(rabbit_hot_backup_classic_compat:inventory_kind(), #tap{}) -> #tap{}.
 take_inventory(Kind, #tap{contents = Contents, count = Count} = Tap) ->
-    Lanes = [rabbit_hot_backup_classic_compat:inventory(Contents)
-             || Kind =/= backlog orelse rabbit_hot_backup_classic_compat:in_memory(Contents) =< ?MOST_ENTRIES],
-    Header = <<Count:64, (os:system_time(microsecond)):64, (map_get(Kind, #{backlog => 0, purge => 1, deletion => 2}))>>,
-    mark(#{inventory => iolist_to_binary([Header | Lanes])}, Tap#tap{has_changed = false}).
+    Inventory = rabbit_hot_backup_classic_compat:inventory(Kind, Count, Contents),
+    mark(#{inventory => Inventory}, Tap#tap{has_changed = false}).
 
 -spec copy(term(), mark(), #sink{}) -> ok.
 copy(Delivery, Mark, #sink{writer = Writer, pending = Pending}) ->

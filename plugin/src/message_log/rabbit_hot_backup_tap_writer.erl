@@ -22,6 +22,8 @@
                 deliveries = #{} :: #{pid() => reference()},
                 problem = none :: binary() | none}).
 
+-define(FILES, rabbit_hot_backup_spool_files).
+
 -define(FILE_SIZE, (64 bsl 20)).
 -define(BATCH_SIZE, (1 bsl 20)).
 %% In milliseconds.
@@ -61,16 +63,19 @@ init([]) ->
     _ = monitor(process, rabbit_sup),
     ok = rabbit_hot_backup_tap:new_sink(),
     ok = rabbit_hot_backup_log_health:new(?MODULE),
-    {ok, #state{}, {continue, {os:system_time(microsecond), rabbit_hot_backup_log_compat:is_before_recovery()}}}.
+    IsBoot = rabbit_hot_backup_log_compat:is_before_recovery(),
+    {ok, #state{}, {continue, {os:system_time(microsecond), IsBoot}}}.
 
 -spec handle_continue({Started :: integer(), IsBoot :: boolean()}, #state{}) ->
           {noreply, #state{}} | {stop, shutdown, #state{}}.
 handle_continue({Started, IsBoot}, State) ->
     receive
         {'$gen_cast', {room, Room}} ->
-            Continuous = bit(IsBoot andalso rabbit_hot_backup_spool_files:was_stopped_cleanly()),
-            Last = lists:max([0 | [Number || {Number, _} <- rabbit_hot_backup_spool_files:taps()]]),
-            handle_info(tick, add(<<3, Started:64, Continuous>>, open(Last + 1, State#state{room = Room})));
+            Continuous = bit(IsBoot andalso ?FILES:was_stopped_cleanly(message_log)),
+            Files = ?FILES:numbered(message_log, ".tap"),
+            Last = lists:max([0 | [Number || {Number, _} <- Files]]),
+            Opened = open(Last + 1, State#state{room = Room}),
+            handle_info(tick, add(<<3, Started:64, Continuous>>, Opened));
         {'EXIT', _, _} ->
             {stop, shutdown, State}
     end.
@@ -100,17 +105,22 @@ handle_info(Message, State) -> {noreply, handle(Message, State)}.
 
 -spec terminate(term(), #state{}) -> ok.
 terminate(Reason, #state{file = File} = State) ->
-    _ = [finish(State) || Reason =:= shutdown, File =/= none, whereis(rabbit_sup) =:= undefined],
-    ok.
+    IsNodeStopping = Reason =:= shutdown andalso whereis(rabbit_sup) =:= undefined,
+    case IsNodeStopping andalso File =/= none of
+        true -> finish(State);
+        false -> ok
+    end.
 
--spec finish(#state{}) -> term().
+-spec finish(#state{}) -> ok.
 %% The supervisor limits the wait for the last queue.
 finish(#state{runs = Runs} = State) ->
     receive
         Message -> finish(handle(Message, State))
     after case map_size(Runs) of 0 -> 0; _ -> infinity end ->
-            #state{problem = Problem} = close(add(<<4, (os:system_time(microsecond)):64>>, State)),
-            Problem =:= none andalso rabbit_hot_backup_spool_files:record_clean_stop()
+            case close(add(<<4, (os:system_time(microsecond)):64>>, State)) of
+                #state{problem = none} -> ?FILES:record_clean_stop(message_log);
+                _ -> ok
+            end
     end.
 
 -spec handle(term(), #state{}) -> #state{}.
@@ -123,9 +133,11 @@ handle({message, Queue, {Number, Time, EmptyAt}, Term, Bytes} = Message,
         _ when Pending >= ?BATCH_SIZE ->
             handle(Message, handle(flush, State));
         #{Queue := {#{id := Id}, File}} ->
-            add([<<1, Id:64, Number:64, Time:64, EmptyAt:64>> | Term], State#state{pending = Pending + Bytes});
+            add([<<1, Id:64, Number:64, Time:64, EmptyAt:64>> | Term],
+                State#state{pending = Pending + Bytes});
         #{Queue := {Run, _}} ->
-            handle(Message, add_mark(Run, {Number - 1, Time, EmptyAt}, State#state{runs = Runs#{Queue := {Run, File}}}))
+            Marked = State#state{runs = Runs#{Queue := {Run, File}}},
+            handle(Message, add_mark(Run, {Number - 1, Time, EmptyAt}, Marked))
     end;
 handle({mark, Queue, #{stopped := true} = Run, Mark}, State) ->
     add_mark(Run, Mark, handle({lost, Queue}, State));
@@ -142,9 +154,10 @@ handle({'DOWN', Monitor, _, _, _}, #state{syncing = Monitor} = State) ->
 handle({'DOWN', _, _, Pid, _}, #state{deliveries = Known} = State) ->
     State#state{deliveries = maps:remove(Pid, Known)};
 handle({seal, From, Marks}, #state{runs = Runs} = State) ->
-    Current = [{Run, Mark} || {Queue, #{id := Id}, Mark} <- Marks, #{Queue := {Run, _}} <- [Runs],
-                              map_get(id, Run) =:= Id],
-    Next = rotate(lists:foldl(fun({Run, Mark}, Marked) -> add_mark(Run, Mark, Marked) end, State, Current)),
+    Current = [{Run, Mark} || {Queue, #{id := Id}, Mark} <- Marks,
+                              #{Queue := {Run, _}} <- [Runs], map_get(id, Run) =:= Id],
+    AddMark = fun({Run, Mark}, Marked) -> add_mark(Run, Mark, Marked) end,
+    Next = rotate(lists:foldl(AddMark, State, Current)),
     gen_server:reply(From, ok),
     Next;
 handle(flush, #state{size = Size, file = File} = State) when Size >= ?FILE_SIZE, File =/= none ->
@@ -156,7 +169,7 @@ handle(tick, #state{problem = Problem} = State) ->
     ok = rabbit_hot_backup_log_health:report(?MODULE, #{problem => Problem}),
     case State of
         #state{file = none} -> rotate(State);
-        #state{syncing = none, synced = Synced, size = Size} when Synced < Size -> start_sync(State);
+        #state{syncing = none, size = Size} when State#state.synced < Size -> start_sync(State);
         _ -> State
     end;
 handle(_, State) ->
@@ -166,10 +179,16 @@ handle(_, State) ->
 %% Records
 
 -spec add_mark(rabbit_hot_backup_tap:run(), rabbit_hot_backup_tap:mark(), #state{}) -> #state{}.
-add_mark(#{id := Id, opened := Opened, queue := {VHost, Name}} = Run, {Count, Time, EmptyAt}, State) ->
-    Flags = << <<(bit(maps:get(Flag, Run, false))):1>> || Flag <- [stopped, rejects, ended, fresh] >>,
-    Mark = <<2, Id:64, Count:64, Time:64, EmptyAt:64, Opened:64, 0:4, Flags/bits, (byte_size(VHost)):16, VHost/binary, Name/binary>>,
-    lists:foldl(fun add/2, State, [Mark | [[<<6, Id:64>>, Inventory] || #{inventory := Inventory} <- [Run]]]).
+add_mark(Run, {Count, Time, EmptyAt}, State) ->
+    #{id := Id, opened := Opened, queue := {VHost, Name}} = Run,
+    Flags = << <<(bit(maps:get(Flag, Run, false))):1>>
+               || Flag <- [stopped, rejects, ended, fresh] >>,
+    Marked = add(<<2, Id:64, Count:64, Time:64, EmptyAt:64, Opened:64, 0:4, Flags/bits,
+                   (byte_size(VHost)):16, VHost/binary, Name/binary>>, State),
+    case Run of
+        #{inventory := Inventory} -> add([<<6, Id:64>>, Inventory], Marked);
+        #{} -> Marked
+    end.
 
 -spec add_delivery(pid(), #state{}) -> #state{}.
 add_delivery(Pid, State) ->
@@ -178,8 +197,8 @@ add_delivery(Pid, State) ->
 -spec add(Body :: iodata(), #state{}) -> #state{}.
 add(Body, #state{batch = Batch, room = Room} = State) ->
     _ = Batch =:= [] andalso erlang:send_after(?BATCH_DELAY, self(), flush),
-    Size = iolist_size(Body),
-    State#state{batch = [Batch, <<Size:32, (erlang:crc32(Body)):32>>, Body], room = Room - Size - 8}.
+    {Record, Bytes} = ?FILES:record(Body),
+    State#state{batch = [Batch, Record], room = Room - Bytes}.
 
 -spec bit(boolean()) -> 0 | 1.
 bit(true) -> 1;
@@ -187,6 +206,10 @@ bit(false) -> 0.
 
 %% ------------------------------------------------------------------
 %% Files
+
+-spec path(non_neg_integer()) -> binary().
+path(Number) ->
+    ?FILES:numbered_path(message_log, Number, ".tap").
 
 -spec flush(#state{}) -> #state{}.
 flush(#state{file = File, batch = Batch, size = Size} = State) ->
@@ -197,14 +220,15 @@ flush(#state{file = File, batch = Batch, size = Size} = State) ->
 -spec start_sync(#state{}) -> #state{}.
 %% In another process, so that a slow disk does not fill the taps' buffer. close/1 sees any error.
 start_sync(#state{number = Number, size = Size} = State) ->
-    {_, Monitor} = spawn_monitor(rabbit_hot_backup_spool_files, sync, [rabbit_hot_backup_spool_files:tap(Number)]),
+    {_, Monitor} = spawn_monitor(?FILES, sync, [path(Number)]),
     State#state{syncing = Monitor, synced = Size}.
 
 -spec rotate(#state{}) -> #state{}.
 %% A skipped number tells the reader that records were lost.
 rotate(#state{number = Number, deliveries = Deliveries} = State) ->
     #state{problem = Problem} = Closed = close(State),
-    lists:foldl(fun add_delivery/2, open(Number + 1 + bit(Problem =/= none), Closed), maps:keys(Deliveries)).
+    Opened = open(Number + 1 + bit(Problem =/= none), Closed),
+    lists:foldl(fun add_delivery/2, Opened, maps:keys(Deliveries)).
 
 -spec close(#state{}) -> #state{}.
 close(State) ->
@@ -220,7 +244,7 @@ close(State) ->
 -spec open(pos_integer(), #state{}) -> #state{}.
 open(Number, State) ->
     Next = State#state{number = Number, size = 0, synced = 0},
-    case file:open(rabbit_hot_backup_spool_files:tap(Number), [append, raw, binary]) of
+    case file:open(path(Number), [append, raw, binary]) of
         {ok, File} -> Next#state{file = File, problem = none};
         Error -> checked(Error, Next)
     end.
@@ -231,4 +255,4 @@ checked(Result, State) when is_atom(Result) ->
     State;
 checked({error, Reason}, #state{file = File} = State) ->
     _ = File =:= none orelse file:close(File),
-    State#state{file = none, problem = rabbit_hot_backup_spool_files:problem("write to", Reason)}.
+    State#state{file = none, problem = ?FILES:problem("write to", Reason)}.

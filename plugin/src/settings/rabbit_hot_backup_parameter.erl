@@ -136,13 +136,20 @@ change(Name, Written) ->
                 %% Not `null`, which would be as configured.
                 {ok, none} -> {ok, <<"none">>};
                 {ok, Pattern} when Name =:= <<"message_log.queues">> ->
-                    case rabbit_hot_backup_log_compat:unsupported() of
-                        none -> {ok, Pattern};
-                        Reason -> {error, <<Name/binary, ": ", Reason/binary>>}
-                    end;
+                    if_supported(message_log, Name, Pattern);
+                {ok, true} when Name =:= <<"undo_log">> ->
+                    if_supported(undo_log, Name, rabbit_hot_backup_setting:write(Setting, true));
                 {ok, Value} -> {ok, rabbit_hot_backup_setting:write(Setting, Value)};
                 {error, Reason} -> {error, Reason}
             end
+    end.
+
+-spec if_supported(message_log | undo_log, Name :: binary(), Value) ->
+          {ok, Value} | {error, Reason :: binary()}.
+if_supported(Log, Name, Value) ->
+    case rabbit_hot_backup_log_compat:unsupported(Log) of
+        none -> {ok, Value};
+        Reason -> {error, <<Name/binary, ": ", Reason/binary>>}
     end.
 
 -spec problems(parameter()) -> [problem()].

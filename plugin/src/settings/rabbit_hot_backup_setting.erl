@@ -266,7 +266,7 @@ without_secrets(#{type := Type}, Value) ->
 %% The displayable form of a value that a user typed. Hides secrets, even under a misspelled name.
 shown(Name, Written) ->
     case binary:match(Name, <<"notify">>) of
-        nomatch when Name =:= <<"message_log.queues">> -> Written;
+        nomatch when Name =:= <<"message_log.queues">>; Name =:= <<"undo_log.exclude">> -> Written;
         nomatch -> masked(Written);
         _ -> ?HIDDEN
     end.

@@ -80,6 +80,15 @@ rows() ->
        {"message_log.max_spool", capacity, 2 * 1024 * 1024 * 1024, runtime,
         "Disk space on each node for logged messages that no backup has stored yet. At half of it, "
         "the node starts a backup"}]},
+     {undo_log,
+      [{"undo_log", ?BOOLEAN, false, runtime,
+        "Record what purges and deletions remove from durable classic and quorum queues, so that "
+        "`undo` is exact (RabbitMQ 3.13 or later). `setup` turns it on"},
+       {"undo_log.exclude", pattern, none, runtime,
+        "Leave out the queues whose names match this regular expression, in any vhost"},
+       {"undo_log.max_spool", capacity, 2 * 1024 * 1024 * 1024, runtime,
+        "Disk space on each node for waiting and purged messages that no backup has yet. At half "
+        "of it, the node starts a backup"}]},
      {s3, s3()},
      {copies, for_copies(s3())},
      {azure, azure()},

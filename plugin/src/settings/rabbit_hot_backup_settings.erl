@@ -30,7 +30,7 @@
 -export([copy_to/0, copy_retention/0]).
 
 %% The message log.
--export([message_log/1]).
+-export([message_log/1, undo_log/1]).
 
 %% What a standby follows.
 -export([standby/0]).
@@ -38,12 +38,15 @@
 %% The environment, when the plugin is disabled and enabled again.
 -export([keep/0, take_back/0]).
 
--export_type([rule/0, retention/0, source/0, message_log/0]).
+-export_type([rule/0, retention/0, source/0, message_log/0, undo_log/0]).
 
 -type rule() :: atom().
 %% A retention rule of the settings table, such as keep_daily.
 
 -type retention() :: [{rule(), pos_integer() | binary()}].
+
+-type undo_log() :: off | #{exclude := binary(), max_spool := pos_integer()}.
+%% An empty pattern excludes nothing.
 
 -type message_log() :: off | #{pattern := binary(), keep := Seconds :: non_neg_integer(),
                                max_spool := pos_integer()}.
@@ -424,18 +427,40 @@ copy_retention() ->
 message_log(Parameter) ->
     case holds(message_log_queues, Parameter) of
         none ->
-            {ok, Setting} = rabbit_hot_backup_setting:find(<<"message_log.queues">>),
-            case {rabbit_hot_backup_parameter:value(Setting, Parameter),
-                  rabbit_hot_backup_setting:from_configuration(Setting, term(message_log_queues))} of
-                {none, {error, _}} -> invalid;
-                _ -> off
-            end;
+            off_unless_invalid(message_log_queues, Parameter);
         Pattern ->
             #{pattern => Pattern, max_spool => holds(message_log_max_spool, Parameter),
               keep => case holds(message_log_keep, Parameter) of
                           none -> 0;
                           Milliseconds -> Milliseconds div 1000
                       end}
+    end.
+
+-spec undo_log(rabbit_hot_backup_parameter:parameter()) -> undo_log() | invalid.
+%% An invalid pattern must not let the messages of excluded queues into the backups.
+undo_log(Parameter) ->
+    Settings = #{max_spool => holds(undo_log_max_spool, Parameter)},
+    case {holds(undo_log, Parameter), holds(undo_log_exclude, Parameter)} of
+        {false, _} ->
+            off_unless_invalid(undo_log, Parameter);
+        {true, none} ->
+            case off_unless_invalid(undo_log_exclude, Parameter) of
+                off -> Settings#{exclude => <<>>};
+                invalid -> invalid
+            end;
+        {true, Pattern} ->
+            Settings#{exclude => Pattern}
+    end.
+
+-spec off_unless_invalid(rabbit_hot_backup_setting:key(),
+                         rabbit_hot_backup_parameter:parameter()) -> off | invalid.
+%% Whether a setting is off by choice, or because its default replaces an invalid value.
+off_unless_invalid(Key, Parameter) ->
+    {ok, Setting} = rabbit_hot_backup_setting:find(Key),
+    case {rabbit_hot_backup_parameter:value(Setting, Parameter),
+          rabbit_hot_backup_setting:from_configuration(Setting, term(Key))} of
+        {none, {error, _}} -> invalid;
+        _ -> off
     end.
 
 -spec standby() -> {ok, Options :: [iodata()]} | {invalid, Name :: binary(), Must :: iodata()} | none.

@@ -1,0 +1,114 @@
+%% The undo sink: the channel from the undo taps to their writer. It bounds the memory of what waits
+%% for the writer, and no sender ever blocks. The writer receives:
+%%
+%%     {batch, Queue, Body, Bytes}     and calls written/2
+%%     {mark, Queue, Run, Inventory}
+%%     {stopped, Queue}                from a tap that has failed, or whose queue was excluded
+-module(rabbit_hot_backup_undo_sink).
+
+-export([new/0, current/0, writer/1, set_capacity/2, written/2, is_full/1]).
+-export([set_closing/2, is_closing/1, send_messages/3, send_mark/3, send_stop/1]).
+
+-export_type([sink/0, message/0]).
+
+-record(sink, {writer :: pid(), counters :: atomics:atomics_ref()}).
+
+-opaque sink() :: #sink{}.
+
+-type message() :: {rabbit_hot_backup_classic_compat:key(), Arrived :: integer(), term()}.
+
+%% The counters.
+-define(PENDING, 1).
+-define(CAPACITY, 2).
+-define(CLOSING, 3).
+
+%% In bytes: a batch is freed as a whole; the memory of a waiting message besides its data.
+-define(BATCH_SIZE, (256 bsl 10)).
+-define(OVERHEAD, 200).
+
+-spec new() -> sink().
+%% Makes the caller the writer.
+new() ->
+    Sink = #sink{writer = self(), counters = atomics:new(3, [])},
+    true = ets:insert(ets:new(?MODULE, [named_table]), Sink),
+    Sink.
+
+-spec current() -> sink().
+current() ->
+    [Sink] = ets:lookup(?MODULE, sink),
+    Sink.
+
+-spec writer(sink()) -> pid().
+writer(#sink{writer = Writer}) ->
+    Writer.
+
+-spec set_capacity(sink(), Bytes :: non_neg_integer()) -> ok.
+set_capacity(#sink{counters = Counters}, Bytes) ->
+    atomics:put(Counters, ?CAPACITY, Bytes).
+
+-spec written(sink(), Bytes :: non_neg_integer()) -> ok.
+written(#sink{counters = Counters}, Bytes) ->
+    atomics:sub(Counters, ?PENDING, Bytes).
+
+-spec is_full(sink()) -> boolean().
+is_full(#sink{counters = Counters}) ->
+    atomics:get(Counters, ?PENDING) >= atomics:get(Counters, ?CAPACITY).
+
+-spec set_closing(sink(), boolean()) -> ok.
+%% While the sink is closing, the taps hold nothing back.
+set_closing(#sink{counters = Counters}, true) -> atomics:put(Counters, ?CLOSING, 1);
+set_closing(#sink{counters = Counters}, false) -> atomics:put(Counters, ?CLOSING, 0).
+
+-spec is_closing(sink()) -> boolean().
+is_closing(#sink{counters = Counters}) ->
+    atomics:get(Counters, ?CLOSING) =:= 1.
+
+-spec send_mark(sink(), rabbit_hot_backup_undo_tap:run(), Inventory :: binary()) -> ok.
+send_mark(#sink{writer = Writer} = Sink, Run, Inventory) ->
+    ok = assert_current(Sink),
+    Writer ! {mark, self(), Run, Inventory},
+    ok.
+
+-spec send_stop(sink()) -> ok.
+send_stop(#sink{writer = Writer}) ->
+    Writer ! {stopped, self()},
+    ok.
+
+-spec send_messages(sink(), Run :: non_neg_integer(), [message()]) -> ok.
+%% Sends all or none: they are in memory already.
+send_messages(_, _, []) ->
+    ok;
+send_messages(Sink, Run, Messages) ->
+    ok = assert_current(Sink),
+    case is_full(Sink) of
+        true -> ok;
+        false -> send_batches(Sink, Run, lists:keysort(1, Messages))
+    end.
+
+-spec assert_current(sink()) -> ok.
+%% Ends a tap that has outlived its writer.
+assert_current(#sink{writer = Writer}) ->
+    Writer = ets:lookup_element(?MODULE, sink, #sink.writer),
+    ok.
+
+-spec send_batches(sink(), Run :: non_neg_integer(), Ascending :: [message()]) -> ok.
+send_batches(_, _, []) ->
+    ok;
+send_batches(Sink, Run, [{{Lane, First}, _, _} | _] = Messages) ->
+    {Entries, Last, Bytes, Rest} = encode(Lane, Messages, [], First, 0),
+    Header = <<Run:64, (os:system_time(microsecond)):64, Lane, First:56, Lane, (Last + 1):56>>,
+    ok = atomics:add(Sink#sink.counters, ?PENDING, Bytes),
+    Sink#sink.writer ! {batch, self(), [Header | Entries], Bytes},
+    send_batches(Sink, Run, Rest).
+
+-spec encode(byte(), [message()], iolist(), non_neg_integer(), non_neg_integer()) ->
+          {iolist(), Last :: non_neg_integer(), Bytes :: non_neg_integer(), Rest :: [message()]}.
+%% Encodes one batch, whose messages have one priority. Bodies are not copied.
+encode(Lane, [{{Lane, Sequence}, Arrived, Message} | Rest], Entries, _, Bytes)
+  when Bytes < ?BATCH_SIZE ->
+    Term = erlang:term_to_iovec(Message),
+    Size = iolist_size(Term),
+    Entry = [<<Lane, Sequence:56, Arrived:64, Size:32>> | Term],
+    encode(Lane, Rest, [Entry | Entries], Sequence, Bytes + Size + ?OVERHEAD);
+encode(_, Rest, Entries, Last, Bytes) ->
+    {lists:reverse(Entries), Last, Bytes, Rest}.

@@ -1,0 +1,222 @@
+%% The undo log's spool: links Ra's write-ahead logs (WALs), enforces the size limit and the disk
+%% guard, and decides when the program sweeps. docs/internals/protocol.md, "Undo log".
+%%
+%% The limits do not depend on the program: they also hold if every sweep fails.
+-module(rabbit_hot_backup_undo_spool).
+
+-behaviour(gen_server).
+
+-export([configure/1, request_sweep/0, release/1, has_room/0]).
+-export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
+
+-type settings() :: rabbit_hot_backup_settings:undo_log().
+
+-record(sweep, {process :: pid(), began :: integer(), callers :: [pid()]}).
+
+-record(state, {settings :: settings(),
+                %% When the spool was created, and where the members' files are linked.
+                origin = none :: {Started :: integer(), Links :: binary()} | none,
+                next_wal = [] :: [binary()],
+                sweep = none :: #sweep{} | none,
+                %% They wait for the next sweep.
+                callers = [] :: [pid()],
+                plan :: rabbit_hot_backup_undo_sweep:plan(),
+                sweep_problem = none :: binary() | none}).
+
+-define(FILES, rabbit_hot_backup_spool_files).
+-define(LINKS, rabbit_hot_backup_raft_links).
+-define(SWEEP, rabbit_hot_backup_undo_sweep).
+
+%% How often it checks for a rollover, in milliseconds, and measures the spool, in polls.
+-define(POLL, 100).
+-define(SCAN, 5).
+%% The spool stops growing this far above disk_free_limit, and is deleted at half of that.
+-define(RESERVE, (256 bsl 20)).
+%% Marks are written to a full spool too. This far above the limit, it is deleted.
+-define(EXCESS, (256 bsl 20)).
+%% WALs that may wait for a sweep, even if they exceed the limit.
+-define(WAITING_WALS, 2).
+
+-spec configure(settings()) -> ok.
+configure(Settings) ->
+    gen_server:cast(?MODULE, {configure, Settings}).
+
+-spec request_sweep() -> ok.
+%% The caller receives {swept, Started} after a sweep that began after this call, even a failed one.
+request_sweep() ->
+    gen_server:cast(?MODULE, {sweep, self()}).
+
+-spec release(Cursor :: binary()) -> ok | {error, binary()}.
+%% Records what a backup has stored, which the next sweep frees.
+release(Cursor) ->
+    case ?FILES:attempt(fun() -> ?FILES:write(undo_log, "cursor", Cursor) end) of
+        {ok, ok} -> gen_server:cast(?MODULE, released);
+        Error -> Error
+    end.
+
+-spec has_room() -> boolean().
+%% Whether the disk has enough space for a new spool.
+has_room() ->
+    spare_bytes(1) > 0.
+
+-spec spare_bytes(IfUnknown :: integer()) -> integer().
+spare_bytes(IfUnknown) ->
+    case rabbit_hot_backup_log_compat:disk_headroom() of
+        unknown -> IfUnknown;
+        Headroom -> Headroom - ?RESERVE
+    end.
+
+%% ------------------------------------------------------------------
+
+-spec init(settings()) -> {ok, #state{}}.
+init(Settings) ->
+    process_flag(trap_exit, true),
+    _ = monitor(process, rabbit_sup),
+    ok = rabbit_hot_backup_log_health:new(?MODULE),
+    self() ! {poll, 0},
+    {ok, #state{settings = Settings, plan = ?SWEEP:new_plan(now_ms())}}.
+
+-spec handle_call(term(), gen_server:from(), #state{}) -> {noreply, #state{}}.
+handle_call(_, _, State) ->
+    {noreply, State}.
+
+-spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
+handle_cast({configure, Settings}, State) ->
+    {noreply, scan(State#state{settings = Settings})};
+handle_cast({sweep, Caller}, #state{callers = Callers} = State) ->
+    {noreply, scan(State#state{callers = [Caller | Callers]})};
+handle_cast(released, #state{plan = Plan} = State) ->
+    {noreply, scan(State#state{plan = ?SWEEP:released(Plan)})}.
+
+-spec handle_info(term(), #state{}) -> {noreply, #state{}} | {stop, shutdown, #state{}}.
+handle_info({poll, Count}, #state{next_wal = Next} = State) ->
+    _ = erlang:send_after(?POLL, self(), {poll, Count + 1}),
+    HasRolledOver = ?FILES:total_bytes(Next) > 0,
+    case HasRolledOver orelse Count rem ?SCAN =:= 0 of
+        true -> {noreply, scan(State)};
+        false -> {noreply, State}
+    end;
+handle_info({expect, Member, _} = Expectation, State) ->
+    %% The name may still belong to the member of a deleted queue, whose config is linked already.
+    LinkIfNew = fun() ->
+                        Uid = rabbit_hot_backup_log_compat:member_uid(Member),
+                        is_binary(Uid)
+                            andalso ?FILES:inode(?LINKS:config(undo_log, Uid)) =:= none
+                            andalso ?LINKS:link_config(undo_log, Uid)
+                end,
+    case ?FILES:attempt(LinkIfNew) of
+        {ok, false} -> ?LINKS:expect_again(Expectation);
+        _ -> ok
+    end,
+    {noreply, State};
+handle_info({'EXIT', Process, Reason}, #state{sweep = #sweep{process = Process}} = State) ->
+    {noreply, scan(end_sweep(?SWEEP:result(Reason), State))};
+handle_info({'DOWN', _, _, {rabbit_sup, _}, _}, State) ->
+    {stop, shutdown, State};
+handle_info(_, State) ->
+    {noreply, State}.
+
+-spec terminate(term(), #state{}) -> term().
+terminate(_, _) ->
+    ?FILES:exists(undo_log) andalso ?FILES:attempt(fun() -> ?LINKS:link_wals(undo_log) end).
+
+%% ------------------------------------------------------------------
+
+-spec scan(#state{}) -> #state{}.
+scan(State) ->
+    case ?FILES:attempt(fun() -> tend(open(State)) end) of
+        {ok, Next} ->
+            Next;
+        {error, Problem} ->
+            ok = rabbit_hot_backup_log_health:report(?MODULE, #{problem => Problem}),
+            lists:foreach(fun(Caller) -> Caller ! {not_swept, Problem} end, State#state.callers),
+            State#state{callers = []}
+    end.
+
+-spec open(#state{}) -> #state{}.
+open(#state{origin = none} = State) ->
+    Started = ?FILES:open(undo_log),
+    State#state{origin = {Started, ?LINKS:member_links(undo_log)}};
+open(State) ->
+    %% The migration to Khepri deletes the spool. The log then starts again, with a new writer.
+    case ?FILES:exists(undo_log) of
+        true -> State;
+        false -> exit({shutdown, spool_deleted})
+    end.
+
+-spec tend(#state{}) -> #state{}.
+%% The limits apply, and classic queues are covered, even if nothing can be linked.
+tend(#state{settings = #{max_spool := Limit}, plan = Plan} = State) ->
+    {NextWal, Problem} = case ?FILES:attempt(fun() -> ?LINKS:link_wals(undo_log) end) of
+                             {ok, Successor} -> {Successor, State#state.sweep_problem};
+                             {error, Failure} -> {[], Failure}
+                         end,
+    #{records := Records, removals := Removals, live_wals := LiveWals} = Usage = measure(),
+    Spare = spare_bytes(Limit + LiveWals),
+    ok = enforce_limits(Usage, Limit, Spare),
+    %% At a rollover, Ra needs as much again for segments.
+    Usable = Spare - LiveWals,
+    Room = min(Limit - Records, Usable),
+    ok = rabbit_hot_backup_undo_writer:allow(Room),
+    Health = #{problem => Problem, spool_bytes => Records + Removals, dropping => Room =< 0,
+               needs_backup => ?SWEEP:needs_backup(Usage, Limit, Plan)},
+    ok = rabbit_hot_backup_log_health:report(?MODULE, Health),
+    sweep_if_due(Usage, Usable, State#state{next_wal = NextWal}).
+
+-spec measure() -> rabbit_hot_backup_undo_sweep:usage().
+measure() ->
+    Directory = ?FILES:directory(undo_log),
+    Paths = [filename:join(Directory, Name) || Name <- ?FILES:list(Directory)],
+    Bytes = fun(Suffix) ->
+                    ?FILES:total_bytes([Path || Path <- Paths, filename:extension(Path) =:= Suffix])
+            end,
+    Retained = ?LINKS:retained_wals(undo_log),
+    Live = [Path || {_, _, Path} <- ?LINKS:wals(undo_log)] -- Retained,
+    #{records => Bytes(<<".marks">>) + Bytes(<<".batches">>), removals => Bytes(<<".removal">>),
+      live_wals => ?FILES:total_bytes(Live), retained_wals => Retained}.
+
+-spec enforce_limits(rabbit_hot_backup_undo_sweep:usage(), pos_integer(), Spare :: integer()) -> ok.
+enforce_limits(#{records := Records}, Limit, Spare)
+  when Spare < -?RESERVE div 2; Records > Limit + ?EXCESS ->
+    ok = ?FILES:remove(undo_log),
+    exit({shutdown, spool_deleted});
+enforce_limits(#{retained_wals := Retained}, Limit, _) ->
+    AreTooMany = length(Retained) > ?WAITING_WALS andalso ?FILES:total_bytes(Retained) > Limit,
+    %% Right after a rollover, one retained WAL takes no more space than Ra has just used.
+    case AreTooMany orelse (length(Retained) > 1 andalso ?LINKS:is_wal_disk_low(undo_log)) of
+        true -> lists:foreach(fun prim_file:delete/1, Retained);
+        false -> ok
+    end.
+
+-spec sweep_if_due(rabbit_hot_backup_undo_sweep:usage(), Usable :: integer(), #state{}) -> #state{}.
+sweep_if_due(Usage, Usable, #state{sweep = none, callers = Callers, plan = Plan} = State) ->
+    #state{settings = #{max_spool := Limit, exclude := Exclude}, origin = {Started, Links}} = State,
+    Now = now_ms(),
+    Due = ?SWEEP:due(Usage, Limit, Now, Plan),
+    case (Due =/= nothing orelse Callers =/= []) andalso ?SWEEP:can_run() of
+        true ->
+            Compacts = Due =:= compaction,
+            Process = ?SWEEP:start_link(#{started => Started, links => Links, exclude => Exclude,
+                                          room => max(0, Usable), compact => Compacts}),
+            Sweep = #sweep{process = Process, began = Now, callers = Callers},
+            State#state{sweep = Sweep, callers = [], plan = ?SWEEP:begun(Usage, Compacts, Plan)};
+        false ->
+            State
+    end;
+sweep_if_due(_, _, State) ->
+    State.
+
+-spec end_sweep(rabbit_hot_backup_undo_sweep:result(), #state{}) -> #state{}.
+end_sweep(Result, #state{sweep = Sweep, plan = Plan, origin = {Started, _}} = State) ->
+    #sweep{began = Began, callers = Callers} = Sweep,
+    lists:foreach(fun(Caller) -> Caller ! {swept, Started} end, Callers),
+    Problem = case Result of
+                  {error, Failure} -> Failure;
+                  _ -> none
+              end,
+    State#state{sweep = none, sweep_problem = Problem,
+                plan = ?SWEEP:ended(Result, Began, now_ms(), Plan)}.
+
+-spec now_ms() -> integer().
+now_ms() ->
+    erlang:monotonic_time(millisecond).
