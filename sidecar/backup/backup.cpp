@@ -17,6 +17,7 @@
 #include "sidecar/backup/replica_sharing.hpp"
 #include "sidecar/backup/repository_pin.hpp"
 #include "sidecar/backup/stopped_identity.hpp"
+#include "sidecar/backup/undo_log_slice.hpp"
 #include "sidecar/backup/wal_indexes.hpp"
 #include "sidecar/base/rate_limiter.hpp"
 #include "sidecar/base/version.hpp"
@@ -173,8 +174,9 @@ struct Work {
     Part* part;  // null: it is no cluster's
     const std::optional<OriginalNode>& original;
     const Repository& repository;
-    LogSlice* slice;          // null: the backup has none
-    ReplicaSharing* sharing;  // likewise
+    LogSlice* slice;           // null: the backup has none
+    UndoLogSlice* undo_slice;  // likewise
+    ReplicaSharing* sharing;   // likewise
 };
 
 // Streams the checkpoint into metadata/snapshot: docs/internals/format.md, "metadata/snapshot".
@@ -251,17 +253,25 @@ std::unique_ptr<LiveCopy> begin_copy(const Work& work, Pacer& pacer) {
         options);
 }
 
-void write_slice(const Work& work, std::vector<FileEntry>& image, Summary& summary) {
+void write_slices(const Work& work, std::vector<FileEntry>& image, Summary& summary) {
     RateLimiter limiter(work.plan.rate_limit);
     std::uint64_t done = 0;
-    work.slice->write(work.writer, work.sharing != nullptr ? work.sharing->extents() : nullptr,
-                      image, summary, [&](std::uint64_t bytes) {
-                          work.progress("message log", done += bytes);
-                          while (bytes > 0) {
-                              bytes -= limiter.take(bytes);
-                              work.broker.poll();
-                          }
-                      });
+    const auto paced = [&](const char* phase) {
+        return [&, phase](std::uint64_t bytes) {
+            work.progress(phase, done += bytes);
+            while (bytes > 0) {
+                bytes -= limiter.take(bytes);
+                work.broker.poll();
+            }
+        };
+    };
+    if (work.slice != nullptr) {
+        work.slice->write(work.writer, work.sharing != nullptr ? work.sharing->extents() : nullptr,
+                          image, summary, paced("message log"));
+    }
+    if (work.undo_slice != nullptr) {
+        work.undo_slice->write(work.writer, summary, paced("undo log"));
+    }
 }
 
 // The part of a backup that is of one instant: the node's files, its metadata and its counts.
@@ -338,9 +348,7 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
         std::min<Clock::duration>((Clock::now() - started) / 10, std::chrono::seconds(2));
     write_wal_indexes(work.writer, work.repository, work.parent_backup.backup().get(), files,
                       Clock::now() + allowed);
-    if (work.slice != nullptr) {
-        write_slice(work, files, summary);
-    }
+    write_slices(work, files, summary);
     if (work.sharing != nullptr) {
         work.sharing->resolve(files);
     }
@@ -472,10 +480,12 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         result.id = writer.id();
         result.warnings = request.original ? request.original->warnings : plan.node.warnings;
         LogSlice slice(broker, result.warnings);
+        UndoLogSlice undo_slice(broker, result.warnings);
         result.summary = write_and_publish(
             {broker, plan, writer, compatibility_check, progress, result.warnings, log,
              parent_backup, job.known, part ? &*part : nullptr, request.original, repository,
-             job.has_message_log ? &slice : nullptr, sharing ? &*sharing : nullptr});
+             job.has_message_log ? &slice : nullptr, job.has_undo_log ? &undo_slice : nullptr,
+             sharing ? &*sharing : nullptr});
         listing.reset();
         if (const auto warning = writer.cleanup_warning()) {
             result.warnings.push_back(*warning);
@@ -494,6 +504,7 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         tag_new_backup(repository, part ? part->order().cluster_backup : result.id, request.tags,
                        result.warnings);
         slice.release();
+        undo_slice.release();
         pin_repository(broker, repository, plan.node, result.warnings);
         repair_parents({repository, *lock, [&] { broker.keep_alive(); }, result.warnings},
                        parent_backup, writer);

@@ -105,8 +105,9 @@ SealedSpool seal_spool(Broker& broker, SliceSummary& summary) {
 std::optional<std::string> find_spool(const std::string& data_dir) {
     const auto directory = data_dir + "/hot_backup_spool";
     std::error_code error;
-    return std::filesystem::is_directory(directory, error) ? std::optional(directory)
-                                                           : std::nullopt;
+    // The directory may hold only the spool of the undo log.
+    return std::filesystem::exists(directory + "/origin", error) ? std::optional(directory)
+                                                                 : std::nullopt;
 }
 
 SealedSpool list_stopped_spool(DataDirectory& files, const std::string& data_dir,
@@ -117,6 +118,9 @@ SealedSpool list_stopped_spool(DataDirectory& files, const std::string& data_dir
     for (const auto& file : files.list("")) {
         const auto& path = file.path;
         const auto number = std::strtoull(path.c_str(), nullptr, 10);
+        if (path.starts_with("undo/")) {
+            continue;
+        }
         if (path.ends_with(".tap")) {
             spool.taps[number] = path;
         } else if (path.ends_with(".wal")) {

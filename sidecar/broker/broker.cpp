@@ -271,6 +271,7 @@ Job Broker::begin_job(const std::string& repository, std::optional<std::uint64_t
     begun.has_census = fields.find("census") != nullptr;
     begun.has_flow = fields.find("flow") != nullptr;
     begun.has_message_log = fields.find("message_log") != nullptr;
+    begun.has_undo_log = fields.find("undo_log") != nullptr;
     begun.is_scheduled = fields.find("scheduled") != nullptr;
     return begun;
 }

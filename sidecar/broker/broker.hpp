@@ -97,6 +97,7 @@ struct Job {
     bool has_census = false;              // the plugin can flush and count queues
     bool has_flow = false;                // it can read their counters
     bool has_message_log = false;         // this backup stores a slice of it
+    bool has_undo_log = false;            // likewise
     bool is_scheduled = false;
 };
 

@@ -1,0 +1,117 @@
+#include "sidecar/backup/undo_log_slice.hpp"
+
+#include "sidecar/broker/fields.hpp"
+#include "sidecar/undo_log/sweep/live_spool.hpp"
+#include "sidecar/undo_log/undo_slicer.hpp"
+
+#include <utility>
+
+namespace hot_backup {
+namespace {
+
+// Writes the removal files one after the other.
+class RemovalFiles {
+public:
+    RemovalFiles(BackupWriter& writer, const std::function<void(std::uint64_t)>& on_read)
+        : writer_(writer), on_read_(on_read) {}
+
+    void append(std::size_t number, std::string_view bytes) {
+        constexpr std::uint64_t poll_bytes = std::uint64_t{256} << 10;
+        is_writing_ = true;
+        if (!file_ || number != number_) {
+            close();
+            number_ = number;
+            file_.emplace(
+                writer_.add_file(undo_removal_path(number), std::string(message_log_kind)));
+        }
+        file_->append(bytes);
+        unreported_ += bytes.size();
+        if (unreported_ >= poll_bytes) {
+            on_read_(std::exchange(unreported_, 0));
+        }
+        is_writing_ = false;
+    }
+
+    void close() {
+        if (file_) {
+            file_->close();
+            file_.reset();
+        }
+    }
+
+    // Whether append() has thrown, which ends the backup.
+    bool has_failed() const noexcept { return is_writing_; }
+
+private:
+    BackupWriter& writer_;
+    const std::function<void(std::uint64_t)>& on_read_;
+    std::optional<FileWriter> file_;
+    std::size_t number_ = 0;
+    std::uint64_t unreported_ = 0;
+    bool is_writing_ = false;
+};
+
+// Completes `seal`. The plugin sends empty items while it waits for a sweep.
+LiveSpool seal_undo_spool(Broker& broker, UndoSeal& seal, const std::function<void()>& on_wait) {
+    std::string directory;
+    Timestamp started;
+    broker.stream_maps("undo_log_seal", {}, [&](const erlang::Map& map) {
+        const MapFields item("undo_log_seal", map);
+        if (item.find("directory")) {
+            directory = item.text("directory");
+            started = item.time("started");
+            seal.exclude = item.text("exclude");
+        } else if (item.find("queue")) {
+            seal.untapped.push_back({item.text("vhost"), item.text("queue")});
+        } else {
+            on_wait();
+        }
+    });
+    return {directory, started};
+}
+
+}  // namespace
+
+void UndoLogSlice::write(BackupWriter& writer, const Summary& summary,
+                         const std::function<void(std::uint64_t)>& on_read) {
+    RemovalFiles files(writer, on_read);
+    std::optional<UndoSlice> slice;
+    try {
+        UndoSeal seal{began_, summary.instant, {}};
+        const auto spool = seal_undo_spool(broker_, seal, [&] { on_read(0); });
+        seal.sealed = now();
+        // A queue that did not respond may have had recent messages only in its buffers.
+        if (!summary.coverage || summary.coverage->unflushed_queues > 0) {
+            seal.covered = std::min(began_, spool.contents().cursor.instant);
+        }
+        slice = slice_undo_log(spool.contents(), seal,
+                               [&](auto number, auto bytes) { files.append(number, bytes); });
+    } catch (const Error& error) {
+        if (files.has_failed() || error.code() == ErrorCode::interrupted) {
+            throw;
+        }
+        warnings_.push_back(std::string("this backup does not include the undo log: ") +
+                            error.what());
+    }
+    files.close();
+    if (slice) {
+        auto table = writer.add_file(std::string(undo_table_path), std::string(message_log_kind));
+        table.append(encode_undo_table(slice->table));
+        table.close();
+        cursor_ = encode_undo_cursor(slice->cursor);
+    }
+}
+
+void UndoLogSlice::release() try {
+    if (cursor_) {
+        broker_.call("undo_log_release", make_map({{"cursor", erlang::binary(*cursor_)}}),
+                     std::chrono::seconds(30));
+    }
+} catch (const Error& error) {
+    warnings_.push_back(
+        std::string(
+            "cannot release the spool of the undo log, so the next backup stores it again: ") +
+        error.what());
+}
+
+}  // namespace hot_backup
