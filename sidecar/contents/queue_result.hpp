@@ -19,7 +19,7 @@ struct ResultGap {
 };
 
 struct QueueResult {
-    enum class Source { backup, backups, message_log, raft_log };
+    enum class Source { backup, backups, message_log, raft_log, undo_log };
 
     QueueName queue;
     Source source = Source::backup;

@@ -19,7 +19,8 @@ std::string period_text(Timestamp from, Timestamp to) {
 }  // namespace
 
 std::string result_line(const QueueResult& result) {
-    constexpr std::array sources{"a backup", "the backups", "the message log", "its Raft log"};
+    constexpr std::array sources{"a backup", "the backups", "the message log", "its Raft log",
+                                 "the undo log"};
     auto line = describe(result.queue) + ", from " +
                 sources.at(static_cast<std::size_t>(result.source)) + ", " +
                 period_text(result.from, result.to) + ": " +
@@ -39,7 +40,7 @@ std::string result_line(const QueueResult& result) {
 }
 
 OrderedJson to_json(const QueueResult& result) {
-    constexpr std::array sources{"backup", "backups", "message_log", "raft_log"};
+    constexpr std::array sources{"backup", "backups", "message_log", "raft_log", "undo_log"};
     constexpr std::size_t most_gaps = 100;
     auto gaps = OrderedJson::array();
     for (const auto& [from, to, cause] : result.gaps) {

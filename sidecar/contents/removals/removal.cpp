@@ -41,4 +41,15 @@ std::string describe(const RemovalEvent& removal) {
            moment_text(removal.to);
 }
 
+std::shared_ptr<LoggedBackup> open_if_readable(BackupChain& chain, std::size_t index) try {
+    auto backup = chain.open(index);
+    backup->files().definitions();
+    return backup;
+} catch (const Error& error) {
+    if (!is_about_backup(error)) {
+        throw;
+    }
+    return nullptr;
+}
+
 }  // namespace hot_backup

@@ -78,6 +78,11 @@ struct FoundRemovals {
     std::optional<std::uint64_t> unexplained = {};
 };
 
+// Null if it is unreadable. The logs of the next backup then show a gap.
+std::shared_ptr<LoggedBackup> open_if_readable(BackupChain& chain, std::size_t index);
+
+// What the undo log shows. Nothing if no backup of the interval has it.
+std::optional<FoundRemovals> find_logged_removals(const BackupInterval& interval);
 // Each adds what one source shows.
 void find_classic_removals(const BackupInterval& interval, FoundRemovals& found);
 void find_quorum_removals(const BackupInterval& interval, FoundRemovals& found);

@@ -1,6 +1,7 @@
 #include "sidecar/contents/removals/removal_search.hpp"
 
 #include "sidecar/contents/removals/removal_rules.hpp"
+#include "sidecar/contents/removals/witnesses.hpp"
 #include "sidecar/definitions/records.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 
@@ -9,19 +10,25 @@
 namespace hot_backup {
 namespace {
 
-// A queue's leader may have another clock than the node that named a backup.
-constexpr std::chrono::minutes clock_tolerance{1};
-
-// Null if it is unreadable. The logs of the next backup then show a gap.
-std::shared_ptr<LoggedBackup> open_if_readable(BackupChain& chain, std::size_t index) try {
-    auto backup = chain.open(index);
-    backup->files().definitions();
-    return backup;
-} catch (const Error& error) {
-    if (!is_about_backup(error)) {
-        throw;
+// An undo log without a gap saves reading the queue's Raft log. The message log is always asked,
+// because it also keeps old transient messages.
+FoundRemovals find_recorded_removals(const BackupInterval& interval) {
+    auto logged = find_logged_removals(interval);
+    if (logged && logged->unobserved.empty() && !interval.later->has_log(interval.queue)) {
+        return std::move(*logged);
     }
-    return nullptr;
+    FoundRemovals found;
+    find_classic_removals(interval, found);
+    try {
+        find_quorum_removals(interval, found);
+    } catch (const UnsupportedQueue& unsupported) {
+        found.unobserved.push_back({interval.from(), interval.to(), unsupported.what()});
+    }
+    if (logged) {
+        merge_events(found.removals, std::move(logged->removals));
+        found.unobserved = common_gaps(logged->unobserved, found.unobserved);
+    }
+    return found;
 }
 
 }  // namespace
@@ -45,7 +52,7 @@ FoundRemovals QueueRemovalSearch::before(std::size_t backup) {
         return {};
     }
     // One pass over a long log saves opening it again in each backup.
-    if (!is_first && later->set().instant < unpurged_since_) {
+    if (!is_first && later->undo_logs().empty() && later->set().instant < unpurged_since_) {
         unpurged_since_ = unpurged_since(*later, queue_, since_);
     }
     BackupInterval interval{chain_, queue_, backup, backup, nullptr, later};
@@ -59,13 +66,7 @@ FoundRemovals QueueRemovalSearch::before(std::size_t backup) {
         }
     }
     searched_from_ = interval.before;
-    FoundRemovals found;
-    find_classic_removals(interval, found);
-    try {
-        find_quorum_removals(interval, found);
-    } catch (const UnsupportedQueue& unsupported) {
-        found.unobserved.push_back({interval.from(), interval.to(), unsupported.what()});
-    }
+    auto found = find_recorded_removals(interval);
     infer_removal(interval, found);
     std::erase_if(found.removals, [&](const RemovalEvent& removal) {
         return removal.to < since_ || !found_.insert(removal.id()).second;
@@ -114,18 +115,11 @@ std::vector<RemovalEvent> find_deleted_definitions(BackupChain& chain, std::size
 }
 
 std::set<QueueName> queues_before(BackupChain& chain, std::size_t backup) {
-    std::set<QueueName> queues;
+    auto queues = chain.open(backup)->logged_queues();
     for (auto index = std::max<std::size_t>(backup, 1) - 1; index <= backup; ++index) {
         const auto opened = chain.open(index);
         for (const auto& [name, definition] : opened->files().definitions()) {
             queues.insert(name);
-        }
-        for (const auto& slice : opened->slices()) {
-            for (const auto& log : slice.table.logs) {
-                if (index == backup && log.queue.vhost != unknown_vhost) {
-                    queues.insert(log.queue);
-                }
-            }
         }
     }
     return queues;

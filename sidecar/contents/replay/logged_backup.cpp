@@ -88,7 +88,46 @@ bool LoggedBackup::is_continued_by(const Slice& slice) const {
     });
 }
 
+const std::map<std::string, LoggedBackup::UndoLog>& LoggedBackup::undo_logs() {
+    if (undo_logs_) {
+        return *undo_logs_;
+    }
+    std::map<std::string, UndoLog> logs;
+    for (std::size_t node = 0; node < backup_.nodes.size(); ++node) {
+        try {
+            auto* data = files().directories().at(node);
+            if (const auto file = data->find(undo_table_path)) {
+                auto table = parse_undo_table(data->read(*file, 0, file->size));
+                logs.emplace(backup_.nodes[node].summary.node, UndoLog{data, std::move(table)});
+            }
+        } catch (const Error& error) {
+            if (!is_about_backup(error)) {
+                throw;
+            }
+        }
+    }
+    return undo_logs_.emplace(std::move(logs));
+}
+
+std::set<QueueName> LoggedBackup::logged_queues() {
+    std::set<QueueName> queues;
+    for (const auto& slice : slices()) {
+        for (const auto& log : slice.table.logs) {
+            if (log.queue.vhost != unknown_vhost) {
+                queues.insert(log.queue);
+            }
+        }
+    }
+    for (const auto& [name, log] : undo_logs()) {
+        for (const auto& removal : log.table.removals) {
+            queues.insert(removal.queue);
+        }
+    }
+    return queues;
+}
+
 void LoggedBackup::close() {
+    undo_logs_.reset();
     logs_.clear();
     slices_.reset();
     files_.reset();

@@ -1,4 +1,4 @@
-// Logged backup: a backup's queues together with its slices of the message log, opened on demand.
+// Logged backup: a backup's queues together with its slices of both logs, opened on demand.
 #pragma once
 
 #include "sidecar/contents/backup_queues.hpp"
@@ -6,6 +6,7 @@
 #include "sidecar/contents/queue_result.hpp"
 #include "sidecar/contents/recorded_counts.hpp"
 #include "sidecar/message_log/slice_reader.hpp"
+#include "sidecar/undo_log/undo_table.hpp"
 
 #include <list>
 
@@ -26,6 +27,10 @@ public:
     struct Log {
         const Slice* slice = nullptr;
         std::shared_ptr<const SliceReader> entries;
+    };
+    struct UndoLog {
+        DataDirectory* files = nullptr;
+        UndoTable table;
     };
     struct Options {
         BackupDirectory::BeforeRead before_read;
@@ -53,6 +58,10 @@ public:
     std::vector<Log> logs_of(const QueueName& queue, bool of_quorum_queue);
     // Whether the slice begins where this backup's slice of the same node ends.
     bool is_continued_by(const Slice& slice) const;
+    // By node. One whose table is unreadable counts as lacking it.
+    const std::map<std::string, UndoLog>& undo_logs();
+    // The queues that either log names, even if no backup defines them.
+    std::set<QueueName> logged_queues();
 
     // Frees its memory, and leaves the caches to the next backup. It can be opened again.
     void close();
@@ -64,6 +73,7 @@ private:
     std::optional<RecordedCounts> recorded_;
     std::optional<BackupFlow> flow_;
     std::optional<std::list<Slice>> slices_;
+    std::optional<std::map<std::string, UndoLog>> undo_logs_;
     std::multimap<QueueName, std::pair<const Slice*, std::size_t>> logs_;
 };
 

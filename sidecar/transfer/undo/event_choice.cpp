@@ -21,7 +21,7 @@ QueueName resolve_queue(BackupChain& chain, const std::vector<QueueName>& names)
     for (auto index = chain.ids().size(); names.size() > 1 && index-- > 0;) {
         const auto backup = chain.open(index);
         for (const auto& name : names) {
-            if (backup->files().has_queue(name) || backup->has_log(name)) {
+            if (backup->files().has_queue(name) || backup->logged_queues().contains(name)) {
                 return name;
             }
         }

@@ -1,0 +1,22 @@
+// Logged messages: finds the messages of a removal that the undo log has recorded. The newer ones
+// are in its removal file, and the older ones in the backup before it.
+//
+// The result is proven if it has as many messages as were removed, each from a time since which the
+// log has followed the queue. Memory: about 50 bytes for each message.
+#pragma once
+
+#include "sidecar/contents/removals/removal.hpp"
+
+namespace hot_backup {
+
+struct RemovalFilePlace {
+    std::size_t backup = 0;  // in the chain
+    std::string node;
+    std::size_t number = 0;  // in that node's undo table
+};
+
+// Corrupt and deleted backups become gaps.
+RemovedMessages find_logged_messages(BackupChain& chain, const LoggedRemoval& removal,
+                                     const RemovalFilePlace& place);
+
+}  // namespace hot_backup
