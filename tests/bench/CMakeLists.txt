@@ -30,6 +30,7 @@ add_executable(bench
     store.cpp
     transfer.cpp
     undo.cpp
+    undo_log.cpp
     main.cpp)
 target_link_libraries(bench
     PRIVATE bench_support backup_test_support repository_test_support retry_loop transfer_support CLI11::CLI11)

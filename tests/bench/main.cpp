@@ -31,6 +31,7 @@ namespace start_bench { Command command; }
 namespace store_bench { Command command; }
 namespace transfer_bench { Command command; }
 namespace undo_bench { Command command; }
+namespace undo_log_bench { Command command; }
 // clang-format on
 
 int main(int argc, char** argv) {
@@ -58,6 +59,7 @@ int main(int argc, char** argv) {
         {"store", store_bench::command},
         {"transfer", transfer_bench::command},
         {"undo", undo_bench::command},
+        {"undo_log", undo_log_bench::command},
     };
     const auto found = commands.find(argc > 1 ? argv[1] : "");
     if (found == commands.end()) {

@@ -16,11 +16,19 @@ inline void set_hot_backup(const Broker& broker, const std::string& name,
 }
 
 // Waits until the status of the node's message log matches an Erlang pattern.
-inline void await_message_log(const Broker& broker, const std::string& pattern) {
+inline void await_log(const Broker& broker, const std::string& log, const std::string& pattern) {
     const auto test =
-        "case rabbit_hot_backup_message_log:status() of " + pattern + " -> true; _ -> false end.";
-    wait_for("a message log with the status " + pattern, std::chrono::minutes(2),
+        "case rabbit_hot_backup_" + log + ":status() of " + pattern + " -> true; _ -> false end.";
+    wait_for("the " + log + " to have the status " + pattern,
              [&] { return broker.eval(test).is_atom("true"); });
+}
+
+inline void await_message_log(const Broker& broker, const std::string& pattern) {
+    await_log(broker, "message_log", pattern);
+}
+
+inline void await_undo_log(const Broker& broker, const std::string& pattern) {
+    await_log(broker, "undo_log", pattern);
 }
 
 }  // namespace harness

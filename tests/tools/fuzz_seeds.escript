@@ -13,6 +13,7 @@ main([Directory]) ->
                {fuzz_classic_recovery, classic_segments()},
                {fuzz_backup_listing, [[json("[['/','q','quorum']]\n"), <<0:256, 2, 500:64>>]]},
                {fuzz_node_configuration, configuration_files()}, {fuzz_message_log, spools()},
+               {fuzz_undo_log, undo_spools()},
                {fuzz_wal_index, [<<0:At/unit:8, 1>> || At <- [0, 9, 14, 32, 40, 66, 69, 500]]}],
     [write(filename:join([Directory, Target, integer_to_list(erlang:phash2(Seed))]), Seed)
      || {Target, Seeds} <- Targets, Seed <- Seeds],
@@ -34,6 +35,22 @@ spools() ->
                       || Index <- [1, 2, 2, 5]]],
      <<2, "RHML", 1, 1:32, 16:32, 0:128, 0:64, 0:32, 1:16, 0:320, 0:32, 1:32, 1:64, 2:64, 0:64,
        9:64, 0:64>>].
+
+undo_spools() ->
+    Mark = fun(Run, State, Kind) ->
+                   <<1, Run:64, Run:64, Run:64, 1, State, 1:32, "/", 1:32, "q", 8:32, Run:64,
+                     Kind:64, 9:64, Kind, 9:64, Run:64, 0:64, 7:64, 0:64, 9:64, 0:32, 0:32>>
+           end,
+    Removal = <<1:32, "/", 1:32, "q", 1, 0, 9:64, 1:32, "U", 1:64, 1:64>>,
+    Gaps = <<1:32, 0:64, 1, 1:64, 2:64, 0:32>>,
+    Entry = <<3:64, 1:64, 1:32, "a">>,
+    Records = [{0, Mark(1, 1, 0)}, {0, <<2, 2:64, 1>>}, {0, Mark(5, 0, 1)}, {0, Mark(5, 1, 2)},
+               {1, [<<1:64, 1:64, 3:64, 4:64>>, Entry]},
+               {2, [Removal, <<0:64, 1:32, 3:64, 4:64, 1, 0:64>>]}, {2, Entry},
+               {3, <<1:64, 1:64, 3:32, "5-1">>},
+               {4, [<<1:64, 0:32, 5:64, 0:32, 1:32, 1:32, "U", 0:128, 1:32, 1:128>>, Gaps]}],
+    [[[File, iolist_size(Body), Body] || {File, Body} <- Records],
+     ["RHUL", 1, <<0:96, 1:32>>, Removal, Gaps]].
 
 %% ---- Texts and terms
 

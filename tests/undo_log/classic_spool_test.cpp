@@ -1,0 +1,189 @@
+// What a compaction frees and a backup stores of classic queues, in orders of events that a test
+// cannot make a broker produce on demand.
+#include "sidecar/message_log/inventory.hpp"
+#include "sidecar/undo_log/sweep/compaction.hpp"
+#include "tests/undo_log/disk_spool.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace classic_spool_cases {
+namespace {
+
+using namespace undo_spools;
+using enum Inventory::Kind;
+using Catch::Contains;
+using Ranges = std::vector<Inventory::Range>;
+
+// Writes the records of the queue "q" as the plugin does, each into files of its own.
+struct Tap : DiskSpool {
+    std::int64_t time = 2;
+    std::uint64_t file = 1;
+    std::uint64_t run = 0;
+    std::uint64_t first = 0;
+    std::uint64_t next = 0;
+    std::uint64_t inventories = 0;
+    Timestamp opened;
+    std::string inventory;
+
+    Tap() { open(0); }
+
+    void write(const char* suffix, const std::string& body) {
+        append_to(directory + '/' + std::to_string(file) + suffix, spool_record(body));
+        append_to(directory + '/' + std::to_string(++file) + ".marks", "");
+    }
+    std::string with_time(std::string bytes) const {
+        append_log_time(bytes, second(time));
+        return bytes;
+    }
+    void mark(bool has_exited) {
+        auto body = with_time("\1") + to_big_endian(run, 8);
+        append_log_time(body, opened);
+        body += {'\1', static_cast<char>(has_exited)};
+        append_queue_name(body, {"/", "q"});
+        append_long_string(body, to_big_endian(first, 8));
+        write(".marks", body + inventory);
+    }
+
+    // A tail has that many messages, from key 0 to the newest.
+    void list(Inventory::Kind kind, const Ranges& ready, const Ranges& unacknowledged = {},
+              std::uint64_t tail = 0) {
+        inventory = with_time(to_big_endian(++inventories, 8)) + static_cast<char>(kind);
+        for (const auto number : {next, first, std::uint64_t{0}, tail}) {
+            append_big_endian(inventory, number, 8);
+        }
+        inventory += tail > 0 ? to_big_endian(0, 8) + to_big_endian(next, 8) : "";
+        for (const auto& ranges : {ready, unacknowledged}) {
+            append_big_endian(inventory, ranges.size(), 4);
+            for (const auto& range : ranges) {
+                inventory += to_big_endian(range.first, 8) + to_big_endian(range.end, 8);
+            }
+        }
+        mark(false);
+    }
+
+    void open(std::uint64_t first_key, std::uint64_t recovered = 0) {
+        ++run;
+        opened = second(++time);
+        first = next = first_key;
+        list(backlog, {}, {}, recovered);
+    }
+    void exit() { mark(true); }
+    void start_writer(bool is_continuous) {
+        ++time;
+        write(".marks", with_time("\2") + static_cast<char>(is_continuous));
+    }
+
+    void publish(std::string_view bodies) {
+        for (const char letter : bodies) {
+            const auto key = to_big_endian(next++, 8);
+            auto body = with_time(to_big_endian(run, 8)) + key + to_big_endian(next, 8);
+            body += with_time(key) + to_big_endian(1, 4) + letter;
+            write(".batches", body);
+        }
+    }
+
+    // Returns the bodies that remain.
+    std::string compact() const {
+        compact_undo_spool(directory, LiveSpool(directory, second(1)).contents());
+        const LiveSpool live(directory, second(1));
+        const auto& spool = live.contents();
+        std::string bodies;
+        for (const auto& batches : spool.batches) {
+            spool.for_each_batch(batches, [&](const UndoBatch& batch) {
+                spool.for_each_entry(batches, batch,
+                                     [&](const UndoEntry& entry) { bodies += entry.term; });
+            });
+        }
+        return bodies;
+    }
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(Tap, "a message is freed when an inventory or a backup proves that it can be") {
+    publish("abcd");
+    CHECK(compact() == "abcd");
+    list(backlog, {{3, 4}}, {{0, 1}});
+    publish("e");
+    CHECK(compact() == "ade");
+
+    time = 9;  // the backup has begun, and may not have flushed this one
+    publish("f");
+    CHECK(back_up(10).empty());
+    CHECK(causes_of_gaps(false).empty());
+    CHECK(compact() == "f");
+}
+
+TEST_CASE_METHOD(Tap, "a purge keeps its messages until one backup has stored them") {
+    publish("abcd");
+    time = 11;
+    list(purge, {{2, 4}}, {{1, 2}});
+    list(backlog, {});
+    CHECK(back_up(10).empty());
+    CHECK(compact() == "cd");
+    CHECK(back_up(20) == "[2-3 = cd]");
+    CHECK(back_up(30).empty());
+    CHECK(compact().empty());
+    CHECK(back_up(40).empty());
+}
+
+TEST_CASE_METHOD(Tap, "a deletion counts once the queue has exited") {
+    publish("ab");
+    list(deletion, {{1, 2}}, {{0, 1}});
+    CHECK(back_up(10).empty());
+    CHECK(compact() == "ab");
+    time = 12;
+    SECTION("it exits") {
+        exit();
+        CHECK(back_up(20) == "[0-0 1-1 = ab]");
+    }
+    SECTION("it refuses, and exits at a shutdown") {
+        list(backlog, {{0, 2}});
+        exit();
+        CHECK(back_up(20).empty());
+    }
+    CHECK(compact().empty());
+    CHECK(compact_undo_spool(directory, LiveSpool(directory, second(1)).contents()) == 0);
+}
+
+TEST_CASE_METHOD(Tap, "a queue that is declared again does not get the old messages of its keys") {
+    publish("ab");
+    list(deletion, {{0, 2}});
+    exit();
+    open(0);
+    publish("x");
+    ++next;  // dropped
+    list(purge, {{0, 2}});
+    list(deletion, {});
+    exit();
+    compact();
+    CHECK(back_up(20) == "[0-1 = ab][0-1 = x]");
+}
+
+TEST_CASE_METHOD(Tap, "the last inventory before a restart shows the holes in the backlog") {
+    const auto declared = opened;
+    const bool is_continuous = GENERATE(true, false);
+    publish("abcd");
+    list(backlog, {{3, 4}}, {{1, 2}});
+    for (int restart = 0; restart < 2; ++restart) {
+        exit();
+        start_writer(is_continuous);
+        open(4, 2);
+    }
+    publish("e");
+    CHECK(compact() == "bde");
+    list(purge, {}, {}, 3);
+    CHECK(back_up(20) == "[(1-1) (3-3) 4-4 = bde]");
+    CHECK(causes_of_gaps(false).empty() == is_continuous);
+    CHECK(read_removal_head(stored, undo_removal_path(0)).proven_since ==
+          (is_continuous ? declared : opened));
+}
+
+TEST_CASE_METHOD(Tap, "corrupt marks remain a gap after a compaction") {
+    append_to(directory + "/1.marks", "torn");
+    compact();
+    back_up(10);
+    CHECK_THAT(causes_of_gaps(false), Contains("corrupt"));
+}
+
+}  // namespace classic_spool_cases

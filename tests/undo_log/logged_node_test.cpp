@@ -1,0 +1,293 @@
+// The undo log on a real node: its spool, its limits and its failures. The cases share the node.
+#include "tests/harness/amqp_client.hpp"
+#include "tests/harness/live_queues.hpp"
+#include "tests/harness/plugin_settings.hpp"
+#include "tests/harness/skip.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace logged_node_cases {
+namespace {
+
+using Catch::Contains;
+using harness::AmqpClient;
+using harness::set_hot_backup;
+using harness::wait_for;
+using namespace std::chrono_literals;
+
+constexpr std::size_t large = 50'000;
+
+// A backed-up node whose undo log works, and a new queue on it.
+struct Logged {
+    harness::Broker& node = harness::shared_broker();
+    std::string queue;
+    std::size_t published = 0;
+
+    explicit Logged(const std::string& type = "classic") {
+        if (node.version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
+            harness::skip("the undo log requires RabbitMQ 3.13");
+        }
+        static int queues = 0;
+        queue = type + std::to_string(++queues);
+        set_hot_backup(node, "undo_log", "true");
+        set_hot_backup(node, "undo_log.max_spool", "16MiB");
+        await_working();
+        client().declare_queue(queue, {.arguments = {{"x-queue-type", {type}}}});
+        run("create");
+    }
+
+    AmqpClient client() const { return AmqpClient(node.amqp_port()); }
+    std::filesystem::path spool() const { return node.data_directory() / "hot_backup_spool/undo"; }
+
+    std::string shell(const std::string& line, int status = 0) const {
+        const auto result = node.shell("export TMPDIR=$HOME; " + line, 5min);
+        CAPTURE(line, result.output, result.error_output);
+        REQUIRE(result.exit_code == status);
+        return result.output + result.error_output;
+    }
+    std::string run(const std::string& command, int status = 0) const {
+        return shell("rabbitmq-hot-backup " + command, status);
+    }
+    int backups() const { return std::stoi(run("list --json | grep -c '\"summary\"'")); }
+
+    void await_status(const std::string& pattern) const { harness::await_undo_log(node, pattern); }
+    // A spool has a size once its writer has started.
+    void await_working() const {
+        await_status("#{problem := none, dropping := false, spool_bytes := B} when B > 0");
+    }
+
+    // Each body begins with its number.
+    void publish(std::size_t messages, std::size_t size = 20, bool persistent = true) {
+        const auto before = harness::depth_of(node, queue).value();
+        auto publisher = client();
+        publisher.disable_confirms();
+        for (std::size_t sent = 0; sent < messages; ++sent) {
+            publisher.send("", queue, std::to_string(published++) + std::string(size, ' '),
+                           {.persistent = persistent});
+        }
+        harness::await_depth(node, queue, before + messages);
+    }
+
+    void purge() const { client().purge_queue(queue); }
+
+    // Consumes the queue, which must have exactly these messages, in order.
+    void expect(std::size_t first, std::size_t end) const {
+        REQUIRE(harness::depth_of(node, queue) == end - first);
+        auto consumer = client();
+        consumer.consume(queue, 100);
+        for (auto number = first; number < end; ++number) {
+            const auto delivery = consumer.next_delivery(1min).value();
+            REQUIRE(std::stoul(delivery.body) == number);
+            consumer.acknowledge(delivery.tag);
+        }
+        harness::await_depth(node, queue, 0);
+    }
+
+    void require_exact_undo() {
+        const auto first = published;
+        publish(5);
+        purge();
+        CHECK_THAT(run("undo " + queue), Contains("from the undo log"));
+        expect(first, published);
+    }
+
+    bool is_tapped() const {
+        return node
+            .eval(harness::lookup_queue("/", queue) +
+                  "{_, _, _, [_, _, _, Debug, _]} = sys:get_status(amqqueue:get_pid(Q)),"
+                  "Debug =/= [].")
+            .is_atom("true");
+    }
+
+    void roll_over() const {
+        node.eval(
+            "ra_log_wal:force_roll_over(ra_log_wal), sys:get_state(ra_log_wal),"
+            "ra_log_segment_writer:await(ra_log_segment_writer).");
+    }
+
+    // Waits until the spool keeps no large file that RabbitMQ does not have.
+    void await_freed() const {
+        wait_for("a spool without large files", [&] {
+            const auto find = "find " + spool().string() + " -type f -links 1 -size +1000k";
+            return node.shell(find, 1min).output.empty();
+        });
+    }
+};
+
+}  // namespace
+
+TEST_CASE("consumed backlogs of three times the spool need no backup, and none stores them") {
+    Logged logged(GENERATE("classic", "quorum"));
+    const auto backups = logged.backups();
+    for (int round = 0; round < 16; ++round) {
+        logged.publish(60, large);
+        logged.expect(logged.published - 60, logged.published);
+        logged.await_status("#{spool_bytes := B} when B < 8000000");
+    }
+    logged.roll_over();
+    CHECK(logged.backups() == backups);
+    logged.require_exact_undo();
+    logged.await_freed();
+}
+
+TEST_CASE_METHOD(Logged, "a backlog of half the spool starts a backup, which an undo then uses") {
+    const auto before = backups();
+    publish(250, large);
+    wait_for("a backup", [&] { return backups() > before; });
+    publish(3);
+    purge();
+    run("undo " + queue);
+    expect(0, 253);
+}
+
+TEST_CASE("a purged quorum backlog that exceeds the spool is stored, and leaves the disk") {
+    Logged logged("quorum");
+    const auto before = logged.backups();
+    logged.publish(400, large);
+    logged.roll_over();
+    logged.await_freed();
+    logged.client().delete_queue(logged.queue);
+    wait_for("a backup", [&] { return logged.backups() > before; });
+    logged.await_freed();
+    logged.run("undo " + logged.queue);
+    logged.expect(0, 400);
+}
+
+TEST_CASE("the older messages of a quorum queue come from the backup before the purge") {
+    Logged logged("quorum");
+    logged.publish(10);
+    // The time is the condition: a removal file has all messages of the minute before a backup.
+    const auto old_enough = std::chrono::system_clock::now() + 61s;
+    wait_for("a minute", [&] { return std::chrono::system_clock::now() > old_enough; });
+    logged.run("create");
+    logged.publish(5);
+    logged.roll_over();
+    logged.purge();
+    logged.run("undo " + logged.queue);
+    logged.expect(0, 15);
+}
+
+TEST_CASE_METHOD(Logged, "a clean restart keeps what a consumer held, and nothing that it acked") {
+    publish(3);
+    auto consumer = client();
+    consumer.consume(queue, 0);
+    publish(3);
+    for (int number = 0; number < 6; ++number) {
+        const auto delivery = consumer.next_delivery(1min).value();
+        if (number == 0 || number > 3) {
+            consumer.acknowledge(delivery.tag);
+        }
+    }
+    harness::await_depth(node, queue, 3);
+    publish(2, 20, false);
+    consumer.abandon();
+    node.stop();
+    node.start();
+    purge();
+    run("undo " + queue);
+    expect(1, 4);
+}
+
+TEST_CASE_METHOD(Logged, "a queue that expires is undone") {
+    publish(7);
+    const harness::Policy policy{"/", "expiry", '^' + queue + '$', R"({"expires": 100})"};
+    harness::set_policy(node, policy);
+    wait_for("the expiry", [&] { return !harness::depth_of(node, queue); });
+    harness::clear_policy(node, policy);
+    run("undo " + queue);
+    expect(0, 7);
+}
+
+TEST_CASE_METHOD(Logged, "transient messages that a backup has omitted are named") {
+    publish(1, 1'000'000, false);
+    await_status("#{spool_bytes := B} when B > 1000000");
+    run("create");
+    await_status("#{spool_bytes := B} when B < 1000000");
+    publish(2, 20, false);
+    purge();
+    CHECK_THAT(run("undo " + queue, 1), Contains("hot_backup.transient_messages was off"));
+    expect(1, 3);
+}
+
+TEST_CASE_METHOD(Logged, "with the message log too, a purge is one event") {
+    set_hot_backup(node, "message_log.queues", queue);
+    harness::await_message_log(node, "#{problem := none}");
+    run("create");
+    publish(4);
+    purge();
+    CHECK(run("undo --since '1 hour ago' 2>&1 | grep -c /" + queue + '$') == "1\n");
+    run("undo " + queue);
+    expect(0, 4);
+    set_hot_backup(node, "message_log.queues", "none");
+    harness::await_message_log(node, "off");
+    require_exact_undo();
+}
+
+TEST_CASE_METHOD(Logged, "an excluded queue has no tap, and no proof") {
+    set_hot_backup(node, "undo_log.exclude", queue);
+    wait_for("the tap's removal", [&] { return !is_tapped(); });
+    publish(4);
+    purge();
+    CHECK_THAT(run("undo " + queue, 1), Contains("undo_log.exclude"));
+    set_hot_backup(node, "undo_log.exclude", "none");
+    wait_for("the tap", [&] { return is_tapped(); });
+    require_exact_undo();
+}
+
+TEST_CASE_METHOD(Logged, "a full spool or a stalled writer drops messages, which undo reports") {
+    node.eval("sys:suspend(rabbit_hot_backup_undo_writer).");
+    publish(500, large);
+    purge();
+    node.eval("sys:resume(rabbit_hot_backup_undo_writer).");
+    CHECK_THAT(run("undo " + queue, 1), Contains("it lost 500 messages"));
+    const auto restored = harness::depth_of(node, queue).value();
+    CHECK(restored > 250);
+    expect(0, restored);
+}
+
+TEST_CASE_METHOD(Logged, "a purge that a killed writer has lost is not mistaken for an older one") {
+    publish(3);
+    purge();
+    run("create");
+    node.eval("sys:suspend(rabbit_hot_backup_undo_writer).");
+    publish(4);
+    purge();
+    node.eval("exit(whereis(rabbit_hot_backup_undo_writer), kill).");
+    await_working();
+    CHECK_THAT(run("undo " + queue, 1), Contains("stopped unexpectedly"));
+    expect(0, 3);
+    require_exact_undo();
+}
+
+TEST_CASE_METHOD(Logged, "a disk that is low on space loses the spool, until there is room again") {
+    publish(20, large);
+    const auto set_limit = [&](const std::string& bytes) {
+        node.eval("rabbit_disk_monitor:set_disk_free_limit(" + bytes + ").");
+    };
+    set_limit("rabbit_disk_monitor:get_disk_free() + (20 bsl 30)");
+    await_status(R"(#{problem := <<"the disk is low", _/binary>>})");
+    CHECK_FALSE(exists(spool()));
+    CHECK_FALSE(is_tapped());
+    set_limit("50000000");
+    await_working();
+    expect(0, 20);
+    require_exact_undo();
+}
+
+TEST_CASE_METHOD(Logged, "turning it off, or disabling the plugin, leaves nothing") {
+    publish(3);
+    REQUIRE(is_tapped());
+    SECTION("the setting") {
+        set_hot_backup(node, "undo_log", "false");
+        await_status("off");
+    }
+    SECTION("the plugin") {
+        node.rabbitmq_plugins({"disable", "rabbitmq_hot_backup"});
+    }
+    CHECK_FALSE(is_tapped());
+    CHECK_FALSE(exists(spool().parent_path()));
+    CHECK(node.eval("rabbit_queue_decorator:list() =:= [].").is_atom("true"));
+    expect(0, 3);
+}
+
+}  // namespace logged_node_cases
