@@ -103,6 +103,10 @@ bool ClassicRuns::Mark::is_later_than(const Mark& other) const {
     return std::pair(inventory.count, state) > std::pair(other.inventory.count, other.state);
 }
 
+bool ClassicRuns::Run::is_deleted() const {
+    return last.inventory.kind == Inventory::Kind::deletion && last.state == Mark::State::exited;
+}
+
 void ClassicRuns::add_mark(const Mark& mark) {
     auto& run = runs_.try_emplace(mark.run, Run{mark}).first->second;
     if (mark.is_later_than(run.last)) {
@@ -208,8 +212,7 @@ std::vector<const ClassicRuns::Mark*> ClassicRuns::removals_of(const Run& run) c
         return marks;
     }
     const auto* declared = &run;
-    while (declared->previous != nullptr &&
-           declared->previous->last.inventory.kind != Inventory::Kind::deletion) {
+    while (declared->previous != nullptr && !declared->previous->is_deleted()) {
         declared = declared->previous;
     }
     const bool is_in_no_backup = declared->last.is_fresh && declared->last.opened > cursor_.instant;
@@ -251,9 +254,7 @@ std::vector<ClassicRemoval> ClassicRuns::removals() const {
 KeysByRun ClassicRuns::waiting() const {
     KeysByRun keys;
     for (const auto& [id, run] : runs_) {
-        const bool is_deleted = run.last.inventory.kind == Inventory::Kind::deletion &&
-                                run.last.state == Mark::State::exited;
-        if (run.next != nullptr || is_deleted) {
+        if (run.next != nullptr || run.is_deleted()) {
             continue;
         }
         for (std::size_t lane = 0; lane < run.last.first.size(); ++lane) {
@@ -301,7 +302,10 @@ std::string ClassicRuns::compacted() const {
              needed = needed->previous) {
             kept.insert(needed);
         }
-        if (end_of(run).value_or(Timestamp::max()) >= cursor_.covered) {
+        // Applications may declare and delete many queues. Nothing inherits from those.
+        const bool was_whole_life = run.is_deleted() && run.last.is_fresh &&
+                                    (run.previous == nullptr || run.previous->is_deleted());
+        if (!was_whole_life && end_of(run).value_or(Timestamp::max()) >= cursor_.covered) {
             kept.insert(&run);
         }
     }

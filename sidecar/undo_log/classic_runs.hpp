@@ -57,6 +57,8 @@ private:
         std::map<std::uint64_t, Mark> purges = {};
         const Run* previous = nullptr;
         const Run* next = nullptr;
+
+        bool is_deleted() const;
     };
 
     void add_record(std::string_view body);

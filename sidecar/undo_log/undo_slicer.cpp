@@ -7,14 +7,26 @@
 namespace hot_backup {
 namespace {
 
+// The cursor names them all, and must fit into one request. The others wait for the next backup.
+constexpr std::size_t most_removals = 10'000;
+
 class UndoSlicer {
 public:
     UndoSlicer(const UndoSpool& spool, const UndoSeal& seal, const StoreRemoval& store)
         : spool_(spool), seal_(seal), store_(store) {}
 
     UndoSlice run() {
-        store_classic_queues();
         store_quorum_queues();
+        store_classic_queues();
+        if (has_too_many_) {
+            for (const bool is_quorum : {false, true}) {
+                add_gap({{},
+                         is_quorum,
+                         {},
+                         seal_.instant,
+                         "there were too many purges and deletions for one backup"});
+            }
+        }
         return std::move(slice_);
     }
 
@@ -23,6 +35,10 @@ private:
     bool claim(const LoggedRemoval& removal, Timestamp finished) {
         const bool was_stored = spool_.cursor.stored.contains(removal.id());
         const bool is_later = finished > seal_.instant && finished <= seal_.sealed;
+        if (!was_stored && slice_.cursor.stored.size() >= most_removals) {
+            has_too_many_ = true;
+            return false;
+        }
         if (was_stored || !is_later) {
             slice_.cursor.stored.insert(removal.id());
         }
@@ -130,6 +146,7 @@ private:
     const UndoSpool& spool_;
     const UndoSeal& seal_;
     const StoreRemoval& store_;
+    bool has_too_many_ = false;
     UndoSlice slice_{{spool_.cursor.instant, seal_.exclude}, {seal_.instant, seal_.covered}};
     std::map<std::uint64_t, std::vector<std::pair<const DataFile*, UndoBatch>>> batches_;  // by run
 };

@@ -113,6 +113,8 @@ TEST_CASE("recorded requests and their replies") {
         {"flow_stream", "flow_stream_reply"},
         {"message_log_seal", "message_log_seal_reply"},
         {"message_log_release", "message_log_release_reply"},
+        {"undo_log_seal", "undo_log_seal_reply"},
+        {"undo_log_release", "undo_log_release_reply"},
         {"transient_stream", "transient_stream_reply"},
         {"checkpoint_end", "checkpoint_end_reply"},
         {"definition_rules", "definition_rules_reply"},

@@ -16,12 +16,6 @@ using erlang::list;
 using hot_backup::Error;
 using hot_backup::UnsupportedQueue;
 
-Term message_of(char body, const Term& annotations) {
-    const auto content = tuple({atom("content"), integer(60), atom("none"), binary("00"),
-                                atom("none"), list({binary({&body, 1})})});
-    return tuple({atom("mc"), atom("mc_amqpl"), content, annotations});
-}
-
 void publish(Member& member, const std::string& bodies, std::uint64_t priority = 4) {
     for (const char body : bodies) {
         member.apply({atom("enqueue"), atom("undefined"), atom("undefined"),

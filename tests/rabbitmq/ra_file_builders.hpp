@@ -30,6 +30,13 @@ inline Term pid(std::uint64_t number) {
         std::string("\x58\x77\1a") + to_big_endian(number, 4) + std::string(8, '\0')};
 }
 
+inline Term message_of(char body, const Term& annotations) {
+    const auto content =
+        tuple({atom("content"), erlang::integer(60), atom("none"), erlang::binary("00"),
+               atom("none"), erlang::list({erlang::binary({&body, 1})})});
+    return tuple({atom("mc"), atom("mc_amqpl"), content, annotations});
+}
+
 // The queue "größe" of one node, with all its entries in the write-ahead log.
 struct Member {
     harness::MemoryDirectory directory;

@@ -24,12 +24,15 @@ struct Tap : DiskSpool {
     std::uint64_t inventories = 0;
     Timestamp opened;
     std::string inventory;
+    bool rotates = true;
 
     Tap() { open(0); }
 
     void write(const char* suffix, const std::string& body) {
         append_to(directory + '/' + std::to_string(file) + suffix, spool_record(body));
-        append_to(directory + '/' + std::to_string(++file) + ".marks", "");
+        if (rotates) {
+            append_to(directory + '/' + std::to_string(++file) + ".marks", "");
+        }
     }
     std::string with_time(std::string bytes) const {
         append_log_time(bytes, second(time));
@@ -177,6 +180,20 @@ TEST_CASE_METHOD(Tap, "the last inventory before a restart shows the holes in th
     CHECK(causes_of_gaps(false).empty() == is_continuous);
     CHECK(read_removal_head(stored, undo_removal_path(0)).proven_since ==
           (is_continuous ? declared : opened));
+}
+
+TEST_CASE_METHOD(Tap, "events beyond the limit of one backup wait for the next") {
+    publish("a");
+    rotates = false;
+    for (int count = 0; count < 10'000; ++count) {
+        list(purge, {{0, 1}});
+    }
+    rotates = true;
+    list(purge, {{0, 1}});
+    back_up(10);
+    CHECK_THAT(causes_of_gaps(false), Contains("too many"));
+    compact();
+    CHECK(back_up(20) == "[0-0 = a]");
 }
 
 TEST_CASE_METHOD(Tap, "corrupt marks remain a gap after a compaction") {

@@ -192,7 +192,11 @@ TEST_CASE_METHOD(Logged, "a queue that expires is undone") {
     publish(7);
     const harness::Policy policy{"/", "expiry", '^' + queue + '$', R"({"expires": 100})"};
     harness::set_policy(node, policy);
-    wait_for("the expiry", [&] { return !harness::depth_of(node, queue); });
+    wait_for("the expiry", [&] {
+        return node
+            .eval(R"(rabbit_amqqueue:exists({resource, <<"/">>, queue, <<")" + queue + "\">>}).")
+            .is_atom("false");
+    });
     harness::clear_policy(node, policy);
     run("undo " + queue);
     expect(0, 7);
@@ -242,7 +246,11 @@ TEST_CASE_METHOD(Logged, "a full spool or a stalled writer drops messages, which
     CHECK_THAT(run("undo " + queue, 1), Contains("it lost 500 messages"));
     const auto restored = harness::depth_of(node, queue).value();
     CHECK(restored > 250);
+    CHECK(restored < 400);
     expect(0, restored);
+    // The restored messages have filled the spool again.
+    set_hot_backup(node, "undo_log", "false");
+    await_status("off");
 }
 
 TEST_CASE_METHOD(Logged, "a purge that a killed writer has lost is not mistaken for an older one") {

@@ -49,10 +49,12 @@ struct Node : DiskSpool {
         std::erase_if(request.wals, [](const auto& wal) { return !fs::exists(wal.path); });
     }
 
+    // The annotation makes the letter the last byte of the message.
     void publish(std::string_view bodies) {
         for (const char letter : bodies) {
             member.apply({atom("enqueue"), atom("undefined"), atom("undefined"),
-                          erlang::binary(std::string(1, letter))});
+                          ra_files::message_of(
+                              letter, erlang::map({{"letter", erlang::binary({&letter, 1})}}))});
         }
     }
     void purge() { member.apply({atom("purge")}); }

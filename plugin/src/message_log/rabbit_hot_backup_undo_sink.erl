@@ -1,12 +1,13 @@
 %% The undo sink: the channel from the undo taps to their writer. It bounds the memory of what waits
 %% for the writer, and no sender ever blocks. The writer receives:
 %%
-%%     {batch, Queue, Body, Bytes}     and calls written/2
+%%     {batch, Queue, Body, Bytes}     and calls written/2 or dropped/2
 %%     {mark, Queue, Run, Inventory}
 %%     {stopped, Queue}                from a tap that has failed, or whose queue was excluded
 -module(rabbit_hot_backup_undo_sink).
 
--export([new/0, current/0, writer/1, set_capacity/2, written/2, is_full/1]).
+-export([new/0, current/0, writer/1, set_capacity/2, written/2, dropped/2]).
+-export([total_written/1, is_full/1]).
 -export([set_closing/2, is_closing/1, send_messages/3, send_mark/3, send_stop/1]).
 
 -export_type([sink/0, message/0]).
@@ -21,6 +22,7 @@
 -define(PENDING, 1).
 -define(CAPACITY, 2).
 -define(CLOSING, 3).
+-define(WRITTEN, 4).
 
 %% In bytes: a batch is freed as a whole; the memory of a waiting message besides its data.
 -define(BATCH_SIZE, (256 bsl 10)).
@@ -29,7 +31,7 @@
 -spec new() -> sink().
 %% Makes the caller the writer.
 new() ->
-    Sink = #sink{writer = self(), counters = atomics:new(3, [])},
+    Sink = #sink{writer = self(), counters = atomics:new(4, [])},
     true = ets:insert(ets:new(?MODULE, [named_table]), Sink),
     Sink.
 
@@ -48,7 +50,16 @@ set_capacity(#sink{counters = Counters}, Bytes) ->
 
 -spec written(sink(), Bytes :: non_neg_integer()) -> ok.
 written(#sink{counters = Counters}, Bytes) ->
+    ok = atomics:add(Counters, ?WRITTEN, Bytes),
     atomics:sub(Counters, ?PENDING, Bytes).
+
+-spec dropped(sink(), Bytes :: non_neg_integer()) -> ok.
+dropped(#sink{counters = Counters}, Bytes) ->
+    atomics:sub(Counters, ?PENDING, Bytes).
+
+-spec total_written(sink()) -> integer().
+total_written(#sink{counters = Counters}) ->
+    atomics:get(Counters, ?WRITTEN).
 
 -spec is_full(sink()) -> boolean().
 is_full(#sink{counters = Counters}) ->

@@ -40,7 +40,7 @@
 -define(ANSWER_TIMEOUT, 1000).
 -define(PROGRAM_TIMEOUT, 1800000).
 %% Routine sweeps run for at most one part in this many of the time.
--define(DUTY, 100).
+-define(DUTY, 25).
 -define(LEAST_GROWTH, (64 bsl 20)).
 
 -spec new_plan(Now :: integer()) -> plan().

@@ -49,8 +49,10 @@
 
 -spec allow(Bytes :: integer()) -> ok.
 %% Sets how much the spool may grow. The first call also tells the writer that the spool exists.
+%% It sends a total, which stays true however late the writer reads it.
 allow(Bytes) ->
-    gen_server:cast(?MODULE, {room, Bytes}).
+    Written = rabbit_hot_backup_guard:protect(fun() -> ?SINK:total_written(?SINK:current()) end, 0),
+    gen_server:cast(?MODULE, {ceiling, Written + Bytes}).
 
 -spec runs(timeout()) -> [{pid(), run(), HasBatches :: boolean()}].
 runs(Timeout) ->
@@ -85,7 +87,7 @@ init([]) ->
           {noreply, #state{}} | {stop, shutdown, #state{}}.
 handle_continue({Started, IsBoot}, State) ->
     receive
-        {'$gen_cast', {room, Room}} ->
+        {'$gen_cast', {ceiling, Room}} ->
             IsContinuous = IsBoot andalso ?FILES:was_stopped_cleanly(undo_log),
             Last = lists:max([0 | [Number || {Number, _} <- ?FILES:numbered(undo_log, ".marks")]]),
             Opened = next_files(State#state{room = Room, number = Last}),
@@ -105,9 +107,9 @@ handle_call(rotate, _, State) ->
         #state{problem = Problem} = Failed -> {reply, {error, Problem}, Failed}
     end.
 
--spec handle_cast({room, integer()}, #state{}) -> {noreply, #state{}}.
-handle_cast({room, Room}, State) ->
-    {noreply, State#state{room = Room - State#state.pending}}.
+-spec handle_cast({ceiling, integer()}, #state{}) -> {noreply, #state{}}.
+handle_cast({ceiling, Total}, #state{sink = Sink, pending = Pending} = State) ->
+    {noreply, State#state{room = Total - ?SINK:total_written(Sink) - Pending}}.
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}} | {stop, shutdown, #state{}}.
 handle_info({'DOWN', _, _, {rabbit_sup, _}, _}, State) -> {stop, shutdown, State};
@@ -143,7 +145,7 @@ record_stop(#state{problem = Problem}) ->
 
 -spec handle(term(), #state{}) -> #state{}.
 handle({batch, _, _, Bytes}, #state{room = Room, sink = Sink} = State) when Room =< 0 ->
-    ok = ?SINK:written(Sink, Bytes),
+    ok = ?SINK:dropped(Sink, Bytes),
     State;
 handle({batch, Queue, Body, Bytes}, #state{queues = Queues} = State) ->
     Tapped = map_get(Queue, Queues),
@@ -214,7 +216,7 @@ add_record(Body, #state{marks = Marks} = State) ->
 add_batch(Body, Pending, #state{batches = Batches, size = Size, room = Room} = State) ->
     ok = ensure_flush(State),
     {Record, Bytes} = ?FILES:record(Body),
-    State#state{batches = [Batches, Record], size = Size + Bytes, room = Room - Bytes,
+    State#state{batches = [Batches, Record], size = Size + Bytes, room = Room - Pending,
                 pending = State#state.pending + Pending}.
 
 -spec bit(boolean()) -> 0 | 1.
