@@ -20,7 +20,7 @@ std::optional<std::uint64_t> counted(const std::vector<Term>& items, const std::
     return delayed.front().messages;
 }
 
-Term waiting_in(std::string_view name, int due) {
+Term waiting_in(std::string_view name, std::uint64_t due) {
     const auto key = erlang::tuple(
         {atom("delay_key"), erlang::integer(due), snapshot_builder::exchange("/", name)});
     return erlang::tuple({atom("rabbit_delayed_messagerabbit@a"), key, atom("body"), atom("ref")});
