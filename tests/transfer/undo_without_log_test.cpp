@@ -62,10 +62,10 @@ struct Queue {
         client.declare_queue(name, options);
     }
 
-    Texts publish(int messages, const harness::PublishOptions& options = {}) {
+    Texts publish(int messages) {
         Texts bodies;
         for (int number = 0; number < messages; ++number) {
-            client.publish("", name, bodies.emplace_back(std::to_string(++published)), options);
+            client.publish("", name, bodies.emplace_back(std::to_string(++published)));
         }
         return bodies;
     }
@@ -161,7 +161,8 @@ TEST_CASE("the counters prove a purge only if nothing else left the queue") {
     replaced.remove();
     Queue("replaced").publish(5);
     std::ranges::for_each(all, &Queue::purge);
-    expired.publish(1, {.expiration = "1"});
+    expired.client.send("", expired.name, "brief", {.expiration = "1"});
+    expired.client.queue_length(expired.name);  // follows the message into the queue
     harness::await_depth(node(), expired.name, 0);
     auto expected = idle.publish(2);
     std::ranges::for_each(all, &Queue::await_hibernation);
