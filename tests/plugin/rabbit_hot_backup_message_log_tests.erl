@@ -18,7 +18,8 @@ broker_test_() ->
     Cases = [fun off_by_default/0, fun short_lived_queues/0, fun emptiness/0, fun hibernation/0,
              fun new_pattern/0, fun released_wals/0, fun stalled_writer/0, fun failed_write/0,
              fun killed_processes/0, fun full_spool/0, fun low_disk/0, fun restarts/0,
-             fun invalid_pattern/0, fun disabling/0, fun unusable_spool/0, fun reset_while_stalled/0],
+             fun invalid_pattern/0, fun disabling/0, fun unusable_spool/0,
+             fun reset_while_stalled/0],
     {setup, fun start/0, fun({Vms, _}) -> hot_backup_vms:stop(Vms) end,
      fun({_, Broker}) ->
              [{atom_to_list(element(2, erlang:fun_info(Case, name))),
@@ -39,10 +40,12 @@ off_by_default() ->
     declare(<<"a.classic">>, []),
     declare(<<"a.quorum">>, quorum()),
     assert_off(),
-    ?assertMatch({error, #{message := <<"message_log.queues: invalid regular expression", _/binary>>}},
+    ?assertMatch({error,
+                  #{message := <<"message_log.queues: invalid regular expression", _/binary>>}},
                  change(queues, <<"(">>)),
     ?assertMatch({error, _}, change(max_spool, 0)),
-    ?assertMatch({error, #{message := <<"the message log is turned off">>}}, ?LOG:seal(fun(_) -> ok end)),
+    ?assertMatch({error, #{message := <<"the message log is turned off">>}},
+                 ?LOG:seal(fun(_) -> ok end)),
     turn_on(),
     ?assertMatch({ok, #file_info{mode = 8#40700}}, file:read_file_info(spool(""))),
     Repository = <<(rabbit_hot_backup_settings:repository())/binary, "/">>,
@@ -57,7 +60,8 @@ short_lived_queues() ->
                   with_channel(fun(Channel) ->
                                        declare(Channel, Name, IsExclusive, Arguments),
                                        true = publish(Channel, Name, 3, 10),
-                                       amqp_channel:call(Channel, {'queue.delete', 0, Name, false, false, false})
+                                       amqp_channel:call(Channel, {'queue.delete', 0, Name, false,
+                                                                   false, false})
                                end)
           end,
     Use(<<"a.short">>, false, []),
@@ -65,7 +69,10 @@ short_lived_queues() ->
     Use(<<"a.short">>, false, [{<<"x-overflow">>, longstr, <<"reject-publish">>}]),
     Use(<<"other">>, false, []),
     Whole = ?FRESH + ?ENDED,
-    eventually(fun() -> runs(<<"a.short">>) =:= [{3, 3, Whole}, {3, 3, Whole}, {3, 3, Whole + ?REJECTS}] end),
+    eventually(fun() ->
+                       runs(<<"a.short">>)
+                           =:= [{3, 3, Whole}, {3, 3, Whole}, {3, 3, Whole + ?REJECTS}]
+               end),
     ?assertEqual([], runs(<<"other">>)),
     [Use(<<"a.brief", Digit>>, false, quorum()) || Digit <- "01234"],
     Deleted = fun() -> [Item || #{uid := _} = Item <- seal(), not is_map_key(exists, Item)] end,
@@ -79,20 +86,23 @@ emptiness() ->
     declare(<<"a.priority">>, [{<<"x-max-priority">>, long, 3}]),
     with_channel(fun(Channel) ->
                          true = publish(Channel, <<"a.priority">>, 1, 10),
-                         {_, _} = amqp_channel:call(Channel, {'basic.get', 0, <<"a.priority">>, false}),
+                         {_, _} =
+                             amqp_channel:call(Channel, {'basic.get', 0, <<"a.priority">>, false}),
                          true = publish(Channel, <<"a.priority">>, 1, 10)
                  end),
     ?assertMatch([At, 0] when At > 0, [At || <<1, _:192, At:64, _/binary>> <- records()]).
 
 hibernation() ->
     Queue = pid(<<"a.classic">>),
-    Hibernate = fun() -> eventually(fun() -> rabbit_hot_backup_classic_compat:is_hibernating(Queue) end) end,
+    IsHibernating = fun() -> rabbit_hot_backup_classic_compat:is_hibernating(Queue) end,
+    Hibernate = fun() -> eventually(IsHibernating) end,
     release(),
     Hibernate(),
     1 = erlang:trace(Queue, true, ['receive']),
     ?assertEqual([{0, 10, 0}], runs(<<"a.classic">>)),
     1 = erlang:trace(Queue, false, ['receive']),
-    ?assertEqual([], [Message || {trace, _, _, {_, _, _} = Message} <- element(2, process_info(self(), messages))]),
+    ?assertEqual([], [Message || {trace, _, _, {_, _, _} = Message}
+                                     <- element(2, process_info(self(), messages))]),
     %% A run whose tap was removed gets no further mark.
     release(),
     ok = sys:no_debug(Queue),
@@ -122,7 +132,8 @@ released_wals() ->
     Foreign = list_to_binary(rabbit_guid:filename()),
     ?assertMatch({ok, _}, hot_backup_harness:ask(
                             hot_backup_harness:attach(), message_log_release,
-                            #{files => [Old, Live, Foreign], deleted_members => [], cursor => <<"c">>})),
+                            #{files => [Old, Live, Foreign], deleted_members => [],
+                              cursor => <<"c">>})),
     ?assertEqual([Live], [Path || #{wal := Path} <- seal()]),
     ?assert(filelib:is_regular(Foreign)),
     ?assertEqual({ok, <<"c">>}, file:read_file(spool("cursor"))).
@@ -175,7 +186,10 @@ full_spool() ->
     ?assertMatch([_], [Path || #{wal := Path} <- seal()]),
     ?assertMatch(#{dropping := true, problem := none}, ?LOG:status()),
     %% The requested backup fails, because this broker has no program.
-    eventually(fun() -> #{backup := #{last := Last}} = rabbit_hot_backup_schedule:status(), Last =/= null end),
+    eventually(fun() ->
+                       #{backup := #{last := Last}} = rabbit_hot_backup_schedule:status(),
+                       Last =/= null
+               end),
     assert_logging(),
     set(max_spool, null).
 
@@ -185,8 +199,10 @@ low_disk() ->
     Limit = rabbit_disk_monitor:get_disk_free_limit(),
     %% Stays above the limit, although other programs use the disk.
     eventually(fun() ->
-                       rabbit_disk_monitor:set_disk_free_limit(rabbit_disk_monitor:get_disk_free() - (300 bsl 20)),
-                       length(filelib:wildcard(spool("*.{wal,tap}"))) =:= 2 andalso map_get(dropping, ?LOG:status())
+                       rabbit_disk_monitor:set_disk_free_limit(
+                         rabbit_disk_monitor:get_disk_free() - (300 bsl 20)),
+                       length(filelib:wildcard(spool("*.{wal,tap}"))) =:= 2
+                           andalso map_get(dropping, ?LOG:status())
                end),
     rabbit_disk_monitor:set_disk_free_limit(Limit),
     assert_logging().
@@ -245,7 +261,8 @@ reset_while_stalled() ->
 %% The log
 
 change(Name, Value) ->
-    rabbit_hot_backup_configuration:change(#{<<"message_log.", (atom_to_binary(Name))/binary>> => Value}, <<"test">>).
+    Setting = <<"message_log.", (atom_to_binary(Name))/binary>>,
+    rabbit_hot_backup_configuration:change(#{Setting => Value}, <<"test">>).
 
 set(Name, Value) -> {ok, _} = change(Name, Value).
 
@@ -256,7 +273,8 @@ spool(Name) -> filename:join([rabbit:data_dir(), "hot_backup_spool", Name]).
 assert_off() ->
     ?assertNot(is_tapped(<<"a.classic">>)),
     ?assertNot(filelib:is_file(spool(""))),
-    ?assertEqual({[], undefined, undefined}, {rabbit_queue_decorator:list(), whereis(?WRITER), whereis(?SPOOL)}).
+    ?assertEqual({[], undefined, undefined},
+                 {rabbit_queue_decorator:list(), whereis(?WRITER), whereis(?SPOOL)}).
 
 assert_logging() ->
     ok = rabbit_hot_backup_log_control:refresh(),
@@ -282,13 +300,16 @@ release() ->
 
 records() ->
     [begin Crc = erlang:crc32(Body), Body end
-     || #{tap := Path} <- seal(), {ok, Bytes} <- [file:read_file(Path)], <<Size:32, Crc:32, Body:Size/binary>> <= Bytes].
+     || #{tap := Path} <- seal(), {ok, Bytes} <- [file:read_file(Path)],
+        <<Size:32, Crc:32, Body:Size/binary>> <= Bytes].
 
-%% For each run of the queue, oldest first: the messages in the spool, and the last mark's count and flags.
+%% For each run of the queue, oldest first: the messages in the spool, and the last mark's count and
+%% flags.
 runs(Name) ->
     Records = records(),
     Marks = maps:from_list([{{Opened, Run}, {Count, Flags}}
-                            || <<2, Run:64, Count:64, _:128, Opened:64, Flags, 1:16, "/", Queue/binary>> <- Records,
+                            || <<2, Run:64, Count:64, _:128, Opened:64, Flags, 1:16, "/",
+                                 Queue/binary>> <- Records,
                                Queue =:= Name]),
     [{length([Id || <<1, Id:64, _/binary>> <- Records, Id =:= Run]), Count, Flags}
      || {{_, Run}, {Count, Flags}} <- lists:sort(maps:to_list(Marks))].
@@ -335,17 +356,21 @@ with_channel(Use) ->
     Use(Channel),
     ok = amqp_connection:close(Connection).
 
-declare(Name, Arguments) -> with_channel(fun(Channel) -> declare(Channel, Name, false, Arguments) end).
+declare(Name, Arguments) ->
+    with_channel(fun(Channel) -> declare(Channel, Name, false, Arguments) end).
 
 declare(Channel, Name, IsExclusive, Arguments) ->
-    amqp_channel:call(Channel, {'queue.declare', 0, Name, false, not IsExclusive, IsExclusive, false, false, Arguments}).
+    amqp_channel:call(Channel, {'queue.declare', 0, Name, false, not IsExclusive, IsExclusive,
+                                false, false, Arguments}).
 
 publish(Name, Count) -> publish(Name, Count, 10).
 
-publish(Name, Count, Size) -> with_channel(fun(Channel) -> true = publish(Channel, Name, Count, Size) end).
+publish(Name, Count, Size) ->
+    with_channel(fun(Channel) -> true = publish(Channel, Name, Count, Size) end).
 
 %% Whether all were confirmed.
 publish(Channel, Name, Count, Size) ->
     Message = {amqp_msg, rabbit_basic:properties([]), binary:copy(<<"m">>, Size)},
-    [amqp_channel:cast(Channel, {'basic.publish', 0, <<>>, Name, false, false}, Message) || _ <- lists:seq(1, Count)],
+    [amqp_channel:cast(Channel, {'basic.publish', 0, <<>>, Name, false, false}, Message)
+     || _ <- lists:seq(1, Count)],
     amqp_channel:wait_for_confirms(Channel, 30).
