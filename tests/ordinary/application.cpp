@@ -82,10 +82,14 @@ void Application::surge(std::size_t messages) {
     if (!client_) {
         return;
     }
+    // A second consumer with a larger prefetch waits for fewer disk syncs of a quorum queue.
+    client_->consume(profile_.queue, 500, {.acknowledge = !profile_.has_auto_ack});
     for (std::size_t done = 0; done < messages; done += batch) {
         publish(std::min(batch, messages - done));
         drain();
     }
+    close();
+    open();
     note("surge of " + std::to_string(messages) + ", all consumed");
 }
 
@@ -261,7 +265,7 @@ bool Application::take_delivery(std::chrono::milliseconds timeout) {
     if (profile_.has_retry_loop && number % retry_every == 0 && !is_retry) {
         retrying_.insert(number);
         client_->nack(delivery->tag, false);
-    } else if (can_lag() && number % requeue_every == 0 && !delivery->redelivered) {
+    } else if (can_lag() && number % requeue_every == 0 && requeued_.insert(number).second) {
         client_->nack(delivery->tag, true);
     } else if (can_lag() && number % hold_every == 0 && held_.size() < most_held) {
         held_.push_back(std::move(*delivery));
@@ -293,10 +297,11 @@ void Application::drain() {
     change_pace(Pace::fast);
     const auto last = ledger_.published();
     publish_to("");
-    harness::wait_for("the consumer to empty " + address(), [&] {
-        catch_up();
-        return !ledger_.is_outstanding(last) && retrying_.empty() && depth() == 0U;
-    });
+    harness::wait_for(
+        "the consumer to empty " + address() + " after\n" + history_.of(address()), [&] {
+            catch_up();
+            return !ledger_.is_outstanding(last) && retrying_.empty() && depth() == 0U;
+        });
     has_acknowledged_ = false;
 }
 

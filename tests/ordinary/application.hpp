@@ -97,6 +97,7 @@ private:
     Ledger ledger_;
     Pace pace_ = Pace::fast;
     std::deque<harness::Delivery> held_;
+    std::set<std::size_t> requeued_;
     std::set<std::size_t> retrying_;
     std::size_t removed_ = 0;        // by accidents since the last audit
     bool has_acknowledged_ = false;  // since the queue's depth last matched the ledger
