@@ -41,46 +41,68 @@ public:
     Decoder(std::string_view bytes, int start) : bytes_(bytes), index_(start) {}
 
     Term term() {
+        std::vector<Term> one;
+        append_term(one);
+        return std::move(one.front());
+    }
+
+private:
+    // Builds the term in its final place: moving a Term costs about as much as decoding it.
+    void append_term(std::vector<Term>& out) {
         const auto [tag, size] = header_at(bytes_.data() + index_);
         switch (tag) {
             case Tag::small_integer:
             case Tag::integer:
             case Tag::small_big:
             case Tag::large_big:
-                return integer(size);
+                out.emplace_back(integer(size));
+                return;
             case Tag::old_float:
-                return floating_point();
+                out.emplace_back(floating_point());
+                return;
             case Tag::atom:
-                return atom(size);
+                out.emplace_back(atom(size));
+                return;
             case Tag::binary:
+                out.emplace_back(binary(size));
+                return;
             case Tag::bit_binary:
-                return bit_string();
+                out.emplace_back(bit_string());
+                return;
             case Tag::small_tuple:
             case Tag::large_tuple:
-                return Tuple{terms(arity(ei_decode_tuple_header))};
+                out.emplace_back(Tuple{terms(arity(ei_decode_tuple_header))});
+                return;
             case Tag::nil:
                 arity(ei_decode_list_header);
-                return List{};
+                out.emplace_back(List{});
+                return;
             case Tag::string:
-                return string(size);
+                out.emplace_back(string(size));
+                return;
             case Tag::list:
-                return list();
+                out.emplace_back(list());
+                return;
             case Tag::map:
-                return map();
+                out.emplace_back(map());
+                return;
             case Tag::pid:
-                return opaque(Opaque::Kind::pid);
+                out.emplace_back(opaque(Opaque::Kind::pid));
+                return;
             case Tag::port:
             case Tag::v4_port:  // unknown to the libei of OTP 23
-                return opaque(Opaque::Kind::port);
+                out.emplace_back(opaque(Opaque::Kind::port));
+                return;
             case Tag::reference:
             case Tag::new_reference:
-                return opaque(Opaque::Kind::reference);
+                out.emplace_back(opaque(Opaque::Kind::reference));
+                return;
             default:
-                return opaque(Opaque::Kind::fun);
+                out.emplace_back(opaque(Opaque::Kind::fun));
+                return;
         }
     }
 
-private:
     Term integer(std::size_t digit_bytes) {
         long long value = 0;
         const bool fits = ei_decode_longlong(bytes_.data(), &index_, &value) == 0;
@@ -113,7 +135,7 @@ private:
         return value;
     }
 
-    Term atom(std::size_t stored_length) {
+    Atom atom(std::size_t stored_length) {
         std::array<char, MAXATOMLEN_UTF8> name;
         erlang_char_encoding stored{};
         erlang_char_encoding decoded{};
@@ -128,6 +150,12 @@ private:
             length += static_cast<std::size_t>(std::ranges::count_if(latin1, is_beyond_ascii));
         }
         return Atom{std::string(name.data(), length)};
+    }
+
+    Binary binary(std::size_t length) {
+        const char* first = nullptr;
+        require(ei_decode_bitstring(bytes_.data(), &index_, &first, nullptr, nullptr));
+        return {std::string(first, length)};
     }
 
     Term bit_string() {
@@ -154,7 +182,7 @@ private:
         std::vector<Term> result;
         result.reserve(count);
         for (std::size_t i = 0; i < count; ++i) {
-            result.push_back(term());
+            append_term(result);
         }
         --nesting_;
         return result;
