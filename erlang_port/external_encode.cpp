@@ -4,6 +4,7 @@
 #include "sidecar/base/error.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <new>
 #include <utility>
 
@@ -78,7 +79,13 @@ private:
         require(ei_x_encode_big(&piece_, &number));
     }
 
-    void put(double value) { require(ei_x_encode_double(&piece_, value), "a float is not finite"); }
+    void put(double value) {
+        // Whether libei checks this depends on how it was built.
+        if (!std::isfinite(value)) {
+            fail("a float is not finite");
+        }
+        require(ei_x_encode_double(&piece_, value));
+    }
 
     void put(const Binary& binary) {
         const int length = length_of(binary.bytes);
