@@ -38,8 +38,7 @@ private:
     bool has_newest_wal() const {
         auto names = names_in_directory(request_.wal_directory);
         std::erase_if(names, [](const std::string& name) { return !name.ends_with(".wal"); });
-        return !names.empty() && !request_.wals.empty() &&
-               names.back() == request_.wals.back().name;
+        return !names.empty() && names.back() == request_.wals.back().name;
     }
 
     std::string removal_path(const std::string& uid, std::uint64_t index) const {
@@ -150,7 +149,10 @@ std::optional<std::uint64_t> sweep_undo_spool(const SweepRequest& request) {
     if (request.compacts) {
         kept = compact_undo_spool(request.directory, spool);
     }
-    QuorumSweep(request, spool).run();
+    // On a file system without hard links, only classic queues are covered.
+    if (!request.wals.empty()) {
+        QuorumSweep(request, spool).run();
+    }
     return kept;
 }
 

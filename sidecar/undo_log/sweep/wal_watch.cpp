@@ -29,9 +29,9 @@ public:
         const auto began = now();
         const auto& wals = request_.wals;
         auto first = std::ranges::find(wals, progress_.wal, link_name_of);
-        bool is_complete = !wals.empty();
+        bool is_complete = true;
         if (first == wals.end()) {
-            is_complete = is_complete && progress_.wal.empty();
+            is_complete = progress_.wal.empty();
             first = wals.begin();
         }
         for (auto wal = first; wal != wals.end(); ++wal) {
