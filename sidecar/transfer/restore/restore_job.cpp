@@ -488,7 +488,7 @@ private:
     WarningSink warn_ = [this](const std::string& text) { listener_.warning(text); };
     TransferRequest scope_;
     PinSet pins_;
-    SourceBackups chosen_;
+    ChosenBackups chosen_;
     RestoreResult result_;
     BackupSet backup_;
     std::unique_ptr<TransferTarget> target_;

@@ -4,7 +4,7 @@
 
 namespace hot_backup {
 
-SourceBackups choose_source_backups(const RestoreRequest& request,
+ChosenBackups choose_source_backups(const RestoreRequest& request,
                                     const RestoreEnvironment& environment, PinSet& pins,
                                     const WarningSink& warn) {
     const auto& repositories = environment.repositories;
@@ -39,7 +39,7 @@ TransferPlan RestoreSource::plan() {
     return plan_transfer(snapshot, job_.backup.rabbitmq_version, job_.target, job_.scope);
 }
 
-std::unique_ptr<RestoreSource> open_restore_source(const SourceBackups& backups,
+std::unique_ptr<RestoreSource> open_restore_source(const ChosenBackups& backups,
                                                    const SourceContext& job) {
     if (job.request.undo) {
         return restore_from_undo(job, *job.request.undo);

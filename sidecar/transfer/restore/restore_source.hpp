@@ -11,14 +11,14 @@
 
 namespace hot_backup {
 
-struct SourceBackups {
+struct ChosenBackups {
     BackupOrigin definitions;
     std::optional<Period> period = {};
 };
 
 // Chooses the backups, and pins them unless it is a dry run. A resumed restore reads the same
 // backups as its first attempt, even if there are newer ones.
-SourceBackups choose_source_backups(const RestoreRequest& request,
+ChosenBackups choose_source_backups(const RestoreRequest& request,
                                     const RestoreEnvironment& environment, PinSet& pins,
                                     const WarningSink& warn);
 
@@ -73,7 +73,7 @@ protected:
 };
 
 // The source that the request names.
-std::unique_ptr<RestoreSource> open_restore_source(const SourceBackups& backups,
+std::unique_ptr<RestoreSource> open_restore_source(const ChosenBackups& backups,
                                                    const SourceContext& job);
 
 // Its kinds, each in a file of its name.
