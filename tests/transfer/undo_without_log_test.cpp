@@ -42,7 +42,7 @@ harness::CliResult undo(int status, Texts arguments) {
 }
 
 void roll_over() {
-    const std::string logs =
+    const auto logs =
         "filelib:wildcard(\"" + node().data_directory().string() + "/quorum/*/*.wal\")";
     node().eval("persistent_term:put(old_logs, " + logs +
                 "), ra_log_wal:force_roll_over(ra_log_wal).");
@@ -87,6 +87,31 @@ struct Queue {
 
     void purge() { client.purge_queue(name); }
     void remove() { client.delete_queue(name); }
+
+    // Passes messages through a quorum queue until a snapshot has replaced its present entries.
+    void work_until_snapshot() {
+        constexpr std::size_t batch = 1000;
+        const auto member =
+            harness::lookup_queue("/", name) + "{Name, _} = P = amqqueue:get_pid(Q),";
+        node().eval(member +
+                    "{Index, _, _} = rabbit_hot_backup_guard:quorum_overview(P, 10000), "
+                    "persistent_term:put(old_index, Index).");
+        const auto has_snapshot = member + R"(
+            Uid = rabbit_hot_backup_queue_compat:member_uid(Name, node(), 10000),
+            Indexes = [element(2, Row) || Row <- ets:lookup(ra_log_snapshot_state, Uid)],
+            lists:max([0 | Indexes]) > persistent_term:get(old_index).)";
+        AmqpClient publisher(node().amqp_port());
+        publisher.disable_confirms();
+        drain();
+        harness::wait_for("a snapshot of " + name, patience, [&] {
+            for (std::size_t sent = 0; sent < batch; ++sent) {
+                publisher.send("", name, std::string(1000, '.'));
+            }
+            harness::await_depth(node(), name, batch);
+            drain();
+            return node().eval(has_snapshot).is_atom("true");
+        });
+    }
 
     void await_hibernation() const {
         const auto question =
@@ -137,7 +162,8 @@ TEST_CASE("consumers just before the backup, or after the purge, do not hide a p
         consumer.cancel();
     }
     undo(1, {before.name});
-    undo(1, {after.name, "--no-backup"});
+    // Messages that go straight to such a consumer never enter the queue, so this one is proven.
+    undo(0, {after.name, "--no-backup"});
     CHECK(before.drain() == first);
     CHECK(after.drain() == second);
 }
@@ -183,16 +209,32 @@ TEST_CASE("the counters prove a purge only if nothing else left the queue") {
 }
 
 TEST_CASE("after a hole in a Raft log, undo uses the surviving publications") {
+    Queue deleted("deleted-orders", "quorum");
+    deleted.publish(20);
+    back_up();
+    deleted.publish(10);
+    roll_over();
+
+    INFO("the surviving acknowledgements show that the backlog is gone");
+    const auto surviving = deleted.publish(150);
+    for (int taken = 0; taken < 120; ++taken) {
+        REQUIRE(deleted.client.get(deleted.name));
+    }
+    deleted.remove();
+    CHECK_THAT(undo(1, {deleted.name}).output, Contains("no backup has all its log entries"));
+    CHECK(deleted.drain() == surviving);
+}
+
+TEST_CASE("a backlog that consumers took in a hole of the Raft log does not come back") {
     Queue orders("orders", "quorum");
     orders.publish(20);
     back_up();
-    orders.publish(10);
-    orders.drain();
+    orders.work_until_snapshot();
     roll_over();
     const auto surviving = orders.publish(30);
     REQUIRE(orders.client.get(orders.name));
-    // A purge deletes the segments only with a later snapshot, but a deletion does so at once.
-    orders.remove();
+    orders.purge();
+    orders.work_until_snapshot();
     CHECK_THAT(undo(1, {orders.name}).output, Contains("no backup has all its log entries"));
     CHECK(orders.drain() == surviving);
 }
@@ -206,7 +248,8 @@ TEST_CASE("a queue that was replaced by one of another type gets its bindings ba
         back_up();
         queue.remove();
         const Queue replacement(queue.name, new_type);
-        undo(queue.name == "was-quorum" ? 0 : 1, {queue.name});
+        // Nothing shows what else happened to the classic one of the two.
+        undo(1, {queue.name});
         queue.client.publish("amq.direct", queue.name, "routed");
         CHECK(queue.drain() == Texts{"1", "routed"});
     }
