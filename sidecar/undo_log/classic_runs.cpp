@@ -91,6 +91,7 @@ void ClassicRuns::add_record(std::string_view body) {
         for (FieldReader numbers(reader.long_string()); !numbers.at_end();) {
             mark.first.push_back(numbers.number(8));
         }
+        mark.declaration = reader.long_string();
         mark.inventory = parse_inventory(reader.rest());
         add_mark(mark);
     } else {
@@ -235,7 +236,7 @@ std::vector<ClassicRemoval> ClassicRuns::removals() const {
     std::vector<ClassicRemoval> all;
     for (const auto& [id, run] : runs_) {
         for (const auto* mark : removals_of(run)) {
-            RemovalHead head{describe_removal(*mark), proven_since(run)};
+            RemovalHead head{describe_removal(*mark), proven_since(run), mark->declaration};
             KeysByRun keys;
             for (std::size_t lane = 0; lane < mark->inventory.lanes.size(); ++lane) {
                 assign_keys(run, lane, keys_of_lane(mark->inventory, lane), keys);

@@ -47,6 +47,7 @@ private:
         State state = State::open;
         QueueName queue;
         std::vector<std::uint64_t> first = {};  // the run's first number of each priority
+        std::string declaration = {};
         Inventory inventory = {};
 
         bool is_later_than(const Mark& other) const;

@@ -20,6 +20,7 @@ std::string encode_removal_head(const RemovalHead& head) {
     std::string out;
     append_logged_removal(out, head.removal);
     append_log_time(out, head.proven_since);
+    append_long_string(out, head.declaration);
     append_big_endian(out, head.keys.size(), 4);
     for (const auto& range : head.keys) {
         append_big_endian(out, range.first, 8);
@@ -33,7 +34,8 @@ std::string encode_removal_head(const RemovalHead& head) {
 RemovalHead read_removal_head(DataDirectory& files, std::string_view path) {
     FieldReader reader(read_first_record(files, path).value_or(""));
     try {
-        RemovalHead head{read_logged_removal(reader), read_log_time(reader)};
+        RemovalHead head{read_logged_removal(reader), read_log_time(reader),
+                         std::string(reader.long_string())};
         for (auto left = reader.number(4); left > 0; --left) {
             head.keys.push_back({.first = reader.number(8),
                                  .end = reader.number(8),

@@ -36,6 +36,8 @@ struct RemovalHead {
     LoggedRemoval removal;
     // The log has followed the queue without a gap from this time on.
     Timestamp proven_since = {};
+    // Of a deleted queue: its record, as the payload of a metadata chunk. Empty if it is unknown.
+    std::string declaration = {};
     std::vector<KeyRange> keys = {};  // in queue order
 };
 

@@ -44,6 +44,7 @@ struct Tap : DiskSpool {
         body += {'\1', static_cast<char>(has_exited)};
         append_queue_name(body, {"/", "q"});
         append_long_string(body, to_big_endian(first, 8));
+        append_long_string(body, "");
         write(".marks", body + inventory);
     }
 

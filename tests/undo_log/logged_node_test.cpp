@@ -188,6 +188,22 @@ TEST_CASE_METHOD(Logged, "a clean restart keeps what a consumer held, and nothin
     expect(1, 4);
 }
 
+TEST_CASE_METHOD(Logged,
+                 "a queue that no backup has gets its arguments, and a lost binding is named") {
+    const std::string type = GENERATE("classic", "quorum");
+    const harness::QueueOptions options{
+        .arguments = {{"x-queue-type", {type}}, {"x-max-length", {99}}}};
+    queue += ".new";
+    client().declare_queue(queue, options);
+    client().bind_queue(queue, "amq.direct", queue);
+    client().publish("amq.direct", queue, "0");
+    node.eval("rabbit_hot_backup_undo_log:seal(fun(_) -> ok end).");
+    client().delete_queue(queue);
+    CHECK_THAT(run("undo " + queue, 1), Contains("messages from exchange amq.direct"));
+    expect(0, 1);
+    CHECK_NOTHROW(client().declare_queue(queue, options));
+}
+
 TEST_CASE_METHOD(Logged, "a queue that expires is undone") {
     publish(7);
     const harness::Policy policy{"/", "expiry", '^' + queue + '$', R"({"expires": 100})"};

@@ -5,7 +5,7 @@
 -export([unsupported/0, unsupported/1, is_before_recovery/0, disk_headroom/0]).
 -export([start_child/3, stop_child/1]).
 -export([add_decorator/2, remove_decorator/1, is_declaration/1, queues/0, durable_queues/0]).
--export([describe/1, inspect/1, delivery/1]).
+-export([describe/1, inspect/1, delivery/1, record/1, declaration/1]).
 -export([ra_system/0, members/0, member_uid/1, member_index/1]).
 
 -export_type([queue/0]).
@@ -108,6 +108,15 @@ inspect(State)
     {BackingQueue:depth(element(6, State)) =:= 0, element(22, State) =/= 'drop-head'};
 inspect(_) ->
     unknown.
+
+-spec record(ClassicQueueState :: tuple()) -> Record :: tuple().
+record(State) ->
+    element(2, State).
+
+-spec declaration(Record :: tuple()) -> binary().
+%% A queue's record, as a chunk of a backup's metadata would have it.
+declaration(Record) when element(1, Record) =:= amqqueue ->
+    term_to_binary([setelement(1, Record, rabbit_durable_queue)], [{minor_version, 2}]).
 
 -spec delivery(Cast :: tuple()) -> {Sender :: pid() | undefined, Message :: term()}.
 %% Reads a `deliver` cast to a classic queue.

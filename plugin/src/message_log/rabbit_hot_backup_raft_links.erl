@@ -9,7 +9,7 @@
 
 -type spool() :: rabbit_hot_backup_spool_files:spool().
 -type wal() :: {Name :: string(), Inode :: string()}.
--type expectation() :: {expect, Member :: atom(), AttemptsLeft :: non_neg_integer()}.
+-type expectation() :: {expect, Member :: term(), AttemptsLeft :: non_neg_integer()}.
 
 -define(FILES, rabbit_hot_backup_spool_files).
 
@@ -157,7 +157,7 @@ member_links(Spool) ->
         _ -> ?FILES:directory(Spool)
     end.
 
--spec announce(Server :: atom(), Member :: atom(), [node()]) -> ok.
+-spec announce(Server :: atom(), Member :: term(), [node()]) -> ok.
 %% Sends an expectation() to the spools of a new quorum queue, which may be deleted before they list
 %% the members again. Never waits.
 announce(Server, Member, Nodes) ->

@@ -173,7 +173,7 @@ active_for(Queue) ->
     try
         IsNew = ?COMPAT:is_declaration(process_info(self(), current_stacktrace)),
         case rabbit_hot_backup_queue_compat:is_stored(Queue) of
-            true -> capture(?COMPAT:describe(Queue), IsNew);
+            true -> capture(?COMPAT:describe(Queue), Queue, IsNew);
             false -> ok
         end,
         false
@@ -181,15 +181,15 @@ active_for(Queue) ->
         _:_ -> false
     end.
 
--spec capture(rabbit_hot_backup_log_compat:queue(), IsNew :: boolean()) -> ok.
-capture({classic, Name, Queue}, IsNew) ->
+-spec capture(rabbit_hot_backup_log_compat:queue(), Record :: tuple(), IsNew :: boolean()) -> ok.
+capture({classic, Name, Queue}, _, IsNew) ->
     case is_selected(Name) of
         true -> ?TAP:install(Queue, Name, IsNew andalso Queue =:= self());
         false -> ok
     end;
-capture({quorum, _, {Member, Nodes}}, true) ->
-    rabbit_hot_backup_raft_links:announce(?SPOOL, Member, Nodes);
-capture(_, _) ->
+capture({quorum, _, {Member, Nodes}}, Record, true) ->
+    rabbit_hot_backup_raft_links:announce(?SPOOL, {Member, ?COMPAT:declaration(Record)}, Nodes);
+capture(_, _, _) ->
     ok.
 
 -spec prepare_stop() -> ok.

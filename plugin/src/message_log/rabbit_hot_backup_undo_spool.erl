@@ -96,15 +96,8 @@ handle_info({poll, Count}, #state{next_wal = Next} = State) ->
         true -> {noreply, scan(State)};
         false -> {noreply, State}
     end;
-handle_info({expect, Member, _} = Expectation, State) ->
-    %% The name may still belong to the member of a deleted queue, whose config is linked already.
-    LinkIfNew = fun() ->
-                        Uid = rabbit_hot_backup_log_compat:member_uid(Member),
-                        is_binary(Uid)
-                            andalso ?FILES:inode(?LINKS:config(undo_log, Uid)) =:= none
-                            andalso ?LINKS:link_config(undo_log, Uid)
-                end,
-    case ?FILES:attempt(LinkIfNew) of
+handle_info({expect, {Member, Declaration}, _} = Expectation, State) ->
+    case ?FILES:attempt(fun() -> record_member(Member, Declaration) end) of
         {ok, false} -> ?LINKS:expect_again(Expectation);
         _ -> ok
     end,
@@ -121,6 +114,20 @@ terminate(_, _) ->
     ?FILES:exists(undo_log) andalso ?FILES:attempt(fun() -> ?LINKS:link_wals(undo_log) end).
 
 %% ------------------------------------------------------------------
+
+-spec record_member(Member :: atom(), Declaration :: binary()) -> IsRecorded :: boolean().
+%% The name may still belong to the member of a deleted queue, which has no config or is recorded.
+record_member(Member, Declaration) ->
+    case rabbit_hot_backup_log_compat:member_uid(Member) of
+        undefined ->
+            false;
+        Uid ->
+            Path = ?FILES:path(undo_log, <<"members/", Uid/binary, ".declaration">>),
+            {Record, _} = ?FILES:record(Declaration),
+            ?FILES:inode(Path) =:= none
+                andalso ?LINKS:link_config(undo_log, Uid)
+                andalso ?FILES:must("write to", file:write_file(Path, Record, [raw])) =:= ok
+    end.
 
 -spec scan(#state{}) -> #state{}.
 scan(State) ->

@@ -22,13 +22,15 @@
 -type contents() :: rabbit_hot_backup_classic_compat:contents().
 
 -type run() :: #{id := non_neg_integer(), queue := queue(), opened := integer(),
-                 fresh := boolean(), first := binary(), changed := atomics:atomics_ref()}.
+                 fresh := boolean(), first := binary(), changed := atomics:atomics_ref(),
+                 declaration => binary()}.
 %% `fresh`: the tap preceded the first delivery. `first`: each priority's first sequence number.
 
 -type request() :: inventory | flush | stop.
 
 -record(tap, {sink :: rabbit_hot_backup_undo_sink:sink(),
               run :: run(),
+              record :: tuple(),
               %% A request's event has no state, so these are from the event before it.
               contents :: contents(),
               depth :: non_neg_integer(),
@@ -104,9 +106,9 @@ event(#tap{} = Tap, Event, _) ->
         _:_ -> stop(Tap)
     end;
 event(New, {noreply, State}, _) ->
-    open(?COMPAT:contents(State), New);
+    open(?COMPAT:contents(State), State, New);
 event(New, {out, _, _, State}, _) ->
-    open(?COMPAT:contents(State), New);
+    open(?COMPAT:contents(State), State, New);
 event({new, Sink, Name, _}, {in, {'$gen_call', _, purge}}, _) ->
     {new, Sink, Name, false};
 event({new, Sink, Name, _}, {in, {'$gen_cast', Cast}}, _) when element(1, Cast) =:= deliver ->
@@ -114,15 +116,16 @@ event({new, Sink, Name, _}, {in, {'$gen_cast', Cast}}, _) when element(1, Cast) 
 event(New, _, _) ->
     New.
 
--spec open(contents(), state()) -> state().
-open([], New) ->
+-spec open(contents(), QueueState :: tuple(), state()) -> state().
+open([], _, New) ->
     New;
-open(Contents, {new, Sink, Name, IsFresh}) ->
+open(Contents, State, {new, Sink, Name, IsFresh}) ->
     Run = #{id => rabbit_hot_backup_tap:new_run_id(), queue => Name,
             opened => os:system_time(microsecond), fresh => IsFresh,
             first => ?COMPAT:next_sequences(Contents), changed => atomics:new(1, [])},
     {Depth, _, _} = ?COMPAT:sizes(Contents),
-    take_inventory(backlog, #tap{sink = Sink, run = Run, contents = Contents, depth = Depth}).
+    take_inventory(backlog, #tap{sink = Sink, run = Run, contents = Contents, depth = Depth,
+                                 record = rabbit_hot_backup_log_compat:record(State)}).
 
 -spec stop(#tap{}) -> done.
 stop(#tap{sink = Sink}) ->
@@ -144,11 +147,18 @@ handle({in, {'$gen_call', {_, {?MODULE, Request}}, _}}, Tap) ->
 handle({in, {'$gen_call', _, purge}}, Tap) ->
     flush(purge, Tap);
 handle({in, {'$gen_call', _, {delete, _, _, _}}}, Tap) ->
-    flush(deletion, Tap#tap{handling = deletion});
+    prepare_deletion(Tap);
 handle({in, {maybe_expire, _}}, Tap) ->
-    flush(deletion, Tap#tap{handling = deletion});
+    prepare_deletion(Tap);
 handle(_, Tap) ->
     Tap.
+
+-spec prepare_deletion(#tap{}) -> #tap{}.
+%% The queue may be too new for any backup to have its definition.
+prepare_deletion(#tap{run = Run, record = Record} = Tap) ->
+    Declaration = rabbit_hot_backup_log_compat:declaration(Record),
+    Flushed = flush(deletion, Tap#tap{run = Run#{declaration => Declaration}}),
+    Flushed#tap{run = Run, handling = deletion}.
 
 -spec answer(request() | open | reminder, #tap{}) -> #tap{} | done.
 answer(open, Tap) -> Tap;

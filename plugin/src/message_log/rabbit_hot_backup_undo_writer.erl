@@ -203,7 +203,8 @@ add_mark(RunState, #tapped{run = Run, inventory = Inventory}, State) ->
     #{id := Id, opened := Opened, queue := {VHost, Name}, fresh := IsFresh, first := First} = Run,
     Time = os:system_time(microsecond),
     Header = <<?MARK, Time:64, Id:64, Opened:64, (bit(IsFresh)), RunState>>,
-    Strings = [[<<(byte_size(String)):32>>, String] || String <- [VHost, Name, First]],
+    Strings = [[<<(byte_size(String)):32>>, String]
+               || String <- [VHost, Name, First, maps:get(declaration, Run, <<>>)]],
     add_record([Header, Strings, Inventory], State).
 
 -spec add_record(Body :: iodata(), #state{}) -> #state{}.

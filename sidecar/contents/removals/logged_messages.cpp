@@ -106,7 +106,7 @@ public:
         const auto open = [&chain = chain_, removal = removal_, file = file_, places] {
             return std::make_unique<KeyedMessages>(chain, removal, file, places);
         };
-        return {result(), places->size(), oldest_backup_, open};
+        return {result(), places->size(), oldest_backup_, open, head_.declaration};
     }
 
 private:

@@ -13,6 +13,7 @@ struct RemovedMessages {
     std::uint64_t count = 0;
     std::size_t oldest_backup = 0;
     std::function<std::unique_ptr<MessageSource>()> open;
+    std::string declaration = {};  // as in RemovalHead
 };
 
 struct RemovalEvent {

@@ -28,6 +28,31 @@ private:
     BackupDirectory::BeforeRead replaced_;
 };
 
+// A backup's metadata, followed by further chunks. Both outlive it.
+class ExtendedSnapshot final : public SnapshotSource {
+public:
+    ExtendedSnapshot(const BackedUpNode& node, std::string_view chunks)
+        : stored_(*node.repository, node.backup), chunks_(chunks) {}
+
+    void rewind() override {
+        stored_.rewind();
+        is_at_end_ = false;
+    }
+    std::optional<std::string_view> next() override {
+        if (is_at_end_) {
+            return std::nullopt;
+        }
+        const auto bytes = stored_.next();
+        is_at_end_ = !bytes;
+        return bytes.value_or(chunks_);
+    }
+
+private:
+    StoredSnapshot stored_;
+    std::string_view chunks_;
+    bool is_at_end_ = false;
+};
+
 class RestoreFromUndo final : public RestoreSource {
 public:
     RestoreFromUndo(const SourceContext& job, const RequestedUndo& undo)
@@ -36,6 +61,11 @@ public:
     QueueSource& queues() override { return queues_; }
 
     TransferPlan plan() override {
+        if (!undo_.declarations.empty()) {
+            ExtendedSnapshot source(job_.backup.with_metadata(), undo_.declarations);
+            Snapshot snapshot(source, SnapshotIndex::scan(source));
+            return plan_transfer(snapshot, job_.backup.rabbitmq_version, job_.target, job_.scope);
+        }
         if (!undo_.undefined_type) {
             return RestoreSource::plan();
         }

@@ -37,7 +37,9 @@ struct RequestedUndo {
     std::shared_ptr<BackupChain> chain;
     std::vector<std::string> backups = {};  // those that it reads
     std::map<QueueName, Queue> queues = {};
-    // Set for a single queue that no backup defines as durable. It must exist in the target.
+    // Metadata chunks that define the queues which only the undo log has seen.
+    std::string declarations = {};
+    // Set for a single queue that nothing defines as durable. It must exist in the target.
     std::optional<QueueType> undefined_type = {};
 };
 

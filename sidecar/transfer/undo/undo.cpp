@@ -1,5 +1,6 @@
 #include "sidecar/transfer/undo/undo.hpp"
 
+#include "sidecar/contents/removals/removal_search.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/transfer/restore/restore_account.hpp"
 #include "sidecar/transfer/target/live_messages.hpp"
@@ -10,6 +11,18 @@
 
 namespace hot_backup {
 namespace {
+
+// A message that came from a named exchange shows that its queue had a binding.
+std::optional<std::string> find_lost_route(const RemovedMessages& removed) {
+    const auto messages = removed.open();
+    while (const auto message = messages->next()) {
+        if (!message->exchange.empty()) {
+            return "exchange " + message->exchange + " with the routing key \"" +
+                   message->routing_key + '"';
+        }
+    }
+    return std::nullopt;
+}
 
 class UndoJob {
 public:
@@ -27,7 +40,7 @@ public:
         request_.keep_deadlines = true;
         choose_scope();
         for (const auto& removal : chosen_.queues) {
-            add_queue(removal);
+            add_queue(removal, listener);
         }
         auto& restore = result_.restore;
         restore.origin = read_origin(environment_.repositories.front(), chain_.ids()[definitions_]);
@@ -106,9 +119,32 @@ private:
             }
         }
         undo_.undefined_type = event_.type.supported();
+        // Its vhost may be as new as the queue.
+        if (vhosts_and_exchanges(*chain_.open(event_.after)).contains({event_.name.vhost, ""})) {
+            definitions_ = event_.after;
+        }
     }
 
-    void add_queue(const RemovalEvent& removal) {
+    // The undo log has the arguments of a queue that no backup has seen, but not its bindings.
+    void declare_from_log(RemovedMessages& messages, RestoreListener& listener) {
+        undo_.declarations += chunk_header(messages.declaration) + messages.declaration;
+        undo_.undefined_type.reset();
+        auto& result = messages.result;
+        if (request_.scope.as) {
+            return;
+        }
+        if (const auto route = find_lost_route(messages)) {
+            result.gaps.push_back(
+                {result.to, result.to,
+                 "no backup has its bindings. Bind it again: it had messages from " + *route});
+        } else {
+            listener.warning(describe(result.queue) +
+                             " is in no backup, so it is declared without bindings. Its messages "
+                             "all came from the default exchange");
+        }
+    }
+
+    void add_queue(const RemovalEvent& removal, RestoreListener& listener) {
         const auto& queue = removal.name;
         const bool is_defined =
             undo_.undefined_type || chain_.open(definitions_)->files().is_durable(queue);
@@ -117,18 +153,23 @@ private:
         }
         auto messages = removal.locate();
         auto& result = messages.result;
+        const bool is_only_logged =
+            !messages.declaration.empty() && !chain_.open(definitions_)->files().has_queue(queue);
         const auto receipts = receipts_.of(target_of(queue));
         if (const auto done = options_.again ? std::nullopt : find_undo(receipts, removal)) {
             result.gaps = gaps_of_earlier_undo(*done, removal, result);
             result_.earlier[queue] = *done;
             skipped_.push_back(std::move(result));
-        } else if (!is_defined) {
+        } else if (!is_defined && !is_only_logged) {
             result.gaps.insert(result.gaps.begin(),
                                {result.from, result.to,
                                 "no backup has a durable definition for it. Declare it, and undo "
                                 "its deletion separately"});
             skipped_.push_back(std::move(result));
         } else {
+            if (is_only_logged) {
+                declare_from_log(messages, listener);
+            }
             oldest_ = std::min(oldest_, messages.oldest_backup);
             const bool ignores_attempts = options_.again || can_resume(target_of(queue));
             const auto before = restored_since(

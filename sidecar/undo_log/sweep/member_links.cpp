@@ -12,6 +12,15 @@ std::string MemberLinks::config_path(const std::string& uid) const {
     return request_.directory + "/members/" + uid + ".config";
 }
 
+std::string MemberLinks::declaration_path(const std::string& uid) const {
+    return request_.directory + "/members/" + uid + ".declaration";
+}
+
+std::string MemberLinks::declaration_of(const std::string& uid) const {
+    LiveDirectory files(LiveDirectory::Roots{{"data", ""}});
+    return std::string(read_first_record(files, declaration_path(uid)).value_or(""));
+}
+
 // The spool is listed first, so that nothing of a member that is just being created is obsolete.
 bool MemberLinks::link_current_files() {
     if (!is_there(directory_)) {
@@ -31,6 +40,7 @@ bool MemberLinks::link_current_files() {
             continue;
         }
         members_.insert(uid);
+        obsolete_.erase(declaration_path(uid));
         const bool has_copy = obsolete_.erase(config_path(uid)) > 0;
         if (const auto text = has_copy ? std::string() : text_of_file(config); !text.empty()) {
             replace_spool_file(request_.directory, "members/" + uid + ".config", text);

@@ -27,12 +27,15 @@ public:
     bool is_known(const std::string& uid) const;
     // As in RaLog. Nothing if it is missing or invalid.
     std::optional<std::string> config_of(const std::string& uid) const;
+    // As in RemovalHead. The plugin records it for queues that are newer than the spool.
+    std::string declaration_of(const std::string& uid) const;
     // The paths of the links, in Ra's order.
     std::vector<std::string> segments_of(const std::string& uid) const;
     std::vector<std::string> snapshots_of(const std::string& uid) const;
 
 private:
     std::string config_path(const std::string& uid) const;
+    std::string declaration_path(const std::string& uid) const;
     std::map<std::string, std::string> current_files(const std::string& uid) const;
     bool link_member(const std::string& uid);
     std::vector<std::string> links_of(const std::string& uid, std::string_view suffix) const;

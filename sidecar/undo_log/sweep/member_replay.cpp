@@ -38,6 +38,7 @@ bool MemberReplay::write_removal(LoggedRemoval removal, Timestamp new_since, std
     removal.is_deletion = fifo::is_deletion(entry);
     removal.messages = positions.size();
     RemovalHead head{std::move(removal)};
+    head.declaration = head.removal.is_deletion ? declaration_ : "";
     for (const auto position : positions) {
         const auto index = backlog.indexes()[position];
         if (head.keys.empty() || head.keys.back().end != index) {

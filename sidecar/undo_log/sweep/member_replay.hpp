@@ -11,8 +11,12 @@ namespace hot_backup {
 class MemberReplay {
 public:
     // The system outlives it.
-    MemberReplay(LinkedRaSystem& system, std::string uid, std::string config)
-        : system_(system), uid_(std::move(uid)), config_(std::move(config)) {}
+    MemberReplay(LinkedRaSystem& system, std::string uid, std::string config,
+                 std::string declaration)
+        : system_(system),
+          uid_(std::move(uid)),
+          config_(std::move(config)),
+          declaration_(std::move(declaration)) {}
 
     // Completes `removal` from its entry; the positions of successive calls ascend. The file gets
     // the messages from `new_since` on, as far as they fit into `room` bytes. Returns false for the
@@ -26,6 +30,7 @@ private:
     LinkedRaSystem& system_;
     std::string uid_;
     std::string config_;
+    std::string declaration_;
     MergedLog log_;
     std::optional<fifo::State> state_;
 };

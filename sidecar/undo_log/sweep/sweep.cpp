@@ -67,7 +67,7 @@ private:
                 progress_.gaps.push_back(
                     {*queue, true, from, to, "the undo log lacks entries of its Raft log"});
             }
-            MemberReplay replay(system, uid, *config);
+            MemberReplay replay(system, uid, *config, links_.declaration_of(uid));
             for (const auto& [index, time] : member.removals) {
                 record_removal(replay, {.queue = *queue,
                                         .is_quorum = true,
