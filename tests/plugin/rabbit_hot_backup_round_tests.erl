@@ -162,3 +162,29 @@ play([{Expected, Result} | Script], Previous, Context, Round) ->
     {Step, Next} = rabbit_hot_backup_round:next(Previous, Context, Round),
     ?assertEqual(Expected, Step),
     play(Script, Result, Context, Next).
+
+%% ------------------------------------------------------------------
+%% Results
+
+%% Returns the rounds after the waiter has ended.
+concluded(Id, Wait, Rounds) ->
+    Traps = process_flag(trap_exit, true),
+    Waiting = rabbit_hot_backup_rounds:conclude(Id, <<"backup">>, Wait, Rounds),
+    receive
+        {'EXIT', Pid, Reason} ->
+            process_flag(trap_exit, Traps),
+            {Id, _, Closed} = rabbit_hot_backup_rounds:waiter_ended(Pid, Reason, Waiting),
+            Closed
+    end.
+
+overlapping_rounds_have_their_own_results_test() ->
+    [First, Second] = Ids = [rabbit_hot_backup_rounds:new_id(), rabbit_hot_backup_rounds:new_id()],
+    Open = lists:foldl(fun rabbit_hot_backup_rounds:open/2, rabbit_hot_backup_rounds:new(), Ids),
+    Subscribed = rabbit_hot_backup_rounds:subscribe(First, {self(), first}, Open),
+    OneEnded = concluded(Second, fun() -> [] end, Subscribed),
+    ?assertEqual(running, rabbit_hot_backup_rounds:result(First, OneEnded)),
+    %% Only a waiter that returns can report a success.
+    BothEnded = concluded(First, fun() -> exit(normal) end, OneEnded),
+    ?assertMatch(#{failures := [#{step := round}]}, receive {first, Result} -> Result end),
+    ?assertMatch(#{failures := []}, rabbit_hot_backup_rounds:result(Second, BothEnded)),
+    ?assertEqual(unknown, rabbit_hot_backup_rounds:result(<<"other">>, BothEnded)).
