@@ -1,10 +1,7 @@
 %% The end of a round: waits for the work that outlasts its steps, and reports the result.
 -module(rabbit_hot_backup_round_end).
 
--export([await/2, notify/1]).
-
-%% Called by the coordinator of a round, which may run another version of the plugin.
--export([await_part/1]).
+-export([await/3, await_job/1, no_result/1, notify/1]).
 
 -type failure() :: rabbit_hot_backup_rounds:failure().
 
@@ -12,26 +9,20 @@
 -define(POLL, 200).
 -define(PEER_TIMEOUT, 10000).
 
--spec await(OfSteps :: rabbit_hot_backup_rounds:result(), OtherMembers :: [node()]) -> [failure()].
+-spec await(OfSteps :: rabbit_hot_backup_rounds:result(), OtherMembers :: [node()],
+            Schedule :: module()) -> [failure()].
 %% Returns all failures of the round. By then, the verdict on this node reflects the round.
-await(#{failures := [], backup := Backup}, Members) ->
-    Requests = [{Node, erpc:send_request(Node, ?MODULE, await_part, [Backup])} || Node <- Members],
+%% `Schedule` answers on the other members, with await_part/1 or is_busy/0.
+await(#{failures := [], backup := Backup}, Members, Schedule) ->
+    Requests = [{Node, erpc:send_request(Node, Schedule, await_part, [Backup])}
+                || Node <- Members],
     OfCopy = await_copy(),
-    OfMembers = lists:flatmap(fun await_member/1, Requests),
+    OfMembers = lists:flatmap(fun(Request) -> await_member(Request, Schedule) end, Requests),
     ok = rabbit_hot_backup_monitor:sync(),
     OfCopy ++ OfMembers;
-await(#{failures := Failures}, _) ->
+await(#{failures := Failures}, _, _) ->
     ok = rabbit_hot_backup_monitor:sync(),
     Failures.
-
--spec await_part(Backup :: binary()) -> [failure()].
-%% Waits until this node has verified, copied and pruned its part of a scheduled backup.
-await_part(Backup) ->
-    ok = await_job(Backup),
-    case rabbit_hot_backup_schedule:await_round({part, Backup}) of
-        #{failures := Failures} -> Failures;
-        unknown -> [no_result(node())]
-    end.
 
 -spec notify(rabbit_hot_backup_rounds:result()) -> ok.
 notify(#{backup := Backup, failures := Failures}) ->
@@ -55,24 +46,24 @@ await_job(Backup) ->
             ok
     end.
 
--spec await_member({node(), erpc:request_id()}) -> [failure()].
-await_member({Node, Request}) ->
+-spec await_member({node(), erpc:request_id()}, Schedule :: module()) -> [failure()].
+await_member({Node, Request}, Schedule) ->
     try
         erpc:receive_response(Request)
     catch
-        error:{exception, undef, _} -> await_older_member(Node);
+        error:{exception, undef, _} -> await_older_member(Node, Schedule);
         _:_ -> [no_result(Node)]
     end.
 
--spec await_older_member(node()) -> [].
+-spec await_older_member(node(), Schedule :: module()) -> [].
 %% Up to 1.2.0, a member has no results, and notifies of a failed copy itself. With a frequent
 %% schedule it may never be idle.
-await_older_member(Node) ->
-    IsBusy = rpc:call(Node, rabbit_hot_backup_schedule, is_busy, [], ?PEER_TIMEOUT) =:= true,
+await_older_member(Node, Schedule) ->
+    IsBusy = rpc:call(Node, Schedule, is_busy, [], ?PEER_TIMEOUT) =:= true,
     case IsBusy andalso not rabbit_hot_backup_settings:is_frequent() of
         true ->
             timer:sleep(?POLL),
-            await_older_member(Node);
+            await_older_member(Node, Schedule);
         false ->
             []
     end.

@@ -19,7 +19,9 @@
 
 -behaviour(gen_server).
 
--export([start_link/0, status/0, run_now/0, await_round/1]).
+-export([start_link/0, status/0, run_now/0]).
+%% Called by the coordinator of a round, which may run another version of the plugin.
+-export([await_part/1]).
 %% Called by the program.
 -export([start_round/0, round_result/1, is_busy/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
@@ -112,9 +114,14 @@ start_round() ->
 round_result(Id) ->
     gen_server:call(?MODULE, {round_result, Id}, infinity).
 
--spec await_round(rabbit_hot_backup_rounds:id()) -> rabbit_hot_backup_rounds:result() | unknown.
-await_round(Id) ->
-    gen_server:call(?MODULE, {await_round, Id}, infinity).
+-spec await_part(Backup :: binary()) -> [rabbit_hot_backup_rounds:failure()].
+%% Waits until this node has verified, copied and pruned its part of a scheduled backup.
+await_part(Backup) ->
+    ok = rabbit_hot_backup_round_end:await_job(Backup),
+    case gen_server:call(?MODULE, {await_round, {part, Backup}}, infinity) of
+        #{failures := Failures} -> Failures;
+        unknown -> [rabbit_hot_backup_round_end:no_result(node())]
+    end.
 
 -spec is_busy() -> boolean().
 %% Whether any step of a round is running here. It asks in the order in which they hand over.
@@ -388,7 +395,7 @@ steps_ended(backup, Steps, #state{round_ids = #{backup := Id}, members = Members
 -spec conclude(rabbit_hot_backup_rounds:id(), rabbit_hot_backup_rounds:result(), [node()],
                #state{}) -> #state{}.
 conclude(Id, #{backup := Backup} = Steps, Members, #state{rounds = Rounds} = State) ->
-    Wait = fun() -> rabbit_hot_backup_round_end:await(Steps, Members) end,
+    Wait = fun() -> rabbit_hot_backup_round_end:await(Steps, Members, ?MODULE) end,
     State#state{rounds = rabbit_hot_backup_rounds:conclude(Id, Backup, Wait, Rounds)}.
 
 -spec plan_notification(rabbit_hot_backup_rounds:id(), rabbit_hot_backup_rounds:result(),
@@ -462,7 +469,7 @@ with_part([{Backup, _}] = Part, #state{parts = [], rounds = Rounds} = State) ->
     State#state{parts = Part, rounds = rabbit_hot_backup_rounds:open({part, Backup}, Rounds)};
 with_part([{Newer, _}] = Part, #state{parts = [{Skipped, _}], rounds = Rounds} = State) ->
     %% The newer part's copy takes the skipped one along, so they share a result.
-    Wait = fun() -> rabbit_hot_backup_round_end:await_part(Newer) end,
+    Wait = fun() -> await_part(Newer) end,
     Concluded = rabbit_hot_backup_rounds:conclude({part, Skipped}, Skipped, Wait, Rounds),
     Next = with_part(Part, State#state{parts = [], rounds = Concluded}),
     case rabbit_hot_backup_settings:is_frequent() of
