@@ -297,11 +297,10 @@ void Application::drain() {
     change_pace(Pace::fast);
     const auto last = ledger_.published();
     publish_to("");
-    harness::wait_for(
-        "the consumer to empty " + address() + " after\n" + history_.of(address()), [&] {
-            catch_up();
-            return !ledger_.is_outstanding(last) && retrying_.empty() && depth() == 0U;
-        });
+    await("the consumer to empty the queue", [&] {
+        catch_up();
+        return !ledger_.is_outstanding(last) && retrying_.empty() && depth() == 0U;
+    });
     has_acknowledged_ = false;
 }
 
@@ -316,9 +315,20 @@ void Application::settle() {
     if (std::exchange(has_acknowledged_, false)) {
         publish(prefetch + 1U);
     }
-    harness::wait_for(std::to_string(backlog()) + " messages in " + address() + " after\n" +
-                          history_.of(address()),
-                      [&] { return depth() == backlog(); });
+    await("the queue to hold the backlog", [&] { return depth() == backlog(); });
+}
+
+void Application::await(const std::string& what, const std::function<bool()>& condition) {
+    try {
+        harness::wait_for(what, condition);
+    } catch (const hot_backup::Error& error) {
+        const auto state =
+            node_->eval("catch begin " + harness::lookup_queue(profile_.vhost, profile_.queue) +
+                        "rabbit_amqqueue:info(Q, [messages, messages_ready, consumers]) end.");
+        note("the broker reports " + erlang::to_string(state));
+        throw hot_backup::Error(hot_backup::ErrorCode::failed,
+                                address() + ": " + error.what() + '\n' + history_.of(address()));
+    }
 }
 
 // Leaves ready messages beyond those that the consumer has prefetched.

@@ -87,6 +87,7 @@ private:
     void catch_up();
     void drain();
     void settle();
+    void await(const std::string& what, const std::function<bool()>& condition);
     void ensure_backlog();
 
     Profile profile_;
