@@ -113,8 +113,7 @@ case $version in
     *) has_undo_log=yes queue_type=classic ;;
 esac
 api PUT queues/%2F/order '{"durable": true, "arguments": {"x-queue-type": "'$queue_type'"}}'
-# Nobody wants parcels back: they are in no backup. From RabbitMQ 4.3 on all queues are durable.
-api PUT queues/%2F/parcel '{"durable": false}' 2> /dev/null || api PUT queues/%2F/parcel '{"durable": true}'
+api PUT queues/%2F/parcel '{"durable": true}'
 place_orders 1 $orders
 open_shop
 echo "RabbitMQ $version: the $queue_type queue order holds $orders messages, published without confirms. Other clients keep using the queue parcel."

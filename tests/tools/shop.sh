@@ -55,6 +55,8 @@ END
         RABBITMQ_CONFIG_FILE="$work/rabbitmq.conf" RABBITMQ_ADVANCED_CONFIG_FILE="$work/advanced.config" \
         RABBITMQ_GENERATED_CONFIG_DIR="$work/generated" RABBITMQ_ENABLED_PLUGINS_FILE="$work/enabled_plugins" \
         RABBITMQ_PLUGINS_DIR="$2:$server/plugins" RABBITMQ_HOT_BACKUP_REPOSITORY="$work/backups"
+    # On a busy machine, a VM whose schedulers spin or are bound to a core starts slowly.
+    export ERL_AFLAGS="+sbwt none +sbwtdcpu none +sbwtdio none" RABBITMQ_SCHEDULER_BIND_TYPE=u
     epmd -port "$ERL_EPMD_PORT" -address 127.0.0.1 &
     epmd=$!
     # The script becomes the VM instead of waiting for it.
