@@ -270,7 +270,7 @@ void write_slices(const Work& work, std::vector<FileEntry>& image, Summary& summ
                           image, summary, paced("message log"));
     }
     if (work.undo_slice != nullptr) {
-        work.undo_slice->write(work.writer, summary, paced("undo log"));
+        work.undo_slice->write(work.repository, work.writer, summary, paced("undo log"));
     }
 }
 

@@ -1,6 +1,8 @@
 #include "sidecar/backup/undo_log_slice.hpp"
 
+#include "sidecar/base/text.hpp"
 #include "sidecar/broker/fields.hpp"
+#include "sidecar/storage/disk_guard.hpp"
 #include "sidecar/undo_log/sweep/live_spool.hpp"
 #include "sidecar/undo_log/undo_slicer.hpp"
 
@@ -72,7 +74,7 @@ LiveSpool seal_undo_spool(Broker& broker, UndoSeal& seal, const std::function<vo
 
 }  // namespace
 
-void UndoLogSlice::write(BackupWriter& writer, const Summary& summary,
+void UndoLogSlice::write(const Repository& repository, BackupWriter& writer, const Summary& summary,
                          const std::function<void(std::uint64_t)>& on_read) {
     RemovalFiles files(writer, on_read);
     std::optional<UndoSlice> slice;
@@ -80,6 +82,11 @@ void UndoLogSlice::write(BackupWriter& writer, const Summary& summary,
         UndoSeal seal{began_, summary.instant, {}};
         const auto spool = seal_undo_spool(broker_, seal, [&] { on_read(0); });
         seal.sealed = now();
+        seal.has_room = [&](std::uint64_t bytes) {
+            constexpr std::uint64_t rest_of_backup = std::uint64_t{16} << 20;
+            return !disk_guard().shortage(repository.file_system(), repository.directory(),
+                                          bytes + rest_of_backup);
+        };
         // A queue that did not respond may have had recent messages only in its buffers.
         if (!summary.coverage || summary.coverage->unflushed_queues > 0) {
             seal.covered = std::min(began_, spool.contents().cursor.instant);
@@ -99,6 +106,12 @@ void UndoLogSlice::write(BackupWriter& writer, const Summary& summary,
         table.append(encode_undo_table(slice->table));
         table.close();
         cursor_ = encode_undo_cursor(slice->cursor);
+        if (!slice->deferred.empty()) {
+            warnings_.push_back("there is not enough space in " + repository.directory().string() +
+                                " for the messages that were removed from " +
+                                replace_invalid_utf8(describe(slice->deferred.front().queue)) +
+                                ". The undo log keeps them for a later backup: free some space");
+        }
     }
 }
 

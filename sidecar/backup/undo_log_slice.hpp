@@ -17,7 +17,7 @@ public:
         : broker_(broker), warnings_(warnings) {}
 
     // `on_read` gets the number of bytes that were read since its last call, and may throw.
-    void write(BackupWriter& writer, const Summary& summary,
+    void write(const Repository& repository, BackupWriter& writer, const Summary& summary,
                const std::function<void(std::uint64_t)>& on_read);
     // Lets the node free what the backup has, once it is published. A failure is a warning.
     void release();

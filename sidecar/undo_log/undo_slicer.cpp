@@ -45,7 +45,16 @@ private:
         return !was_stored && !is_later && !is_excluded_by(seal_.exclude, removal.queue);
     }
 
-    std::size_t add_removal(const LoggedRemoval& removal) {
+    // Returns its number, or nothing if it is deferred.
+    std::optional<std::size_t> add_removal(const LoggedRemoval& removal, std::uint64_t bytes) {
+        if (!seal_.has_room(bytes)) {
+            slice_.cursor.stored.erase(removal.id());
+            slice_.deferred.push_back(removal);
+            add_gap({removal.queue, removal.is_quorum, removal.time, removal.time,
+                     "the repository had no room for a purge or deletion, which the undo log keeps "
+                     "until it has"});
+            return std::nullopt;
+        }
         slice_.table.removals.push_back(removal);
         return slice_.table.removals.size() - 1;
     }
@@ -97,13 +106,22 @@ private:
     }
 
     void store_classic(const ClassicRemoval& removal) {
-        const auto number = add_removal(removal.head.removal);
-        store_(number, encode_removal_head(removal.head));
+        std::uint64_t at_most = 0;
+        for (const auto& [run, ranges] : removal.keys) {
+            for (const auto& [file, batch] : batches_.at(run)) {
+                at_most += batch.size;
+            }
+        }
+        const auto number = add_removal(removal.head.removal, at_most);
+        if (!number) {
+            return;
+        }
+        store_(*number, encode_removal_head(removal.head));
         for (const auto& [run, ranges] : removal.keys) {
             const KeySet keys(ranges);
             const auto store_if_removed = [&](const UndoEntry& entry) {
                 if (keys.find(entry.key) != nullptr) {
-                    store_(number, encode_undo_entry(entry));
+                    store_(*number, encode_undo_entry(entry));
                 }
             };
             for (const auto& [file, batch] : batches_.at(run)) {
@@ -135,10 +153,12 @@ private:
             return;
         }
         const auto removal = read_removal_head(spool_.files, file.path).removal;
-        if (claim(removal, removal.time)) {
-            const auto number = add_removal(removal);
+        if (!claim(removal, removal.time)) {
+            return;
+        }
+        if (const auto number = add_removal(removal, file.size)) {
             for (std::uint64_t offset = 0; offset < file.size; offset += piece) {
-                store_(number, spool_.files.read(file, offset, piece));
+                store_(*number, spool_.files.read(file, offset, piece));
             }
         }
     }

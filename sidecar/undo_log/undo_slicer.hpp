@@ -12,11 +12,15 @@ struct UndoSeal {
     Timestamp sealed;
     std::string exclude = {};
     std::vector<QueueName> untapped = {};  // an empty name: all classic queues
+    // Whether the repository can take this many more bytes.
+    std::function<bool(std::uint64_t)> has_room = [](std::uint64_t) { return true; };
 };
 
 struct UndoSlice {
     UndoTable table;
     UndoCursor cursor;  // for the node, once the backup is published
+    // They stay in the spool for lack of room, so that they cannot make every backup fail.
+    std::vector<LoggedRemoval> deferred = {};
 };
 
 // Appends to the file of UndoTable::removals[number]. The numbers ascend.

@@ -10,7 +10,7 @@ usage(Changes) ->
     maps:merge(#{records => 0, removals => 0, live_wals => 5, retained_wals => []}, Changes).
 
 compacted(Kept, Plan) ->
-    ?SWEEP:ended({compacted, Kept}, 0, 0, ?SWEEP:begun(usage(#{}), true, Plan)).
+    ?SWEEP:ended({compacted, Kept, 0}, 0, 0, ?SWEEP:begun(usage(#{}), true, Plan)).
 
 due_test_() ->
     Plan = compacted(50, ?SWEEP:new_plan(0)),
@@ -33,6 +33,9 @@ only_what_a_compaction_keeps_needs_a_backup_test() ->
     ?assertNot(Needs(#{records => ?LIMIT}, compacted(399, New))),
     ?assert(Needs(#{removals => 1}, compacted(399, New))),
     %% A compaction that began before the release has not freed what the backup stored.
-    Overtaken = ?SWEEP:ended({compacted, 400}, 0, 0, ?SWEEP:released(New)),
+    Overtaken = ?SWEEP:ended({compacted, 400, 0}, 0, 0, ?SWEEP:released(New)),
     ?assertNot(Needs(#{}, Overtaken)),
-    ?assert(Needs(#{}, compacted(400, Overtaken))).
+    %% What a backup could not store starts no other.
+    Left = compacted(400, Overtaken),
+    ?assertNot(Needs(#{}, Left)),
+    ?assert(Needs(#{}, compacted(460, Left))).

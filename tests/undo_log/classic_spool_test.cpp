@@ -131,6 +131,17 @@ TEST_CASE_METHOD(Tap, "a purge keeps its messages until one backup has stored th
     CHECK(back_up(40).empty());
 }
 
+TEST_CASE_METHOD(Tap, "a purge that does not fit into the repository waits until it does") {
+    publish("ab");
+    list(purge, {{0, 2}});
+    has_space = false;
+    CHECK(back_up(10).empty());
+    CHECK_THAT(causes_of_gaps(false), Contains("no room"));
+    compact();
+    has_space = true;
+    CHECK(back_up(20) == "[0-1 = ab]");
+}
+
 TEST_CASE_METHOD(Tap, "a deletion counts once the queue has exited") {
     publish("ab");
     list(deletion, {{1, 2}}, {{0, 1}});

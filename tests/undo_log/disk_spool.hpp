@@ -21,6 +21,7 @@ inline void append_to(const std::filesystem::path& path, std::string_view bytes)
 struct DiskSpool {
     harness::TempDir root;
     std::string directory = root / "undo";
+    bool has_space = true;  // the repository
     // Of the last backup.
     UndoTable table;
     harness::MemoryDirectory stored;
@@ -34,12 +35,12 @@ struct DiskSpool {
     // removal as "[KEYS = BODIES]", with uncertain keys in parentheses and one-letter bodies.
     std::string back_up(std::int64_t instant) {
         stored.files.clear();
-        const auto slice =
-            slice_undo_log(LiveSpool(directory, second(1)).contents(),
-                           {second(instant - 1), second(instant), second(instant + 1)},
-                           [&](std::size_t number, std::string_view bytes) {
-                               stored.files[undo_removal_path(number)] += bytes;
-                           });
+        UndoSeal seal{second(instant - 1), second(instant), second(instant + 1)};
+        seal.has_room = [&](std::uint64_t) { return has_space; };
+        const auto slice = slice_undo_log(LiveSpool(directory, second(1)).contents(), seal,
+                                          [&](std::size_t number, std::string_view bytes) {
+                                              stored.files[undo_removal_path(number)] += bytes;
+                                          });
         table = parse_undo_table(encode_undo_table(slice.table));
         replace_spool_file(directory, "cursor", encode_undo_cursor(slice.cursor));
         std::string text;

@@ -158,7 +158,7 @@ tend(#state{settings = #{max_spool := Limit}, plan = Plan} = State) ->
                              {ok, Successor} -> {Successor, State#state.sweep_problem};
                              {error, Failure} -> {[], Failure}
                          end,
-    #{records := Records, removals := Removals, live_wals := LiveWals} = Usage = measure(),
+    #{records := Records, removals := Removals, live_wals := LiveWals} = Usage = ?SWEEP:measure(),
     Spare = spare_bytes(Limit + LiveWals),
     ok = enforce_limits(Usage, Limit, Spare),
     %% At a rollover, Ra needs as much again for segments.
@@ -169,18 +169,6 @@ tend(#state{settings = #{max_spool := Limit}, plan = Plan} = State) ->
                needs_backup => ?SWEEP:needs_backup(Usage, Limit, Plan)},
     ok = rabbit_hot_backup_log_health:report(?MODULE, Health),
     sweep_if_due(Usage, Usable, State#state{next_wal = NextWal}).
-
--spec measure() -> rabbit_hot_backup_undo_sweep:usage().
-measure() ->
-    Directory = ?FILES:directory(undo_log),
-    Paths = [filename:join(Directory, Name) || Name <- ?FILES:list(Directory)],
-    Bytes = fun(Suffix) ->
-                    ?FILES:total_bytes([Path || Path <- Paths, filename:extension(Path) =:= Suffix])
-            end,
-    Retained = ?LINKS:retained_wals(undo_log),
-    Live = [Path || {_, _, Path} <- ?LINKS:wals(undo_log)] -- Retained,
-    #{records => Bytes(<<".marks">>) + Bytes(<<".batches">>), removals => Bytes(<<".removal">>),
-      live_wals => ?FILES:total_bytes(Live), retained_wals => Retained}.
 
 -spec enforce_limits(rabbit_hot_backup_undo_sweep:usage(), pos_integer(), Spare :: integer()) -> ok.
 enforce_limits(#{records := Records}, Limit, Spare)

@@ -6,7 +6,7 @@
 -module(rabbit_hot_backup_undo_sweep).
 
 -export([new_plan/1, due/4, begun/3, ended/4, released/1, needs_backup/3]).
--export([can_run/0, start_link/1, result/1]).
+-export([measure/0, can_run/0, start_link/1, result/1]).
 %% In the sweep's process.
 -export([run/1]).
 
@@ -17,7 +17,7 @@
 -type usage() :: #{records := bytes(), removals := bytes(), live_wals := bytes(),
                    retained_wals := [binary()]}.
 
--type result() :: swept | {compacted, Kept :: bytes()} | {error, binary()}.
+-type result() :: swept | {compacted, Kept :: bytes(), Removals :: bytes()} | {error, binary()}.
 
 -record(plan, {earliest :: integer(),
                next_sweep :: integer(),
@@ -26,11 +26,14 @@
                %% compaction.
                live_wals = unknown :: bytes() | unknown,
                kept = 0 :: bytes(),
+               %% What the last backup has left, for example because its repository was full.
+               left = 0 :: bytes(),
                %% A backup has stored records that are not freed yet.
                release = none :: waiting | running | none}).
 
 -opaque plan() :: #plan{}.
 
+-define(FILES, rabbit_hot_backup_spool_files).
 -define(LINKS, rabbit_hot_backup_raft_links).
 
 %% In milliseconds.
@@ -73,24 +76,36 @@ ended({error, _}, _, Now, Plan) ->
 ended(swept, Began, Now, Plan) ->
     Interval = max(?SWEEP_INTERVAL, ?DUTY * (Now - Began)),
     Plan#plan{earliest = Now + ?PAUSE, next_sweep = Now + Interval};
-ended({compacted, Kept}, Began, Now, Plan) ->
-    Release = case Plan#plan.release of
-                  waiting -> waiting;
-                  _ -> none
-              end,
-    ended(swept, Began, Now,
-          Plan#plan{kept = Kept, release = Release, next_compaction = Now + ?COMPACTION_INTERVAL}).
+ended({compacted, Kept, Removals}, Began, Now, #plan{left = Left} = Plan) ->
+    Next = case Plan#plan.release of
+               running -> Plan#plan{release = none, left = Kept + Removals};
+               _ -> Plan#plan{left = min(Left, Kept + Removals)}
+           end,
+    ended(swept, Began, Now, Next#plan{kept = Kept, next_compaction = Now + ?COMPACTION_INTERVAL}).
 
 -spec released(plan()) -> plan().
 released(Plan) ->
     Plan#plan{release = waiting}.
 
 -spec needs_backup(usage(), Limit :: pos_integer(), plan()) -> boolean().
-%% Whether half of the spool holds what only a backup can free.
-needs_backup(#{removals := Removals}, Limit, #plan{kept = Kept, release = Release}) ->
-    Release =:= none andalso 2 * (Kept + Removals) >= Limit.
+%% Whether half of the spool holds what only a backup can free, and not just what the last one left.
+needs_backup(#{removals := Removals}, Limit, #plan{kept = Kept, left = Left} = Plan) ->
+    Needed = Kept + Removals,
+    Plan#plan.release =:= none andalso 2 * Needed >= Limit andalso Needed - Left > Limit div 16.
 
 %% ------------------------------------------------------------------
+
+-spec measure() -> usage().
+measure() ->
+    Directory = ?FILES:directory(undo_log),
+    Paths = [filename:join(Directory, Name) || Name <- ?FILES:list(Directory)],
+    Bytes = fun(Suffix) ->
+                    ?FILES:total_bytes([Path || Path <- Paths, filename:extension(Path) =:= Suffix])
+            end,
+    Retained = ?LINKS:retained_wals(undo_log),
+    Live = [Path || {_, _, Path} <- ?LINKS:wals(undo_log)] -- Retained,
+    #{records => Bytes(<<".marks">>) + Bytes(<<".batches">>), removals => Bytes(<<".removal">>),
+      live_wals => ?FILES:total_bytes(Live), retained_wals => Retained}.
 
 -spec can_run() -> boolean().
 %% The spool starts before the rest of the plugin, and ends after it.
@@ -103,10 +118,7 @@ start_link(Request) ->
     spawn_link(?MODULE, run, [Request]).
 
 -spec result(ExitReason :: term()) -> result().
-result({ok, {ok, #{<<"kept_bytes">> := Kept}}}) -> {compacted, Kept};
-result({ok, {ok, #{}}}) -> swept;
-result({ok, {error, #{message := Message}}}) -> failure(Message);
-result({ok, timeout}) -> failure(<<"the program did not finish in time">>);
+result({ok, Result}) -> Result;
 result({error, <<Problem/binary>>}) -> {error, Problem};
 result(Reason) -> failure(rabbit_hot_backup_reason:describe(Reason)).
 
@@ -121,7 +133,7 @@ run(#{compact := Compacts} = Request) ->
             true -> rabbit_hot_backup_guard:protect(fun update_inventories/0, ok);
             false -> ok
         end,
-    exit(rabbit_hot_backup_spool_files:attempt(fun() -> run_program(Request) end)).
+    exit(?FILES:attempt(fun() -> run_program(Request) end)).
 
 -spec update_inventories() -> ok | {error, binary()}.
 %% Only an inventory proves that a message has left its queue.
@@ -131,12 +143,17 @@ update_inventories() ->
     ok = rabbit_hot_backup_undo_tap:ask_all(inventory, Changed, ?ANSWER_TIMEOUT),
     rabbit_hot_backup_undo_writer:rotate(?ANSWER_TIMEOUT).
 
--spec run_program(Request :: map()) -> {ok, map()} | {error, map()} | timeout.
+-spec run_program(Request :: map()) -> result().
 run_program(Request) ->
     #{members := Members, wals := WalDirectory} = rabbit_hot_backup_log_compat:ra_system(),
     Retained = ?LINKS:retained_wals(undo_log),
     Wals = [#{path => Path, name => list_to_binary(Name), retained => lists:member(Path, Retained)}
             || {_, {Name, _}, Path} <- ?LINKS:wals(undo_log)],
-    Complete = Request#{directory => rabbit_hot_backup_spool_files:directory(undo_log),
+    Complete = Request#{directory => ?FILES:directory(undo_log),
                         members => Members, wal_directory => WalDirectory, wals => Wals},
-    rabbit_hot_backup_program:request("sweep", Complete, [], ?PROGRAM_TIMEOUT).
+    case rabbit_hot_backup_program:request("sweep", Complete, [], ?PROGRAM_TIMEOUT) of
+        {ok, #{<<"kept_bytes">> := Kept}} -> {compacted, Kept, map_get(removals, measure())};
+        {ok, #{}} -> swept;
+        {error, #{message := Message}} -> failure(Message);
+        timeout -> failure(<<"the program did not finish in time">>)
+    end.
