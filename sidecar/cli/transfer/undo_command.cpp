@@ -221,8 +221,8 @@ void print_chosen_event(const ChosenEvent& chosen, Output& output) {
             "bindings that were added after " + moment_text(event.from) +
             ", and messages that were published while the exchange was missing, are in no backup");
     } else if (event.object == RemovalEvent::Object::vhost) {
-        output.warning("queues and other definitions that were added after " +
-                       moment_text(event.from) + " are in no backup");
+        output.warning("definitions that were added after " + moment_text(event.from) +
+                       " are in no backup, except for queues that the undo log has recorded");
     }
     if (!chosen.earlier.empty()) {
         const auto& other = chosen.earlier.front();
@@ -332,6 +332,10 @@ ExitCode undo_command(const UndoArguments& arguments, Output& output) {
     if (arguments.lists()) {
         list_events(*chain, receipts, arguments, output);
         return exit_done;
+    }
+    if (arguments.no_backup) {
+        const auto last = chain->open(chain->ids().size() - 1)->set().instant;
+        output.warning("with --no-backup, no event after " + moment_text(last) + " is found");
     }
     const auto chosen = choose_event(*chain, undo_subject(arguments), receipts);
     print_chosen_event(chosen, output);

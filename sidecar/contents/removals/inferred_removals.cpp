@@ -95,7 +95,7 @@ RemovalEvent removal_from_image(const BackupInterval& interval, RemovalEvent::Ki
     const auto open = [&chain = interval.chain, queue, before = interval.before, positions] {
         return std::make_unique<VanishedMessages>(chain.open(before), queue, positions);
     };
-    const RemovedMessages removed{result, count, interval.before, open};
+    RemovedMessages removed{result, count, interval.before, open};
     return {.kind = kind,
             .name = queue,
             .type = files.definitions().at(queue).type,

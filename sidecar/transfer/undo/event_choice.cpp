@@ -40,7 +40,8 @@ ChosenEvent search_queue_event(BackupChain& chain, const UndoSubject& subject,
         }
         return search.before(--unsearched);
     };
-    return choose_queue_event({queue, now(), receipts.of(queue), step_back}, subject);
+    const bool has_undo_log = !chain.open(unsearched - 1)->undo_logs().empty();
+    return choose_queue_event({queue, now(), receipts.of(queue), step_back, has_undo_log}, subject);
 }
 
 bool has_permissions(LoggedBackup& backup, const std::string& vhost) {

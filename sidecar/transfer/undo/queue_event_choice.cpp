@@ -160,12 +160,15 @@ private:
         if (doubts_.empty()) {
             return no_such_event(subject_, past_.queue, "", hint);
         }
+        if (!past_.has_undo_log) {
+            hint += ' ' + exact_undo_hint(QueueType::classic);
+        }
         const auto& [from, to, cause] = doubts_.front();
         return no_such_event(subject_, past_.queue,
                              ". The time " +
                                  (from == Timestamp() ? "up" : "from " + moment_text(from)) +
                                  " to " + moment_text(to) + " is not covered: " + cause,
-                             hint + ' ' + exact_undo_hint(QueueType::classic));
+                             hint);
     }
 
     // Only events after the last one that was undone compete with the drop.

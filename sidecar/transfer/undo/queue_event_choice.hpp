@@ -13,6 +13,7 @@ struct QueuePast {
     // Each call goes one backup further back, and returns what happened just before it. None: no
     // backup after `limit` is left.
     std::function<std::optional<FoundRemovals>(Timestamp limit)> step_back;
+    bool has_undo_log = false;  // in the newest backup
 };
 
 // Takes the event that the subject names, or else the last one that consumers do not explain.

@@ -224,6 +224,7 @@ private:
     std::vector<ExpectedQueue> expected_queues() const {
         const bool with_bindings = event_.kind != RemovalEvent::Kind::purge && !request_.scope.as;
         std::vector<ExpectedQueue> queues;
+        queues.reserve(chosen_.queues.size());
         for (const auto& [queue, receipt] : result_.earlier) {
             queues.push_back({target_of(queue), with_bindings, false});
         }
@@ -271,7 +272,10 @@ private:
         } else if (!gaps.empty() && gaps.front().from != gaps.front().to) {
             const auto removal =
                 std::ranges::find(chosen_.queues, result.queue, &RemovalEvent::name);
-            hint += ' ' + exact_undo_hint(removal->type);
+            const bool has_undo_log = !chain_.open(chain_.ids().size() - 1)->undo_logs().empty();
+            if (!has_undo_log || removal->type == QueueType::stream) {
+                hint += ' ' + exact_undo_hint(removal->type);
+            }
         }
         if (!gaps.empty()) {
             result_.restore.failures.push_back(incomplete_result(result, hint));
