@@ -83,6 +83,10 @@ private:
             add_gap(std::move(gap));
         }
         for (const auto& queue : seal_.untapped) {
+            // A stalled writer may still have a purge, whose older messages must stay.
+            if (queue.name.empty()) {
+                slice_.cursor.covered = spool_.cursor.covered;
+            }
             add_gap({queue, false, {}, seal_.instant, "the undo log or the queue did not respond"});
         }
     }

@@ -142,6 +142,14 @@ TEST_CASE_METHOD(Tap, "a purge that does not fit into the repository waits until
     CHECK(back_up(20) == "[0-1 = ab]");
 }
 
+TEST_CASE_METHOD(Tap, "a backup frees nothing if the writer did not respond") {
+    publish("ab");
+    untapped = {QueueName()};
+    back_up(10);
+    CHECK_THAT(causes_of_gaps(false), Contains("did not respond"));
+    CHECK(compact() == "ab");
+}
+
 TEST_CASE_METHOD(Tap, "a deletion counts once the queue has exited") {
     publish("ab");
     list(deletion, {{1, 2}}, {{0, 1}});

@@ -22,6 +22,7 @@ struct DiskSpool {
     harness::TempDir root;
     std::string directory = root / "undo";
     bool has_space = true;  // the repository
+    std::vector<QueueName> untapped;
     // Of the last backup.
     UndoTable table;
     harness::MemoryDirectory stored;
@@ -36,6 +37,7 @@ struct DiskSpool {
     std::string back_up(std::int64_t instant) {
         stored.files.clear();
         UndoSeal seal{second(instant - 1), second(instant), second(instant + 1)};
+        seal.untapped = untapped;
         seal.has_room = [&](std::uint64_t) { return has_space; };
         const auto slice = slice_undo_log(LiveSpool(directory, second(1)).contents(), seal,
                                           [&](std::size_t number, std::string_view bytes) {

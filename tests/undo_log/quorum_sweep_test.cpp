@@ -128,6 +128,12 @@ TEST_CASE_METHOD(Node, "what a sweep cannot see or replay is a gap") {
         fs::remove(request.wals.front().path);
         cause = "lacks a write-ahead log";
     }
+    SECTION("a queue without a name") {
+        purge();
+        fs::remove_all(ra / "UID");
+        fs::remove(directory + "/members/UID.config");
+        cause = "lacks the name";
+    }
     SECTION("corrupt progress") {
         fs::resize_file(directory + "/progress", 9);
         cause = "corrupt";
@@ -144,7 +150,9 @@ TEST_CASE_METHOD(Node, "a file that Ra has deleted stays until all logs are read
     sweep();
     fs::remove_all(ra / "UID/snapshots");
     append_to(ra / "2.wal", "");
+    const auto rolled_over = now();
     sweep();
+    CHECK(LiveSpool(directory, {}).contents().read_progress({}).swept <= rolled_over);
     CHECK(names_in_directory(directory + "/files").size() == 2);
     roll_over("2.wal");
     sweep();

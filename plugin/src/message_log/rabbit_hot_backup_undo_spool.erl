@@ -21,6 +21,7 @@
                 %% They wait for the next sweep.
                 callers = [] :: [pid()],
                 plan :: rabbit_hot_backup_undo_sweep:plan(),
+                failures = 0 :: non_neg_integer(),
                 sweep_problem = none :: binary() | none}).
 
 -define(FILES, rabbit_hot_backup_spool_files).
@@ -32,10 +33,12 @@
 -define(SCAN, 5).
 %% The spool stops growing this far above disk_free_limit, and is deleted at half of that.
 -define(RESERVE, (256 bsl 20)).
-%% Marks are written to a full spool too. This far above the limit, it is deleted.
--define(EXCESS, (256 bsl 20)).
+%% Marks are written to a full spool too. If they alone exceed this, it is deleted.
+-define(MOST_MARKS, (256 bsl 20)).
 %% WALs that may wait for a sweep, even if they exceed the limit.
 -define(WAITING_WALS, 2).
+%% After this many sweeps in a row have failed, the links to the members' files are given up.
+-define(MOST_FAILURES, 10).
 
 -spec configure(settings()) -> ok.
 configure(Settings) ->
@@ -171,8 +174,7 @@ tend(#state{settings = #{max_spool := Limit}, plan = Plan} = State) ->
     sweep_if_due(Usage, Usable, State#state{next_wal = NextWal}).
 
 -spec enforce_limits(rabbit_hot_backup_undo_sweep:usage(), pos_integer(), Spare :: integer()) -> ok.
-enforce_limits(#{records := Records}, Limit, Spare)
-  when Spare < -?RESERVE div 2; Records > Limit + ?EXCESS ->
+enforce_limits(#{marks := Marks}, _, Spare) when Spare < -?RESERVE div 2; Marks > ?MOST_MARKS ->
     ok = ?FILES:remove(undo_log),
     exit({shutdown, spool_deleted});
 enforce_limits(#{retained_wals := Retained}, Limit, _) ->
@@ -205,12 +207,18 @@ sweep_if_due(_, _, State) ->
 end_sweep(Result, #state{sweep = Sweep, plan = Plan, origin = {Started, _}} = State) ->
     #sweep{began = Began, callers = Callers} = Sweep,
     lists:foreach(fun(Caller) -> Caller ! {swept, Started} end, Callers),
-    Problem = case Result of
-                  {error, Failure} -> Failure;
-                  _ -> none
-              end,
-    State#state{sweep = none, sweep_problem = Problem,
-                plan = ?SWEEP:ended(Result, Began, now_ms(), Plan)}.
+    count_failure(Result, State#state{sweep = none,
+                                      plan = ?SWEEP:ended(Result, Began, now_ms(), Plan)}).
+
+-spec count_failure(rabbit_hot_backup_undo_sweep:result(), #state{}) -> #state{}.
+%% A sweep that fails halfway has linked new files, but has not let go of the deleted ones.
+count_failure({error, Problem}, #state{failures = ?MOST_FAILURES, origin = {_, Links}} = State) ->
+    _ = ?FILES:attempt(fun() -> ?FILES:remove_tree(filename:join(Links, "files")) end),
+    State#state{sweep_problem = Problem};
+count_failure({error, Problem}, #state{failures = Failures} = State) ->
+    State#state{sweep_problem = Problem, failures = Failures + 1};
+count_failure(_, State) ->
+    State#state{sweep_problem = none, failures = 0}.
 
 -spec now_ms() -> integer().
 now_ms() ->

@@ -14,8 +14,9 @@
 
 -type bytes() :: non_neg_integer().
 
--type usage() :: #{records := bytes(), removals := bytes(), live_wals := bytes(),
+-type usage() :: #{records := bytes(), marks := bytes(), removals := bytes(), live_wals := bytes(),
                    retained_wals := [binary()]}.
+%% The records are the marks and the batches.
 
 -type result() :: swept | {compacted, Kept :: bytes(), Removals :: bytes()} | {error, binary()}.
 
@@ -104,7 +105,8 @@ measure() ->
             end,
     Retained = ?LINKS:retained_wals(undo_log),
     Live = [Path || {_, _, Path} <- ?LINKS:wals(undo_log)] -- Retained,
-    #{records => Bytes(<<".marks">>) + Bytes(<<".batches">>), removals => Bytes(<<".removal">>),
+    Marks = Bytes(<<".marks">>),
+    #{records => Marks + Bytes(<<".batches">>), marks => Marks, removals => Bytes(<<".removal">>),
       live_wals => ?FILES:total_bytes(Live), retained_wals => Retained}.
 
 -spec can_run() -> boolean().

@@ -116,12 +116,14 @@ handle_info({'DOWN', _, _, {rabbit_sup, _}, _}, State) -> {stop, shutdown, State
 handle_info(retry, State) -> {stop, shutdown, State};
 handle_info(Message, State) -> {noreply, handle(Message, State)}.
 
--spec terminate(term(), #state{}) -> ok.
-terminate(Reason, #state{number = Number} = State) ->
+-spec terminate(term(), #state{}) -> term().
+terminate(_, #state{number = 0}) ->
+    ok;
+terminate(Reason, State) ->
     IsNodeStopping = Reason =:= shutdown andalso whereis(rabbit_sup) =:= undefined,
-    case IsNodeStopping andalso Number > 0 of
+    case IsNodeStopping of
         true -> finish(State);
-        false -> ok
+        false -> flush(State)
     end.
 
 -spec finish(#state{}) -> ok.

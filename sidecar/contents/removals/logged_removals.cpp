@@ -31,6 +31,7 @@ public:
             }
         }
         found.unobserved = unobserved();
+        add_unrecorded_events(found);
         return found;
     }
 
@@ -57,6 +58,21 @@ private:
             };
         }
         return events;
+    }
+
+    // A gap of one instant is an event that a member has seen, but could not store. The silence of
+    // another member does not disprove it: that one may lag.
+    void add_unrecorded_events(FoundRemovals& found) const {
+        for (const auto& node : interval_.later->set().nodes) {
+            for (const auto& gap : gaps_of(node.summary.node, true)) {
+                const bool is_known =
+                    std::ranges::count(found.removals, gap.to, &RemovalEvent::to) > 0 ||
+                    !common_gaps({gap}, found.unobserved).empty();
+                if (gap.from == gap.to && !is_known && interval_.had_type(QueueType::quorum)) {
+                    found.unobserved.push_back(gap);
+                }
+            }
+        }
     }
 
     // A node may store a removal late, for example if it was down. Nothing if an earlier backup has

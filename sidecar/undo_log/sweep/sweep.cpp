@@ -23,8 +23,12 @@ public:
             }
         }
         LiveDirectory files(LiveDirectory::Roots{{"data", ""}});
+        const auto swept_before = progress_.swept;
         const auto news = read_new_entries(files, request_, progress_);
         const bool has_read_all = has_newest_wal();
+        if (!has_read_all) {
+            progress_.swept = swept_before;
+        }
         record(news);
         forget_stored();
         replace_spool_file(request_.directory, raft_progress_path, encode_raft_progress(progress_));
@@ -59,7 +63,18 @@ private:
         LinkedRaSystem system(request_, links_, to_replay);
         for (const auto& [uid, member] : news) {
             const auto config = links_.config_of(uid);
-            const auto queue = config ? queue_of_ra_config(*config) : std::nullopt;
+            if (!config) {
+                for (const auto& [index, time] : member.removals) {
+                    progress_.gaps.push_back(
+                        {{},
+                         true,
+                         time,
+                         time,
+                         "the undo log lacks the name of a purged or deleted queue"});
+                }
+                continue;
+            }
+            const auto queue = queue_of_ra_config(*config);
             if (!queue) {
                 continue;
             }
