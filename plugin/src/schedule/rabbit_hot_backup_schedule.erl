@@ -50,14 +50,14 @@
                 %% Settings that are not taken, which the log has.
                 problems :: [rabbit_hot_backup_parameter:problem()],
                 runs = #{} :: #{run() => pid()},
+                last = #{} :: #{run() => map()},
+                booted = false :: boolean(),
                 rounds = rabbit_hot_backup_rounds:new() :: rabbit_hot_backup_rounds:rounds(),
                 %% The rounds that `runs` execute, and the other members in this node's.
                 round_ids = #{} :: #{backup | part => rabbit_hot_backup_rounds:id()},
                 members = [] :: [node()],
                 %% The rounds that are notified when they have their result, the newest first.
                 to_notify = [] :: [rabbit_hot_backup_rounds:id()],
-                last = #{} :: #{run() => map()},
-                booted = false :: boolean(),
                 %% The newest that nothing has been done for yet; none or one.
                 parts = [] :: [{Backup :: binary(), Coordinator :: node()}],
                 %% Backups that are to be verified; the oldest first.
