@@ -79,5 +79,5 @@ no_result(Node) ->
 notified_error(#{node := Node, step := Step, error := Error}) when Node =:= node(), Step =/= copy ->
     Error;
 notified_error(#{node := Node, step := Step, error := #{message := Message} = Error}) ->
-    Place = unicode:characters_to_binary(io_lib:format("~w on ~ts: ", [Step, Node])),
+    Place = unicode:characters_to_binary(io_lib:format("~ts on ~ts: ", [Step, Node])),
     Error#{message := <<Place/binary, Message/binary>>}.
