@@ -335,7 +335,7 @@ ExitCode undo_command(const UndoArguments& arguments, Output& output) {
     }
     if (arguments.no_backup) {
         const auto last = chain->open(chain->ids().size() - 1)->set().instant;
-        output.warning("with --no-backup, no event after " + moment_text(last) + " is found");
+        output.note("with --no-backup, no event after " + moment_text(last) + " is found");
     }
     const auto chosen = choose_event(*chain, undo_subject(arguments), receipts);
     print_chosen_event(chosen, output);
