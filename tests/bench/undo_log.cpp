@@ -74,13 +74,15 @@ public:
         }
     }
 
-    // Without a rollover, the first sweep would read the entries of all earlier rounds.
+    // Without a rollover, the first sweep would read the entries of all earlier rounds. That sweep
+    // is not part of a round.
     void set_log(bool on) const {
         broker_.eval(
             "ra_log_wal:force_roll_over(ra_log_wal), sys:get_state(ra_log_wal),"
             "ra_log_segment_writer:await(ra_log_segment_writer).");
         harness::set_hot_backup(broker_, "undo_log", on ? "true" : "false");
         harness::await_undo_log(broker_, on ? "#{problem := none}" : "off");
+        await_sweep();
     }
 
     Round run() {
@@ -96,7 +98,10 @@ public:
             publish();
             consumed.get();
         });
-        await_sweep();
+        // A round may be shorter than the time between two sweeps.
+        if (load_.type == "quorum") {
+            await_sweep();
+        }
         const auto messages = static_cast<double>(load_.deliveries());
         const Round round{messages / seconds, (family_cpu_seconds(pid) - cpu) * 1e6 / messages,
                           (reductions() - work) / messages};
@@ -122,12 +127,7 @@ private:
         return static_cast<double>(count.as_unsigned().value());
     }
 
-    // A round may be shorter than the time between two sweeps.
-    void await_sweep() const {
-        if (load_.type == "quorum") {
-            broker_.eval("rabbit_hot_backup_undo_log:seal(fun(_) -> ok end).");
-        }
-    }
+    void await_sweep() const { broker_.eval("rabbit_hot_backup_undo_log:seal(fun(_) -> ok end)."); }
 
     double back_up() const {
         const auto result = broker_.shell(
@@ -202,6 +202,7 @@ bool measure(const std::string& name, int pairs) {
     for (const bool is_on : {false, true}) {
         node.set_log(is_on);
         std::printf("  a backup adds %.0f bytes, log %s\n", node.growth(), is_on ? "on" : "off");
+        await_sweep();
     }
     return rate >= -goal && cpu <= goal;
 }
