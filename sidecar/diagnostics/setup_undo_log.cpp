@@ -105,7 +105,8 @@ UndoLogPlan plan_undo_log(const std::vector<MemberSettings>& members, bool is_wa
     }
     plan.note = "The undo log makes the undo of a purge or a deletion exact. It costs up to " +
                 choose_undo_spool(members, plan.changes) +
-                " on each node's data disk, and a few percent of the broker's CPU. Purged "
+                " on each node's data disk, and up to about a tenth more broker CPU, or more for "
+                "backlogs of large messages. Purged "
                 "messages stay in the backups until retention deletes those.";
     if (plan.changes.contains("undo_log")) {
         plan.note += " You can leave it off (--no-undo-log).";
