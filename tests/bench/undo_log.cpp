@@ -202,7 +202,6 @@ bool measure(const std::string& name, int pairs) {
     for (const bool is_on : {false, true}) {
         node.set_log(is_on);
         std::printf("  a backup adds %.0f bytes, log %s\n", node.growth(), is_on ? "on" : "off");
-        await_sweep();
     }
     return rate >= -goal && cpu <= goal;
 }

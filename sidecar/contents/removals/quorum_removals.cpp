@@ -252,8 +252,9 @@ private:
             is_estimated_purge && life_->after ? survivors() : std::vector<std::uint64_t>();
         const auto& held = removed->backlog.indexes();
         std::uint64_t count = 0;
-        for (const auto position :
-             removed->backlog.removed_by(std::move(state), index, life_->entry(index))) {
+        const auto positions =
+            removed->backlog.removed_by(std::move(state), index, life_->entry(index));
+        for (const auto position : positions) {
             if (std::ranges::binary_search(kept, held[position])) {
                 continue;
             }
