@@ -32,6 +32,8 @@ only_what_a_compaction_keeps_needs_a_backup_test() ->
     New = ?SWEEP:new_plan(0),
     ?assertNot(Needs(#{records => ?LIMIT}, compacted(399, New))),
     ?assert(Needs(#{removals => 1}, compacted(399, New))),
+    %% A backlog that arrives right after a backup.
+    ?assert(Needs(#{}, compacted(400, ?SWEEP:released(New)))),
     %% A compaction that began before the release has not freed what the backup stored.
     Overtaken = ?SWEEP:ended({compacted, 400, 0}, 0, 0, ?SWEEP:released(New)),
     ?assertNot(Needs(#{}, Overtaken)),

@@ -27,6 +27,8 @@
                %% compaction.
                live_wals = unknown :: bytes() | unknown,
                kept = 0 :: bytes(),
+               %% The same with the removal files.
+               needed = 0 :: bytes(),
                %% What the last backup has left, for example because its repository was full.
                left = 0 :: bytes(),
                %% A backup has stored records that are not freed yet.
@@ -78,11 +80,14 @@ ended(swept, Began, Now, Plan) ->
     Interval = max(?SWEEP_INTERVAL, ?DUTY * (Now - Began)),
     Plan#plan{earliest = Now + ?PAUSE, next_sweep = Now + Interval};
 ended({compacted, Kept, Removals}, Began, Now, #plan{left = Left} = Plan) ->
+    Needed = Kept + Removals,
+    %% What exceeds the size before the backup has arrived since, and was not left by it.
     Next = case Plan#plan.release of
-               running -> Plan#plan{release = none, left = Kept + Removals};
-               _ -> Plan#plan{left = min(Left, Kept + Removals)}
+               running -> Plan#plan{release = none, left = min(Plan#plan.needed, Needed)};
+               _ -> Plan#plan{left = min(Left, Needed)}
            end,
-    ended(swept, Began, Now, Next#plan{kept = Kept, next_compaction = Now + ?COMPACTION_INTERVAL}).
+    ended(swept, Began, Now,
+          Next#plan{kept = Kept, needed = Needed, next_compaction = Now + ?COMPACTION_INTERVAL}).
 
 -spec released(plan()) -> plan().
 released(Plan) ->
