@@ -3,10 +3,10 @@
 #include "tests/capture/chain.hpp"
 #include "tests/capture/flood.hpp"
 #include "tests/capture/mutator/disk.hpp"
+#include "tests/harness/soak.hpp"
 
 #include <algorithm>
 #include <chrono>
-#include <cstdlib>
 #include <future>
 #include <random>
 #include <stdexcept>
@@ -300,7 +300,7 @@ std::uint64_t rounds_here(std::uint64_t number) {
 #else
     constexpr std::uint64_t divisor = 1;
 #endif
-    const std::uint64_t factor = std::getenv("HOT_BACKUP_SOAK") == nullptr ? 1 : 12;
+    const std::uint64_t factor = harness::is_soak() ? 12 : 1;
     return std::max<std::uint64_t>(1, number * factor / divisor);
 }
 

@@ -5,11 +5,11 @@
 #include "tests/exactness/examination.hpp"
 #include "tests/exactness/listing.hpp"
 #include "tests/harness/cli.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/integration/broker_definitions.hpp"
 
 #include <catch2/catch.hpp>
 
-#include <cstdlib>
 #include <iomanip>
 #include <iostream>
 #include <random>
@@ -174,7 +174,7 @@ TEST_CASE("backups under load hold what the queues held, and nothing else") {
 }
 
 TEST_CASE("what random deletions leave of a chain under load is exact", "[chain]") {
-    const bool soak = std::getenv("HOT_BACKUP_SOAK") != nullptr;
+    const bool soak = harness::is_soak();
     const std::size_t kept = soak ? 5 : 1;
     const harness::Broker broker(small_files());
     Load load(broker);

@@ -3,6 +3,7 @@
 #include "sidecar/base/error.hpp"
 #include "tests/exactness/contents.hpp"
 #include "tests/harness/cluster.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/integration/broker_definitions.hpp"
 #include "tests/integration/support.hpp"
 
@@ -84,8 +85,7 @@ void add(tools::StreamReport& sum, tools::StreamReport report) {
 
 int cut_count() {
     const char* count = std::getenv("HOT_BACKUP_TEST_CUTS");
-    return (count != nullptr ? std::stoi(count) : 5) *
-           (std::getenv("HOT_BACKUP_SOAK") != nullptr ? 10 : 1);
+    return (count != nullptr ? std::stoi(count) : 5) * (harness::is_soak() ? 10 : 1);
 }
 
 bool expects_clean_start() {

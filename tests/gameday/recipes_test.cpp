@@ -4,6 +4,7 @@
 // and HOT_BACKUP_CASE=REGEX those whose name matches, such as "bucket: (partition|rollback)".
 #include "sidecar/base/environment.hpp"
 #include "tests/gameday/disasters.hpp"
+#include "tests/harness/soak.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -44,8 +45,7 @@ constexpr Disaster disasters[] = {
 };
 
 bool is_selected(const std::string& name) {
-    const std::string usual =
-        environment_value("HOT_BACKUP_SOAK") ? "" : "per-node: (purge|two survivors)";
+    const std::string usual = harness::is_soak() ? "" : "per-node: (purge|two survivors)";
     return std::regex_search(name,
                              std::regex(environment_value("HOT_BACKUP_CASE").value_or(usual)));
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sidecar/base/environment.hpp"
+#include "tests/harness/soak.hpp"
 
 #include <cstdint>
 #include <iostream>
@@ -16,7 +17,7 @@ inline std::uint32_t seed() {
         if (const auto given = hot_backup::environment_value("HOT_BACKUP_SEED")) {
             return static_cast<std::uint32_t>(std::stoul(*given));
         }
-        if (!hot_backup::environment_value("HOT_BACKUP_SOAK")) {
+        if (!is_soak()) {
             return 1;
         }
         const std::uint32_t drawn = std::random_device()();

@@ -1,4 +1,5 @@
 // Without an accident, the ordinary broker reports none. This case must run before any accident.
+#include "tests/harness/soak.hpp"
 #include "tests/ordinary/site.hpp"
 
 #include <catch2/catch.hpp>
@@ -39,7 +40,7 @@ TEST_CASE("healthy traffic causes no event and no extra backup") {
 
     site.live_through({Routine::surge, Routine::rollover, Routine::backup, Routine::leader_change,
                        Routine::rollover});
-    if (hot_backup::environment_value("HOT_BACKUP_SOAK")) {
+    if (harness::is_soak()) {
         exceed_the_spool(site);
     }
     CHECK(site.audit() == "");

@@ -4,6 +4,7 @@
 // The accidents of a round hit different queues, so that they share its backups and restarts.
 #include "tests/harness/administration.hpp"
 #include "tests/harness/live_queues.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/ordinary/site.hpp"
 
 #include <catch2/catch.hpp>
@@ -22,7 +23,7 @@ std::size_t wanted_accidents() {
     if (const auto given = hot_backup::environment_value("HOT_BACKUP_TEST_ACCIDENTS")) {
         return std::stoul(*given);
     }
-    return hot_backup::environment_value("HOT_BACKUP_SOAK") ? 200 : 2 * accidents_per_round;
+    return harness::is_soak() ? 200 : 2 * accidents_per_round;
 }
 
 struct Plan {

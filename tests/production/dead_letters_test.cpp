@@ -1,6 +1,7 @@
 // Backups of retry loops: a validated one lacks nothing, and any other says how much it may lack.
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/skip.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/integration/queue_memory.hpp"
 #include "tests/production/retry_loop.hpp"
 
@@ -31,7 +32,7 @@ nlohmann::json back_up(const Broker& broker) {
 void check_loop(const Broker& work, const Broker& retry, const production::LoopOptions& options) {
     RetryLoop loop(work, retry, options);
     wait_for("the first expiries", [&] { return loop.rejections() > 10; });
-    int wanted = std::getenv("HOT_BACKUP_SOAK") != nullptr ? 200 : 6;
+    int wanted = harness::is_soak() ? 200 : 6;
     wait_for("validated backups of " + options.name, wanted * 30s, [&] {
         const auto coverage = back_up(work);
         const bool is_validated = coverage.at("dead_letters_validated");

@@ -5,6 +5,7 @@
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/plugin_settings.hpp"
 #include "tests/harness/skip.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/integration/support.hpp"
 #include "tests/production/retry_loop.hpp"
 #include "tests/production/small_disk.hpp"
@@ -25,10 +26,6 @@ using Incidents = std::set<std::string>;
 namespace {
 
 constexpr std::uint64_t megabyte = 1'000'000;
-
-bool is_soak() {
-    return std::getenv("HOT_BACKUP_SOAK") != nullptr;
-}
 
 // The kinds of alarms and crashes in a log.
 Incidents incidents_in(const std::string& log) {

@@ -3,6 +3,7 @@
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/plugin_settings.hpp"
 #include "tests/harness/skip.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/schedule/runs.hpp"
 #include "tests/transfer/two_brokers.hpp"
@@ -162,7 +163,7 @@ Site& site() {
 }
 
 int rounds() {
-    return std::getenv("HOT_BACKUP_SOAK") != nullptr ? 10 : 1;
+    return harness::is_soak() ? 10 : 1;
 }
 
 }  // namespace replay_tests

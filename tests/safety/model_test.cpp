@@ -1,6 +1,7 @@
 // Model-based test of the repository, in memory. HOT_BACKUP_SOAK=1 plays many more seeds;
 // HOT_BACKUP_SEED=N plays only that one.
 #include "tests/safety/model.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/safety/recovery_model.hpp"
 #include "tests/safety/sharing_model.hpp"
 
@@ -13,8 +14,7 @@ template <class Play>
 void play_seeds(unsigned usual_count, std::initializer_list<const char*> situations, Play play) {
     const char* only = std::getenv("HOT_BACKUP_SEED");
     const unsigned first = only != nullptr ? static_cast<unsigned>(std::stoul(only)) : 0;
-    const unsigned seeds =
-        only != nullptr ? 1 : usual_count * (std::getenv("HOT_BACKUP_SOAK") != nullptr ? 100 : 1);
+    const unsigned seeds = only != nullptr ? 1 : usual_count * (harness::is_soak() ? 100 : 1);
     Situations coverage;
     for (unsigned seed = first; seed < first + seeds; ++seed) {
         const auto storage = std::array{Storage::disk, Storage::object_storage,

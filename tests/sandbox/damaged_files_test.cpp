@@ -6,6 +6,7 @@
 // ways, and HOT_BACKUP_CASE=REGEX those whose name matches, such as "zeroed .*wal".
 // HOT_BACKUP_STRIDE=N takes every Nth.
 #include "tests/harness/administration.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/sandbox/support.hpp"
 
@@ -232,7 +233,7 @@ std::vector<Case> all_cases() {
 }
 
 bool is_sample() {
-    return std::getenv("HOT_BACKUP_SOAK") == nullptr && std::getenv("HOT_BACKUP_CASE") == nullptr;
+    return !is_soak() && std::getenv("HOT_BACKUP_CASE") == nullptr;
 }
 
 std::vector<Case> selected_cases() {

@@ -6,6 +6,7 @@
 #include "tests/exactness/load.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/rabbitmq.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/integration/broker_definitions.hpp"
 #include "tests/standby/rule_traffic.hpp"
 
@@ -23,7 +24,7 @@ using nlohmann::json;
 
 namespace {
 
-const int backups = std::getenv("HOT_BACKUP_SOAK") != nullptr ? 30 : 6;
+const int backups = harness::is_soak() ? 30 : 6;
 
 // From the beginning of the first node's pause to the end of the last one's.
 Standstill standstill_of(const json& summary) {

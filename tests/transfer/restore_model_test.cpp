@@ -5,6 +5,7 @@
 #include "tests/harness/cli.hpp"
 #include "tests/harness/rabbitmq.hpp"
 #include "tests/harness/skip.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/transfer/two_brokers.hpp"
@@ -305,7 +306,7 @@ TEST_CASE("the restore model: live messages survive, and each selected one arriv
     harness::skip_without_quorum_reader();
     const char* only = std::getenv("HOT_BACKUP_SEED");
     const unsigned first = only != nullptr ? static_cast<unsigned>(std::stoul(only)) : 0;
-    const unsigned seeds = only != nullptr ? 1 : std::getenv("HOT_BACKUP_SOAK") != nullptr ? 60 : 8;
+    const unsigned seeds = only != nullptr ? 1 : harness::is_soak() ? 60 : 8;
     std::set<std::string> coverage;
     for (unsigned seed = first; seed < first + seeds; ++seed) {
         CAPTURE(seed);

@@ -1,6 +1,7 @@
 // A vhost comes back whole. The witness is the live broker's own listing.
 #include "tests/harness/rabbitmq.hpp"
 #include "tests/harness/seed.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/transfer/vhost_scene.hpp"
 
 #include <random>
@@ -64,7 +65,7 @@ void declare_random_topology(const VhostScene& scene, std::mt19937& random) {
 
 TEST_CASE("a restored vhost equals its random original") {
     std::mt19937 random(harness::seed());
-    for (int round = 0; round < (std::getenv("HOT_BACKUP_SOAK") != nullptr ? 200 : 8); ++round) {
+    for (int round = 0; round < (harness::is_soak() ? 200 : 8); ++round) {
         CAPTURE(harness::seed(), round);
         const VhostScene scene;
         declare_random_topology(scene, random);
