@@ -16,6 +16,7 @@
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"
+#include "tests/repository/sampling.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -298,14 +299,18 @@ TEST_CASE("what was found damaged is not built upon, and gets its bytes back fro
 
 TEST_CASE("any single failing call of the file system ends in one error and no backup") {
     const bool first_backup = GENERATE(true, false);
-    const int error_number = GENERATE(ENOSPC, EIO, EACCES);
+    const unsigned error_index = GENERATE(0U, 1U, 2U);
+    const int error_number = std::vector<int>{ENOSPC, EIO, EACCES}.at(error_index);
     const bool lasting = GENERATE(false, true);
     MemoryFileSystem prepared;
     if (!first_backup) {
         back_up_with(well_behaved(), prepared, std::make_shared<Record>());
     }
     bool struck = true;
-    for (std::uint64_t at = 1; struck; ++at) {
+    // In a sample the six faults take turns, so that each call still fails once.
+    const unsigned stride = sampling::stride(6);
+    const unsigned turn = error_index + (lasting ? 3U : 0U);
+    for (std::uint64_t at = 1 + turn % stride; struck; at += stride) {
         CAPTURE(at, error_number);
         MemoryFileSystem disk(prepared);
         const std::size_t before = first_backup ? 0 : 1;

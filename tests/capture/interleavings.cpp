@@ -1,4 +1,5 @@
 #include "tests/capture/interleavings.hpp"
+#include "tests/repository/sampling.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -107,7 +108,8 @@ void play_everywhere(const Scenario& scenario) {
             bool changed = true;
             for (std::uint64_t first = 0; changed; first += plays_at_once) {
                 std::vector<Circumstances> within;
-                for (std::uint64_t block = first; block < first + plays_at_once; ++block) {
+                for (std::uint64_t block = first; block < first + plays_at_once;
+                     block += sampling::stride(3)) {
                     within.push_back({moment, inotify, block});
                 }
                 changed = play_all(scenario, within);

@@ -13,6 +13,7 @@
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/old_manifest.hpp"
+#include "tests/repository/sampling.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -209,7 +210,7 @@ TEST_CASE("a copy that is cut off leaves nothing half-done, and goes on") {
     const Contents all = back_up_changes(node, original, 3);
     protect(original, all.begin()->first, {sample_time(), "kept"});
     bool struck = true;
-    for (std::uint64_t at = 1; struck; at += 1 + at / 20) {
+    for (std::uint64_t at = 1; struck; at += sampling::stride(7) + at / 20) {
         CAPTURE(at);
         MemoryFileSystem disk(prepared);
         const Repository source = Repository::open(disk, "/s");
@@ -272,7 +273,7 @@ TEST_CASE("no flipped bit of the source gets into a copy, and the others are cop
             continue;
         }
         std::string& content = disk.content(path);
-        for (std::size_t at = 0; at < content.size(); at += 7) {
+        for (std::size_t at = 0; at < content.size(); at += 7 * sampling::stride(7)) {
             CAPTURE(path, at);
             content[at] = static_cast<char>(content[at] ^ 0x10);
             MemoryFileSystem elsewhere;
@@ -309,7 +310,7 @@ TEST_CASE("a backup that is deleted while it is copied is not damaged") {
     const Repository target = Repository::open_or_create(disk, "/t");
     write_sample(Repository::open_or_create(disk, "/s"));
     bool struck = true;
-    for (std::uint64_t at = 1; struck; ++at) {
+    for (std::uint64_t at = 1; struck; at += sampling::stride(3)) {
         CAPTURE(at);
         const auto id = Repository::open(disk, "/s").list().front();
         FaultyFileSystem faulty(disk,

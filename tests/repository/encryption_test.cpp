@@ -12,6 +12,7 @@
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"
+#include "tests/repository/sampling.hpp"
 
 #include <catch2/catch.hpp>
 #include <cerrno>
@@ -144,7 +145,7 @@ TEST_CASE("every changed byte is found, with a key and without") {
     REQUIRE(stored_is_whole(sample));
     for (const Path& path : sample.disk.files()) {
         std::string& content = sample.disk.content(path);
-        for (std::size_t at = 0; at < content.size(); ++at) {
+        for (std::size_t at = 0; at < content.size(); at += sampling::stride(11)) {
             const char old = content[at];
             content[at] = static_cast<char>(static_cast<unsigned char>(old) ^ (1U << (at % 8)));
             const bool found = !all_is_whole(sample);

@@ -6,6 +6,7 @@
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"
+#include "tests/repository/sampling.hpp"
 
 #include <catch2/catch.hpp>
 #include <cerrno>
@@ -55,7 +56,9 @@ void require_clean(FileSystem& file_system, const Path& directory) {
 void fail_every_call(const Fault& kind,
                      const std::function<void(const Fault&, bool& struck, bool& failed)>& run,
                      const std::function<void(bool failed)>& check) {
-    for (std::uint64_t at = 1;; ++at) {
+    // Even in a sample, each call fails once.
+    const unsigned stride = kind.error == EIO && !kind.lasting ? 1 : sampling::stride(7);
+    for (std::uint64_t at = 1;; at += stride) {
         Fault fault = kind;
         fault.at = at;
         bool struck = false;

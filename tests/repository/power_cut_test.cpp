@@ -5,6 +5,7 @@
 #include "tests/repository/faulty_file_system.hpp"
 #include "tests/repository/memory_file_system.hpp"
 #include "tests/repository/sample.hpp"
+#include "tests/repository/sampling.hpp"
 
 #include <algorithm>
 #include <catch2/catch.hpp>
@@ -46,7 +47,7 @@ void cut_at_every_call(const std::function<void(MemoryFileSystem&)>& prepare,
     MemoryFileSystem prepared;
     prepare(prepared);
     bool struck = true;
-    for (std::uint64_t at = 1; struck; ++at) {
+    for (std::uint64_t at = 1; struck; at += sampling::stride(5)) {
         MemoryFileSystem interrupted(prepared);
         FaultyFileSystem faulty(interrupted, {.at = at, .error = EIO, .lasting = true});
         bool done = false;

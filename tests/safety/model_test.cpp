@@ -2,6 +2,7 @@
 // HOT_BACKUP_SEED=N plays only that one.
 #include "tests/safety/model.hpp"
 #include "tests/harness/soak.hpp"
+#include "tests/repository/sampling.hpp"
 #include "tests/safety/recovery_model.hpp"
 #include "tests/safety/sharing_model.hpp"
 
@@ -9,14 +10,15 @@ namespace model_cases {
 
 using namespace safety_test;
 
-// Plays each seed, then requires that all of the situations came about.
+// Plays each seed, then requires that all of the situations came about. A sample is too small for
+// that, but its stride alternates both the storage and the encryption.
 template <class Play>
 void play_seeds(unsigned usual_count, std::initializer_list<const char*> situations, Play play) {
     const char* only = std::getenv("HOT_BACKUP_SEED");
     const unsigned first = only != nullptr ? static_cast<unsigned>(std::stoul(only)) : 0;
     const unsigned seeds = only != nullptr ? 1 : usual_count * (harness::is_soak() ? 100 : 1);
     Situations coverage;
-    for (unsigned seed = first; seed < first + seeds; ++seed) {
+    for (unsigned seed = first; seed < first + seeds; seed += sampling::stride(5)) {
         const auto storage = std::array{Storage::disk, Storage::object_storage,
                                         Storage::disk_without_holes, Storage::cached_objects}
                                  .at(seed % 4);
@@ -26,7 +28,7 @@ void play_seeds(unsigned usual_count, std::initializer_list<const char*> situati
     }
     for (const char* situation : situations) {
         CAPTURE(situation);
-        CHECK((only != nullptr || coverage[situation] > 0));
+        CHECK((only != nullptr || sampling::is_enabled() || coverage[situation] > 0));
     }
 }
 

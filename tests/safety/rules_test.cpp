@@ -6,6 +6,7 @@
 #include "sidecar/repository/pack_damage.hpp"
 #include "sidecar/storage/object/object_file_system.hpp"
 #include "tests/repository/sample.hpp"
+#include "tests/repository/sampling.hpp"
 #include "tests/safety/site.hpp"
 #include "tests/safety/source_node.hpp"
 
@@ -20,12 +21,20 @@ using repository_test::sample_bytes;
 using repository_test::sample_time;
 using Ids = std::vector<std::string>;
 
+// A sample encrypts one kind of disk and one kind of object storage.
+bool generate_encryption(Storage kind) {
+    if (sampling::is_enabled()) {
+        return kind == Storage::disk || kind == Storage::cached_objects;
+    }
+    return GENERATE(false, true);
+}
+
 // A node with three large files, its repository and a second one, on each kind of storage in turn.
 struct Scene {
     Scene()
         : Scene(GENERATE(Storage::disk, Storage::disk_without_holes, Storage::object_storage,
                          Storage::cached_objects)) {}
-    explicit Scene(Storage kind) : storage(kind), encrypted(GENERATE(false, true)) {
+    explicit Scene(Storage kind) : storage(kind), encrypted(generate_encryption(kind)) {
         UNSCOPED_INFO("storage " << static_cast<int>(storage) << ", encrypted " << encrypted);
         for (const unsigned number : {1U, 2U, 3U}) {
             node.files["data/" + std::to_string(number)] = sample_bytes(160'000, number);
