@@ -11,6 +11,7 @@
 #include "sidecar/repository/write/backup_writer.hpp"
 #include "tests/harness/seed.hpp"
 #include "tests/harness/skip.hpp"
+#include "tests/harness/soak.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -27,6 +28,11 @@ using Outcome = Cut::Outcome;
 namespace {
 
 constexpr std::uint64_t rounds_of_a_tree = 50;
+
+// Variants of the main case wait for nothing rare, so a third suffices outside the soak.
+std::uint64_t variant_rounds(std::uint64_t number, std::uint64_t least = 2) {
+    return std::max<std::uint64_t>(least, rounds_here(number) / (harness::is_soak() ? 1U : 3U));
+}
 
 // A new tree now and then: what an older one has become may be what never happens to a young one.
 Tally play_all(Plan plan, std::uint64_t rounds) {
@@ -170,12 +176,12 @@ TEST_CASE("an image is what the stopped tree was") {
 }
 
 TEST_CASE("an image is exact when the queue of events ran over") {
-    const Tally tally = play_all({.overflow = true}, rounds_here(80));
+    const Tally tally = play_all({.overflow = true}, variant_rounds(80, 10));
     CHECK(tally.outcome(Outcome::events_lost) > 0);
 }
 
 TEST_CASE("an image is exact without inotify") {
-    CHECK(play_all({.inotify = false}, rounds_here(200)).rounds > 0);
+    CHECK(play_all({.inotify = false}, variant_rounds(200)).rounds > 0);
 }
 
 TEST_CASE("an image is exact where only some directories get a watch") {
@@ -183,7 +189,7 @@ TEST_CASE("an image is exact where only some directories get a watch") {
                                                                  {"max_inotify_watches", 25},
                                                                  {"max_inotify_instances", 0}}) {
         const auto failure = in_user_namespace(
-            limit, value, [] { play_all({.expect_unwatched = true}, rounds_here(40)); });
+            limit, value, [] { play_all({.expect_unwatched = true}, variant_rounds(40)); });
         if (!failure) {
             harness::skip("no user namespace whose " + limit + " can be set");
         }
@@ -194,20 +200,21 @@ TEST_CASE("an image is exact where only some directories get a watch") {
 
 TEST_CASE("images that are built upon each other are exact") {
     for (const bool inotify : {true, false}) {
-        const Tally tally = play_all({.inotify = inotify, .chained = true}, rounds_here(400));
+        const Tally tally =
+            play_all({.inotify = inotify, .chained = true}, variant_rounds(400, rounds_of_a_tree));
         std::cout << to_text(tally);
         CHECK(tally.unchanged_files > 10 * tally.rounds);
     }
 }
 
 TEST_CASE("an image of thousands of files is exact") {
-    CHECK(play_all({.tiny_files = 5000}, rounds_here(16)).rounds > 0);
+    CHECK(play_all({.tiny_files = 5000}, variant_rounds(16)).rounds > 0);
 }
 
 TEST_CASE("an image in a repository is exact") {
-    CHECK(
-        play_all({.destination = [] { return std::make_unique<InRepository>(); }}, rounds_here(24))
-            .rounds > 0);
+    CHECK(play_all({.destination = [] { return std::make_unique<InRepository>(); }},
+                   variant_rounds(24))
+              .rounds > 0);
 }
 
 }  // namespace mutator_cases
