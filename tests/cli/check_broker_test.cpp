@@ -100,7 +100,7 @@ TEST_CASE("check follows a broker from its first backup to a restart that would 
     CHECK_THAT(check_item(down, "backup"), StartsWith("ok"));
 }
 
-TEST_CASE("check probes object storage, which stays empty") {
+TEST_CASE("check probes object storage, which stays empty", "[any_release]") {
     S3Server::skip_unless_installed(S3Product::minio);
     const S3Server server(S3Product::minio);
     const TempDir files;

@@ -52,6 +52,16 @@ public:
     std::string backup;
 };
 
+// For a case that opens the repository often: the default cost of scrypt would dominate its time.
+void add_cheap_password(const Place& place, const std::string& password) {
+    const PasswordRecipe recipe{random_bytes(16), {1024, 8, 1}};
+    KeyRing ring(posix_file_system(), place.repository / "keys");
+    const auto opened = open_ring(ring, place.repository, keys_at_hand());
+    ring.add(OpeningKey{stretch_password(password, recipe.salt, recipe.cost), recipe},
+             opened.masters);
+    ring.write(posix_file_system(), place.repository / "keys");
+}
+
 std::string message(const CliResult& result) {
     INFO(result.output);
     REQUIRE(result.exit_code != 0);
@@ -170,9 +180,11 @@ TEST_CASE("a password from a file opens, too") {
 
 TEST_CASE("a password is read from a pipe, a command or the environment, once") {
     const Place place;
-    check_script(
-        place.files.path(),
-        R"(echo 'correct horse' | "$0" key add -r r --key-file key --new-password-file -)");
+    check_script(place.files.path(), R"(
+        cp -a r piped
+        echo 'correct horse' | "$0" key add -r piped --key-file key --new-password-file -
+        "$0" show -r piped --password-command 'echo correct horse')");
+    add_cheap_password(place, "correct horse");
     // `copy` opens one repository and creates another.
     check_script(place.files.path(), R"(
         "$0" copy -r r --to one --password-command 'echo x >> calls; printf "correct horse\nme\n"'

@@ -135,13 +135,16 @@ bool run_with_fault(Backend& backend, Operation operation, const Fault& fault, i
 TEST_CASE("no faulty reply gives a wrong result, and a transient one is overcome") {
     auto& backend = Backend::under_test();
     for (const auto& [name, operation] : operations()) {
+        // Known after the first run that meets no fault, which need not be repeated.
+        int requests = std::numeric_limits<int>::max();
         for (const auto& fault : faults_in_front_of(backend)) {
             for (const bool lasts : {false, true}) {
-                for (int first = 0;; ++first) {
+                for (int first = 0; first < requests; ++first) {
                     INFO(name << ", request " << first << (lasts ? " and later: " : ": ")
                               << fault.name);
                     if (!run_with_fault(backend, operation, fault, first, lasts)) {
                         CHECK(first > 0);
+                        requests = first;
                         break;
                     }
                 }
