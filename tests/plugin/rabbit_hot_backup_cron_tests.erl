@@ -1,4 +1,4 @@
-%% When schedules are due: what crontab(5) says, and years of minutes looked at one by one.
+%% When schedules are due: what crontab(5) says, and months of minutes looked at one by one.
 -module(rabbit_hot_backup_cron_tests).
 
 -include_lib("eunit/include/eunit.hrl").
@@ -189,24 +189,35 @@ times() ->
 %% A schedule is due when the clock has gone beyond a minute for the first time since it was last
 %% looked at that fits; one of every hour, when the clock shows a minute that fits.
 oracle_test_() ->
-    From = at("2024-06-01 00:00:00"),
-    [{timeout, 300, {Zone, fun() -> compare(From, To, Offset) end}}
-     || {Zone, Offset, To} <-
-            [{"UTC", fun(_) -> 0 end, at("2028-03-02 00:00:00")},
-             {"an hour in spring and autumn", berlin(), at("2027-01-01 00:00:00")},
-             {"half an hour", changes([{at("2024-10-05 15:30:00"), 39600},
-                                       {at("2025-04-05 15:00:00"), 37800}], 37800),
+    [{timeout, 300, {Zone, fun() -> compare(start(Day), To, Offset) end}}
+     || {Zone, Day, Offset, To} <-
+            [{"UTC", "2027-12-01", fun(_) -> 0 end, at("2028-03-02 00:00:00")},
+             {"an hour in spring and autumn", "2026-03-01", berlin(), at("2027-01-01 00:00:00")},
+             {"half an hour", "2024-10-01",
+              changes([{at("2024-10-05 15:30:00"), 39600},
+                       {at("2025-04-05 15:00:00"), 37800}], 37800),
               at("2025-06-01 00:00:00")},
-             {"a minute after midnight", changes([{at("2024-11-03 02:31:00"), -12600},
-                                                  {at("2025-03-09 03:31:00"), -9000}], -9000),
+             {"a minute after midnight", "2024-10-25",
+              changes([{at("2024-11-03 02:31:00"), -12600},
+                       {at("2025-03-09 03:31:00"), -9000}], -9000),
               at("2025-06-01 00:00:00")},
-             {"at midnight, forward", changes([{at("2024-09-08 04:00:00"), -10800},
-                                               {at("2025-04-06 03:00:00"), -14400}], -14400),
+             {"at midnight, forward", "2024-09-01",
+              changes([{at("2024-09-08 04:00:00"), -10800},
+                       {at("2025-04-06 03:00:00"), -14400}], -14400),
               at("2025-06-01 00:00:00")},
-             {"a day is left out", changes([{at("2024-12-30 10:00:00"), 50400}], -36000),
+             {"a day is left out", "2024-12-01",
+              changes([{at("2024-12-30 10:00:00"), 50400}], -36000),
               at("2025-02-01 00:00:00")},
-             {"a day comes twice", changes([{at("2024-12-30 10:00:00"), -36000}], 50400),
+             {"a day comes twice", "2024-12-01",
+              changes([{at("2024-12-30 10:00:00"), -36000}], 50400),
               at("2025-02-01 00:00:00")}]].
+
+%% Shortly before the zone's changes, or the leap day. The soak covers years.
+start(Day) ->
+    case os:getenv("HOT_BACKUP_SOAK", "") of
+        "" -> at(Day ++ " 00:00:00");
+        _ -> at("2024-06-01 00:00:00")
+    end.
 
 schedules() ->
     [{"* * * * *", every_hour, fun(_, _) -> true end},

@@ -136,13 +136,26 @@ commits_in_flight_are_seen_whole() ->
     [ok = write_agreeing(Key, 0, Padding) || Key <- lists:seq(1, Keys)],
     rand:seed(exsss, 5),
     Writer = spawn_link(fun() -> rand:seed(exsss, 4), writer(Keys, Padding) end),
-    InFlight = [Stream || Stream <- lists:seq(1, 40), commit_is_seen_whole(Writer, Stream)],
+    Enough = case os:getenv("HOT_BACKUP_SOAK", "") of
+                 "" -> 5;
+                 _ -> 40
+             end,
+    InFlight = catch_commits(Writer, lists:seq(1, 40), Enough),
     %% Or this test has shown nothing.
     ?assert(length(InFlight) >= 3),
     unlink(Writer),
     exit(Writer, kill),
     [ok = delete_agreeing(Key) || Key <- lists:seq(1, Keys)],
     ok.
+
+%% The streams that began with a commit in flight, until there are enough of them.
+catch_commits(_, Streams, Missing) when Streams =:= []; Missing =:= 0 ->
+    [];
+catch_commits(Writer, [Stream | Streams], Missing) ->
+    case commit_is_seen_whole(Writer, Stream) of
+        true -> [Stream | catch_commits(Writer, Streams, Missing - 1)];
+        false -> catch_commits(Writer, Streams, Missing)
+    end.
 
 %% Tells whether a commit was in flight.
 commit_is_seen_whole(Writer, Stream) ->
