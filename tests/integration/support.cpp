@@ -295,7 +295,7 @@ void RunningCreate::stop_in_stream() {
 void enable_only(const Broker& broker, const std::string& plugins) {
     const auto file = broker.directory() / "enabled_plugins";
     write_file(file, "[" + plugins + "].\n");
-    broker.eval("{ok, _, _} = rabbit_plugins:ensure(\"" + file.string() + "\").");
+    broker.eval("{ok, _, _} = rabbit_plugins:ensure(\"" + file.string() + "\").", default_deadline);
 }
 
 void check_leftovers(const Broker& broker) {
