@@ -3,6 +3,7 @@
 // the backup stays in the nodes, there is one error or a whole backup, and the next one succeeds.
 #include "tests/harness/cli.hpp"
 #include "tests/harness/paths.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/network_cluster.hpp"
 #include "tests/integration/support.hpp"
@@ -110,7 +111,9 @@ TEST_CASE("a port program that is stopped around the stop holds nobody") {
         {Role::coordinator, "hold"},  {Role::participant, "held"},  {Role::coordinator, "held"},
     };
     std::size_t round = 0;
-    for (const Moment& moment : moments) {
+    const std::vector<Moment> sample{
+        {Role::participant, "armed"}, {Role::coordinator, "hold"}, {Role::participant, "held"}};
+    for (const Moment& moment : all_in_soak(moments, sample)) {
         INFO(moment);
         HaltedBackup backup(shared(), round++ % NetworkCluster::nodes, moment);
         {
@@ -148,6 +151,12 @@ TEST_CASE("a program or a node that fails within the stop holds nobody else") {
     for (const Role role : roles) {
         for (const bool is_node : {false, true}) {
             for (const int signal : {SIGKILL, SIGSTOP}) {
+                // A node's failure costs a restart, so only the soak sends both signals to both
+                // roles.
+                const int usual_signal = role == Role::coordinator ? SIGSTOP : SIGKILL;
+                if (is_node && signal != usual_signal && !is_soak()) {
+                    continue;
+                }
                 const Moment stop{role, "stop"};
                 INFO((is_node ? "node" : "program") << " of the " << stop << ": " << signal);
                 HaltedBackup backup(shared(), round++ % NetworkCluster::nodes, {role, "armed"});
@@ -189,7 +198,11 @@ TEST_CASE("a broker that is killed costs the backup, and nothing else") {
         {Role::coordinator, "publish"}, {Role::participant, "commit"},
     };
     std::size_t round = 0;
-    for (const Moment& moment : moments) {
+    const std::vector<Moment> sample{{Role::participant, "ready"},
+                                     {Role::coordinator, "held"},
+                                     {Role::coordinator, "publish"},
+                                     {Role::participant, "commit"}};
+    for (const Moment& moment : all_in_soak(moments, sample)) {
         INFO(moment);
         HaltedBackup backup(shared(), round++ % NetworkCluster::nodes, moment);
         Broker& victim = backup.victim_broker();
@@ -210,7 +223,9 @@ TEST_CASE("a broker that is stopped for long costs the backup, and nothing else"
         {Role::coordinator, "prepared"}, {Role::participant, "commit"},
     };
     std::size_t round = 0;
-    for (const Moment& moment : moments) {
+    const std::vector<Moment> sample{
+        {Role::coordinator, "armed"}, {Role::participant, "hold"}, {Role::participant, "commit"}};
+    for (const Moment& moment : all_in_soak(moments, sample)) {
         INFO(moment);
         HaltedBackup backup(shared(), round++ % NetworkCluster::nodes, moment);
         {
@@ -237,7 +252,10 @@ TEST_CASE("a broker that is stopped for a second is waited for") {
         {Role::participant, "commit"},   {Role::coordinator, "published"},
     };
     std::size_t round = 0;
-    for (const Moment& moment : moments) {
+    const std::vector<Moment> sample{{Role::coordinator, "ready"},   {Role::participant, "armed"},
+                                     {Role::coordinator, "hold"},    {Role::participant, "held"},
+                                     {Role::coordinator, "publish"}, {Role::participant, "commit"}};
+    for (const Moment& moment : all_in_soak(moments, sample)) {
         INFO(moment);
         HaltedBackup backup(shared(), round++ % NetworkCluster::nodes, moment);
         {

@@ -1,5 +1,6 @@
 // A node joins, leaves or is forgotten while the cluster is backed up: the backup is whole, of the
 // nodes that it names, or there is one error.
+#include "tests/harness/soak.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/network_cluster.hpp"
 #include "tests/integration/support.hpp"
@@ -116,7 +117,10 @@ TEST_CASE("a node that joins, and one that leaves") {
     with_another.insert(another->node());
     std::size_t round = 0;
     const bool has_checkpoint = metadata_store(shared().cluster().at(0)) == "mnesia";
-    for (const Moment& moment : moments) {
+    const std::vector<Moment> sample{{Role::coordinator, "activated"},
+                                     {Role::participant, "armed"},
+                                     {Role::participant, "held"}};
+    for (const Moment& moment : all_in_soak(moments, sample)) {
         if (moment.step == std::string("activated") && !has_checkpoint) {
             continue;
         }
@@ -140,7 +144,9 @@ TEST_CASE("a node that joins, and one that leaves") {
 }
 
 TEST_CASE("a node that is forgotten") {
-    for (const char* step : {"ready", "held"}) {
+    using Steps = std::vector<const char*>;
+    const auto steps = is_soak() ? Steps{"ready", "held"} : Steps{"ready"};
+    for (const char* step : steps) {
         INFO(step);
         const auto another = start_another();
         join(*another);

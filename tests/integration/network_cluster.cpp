@@ -2,6 +2,7 @@
 
 #include "tests/harness/cli.hpp"
 #include "tests/harness/paths.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
 
@@ -56,6 +57,10 @@ std::string running(const Broker& broker) {
 std::ostream& operator<<(std::ostream& out, const Moment& moment) {
     return out << (moment.role == Role::coordinator ? "coordinator" : "participant") << " at "
                << moment.step;
+}
+
+std::span<const Moment> all_in_soak(std::span<const Moment> all, std::span<const Moment> sample) {
+    return is_soak() ? all : sample;
 }
 
 std::vector<std::size_t> all_nodes() {

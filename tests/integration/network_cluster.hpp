@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <thread>
 #include <vector>
@@ -27,6 +28,9 @@ struct Moment {
     const char* step;
 };
 std::ostream& operator<<(std::ostream& out, const Moment& moment);
+
+// For faults that cost a restart or a timeout each: all moments in the soak, otherwise the sample.
+std::span<const Moment> all_in_soak(std::span<const Moment> all, std::span<const Moment> sample);
 
 // What this machine itself did not run for: the longest time for which a thread of the test that
 // wants to run each millisecond did not. Other work on the machine, or below it, is no stop.
