@@ -7,6 +7,7 @@
 #include <catch2/catch.hpp>
 
 #include <csignal>
+#include <optional>
 
 namespace broker_death_cases {
 
@@ -15,6 +16,15 @@ using namespace integration;
 using namespace std::chrono_literals;
 
 namespace {
+
+// A broker with ballast, which a case may leave stopped.
+Broker& running_victim() {
+    static std::optional<Broker> broker;
+    if (!broker || !broker->running()) {
+        add_ballast(broker.emplace());
+    }
+    return *broker;
+}
 
 bool is_gone(pid_t program) {
     return program_name(program).empty();
@@ -36,8 +46,7 @@ void check_it_serves(const Broker& broker, const std::filesystem::path& reposito
 }  // namespace
 
 TEST_CASE("a broker that is killed takes its backups with it and starts as ever") {
-    Broker broker;
-    add_ballast(broker);
+    Broker& broker = running_victim();
     const TempDir files;
     const auto by_create = files / "by create";
     const auto by_port = files / "by port";
@@ -69,8 +78,7 @@ TEST_CASE("a broker that is killed takes its backups with it and starts as ever"
 }
 
 TEST_CASE("a broker that is stopped ends its port program and what it is doing") {
-    Broker broker;
-    add_ballast(broker);
+    Broker& broker = running_victim();
     const TempDir files;
     const auto repository = files / "repository";
     check_next_backup(broker, repository);

@@ -108,7 +108,7 @@ std::string verify(const std::filesystem::path& repository, const std::string& i
 
 }  // namespace
 
-TEST_CASE("a node without a cluster has no backup of one") {
+TEST_CASE("a node without a cluster has no backup of one", "[any_release]") {
     const Broker& broker = shared_broker();
     CHECK_THAT(check_one_error(back_up(broker, {"--cluster"}), 2),
                Catch::Contains("is not a member of a cluster"));

@@ -53,9 +53,7 @@ public:
         for (const auto& node : nodes_) {
             await(*node);
             if (node != nodes_.front()) {
-                node->rabbitmqctl({"stop_app"});
-                node->rabbitmqctl({"join_cluster", nodes_.front()->node()});
-                node->rabbitmqctl({"start_app"});
+                join_first(*node);
             }
         }
     }
@@ -66,6 +64,18 @@ public:
     const std::vector<std::unique_ptr<Broker>>& nodes() const { return nodes_; }
 
 private:
+    void join_first(const Broker& node) const {
+        // From RabbitMQ 4.1, join_cluster stops and starts the application itself.
+        const bool needs_stop = node.version() < hot_backup::RabbitmqVersion{4, 1, 0};
+        if (needs_stop) {
+            node.rabbitmqctl({"stop_app"});
+        }
+        node.rabbitmqctl({"join_cluster", front().node()});
+        if (needs_stop) {
+            node.rabbitmqctl({"start_app"});
+        }
+    }
+
     static void await(const Broker& node) {
         wait_for("the AMQP listener", 120s, [&] { return accepts_connections(node.amqp_port()); });
         Result last;

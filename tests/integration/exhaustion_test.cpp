@@ -59,7 +59,7 @@ void look_in_vain(const Broker& broker) {
 }  // namespace
 
 TEST_CASE("a node that has no file descriptors for a moment has backups afterwards") {
-    const Broker broker;
+    const Broker& broker = shared_broker();
     const TempDir files;
     const auto repository = files / "repository";
     REQUIRE(wait_until_finished(broker, start_backup(broker, repository)).state == "done");
@@ -86,7 +86,7 @@ TEST_CASE("a node that has no file descriptors for a moment has backups afterwar
 }
 
 TEST_CASE("a node serves on when the plugin's application ends") {
-    const Broker broker;
+    const Broker& broker = shared_broker();
     AmqpClient client(broker.amqp_port());
     client.declare_queue("orders", {});
     broker.eval("exit(whereis(rabbit_hot_backup_root_sup), kill).");

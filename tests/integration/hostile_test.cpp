@@ -94,7 +94,7 @@ std::size_t sessions(const Broker& broker) {
 
 }  // namespace
 
-TEST_CASE("a port program that reads hostile bytes ends with one error") {
+TEST_CASE("a port program that reads hostile bytes ends with one error", "[any_release]") {
     const std::string hello = frame(plugin_hello());
     Term nested = list({});
     for (int depth = 0; depth < 5000; ++depth) {

@@ -1,4 +1,5 @@
 // The command line is killed, stopped or interrupted at any moment of a backup.
+#include "tests/harness/soak.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/service_watch.hpp"
@@ -18,7 +19,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr int moments = 8;
+const int moments = is_soak() ? 8 : 4;
 
 // The n-th of `moments` evenly spread over a backup as long as this one.
 std::chrono::milliseconds moment(const Result& whole, int n) {

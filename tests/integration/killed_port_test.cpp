@@ -1,4 +1,5 @@
 // The port program is killed or stopped at any moment of a backup that the plugin asked for.
+#include "tests/harness/soak.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/service_watch.hpp"
@@ -66,7 +67,7 @@ TEST_CASE("a port program killed at any moment of a backup fails that backup and
     check_port_backup(broker, repository);
     const auto whole = std::chrono::duration_cast<std::chrono::milliseconds>(
         std::chrono::steady_clock::now() - start);
-    constexpr int moments = 8;
+    const int moments = is_soak() ? 8 : 4;
     for (int n = 0; n < moments; ++n) {
         INFO("moment " << n);
         const pid_t program = port_program(broker);

@@ -1,6 +1,7 @@
 // Metadata that changes all the time, in each store that the broker can have it in: a backup shows
 // the very state that its own files come to, and nobody waits long for it.
 #include "tests/harness/paths.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/broker_definitions.hpp"
@@ -110,6 +111,10 @@ TEST_CASE("a backup of changing metadata shows what its own files come to", "[ti
         for (const auto& backup : made) {
             const auto definitions = definitions_of(repository, backup);
             CHECK(definitions.at("queues").size() > 1);
+            // A boot is expensive, and the last backup has seen the most changes.
+            if (backup != made.back() && !is_soak()) {
+                continue;
+            }
             const auto drilled =
                 run_cli({"verify", backup, "--boot", "--json", "--repository", repository.string(),
                          "--scratch", scratch.path().string()},

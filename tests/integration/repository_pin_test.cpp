@@ -10,7 +10,8 @@ namespace repository_pin_cases {
 using namespace harness;
 using namespace integration;
 
-TEST_CASE("a repository whose disk is not mounted is missed, whoever asks for the backup") {
+TEST_CASE("a repository whose disk is not mounted is missed, whoever asks for the backup",
+          "[any_release]") {
     Broker broker;
     const TempDir files;
     const auto repository = files / "mount/repository";

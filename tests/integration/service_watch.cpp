@@ -2,6 +2,7 @@
 
 #include "sidecar/base/error.hpp"
 #include "tests/harness/amqp_client.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/harness/wait.hpp"
 
 #include <algorithm>
@@ -30,7 +31,7 @@ void ServiceWatch::serve(std::stop_token stop, std::uint16_t port) {
             longest_ = std::max(longest_, std::chrono::steady_clock::now() - start);
             ++rounds_;
             // The pace of the client, to leave the processor to those who are watched.
-            std::this_thread::sleep_for(20ms);
+            std::this_thread::sleep_for(harness::is_soak() ? 20ms : 50ms);
         }
     } catch (const std::exception& error) {
         failure_ = error.what();

@@ -136,7 +136,8 @@ TEST_CASE("an engine that goes silent with a checkpoint loses its session") {
     service.finish();
 }
 
-TEST_CASE("an engine that is silent without a checkpoint holds up nobody but other backups") {
+TEST_CASE("an engine that is silent without a checkpoint holds up nobody but other backups",
+          "[any_release]") {
     Broker& broker = loaded_broker();
     const TempDir files;
     ServiceWatch service(broker);
