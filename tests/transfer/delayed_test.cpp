@@ -203,7 +203,8 @@ TEST_CASE("a delayed message comes when it is due, with all that it was publishe
     CHECK(waiting(target_broker(), "soon").messages == 0);
 }
 
-TEST_CASE("delayed messages wait for the time that is left; nothing comes twice after a cut") {
+TEST_CASE("delayed messages wait for the time that is left; nothing comes twice after a cut",
+          "[any_release]") {
     const Brokers brokers;
     const harness::TempDir directory;
     const auto journal = directory.path() / "journal";
@@ -249,7 +250,8 @@ TEST_CASE("delayed messages of single queues are counted, and come on request on
     CHECK(waiting(target_broker(), "counted").messages == many);
 }
 
-TEST_CASE("a target without the plugin is told which one it needs, and gets its messages then") {
+TEST_CASE("a target without the plugin is told which one it needs, and gets its messages then",
+          "[any_release]") {
     const Brokers brokers;
     const harness::TempDir directory;
     const Wishes wishes{.journal = directory.path() / "journal", .delayed = true};

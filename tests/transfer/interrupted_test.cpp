@@ -4,6 +4,7 @@
 #include "sidecar/transfer/source/queue_consumer.hpp"
 #include "sidecar/transfer/target/delivery.hpp"
 #include "tests/harness/administration.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/transfer/two_brokers.hpp"
@@ -145,7 +146,8 @@ TEST_CASE("where the target has forgotten, what may have come twice is said") {
 TEST_CASE("a source that has different messages than in the first attempt is noticed") {
     const harness::TempDir directory;
     const auto journal = directory.path() / "journal";
-    fill(source_broker(), "/", "other", "classic", many);
+    constexpr std::size_t messages = 3000;
+    fill(source_broker(), "/", "other", "classic", messages);
     // One batch is sent, so the journal has no confirm.
     Callbacks callbacks;
     callbacks.progress = [](std::uint64_t done) {
@@ -160,10 +162,10 @@ TEST_CASE("a source that has different messages than in the first attempt is not
     AmqpClient client(source_broker().amqp_port());
     client.delete_queue("other");
     client.declare_queue("other");
-    for (std::size_t n = 0; n < many; ++n) {
+    for (std::size_t n = 0; n < messages; ++n) {
         client.send("", "other", body(n + 1));
     }
-    wait_for_confirms(client, many);
+    wait_for_confirms(client, messages);
     // A backup never changes, so the journal is redirected to another one.
     std::string text;
     std::getline(std::ifstream(journal), text, '\0');
@@ -308,7 +310,9 @@ TEST_CASE("a queue that rejects is one clear error, and nothing is lost or doubl
         const harness::TempDir directory;
         const auto queue = "full." + type;
         const auto journal = directory.path() / "journal";
-        fill(source_broker(), "/", queue, type, many);
+        // One type suffices to exceed the plugin's window.
+        const auto messages = type == "classic" || harness::is_soak() ? many : some;
+        fill(source_broker(), "/", queue, type, messages);
         const harness::Policy limit{
             .name = "full",
             .pattern = "^full",
@@ -319,8 +323,8 @@ TEST_CASE("a queue that rejects is one clear error, and nothing is lost or doubl
         harness::clear_policy(target_broker(), limit);
         const auto done = transfer({"//" + queue}, {.journal = journal});
         CHECK(done.outcomes.at(0).earlier > 0);
-        auto found = bodies(type, queue, many);
-        auto expected = all_bodies();
+        auto found = bodies(type, queue, messages);
+        auto expected = all_bodies(messages);
         std::sort(found.begin(), found.end());
         std::sort(expected.begin(), expected.end());
         CHECK((found == expected));

@@ -1,5 +1,6 @@
 // Messages of every kind from one real broker into another.
 #include "tests/harness/administration.hpp"
+#include "tests/harness/live_queues.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/transfer/messages.hpp"
 #include "tests/transfer/two_brokers.hpp"
@@ -8,6 +9,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <string>
 #include <thread>
 #include <vector>
@@ -20,10 +22,29 @@ using namespace transfer_tests;
 using harness::AmqpClient;
 using State = hot_backup::DefinitionFinding::State;
 
+// Sorted, because their order varies between calls.
+erlang::Term target_definitions() {
+    return target_broker().eval(R"(
+        Sort = fun(_, Section) when is_list(Section) -> lists:sort(Section);
+                  (_, Value) -> Value
+               end,
+        maps:map(Sort, rabbit_definitions:all_definitions()).)");
+}
+
+std::string target_queue_type(const std::string& vhost, const std::string& queue) {
+    return erlang::to_string(
+        target_broker().eval(harness::lookup_queue(vhost, queue) + "amqqueue:get_type(Q)."));
+}
+
 TEST_CASE("messages arrive as a consumer of the source would have seen them") {
     const bool boot = GENERATE(false, true);
+    CAPTURE(boot);
+    std::map<std::string, std::vector<harness::Delivery>> expected;
+    // A boot is expensive, so one restore with it takes the queues of all types.
+    std::vector<std::string> to_boot;
+    std::vector<hot_backup::QueueOutcome> outcomes;
     for (const auto& type : harness::queue_types()) {
-        CAPTURE(type, boot);
+        CAPTURE(type);
         const std::string queue = "faithful." + type + (boot ? ".booted" : "");
         const std::string exchange = queue + ".exchange";
         AmqpClient client(source_broker().amqp_port());
@@ -36,7 +57,8 @@ TEST_CASE("messages arrive as a consumer of the source would have seen them") {
         }
         const auto sent = send_every_kind(client, exchange, type);
         const auto stream = type == "stream" ? std::optional(sent) : std::nullopt;
-        auto before = consume_all(source_broker(), "/", queue + ".copy", stream);
+        auto& before = expected[queue];
+        before = consume_all(source_broker(), "/", queue + ".copy", stream);
         REQUIRE(before.size() == sent);
         const bool has_transient =
             !boot && harness::tested_version() >= hot_backup::RabbitmqVersion{3, 13, 0};
@@ -45,12 +67,30 @@ TEST_CASE("messages arrive as a consumer of the source would have seen them") {
                           [](const auto& one) { return one.routing_key == "orders.transient"; });
         }
 
-        const auto done = transfer({"//" + queue}, {.boot = boot});
-        const bool needs_boot = type == "quorum" && !harness::has_quorum_reader();
-        CHECK(done.booted == (boot || needs_boot));
-        REQUIRE(done.outcomes.size() == 1);
-        CHECK(done.outcomes[0].messages == before.size());
-        CHECK(done.outcomes[0].earlier == 0);
+        if (boot) {
+            to_boot.push_back("//" + queue);
+        } else {
+            const auto done = transfer({"//" + queue});
+            CHECK(done.booted == (type == "quorum" && !harness::has_quorum_reader()));
+            REQUIRE(done.outcomes.size() == 1);
+            outcomes.push_back(done.outcomes[0]);
+        }
+    }
+    if (boot) {
+        auto done = transfer(to_boot, {.boot = true});
+        CHECK(done.booted);
+        outcomes = std::move(done.outcomes);
+    }
+    REQUIRE(outcomes.size() == expected.size());
+    for (const auto& outcome : outcomes) {
+        const auto& queue = outcome.move.to.name;
+        CAPTURE(queue);
+        const auto& before = expected.at(queue);
+        CHECK(outcome.messages == before.size());
+        CHECK(outcome.earlier == 0);
+        const auto stream = outcome.type == hot_backup::QueueType::stream
+                                ? std::optional(before.size())
+                                : std::nullopt;
         check_same(before, consume_all(target_broker(), "/", queue, stream));
     }
 }
@@ -131,8 +171,7 @@ TEST_CASE("chosen messages come alone, by their places and by a text") {
 TEST_CASE("what is missing is declared, vhosts too, and what exists is left alone") {
     const std::string vhost = "käse/brot";
     harness::add_vhost(source_broker(), vhost);
-    source_broker().rabbitmqctl(
-        {"set_policy", "-p", vhost, "limits", "^or", R"({"max-length":100000})"});
+    harness::set_policy(source_broker(), {vhost, "limits", "^or", R"({"max-length":100000})"});
     AmqpClient source(source_broker().amqp_port(), vhost);
     source.declare_exchange("in", "topic");
     source.declare_exchange("middle", "fanout",
@@ -232,11 +271,11 @@ TEST_CASE("batches of a stream arrive as messages, and compressed ones are no si
 
 TEST_CASE("a plan changes nothing") {
     fill(source_broker(), "/", "planned", "quorum", 10);
-    const auto before = exported_definitions(target_broker());
+    const auto before = target_definitions();
     const auto plan = make_plan({"//planned", "//faithful.*"});
     CHECK(plan.queues.size() > 1);
     CHECK_FALSE(plan.difference.missing.empty());
-    CHECK(exported_definitions(target_broker()) == before);
+    CHECK((target_definitions() == before));
     CHECK(count(source_broker(), "/", "planned") == 10);
 }
 
@@ -319,9 +358,8 @@ TEST_CASE("queues keep their types and arguments whatever the target's defaults 
     };
     CHECK(records(target_broker()) == records(source_broker()));
     CHECK(make_plan({"//typed.classic", "//typed.plain"}).difference.missing.empty());
-    CHECK_THAT(
-        target_broker().rabbitmqctl({"list_queues", "-q", "name", "type"}),
-        Catch::Contains("typed.classic\tclassic") && Catch::Contains("typed.plain\tclassic"));
+    CHECK(target_queue_type("/", "typed.classic") == "rabbit_classic_queue");
+    CHECK(target_queue_type("/", "typed.plain") == "rabbit_classic_queue");
     // Both exchanges route as before.
     AmqpClient target(target_broker().amqp_port());
     target.send("by header", "", "new", {.headers = {{"urgent", {std::string("yes")}}}});
@@ -382,40 +420,45 @@ TEST_CASE("queues go into another vhost, with what belongs to them, or as quorum
     REQUIRE(messages.size() == 11);
     CHECK(messages[0].body == body(0));
     CHECK(messages[10].body == "new");
-    const auto types = target_broker().rabbitmqctl({"list_queues", "-p", vhost, "-q", "type"});
-    CHECK_THAT(types, Catch::Contains("quorum"));
+    CHECK(target_queue_type(vhost, "moved") == "rabbit_quorum_queue");
 }
 
 TEST_CASE("users, permissions and parameters come when they are asked for") {
     const std::string vhost = "staffed";
     harness::add_vhost(source_broker(), vhost);
     harness::add_user(source_broker(), "ann", "her password");
-    source_broker().rabbitmqctl({"set_permissions", "-p", vhost, "ann", "^a", "", ".*"});
-    source_broker().rabbitmqctl({"set_vhost_limits", "-p", vhost, R"({"max-connections":7})"});
     fill(source_broker(), vhost, "q", "classic", 3);
     AmqpClient(source_broker().amqp_port(), vhost).declare_exchange("unbound", "topic");
-    source_broker().rabbitmqctl(
-        {"set_topic_permissions", "-p", vhost, "ann", "unbound", "^w", "^r"});
+    source_broker().eval(R"(
+        ok = rabbit_auth_backend_internal:set_permissions(
+               <<"ann">>, <<"staffed">>, <<"^a">>, <<>>, <<".*">>, <<"tests">>),
+        ok = rabbit_auth_backend_internal:set_topic_permissions(
+               <<"ann">>, <<"staffed">>, <<"unbound">>, <<"^w">>, <<"^r">>, <<"tests">>),
+        ok = rabbit_vhost_limit:parse_set(
+               <<"staffed">>, <<"{\"max-connections\":7}">>, <<"tests">>).)");
     transfer({vhost + "/q"},
              {.definitions = {.users = true, .permissions = true, .parameters = true}});
-    target_broker().rabbitmqctl({"authenticate_user", "ann", "her password"});
-    CHECK_THAT(target_broker().rabbitmqctl({"list_permissions", "-p", vhost, "-q"}),
-               Catch::Contains("ann\t^a\t\t.*"));
-    CHECK_THAT(target_broker().rabbitmqctl({"list_topic_permissions", "-p", vhost, "-q"}),
-               Catch::Contains("ann\tunbound\t^w\t^r"));
-    CHECK_THAT(target_broker().rabbitmqctl({"list_vhost_limits", "-p", vhost, "-q"}),
-               Catch::Contains("max-connections"));
+    const std::string matches = R"(
+        {ok, _} = rabbit_access_control:check_user_pass_login(<<"ann">>, <<"her password">>),
+        [Rights] = rabbit_auth_backend_internal:list_user_permissions(<<"ann">>),
+        #{vhost := <<"staffed">>, configure := <<"^a">>, write := <<>>, read := <<".*">>} =
+            maps:from_list(Rights),
+        [Topic] = rabbit_auth_backend_internal:list_user_topic_permissions(<<"ann">>),
+        #{vhost := <<"staffed">>, exchange := <<"unbound">>, write := <<"^w">>, read := <<"^r">>} =
+            maps:from_list(Topic),
+        {ok, 7} = rabbit_vhost_limit:connection_limit(<<"staffed">>).)";
+    CHECK_NOTHROW(target_broker().eval(matches));
 }
 
 TEST_CASE("a target queue of another type is refused before anything is written") {
     fill(source_broker(), "/", "typed", "quorum", 10);
     fill(source_broker(), "/", "typed.other", "classic", 10);
     AmqpClient(target_broker().amqp_port()).declare_queue("typed", of_type("classic"));
-    const auto before = exported_definitions(target_broker());
+    const auto before = target_definitions();
     CHECK_THROWS_WITH(
         transfer({"//typed*"}),
         "queue typed in vhost / is a classic queue, but in the backup it is a quorum queue");
-    CHECK(exported_definitions(target_broker()) == before);
+    CHECK((target_definitions() == before));
 }
 
 }  // namespace
