@@ -1,5 +1,5 @@
-// Runs the commands of each released manual as a script, with and without a terminal, and compares
-// their exit statuses and effects with those of that release.
+// Runs the commands of each released manual as a script, and compares their exit statuses and
+// effects with those of that release. The soak runs all of them both with and without a terminal.
 //
 // A line of VERSION.txt has, separated by tabs: the result without a terminal, the result with one
 // at which nobody types, and the command. These files are frozen. To add a release, list its new
@@ -11,6 +11,7 @@
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/skip.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
 
@@ -54,10 +55,17 @@ BrokerOptions machine_options(const std::filesystem::path& files, const std::str
     return options;
 }
 
+const std::regex& compiled(const std::string& pattern) {
+    static std::map<std::string, std::regex> patterns;
+    return patterns.try_emplace(pattern, pattern).first->second;
+}
+
+enum class Terminal : bool { absent, present };
+
 // The machines that a manual assumes.
 class Machines {
 public:
-    explicit Machines(bool has_terminal) : has_terminal_(has_terminal) {
+    Machines() {
         AmqpClient client(broker_.amqp_port());
         client.declare_queue("orders");
         for (const char* body : {"order 1001", "order 1002", "order 1042"}) {
@@ -65,9 +73,9 @@ public:
         }
     }
 
-    std::string run(const std::string& line) {
+    std::string run(const std::string& line, Terminal terminal) {
         std::smatch words;
-        REQUIRE(std::regex_match(line, words, std::regex(R"((?:ssh (\w+) )?(.*))")));
+        REQUIRE(std::regex_match(line, words, compiled(R"((?:ssh (\w+) )?(.*))")));
         const std::string host_name = words[1].matched ? words.str(1) : "a";
         auto& node = host(host_name);
         const std::string command = words[2];
@@ -88,9 +96,11 @@ public:
                                           (build ? "PATH=" + *build + "/sidecar:$PATH\n" : "") +
                                           localize(command) + "\nexit $?\n");
         const auto script = "sh " + hot_backup::shell_word(files_ / "script");
-        const auto result = node.shell(
-            has_terminal_ ? "script -qec " + hot_backup::shell_word(script) + " /dev/null" : script,
-            5min);
+        const auto result =
+            node.shell(terminal == Terminal::present
+                           ? "script -qec " + hot_backup::shell_word(script) + " /dev/null"
+                           : script,
+                       5min);
         output_ = result.output + result.error_output;
         return "exit " + std::to_string(result.exit_code) + ", " + effects(node);
     }
@@ -131,7 +141,7 @@ private:
             names.emplace_back("rabbit@" + name + R"(\b)", node.node());
         }
         for (const auto& [pattern, name] : names) {
-            command = std::regex_replace(command, std::regex(pattern), name);
+            command = std::regex_replace(command, compiled(pattern), name);
         }
         return command;
     }
@@ -163,26 +173,60 @@ private:
         return '[' + marks + ']' + queues;
     }
 
-    bool has_terminal_;
     TempDir files_;
     std::map<std::string, Broker> hosts_;
     Broker& broker_ = host("a");
     std::string output_;
 };
 
-void check_manual(const std::string& version) {
-    if (tested_version() != hot_backup::RabbitmqVersion{4, 2, 5}) {
-        skip("the results were recorded on RabbitMQ 4.2.5");
+// The exit status, such as "exit 0, ". Starting, stopping or joining a node has none.
+std::string status_of(const std::string& result) {
+    return result.substr(0, result.find('['));
+}
+
+// Follows the effects of the first column on one set of machines. A command that succeeded both
+// ways gets a terminal, where a new question would stop it. One that failed only with a terminal
+// asked a question: it must fail there without an effect, and then runs without a terminal.
+void check_on_shared_machines(const std::filesystem::path& path) {
+    Machines machines;
+    const auto expect = [&](const std::string& command, Terminal terminal,
+                            const std::string& expected) {
+        const auto found = machines.run(command, terminal);
+        INFO(command << (terminal == Terminal::present ? "\nwith a terminal:\n" : "\n")
+                     << machines.output());
+        REQUIRE(found == expected);
+    };
+    std::istringstream lines(read_file(path));
+    std::string effects;
+    for (std::string line; std::getline(lines, line);) {
+        const auto command = line.substr(line.rfind('\t') + 1);
+        const auto plain = line.substr(0, line.find('\t'));
+        const auto status = status_of(plain);
+        const auto terminal_status = status_of(line.substr(plain.size() + 1));
+        if (terminal_status != status) {
+            expect(command, Terminal::present, terminal_status + effects);
+            expect(command, Terminal::absent, plain);
+        } else {
+            expect(command, status == "exit 0, " ? Terminal::present : Terminal::absent, plain);
+        }
+        effects = plain.substr(status.size());
     }
-    const auto path = source_path("tests/compatibility/" + version + ".txt");
-    Machines plain(false);
-    Machines terminal(true);
+    REQUIRE_FALSE(effects.empty());
+}
+
+// Compares or records each column on its own set of machines.
+void check_on_separate_machines(const std::filesystem::path& path) {
+    Machines plain;
+    Machines terminal;
     std::istringstream lines(read_file(path));
     std::string recording;
     for (std::string line; std::getline(lines, line);) {
         const auto command = line.substr(line.rfind('\t') + 1);
-        auto found = plain.run(command);
-        found.append("\t").append(terminal.run(command)).append("\t").append(command);
+        auto found = plain.run(command, Terminal::absent);
+        found.append("\t")
+            .append(terminal.run(command, Terminal::present))
+            .append("\t")
+            .append(command);
         INFO(plain.output() << "\nwith a terminal:\n" << terminal.output());
         if (!recorded_build()) {
             REQUIRE(found == line);
@@ -195,13 +239,25 @@ void check_manual(const std::string& version) {
     }
 }
 
+void check_manual(const std::string& version) {
+    if (tested_version() != hot_backup::RabbitmqVersion{4, 2, 5}) {
+        skip("the results were recorded on RabbitMQ 4.2.5");
+    }
+    const auto path = source_path("tests/compatibility/" + version + ".txt");
+    if (is_soak() || recorded_build()) {
+        check_on_separate_machines(path);
+    } else {
+        check_on_shared_machines(path);
+    }
+}
+
 }  // namespace
 
 TEST_CASE("the commands of 1.0.0 have their results") {
     check_manual("1.0.0");
 }
 
-TEST_CASE("the commands that 1.1.0 added have their results") {
+TEST_CASE("the commands that 1.1.0 added have their results", "[additions][manual_1_1_0]") {
     check_manual("1.1.0");
 }
 
