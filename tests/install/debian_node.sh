@@ -27,19 +27,22 @@ start_node() {
     await_node
 }
 stop_node() {
-    rabbitmqctl stop > /dev/null
+    request_stop
     wait "$node" || true
 }
 
 # fill_queue PROGRAM: the queue `orders` gets three messages.
 fill_queue() {
-    rabbitmqctl eval 'rabbit_amqqueue:declare({resource, <<"/">>, queue, <<"orders">>}, true, false, [], none, <<"guest">>).' > /dev/null
+    in_node 'rabbit_amqqueue:declare({resource, <<"/">>, queue, <<"orders">>}, true, false, [], none, <<"guest">>)'
     printf '{"body": "order %s"}\n' 1 2 3 | "$1" import --queue //orders || fail "import"
+}
+purge_orders() {
+    in_node '{ok, Queue} = rabbit_amqqueue:lookup({resource, <<"/">>, queue, <<"orders">>}), {ok, _} = rabbit_amqqueue:purge(Queue)'
 }
 # purge_and_restore PROGRAM: the latest backup has these three. The queue is left empty.
 purge_and_restore() {
-    rabbitmqctl purge_queue orders > /dev/null
+    purge_orders
     "$1" restore latest --queue orders || fail "restore"
-    rabbitmqctl --silent list_queues name messages | grep -qx 'orders.3' || fail "the messages are not restored"
-    rabbitmqctl purge_queue orders > /dev/null
+    has_orders 3 || fail "the messages are not restored"
+    purge_orders
 }

@@ -35,25 +35,23 @@ inside() {  # COMMAND...: as the container's own user
 start_node() {
     inside env PATH=/usr/bin:/bin /opt/rabbitmq/sbin/rabbitmq-server > /run/node.log 2>&1 < /dev/null &
     node=$!
-    await "the node does not start" grep -q "Starting broker" /run/node.log
-    await "the node does not start" inside rabbitmqctl await_startup --timeout 10
+    await_node
 }
 stop_node() {
-    inside rabbitmqctl stop > /dev/null
+    request_stop
     wait "$node" || true
 }
-messages() { inside rabbitmqctl --silent list_queues name messages | grep -q "^orders.*$1\$"; }
 
 publish() {
-    inside rabbitmqctl import_definitions > /run/output << END
-{"queues": [{"name": "orders", "vhost": "/", "durable": true, "auto_delete": false, "arguments": {}}]}
-END
+    curl --silent --show-error --fail -u guest:guest -X PUT http://localhost:15672/api/queues/%2f/orders -d '{"durable": true}'
     curl --silent --show-error --fail -u guest:guest http://localhost:15672/api/exchanges/%2f/amq.default/publish -d '{"routing_key": "orders",
         "payload": "one", "payload_encoding": "string", "properties": {"delivery_mode": 2}}' > /dev/null
-    await "there is no message" messages 1
+    await "there is no message" has_orders 1
 }
 
 start_node
+# The node has started epmd, so a command needs no second VM to start one: with +V that ends at once.
+export RABBITMQ_CTL_ERL_ARGS="-env ERL_ZFLAGS +V"
 publish
 inside rabbitmqctl eval 'application:get_env(rabbitmq_hot_backup, schedule).' | grep -qF "30 2 * * *" || fail "compose.yaml sets no schedule"
 
@@ -75,7 +73,7 @@ is_without() { grep 'Backups are disabled: rabbitmq_hot_backup has no modules' /
 plugin=/opt/rabbitmq/plugins/rabbitmq_hot_backup
 for beam in "$plugin"/ebin-*/*; do echo garbage > "$beam"; done
 start_node
-await "the message is not restored" messages 1
+await "the message is not restored" has_orders 1
 await "the node does not say that its modules do not load" is_without
 stop_node
 rm -r "$plugin"/ebin-* /var/log/rabbitmq/*

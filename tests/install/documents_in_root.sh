@@ -10,6 +10,7 @@ host=$(hostname -s)
 failures=0
 . /tmp/quick_boot.sh
 boot_quickly "$project/build/release/plugins"
+remove_unused_plugins /usr/lib/rabbitmq/lib/rabbitmq_server-*/plugins
 cd "$project" || exit
 
 # Says why a command is not run here; nothing for all others.
@@ -31,6 +32,10 @@ why_not() {
     esac
 }
 
+command_after() {  # FILE
+    sed 1d "$(printf '%s\n' /tmp/commands/* | grep -A 1 -xF "$1" | tail -n 1)"
+}
+
 # Puts in what the documents leave to the reader.
 fill_in() {
     oldest=$(find "$repository/manifests" -type f -printf '%f\n' 2> /dev/null | sort | head -n 1)
@@ -49,6 +54,8 @@ run_commands() {
         where=$(sed -n '1s/^# //p' "$file") command=$(sed 1d "$file")
         case $where in "$1"*) ;; *) continue ;; esac
         reason=$(why_not "$command")
+        # A restart around a command that is not run proves nothing.
+        [ "$command" != "systemctl stop rabbitmq-server" ] || reason=$(why_not "$(command_after "$file")")
         if [ -n "$reason" ]; then
             [ "$reason" = "no command" ] || echo "-- $where: $command: not run: $reason"
             continue
@@ -81,18 +88,17 @@ sh plugin/release.sh "$(erl -noshell -eval 'io:put_chars(erlang:system_info(otp_
     { cat /tmp/output >&2; fail "plugin/release.sh"; }
 
 # A node that is used.
+echo '[rabbitmq_management].' | install -m 644 /dev/stdin /etc/rabbitmq/enabled_plugins
 systemctl start rabbitmq-server
-rabbitmq-plugins enable rabbitmq_management > /dev/null
-rabbitmqctl add_user admin admin > /dev/null
-rabbitmqctl set_user_tags admin administrator > /dev/null
-rabbitmqctl set_permissions admin '.*' '.*' '.*' > /dev/null
+printf 'silent\nshow-error\nfail\n' > "$HOME/.curlrc"
+curl -u guest:guest -X PUT http://localhost:15672/api/users/admin -d '{"password": "admin", "tags": "administrator"}'
+curl -u guest:guest -X PUT http://localhost:15672/api/permissions/%2f/admin -d '{"configure": ".*", "write": ".*", "read": ".*"}'
 rabbitmqctl import_definitions > /dev/null << END
 {"vhosts": [{"name": "shop"}],
  "queues": [{"name": "orders", "vhost": "/", "durable": true, "auto_delete": false, "arguments": {}},
             {"name": "delay", "vhost": "shop", "durable": true, "auto_delete": false,
              "arguments": {"x-message-ttl": 60000, "x-dead-letter-exchange": "amq.fanout"}}]}
 END
-printf 'silent\nshow-error\nfail\n' > "$HOME/.curlrc"
 curl -u admin:admin http://localhost:15672/api/exchanges/%2f/amq.default/publish -d '{"routing_key": "orders", "payload": "one",
     "payload_encoding": "string", "properties": {"delivery_mode": 2}}' > /dev/null
 

@@ -7,6 +7,7 @@ cp -R /tmp/image/opt/hot-backup /opt/
 cp -P /tmp/image/usr/local/bin/rabbitmq-hot-backup /usr/local/bin/
 . /tmp/quick_boot.sh
 boot_quickly /opt/hot-backup
+remove_unused_plugins /opt/rabbitmq/plugins
 mkdir /volumes
 mount -t tmpfs tmpfs /volumes
 

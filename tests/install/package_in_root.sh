@@ -19,7 +19,7 @@ purge_and_restore rabbitmq-hot-backup
 stop_node
 echo "hot_backup.max_pause = 200ms" >> /etc/rabbitmq/conf.d/hot-backup.conf
 start_node
-rabbitmqctl eval 'rabbit_hot_backup_settings:max_pause().' | grep -qx 200 || fail "the setting is not read"
+in_node '200 = rabbit_hot_backup_settings:max_pause()' || fail "the setting is not read"
 
 # Installed over itself, as an upgrade does: what the operator wrote stays.
 dpkg -i /tmp/package.deb > /tmp/dpkg.log 2>&1 || { cat /tmp/dpkg.log >&2; fail "dpkg -i, again"; }
@@ -51,7 +51,7 @@ triggered
 
 # Removed under a running node, which goes on, and starts again.
 dpkg -r rabbitmq-hot-backup > /tmp/dpkg.log 2>&1 || { cat /tmp/dpkg.log >&2; fail "dpkg -r"; }
-rabbitmqctl eval 'lists:keymember(rabbitmq_hot_backup, 1, application:which_applications()).' | grep -q false ||
+in_node 'false = lists:keymember(rabbitmq_hot_backup, 1, application:which_applications())' ||
     fail "the plugin runs on without its files"
 stop_node
 start_node

@@ -8,3 +8,10 @@ boot_quickly() {
     export RABBITMQ_BOOT_MODULE=rabbit_hot_backup_quick_boot RABBITMQ_SERVER_START_ARGS="-pz /tmp/boot"
     install -D -m 644 -t /tmp/boot "$(find "$1" -name "$RABBITMQ_BOOT_MODULE.beam")"
 }
+
+# remove_unused_plugins DIRECTORY: at each start, RabbitMQ reads the schema of every plugin that it has, enabled or not.
+remove_unused_plugins() {
+    for unused in auth_backend aws mqtt peer_discovery stomp trust_store web_mqtt web_stomp; do
+        rm -rf "${1:?}/rabbitmq_$unused"*
+    done
+}

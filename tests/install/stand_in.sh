@@ -14,7 +14,7 @@ esac
 case $* in
     "start rabbitmq-server" | "start --no-block rabbitmq-server")
         # One that runs stays.
-        pgrep -u rabbitmq beam > /dev/null && rabbitmqctl await_startup --timeout 1 > /dev/null 2>&1 && exit 0
+        pgrep -u rabbitmq beam > /dev/null && has_booted 2> /dev/null && exit 0
         cd /var/lib/rabbitmq || exit
         : > /tmp/node.log
         setsid setpriv --reuid=rabbitmq --regid=rabbitmq --init-groups env -i PATH="$PATH" LC_ALL=C.UTF-8 HOME=/var/lib/rabbitmq \
@@ -24,10 +24,13 @@ case $* in
         await_node
         exit ;;
     "stop rabbitmq-server")
-        # Stopping a stopped unit succeeds. rabbitmqctl would wait for the pid file forever.
+        # Stopping a stopped unit succeeds.
         pid_file=/var/lib/rabbitmq/mnesia/rabbit@$(hostname -s).pid
         [ -s "$pid_file" ] && [ -d "/proc/$(cat "$pid_file")" ] || exit 0
-        exec timeout 120 rabbitmqctl stop "$pid_file" > /dev/null ;;
+        pid=$(cat "$pid_file")
+        request_stop
+        await "the node does not stop" test ! -d "/proc/$pid"
+        exit ;;
 esac
 echo "stand_in.sh: $0 $*: not known here" >&2
 exit 1
