@@ -59,8 +59,8 @@ struct Sockets {
 Sockets watch(Process& program) {
     Sockets seen;
     wait_for("the end of the drill", 5min, [&] {
-        for (const pid_t process : descendants(program.pid())) {
-            for (const auto& socket : sockets_of(process)) {
+        for (const auto& [process, sockets] : sockets_of(descendants(program.pid()))) {
+            for (const auto& socket : sockets) {
                 INFO(program_name(process) << " " << socket.local << " " << socket.remote);
                 // One that is not bound yet has no address.
                 CHECK((is_loopback(socket.local) || socket.local.starts_with("00000000:0000")));

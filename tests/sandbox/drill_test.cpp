@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <set>
 
 namespace drill_cases {
 
@@ -42,29 +43,116 @@ Untouched look_at(const Broker& broker) {
         tools::open_below(broker.pid(), broker.data_directory())};
 }
 
+// The node polls by itself, because this takes half a minute and each request costs a connection.
+void await_expiry(const Broker& broker) {
+    broker.eval(R"(
+        {ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<"/">>, queue, <<"expiring">>)),
+        Await = fun Again() ->
+                    case hd(rabbit_amqqueue:info(Q, [messages])) of
+                        {messages, 0} -> ok;
+                        _ -> timer:sleep(200), Again()
+                    end
+                end,
+        Await().)",
+                default_deadline);
+}
+
+// A drill of backed_up_node(), and what was observed around it.
+struct WatchedDrill {
+    TempDir scratch;
+    Untouched before;
+    Untouched after;
+    CliResult result;
+    std::set<std::pair<std::string, bool>> sockets;  // each, and whether it is on the loopback
+    std::size_t most_listeners = 0;                  // of one process
+
+    WatchedDrill() {
+        auto& node = backed_up_node();
+        // Time goes on; in the sandbox it is the instant of the backup.
+        await_expiry(node.broker);
+        before = look_at(node.broker);
+        Process program(cli_path(),
+                        drill_arguments(node.repository(), node.backup, scratch.path()));
+        wait_for("the end of the drill", 5min, [&] {
+            record_sockets(program.pid());
+            return !program.running();
+        });
+        const Result ended = program.wait();
+        result = CliResult{ended, integration::json_lines(ended.output)};
+        after = look_at(node.broker);
+    }
+
+    void record_sockets(pid_t program) {
+        for (const auto& [process, its_sockets] : sockets_of(descendants(program))) {
+            for (const auto& socket : its_sockets) {
+                // One that is not bound yet has no address.
+                const bool is_local =
+                    (is_loopback(socket.local) || socket.local.starts_with("00000000:0000")) &&
+                    (socket.listens || is_loopback(socket.remote));
+                sockets.emplace(program_name(process) + " " + socket.local + " " + socket.remote,
+                                is_local);
+            }
+            const auto listeners = std::ranges::count_if(its_sockets, &TcpSocket::listens);
+            most_listeners = std::max(most_listeners, static_cast<std::size_t>(listeners));
+        }
+    }
+};
+
+const WatchedDrill& watched_drill() {
+    static const WatchedDrill watched;
+    return watched;
+}
+
+constexpr int messages_in_log = 50;
+
+// The node has an unknown host, one message in a classic queue of version 2, and a write-ahead log
+// outside its data directory.
+const CliResult& drill_of_unusual_node() {
+    static const CliResult result = [] {
+        // No resolver knows the host: Erlang is told in a file.
+        const TempDir files;
+        write_file(files / "inetrc",
+                   "{lookup, [file]}.\n{host, {127,0,0,1}, [\"localhost\", \"no-such-host\"]}.\n");
+        const bool has_version_2 = tested_version() >= hot_backup::RabbitmqVersion{3, 10, 0};
+        Broker broker(
+            {.configuration = has_version_2 ? "classic_queue.default_version = 2\n" : "",
+             .application_settings = {{"ra",
+                                       {"{wal_data_dir,\"" + (files / "wal").string() + "\"}"}}},
+             .environment = {{"ERL_INETRC", (files / "inetrc").string()}},
+             .node = "rabbit" + std::to_string(getpid()) + "@no-such-host"});
+        AmqpClient client(broker.amqp_port());
+        client.declare_queue("orders");
+        client.publish("", "orders", "one");
+        client.declare_queue("quorum", {.arguments = {{"x-queue-type", {std::string("quorum")}}}});
+        for (int n = 0; n < messages_in_log; ++n) {
+            client.publish("", "quorum", "in the log only");
+        }
+        const auto job = integration::start_backup(broker, broker.repository());
+        REQUIRE(integration::wait_until_finished(broker, job).state == "done");
+        const TempDir scratch;
+        return drill(broker.repository(), "latest", scratch.path());
+    }();
+    return result;
+}
+
 }  // namespace
 
 TEST_CASE("a backup of every kind of queue boots and differs in nothing, while its node runs") {
     auto& node = backed_up_node();
-    // Time goes on; in the sandbox it is the instant of the backup.
-    wait_for("the end of messages that were in the backup", 2min, [&] {
-        return look_at(node.broker).queues.find("<<\"expiring\">>,{messages,0}") !=
-               std::string::npos;
-    });
-    const TempDir scratch;
-    const auto before = look_at(node.broker);
-    const auto result = drill(node.repository(), node.backup, scratch.path());
+    const auto& watched = watched_drill();
+    const auto& result = watched.result;
     INFO(result.output << result.error_output);
     REQUIRE(result.exit_code == 0);
     CHECK(lines_of(result, "difference").empty());
     CHECK(lines_of(result, "note").empty());
-    const auto after = look_at(node.broker);
+    const auto& before = watched.before;
+    const auto& after = watched.after;
     CHECK(after.epmd == before.epmd);
     CHECK(after.nodes == before.nodes);
     CHECK(after.connections == before.connections);
     CHECK(after.queues == before.queues);
     CHECK(after.open_files == before.open_files);
-    CHECK(names_in(scratch.path()).empty());
+    CHECK(names_in(watched.scratch.path()).empty());
 
     const auto summary = result.line("summary");
     CHECK(summary.at("differences") == 0);
@@ -98,67 +186,28 @@ TEST_CASE("a backup of every kind of queue boots and differs in nothing, while i
 }
 
 TEST_CASE("a sandbox has the write-ahead log that its node keeps elsewhere") {
-    const TempDir files;
-    const Broker broker({.application_settings = {
-                             {"ra", {"{wal_data_dir,\"" + (files / "wal").string() + "\"}"}}}});
-    AmqpClient client(broker.amqp_port());
-    client.declare_queue("quorum", {.arguments = {{"x-queue-type", {std::string("quorum")}}}});
-    for (int n = 0; n < 50; ++n) {
-        client.publish("", "quorum", "in the log only");
-    }
-    const auto created = create_backup(broker, files / "repository");
-    REQUIRE(created.exit_code == 0);
-    const auto result =
-        drill(files / "repository", created.line("summary").at("backup"), files.path());
+    const auto& result = drill_of_unusual_node();
     INFO(result.output << result.error_output);
     CHECK(result.exit_code == 0);
-    CHECK(result.line("summary").at("counts").at("messages") == 50);
+    CHECK(result.line("summary").at("counts").at("messages") == messages_in_log + 1);
 }
 
 TEST_CASE("a sandbox listens on the loopback interface only and connects to nobody") {
-    auto& node = backed_up_node();
-    const TempDir scratch;
-    Process program(cli_path(), drill_arguments(node.repository(), node.backup, scratch.path()));
-    std::size_t most_listeners = 0;
-    wait_for("the end of the drill", 5min, [&] {
-        for (const pid_t process : descendants(program.pid())) {
-            const auto sockets = sockets_of(process);
-            for (const auto& socket : sockets) {
-                INFO(program_name(process) << " " << socket.local << " " << socket.remote);
-                // One that is not bound yet has no address.
-                CHECK((is_loopback(socket.local) || socket.local.starts_with("00000000:0000")));
-                CHECK((socket.listens || is_loopback(socket.remote)));
-            }
-            most_listeners = std::max<std::size_t>(
-                most_listeners,
-                static_cast<std::size_t>(std::ranges::count_if(sockets, &TcpSocket::listens)));
-        }
-        return !program.running();
-    });
-    INFO(program.output());
-    CHECK(program.wait().exit_code == 0);
-    CHECK(most_listeners == 2);  // AMQP and other nodes
+    const auto& watched = watched_drill();
+    for (const auto& [socket, is_local] : watched.sockets) {
+        INFO(socket);
+        CHECK(is_local);
+    }
+    INFO(watched.result.output);
+    CHECK(watched.result.exit_code == 0);
+    CHECK(watched.most_listeners == 2);  // AMQP and other nodes
 }
 
 TEST_CASE("a node whose host is not known here, and whose queues have another format, boots") {
-    // Nor is it anywhere: Erlang is told in a file.
-    const TempDir files;
-    write_file(files / "inetrc",
-               "{lookup, [file]}.\n{host, {127,0,0,1}, [\"localhost\", \"no-such-host\"]}.\n");
-    const bool has_version_2 = tested_version() >= hot_backup::RabbitmqVersion{3, 10, 0};
-    Broker broker({.configuration = has_version_2 ? "classic_queue.default_version = 2\n" : "",
-                   .environment = {{"ERL_INETRC", (files / "inetrc").string()}},
-                   .node = "rabbit" + std::to_string(getpid()) + "@no-such-host"});
-    AmqpClient client(broker.amqp_port());
-    client.declare_queue("orders");
-    client.publish("", "orders", "one");
-    const auto job = integration::start_backup(broker, broker.repository());
-    REQUIRE(integration::wait_until_finished(broker, job).state == "done");
-    const TempDir scratch;
-    const auto result = drill(broker.repository(), "latest", scratch.path());
-    INFO(result.output);
+    const auto& result = drill_of_unusual_node();
+    INFO(result.output << result.error_output);
     CHECK(result.exit_code == 0);
-    CHECK(result.line("summary").at("counts").at("messages") == 1);
+    CHECK(result.line("summary").at("counts").at("messages") == messages_in_log + 1);
 }
 
 TEST_CASE("a node whose name has an address in the place of its host boots") {

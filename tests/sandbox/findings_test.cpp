@@ -107,10 +107,11 @@ TEST_CASE("quorum queues that have lost their log are found") {
 
 TEST_CASE("definitions that are not those of the files are found one by one") {
     auto& node = backed_up_node();
-    node.broker.rabbitmqctl({"set_policy", "--vhost", "/", "länge", "^never",
-                             R"({"max-length":999})", "--priority", "1", "--apply-to", "queues"});
+    import_definitions(node.broker, R"({"policies": [
+        {"vhost": "/", "name": "länge", "pattern": "^never", "apply-to": "queues", "priority": 1,
+         "definition": {"max-length": 999}}]})");
     harness::add_user(node.broker, "newcomer", "secret");
-    node.broker.rabbitmqctl({"clear_global_parameter", "site"});
+    node.broker.eval(R"(rabbit_runtime_parameters:clear_global(<<"site">>, <<"tests">>).)");
     const auto created = create_backup(node.broker, node.repository());
     REQUIRE(created.exit_code == 0);
     const auto later = created.line("summary").at("backup").get<std::string>();

@@ -3,6 +3,7 @@
 
 #include <sys/types.h>
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -14,8 +15,9 @@ struct TcpSocket {
     bool listens = false;
 };
 
-// The TCP sockets that a process has.
-std::vector<TcpSocket> sockets_of(pid_t process);
+// The TCP sockets that each process has.
+using SocketsByProcess = std::map<pid_t, std::vector<TcpSocket>>;
+SocketsByProcess sockets_of(const std::vector<pid_t>& processes);
 
 // Of a socket's ends: whether it is 127.0.0.1.
 bool is_loopback(const std::string& address);
