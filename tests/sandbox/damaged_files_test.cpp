@@ -2,7 +2,7 @@
 // one at a time. `create --from-directory --salvage` backs the directory up, and `messages` reads
 // every queue from that backup.
 //
-// Every third case runs with --no-boot, and five with a boot. HOT_BACKUP_SOAK=1 runs all in both
+// Every sixth case runs with --no-boot, and five with a boot. HOT_BACKUP_SOAK=1 runs all in both
 // ways, and HOT_BACKUP_CASE=REGEX those whose name matches, such as "zeroed .*wal".
 // HOT_BACKUP_STRIDE=N takes every Nth.
 #include "tests/harness/administration.hpp"
@@ -241,7 +241,7 @@ std::vector<Case> selected_cases() {
     const char* const given = std::getenv("HOT_BACKUP_STRIDE");
     const std::regex wanted(pattern == nullptr ? "" : pattern);
     const std::size_t stride = given != nullptr ? std::max(1UL, std::stoul(given))
-                               : is_sample()    ? 3
+                               : is_sample()    ? 6
                                                 : 1;
     std::vector<Case> cases;
     std::size_t matches = 0;

@@ -170,7 +170,8 @@ TEST_CASE("without a boot: nothing boots the backup, and it displaces no bootabl
     CHECK(lines_of(repository.run({"list"}), "summary").size() == 2);
 }
 
-TEST_CASE("without a boot: restore --into brings the queues and keeps what the target has") {
+TEST_CASE("without a boot: restore --into brings the queues and keeps what the target has",
+          "[any_release]") {
     const auto& killed = killed_node();
     const MixedRepository repository;
     Broker target;

@@ -21,11 +21,22 @@ namespace fs = std::filesystem;
 
 namespace {
 
+CliResult create_from(const fs::path& directory, const fs::path& repository,
+                      const fs::path& scratch, const std::vector<std::string>& more = {}) {
+    std::vector<std::string> arguments{"create",       "--json",   "--from-directory", directory,
+                                       "--repository", repository, "--scratch",        scratch};
+    arguments.insert(arguments.end(), more.begin(), more.end());
+    return run_cli(arguments, {}, 5min);
+}
+
 // A node with something of everything that was cut off, and what is left of it.
 struct DeadNode {
     std::string node;
     std::map<std::string, std::uint64_t> messages;
     TempDir files;
+    // An attempt to back up its directory while it ran, and where that was to write.
+    CliResult premature;
+    TempDir premature_files;
     // As it was: DIR and what lay beside it.
     fs::path directory() const { return files / node; }
 };
@@ -36,6 +47,8 @@ DeadNode& dead_node() {
     static DeadNode dead;
     if (dead.node.empty()) {
         Broker broker({.plugins = {"rabbitmq_consistent_hash_exchange", "rabbitmq_federation"}});
+        dead.premature = create_from(broker.data_directory(), dead.premature_files / "repository",
+                                     dead.premature_files.path());
         auto load = load_node(broker, 600);
         {
             AmqpClient client(broker.amqp_port());
@@ -54,14 +67,6 @@ DeadNode& dead_node() {
         write_file(dead.directory() / "force_load", "");
     }
     return dead;
-}
-
-CliResult create_from(const fs::path& directory, const fs::path& repository,
-                      const fs::path& scratch, const std::vector<std::string>& more = {}) {
-    std::vector<std::string> arguments{"create",       "--json",   "--from-directory", directory,
-                                       "--repository", repository, "--scratch",        scratch};
-    arguments.insert(arguments.end(), more.begin(), more.end());
-    return run_cli(arguments, {}, 5min);
 }
 
 std::string error_of(const CliResult& result, int exit_code) {
@@ -121,17 +126,31 @@ std::set<std::string> creations_in(const fs::path& repository, const nlohmann::j
     return creations;
 }
 
+// A backup of the dead node, and the node's files before and after it.
+struct SharedBackup {
+    TempDir files;
+    TempDir scratch;
+    std::vector<std::string> before = everything_of(dead_node().files.path());
+    CliResult created = create_from(dead_node().directory(), files / "repository", scratch.path());
+    std::vector<std::string> after = everything_of(dead_node().files.path());
+};
+
+const SharedBackup& shared_backup() {
+    static const SharedBackup backup;
+    return backup;
+}
+
 }  // namespace
 
 TEST_CASE("a dead node's directory becomes a backup like any other, and stays as it is") {
     auto& dead = dead_node();
-    const TempDir files;
-    const TempDir scratch;
-    const auto before = everything_of(dead.files.path());
-    const auto created = create_from(dead.directory(), files / "repository", scratch.path());
+    const auto& backup = shared_backup();
+    const auto& files = backup.files;
+    const auto& scratch = backup.scratch;
+    const auto& created = backup.created;
     INFO(created.output << created.error_output);
     REQUIRE(created.exit_code == 0);
-    CHECK(everything_of(dead.files.path()) == before);
+    CHECK(backup.after == backup.before);
     CHECK(names_in(scratch.path()).empty());
 
     const auto summary = created.line("summary");
@@ -169,15 +188,15 @@ TEST_CASE("a dead node's directory becomes a backup like any other, and stays as
 TEST_CASE("no two sandboxes have the same pids, although their clocks show the same time") {
     auto& dead = dead_node();
     const TempDir files;
-    const auto creations = [&] {
-        const auto created = create_from(dead.directory(), files / "repository", files.path());
+    const auto creations = [](const fs::path& repository, const CliResult& created) {
         INFO(created.output << created.error_output);
         REQUIRE(created.exit_code == 0);
-        return creations_in(files / "repository", created.line("summary"));
+        return creations_in(repository, created.line("summary"));
     };
-    const auto first = creations();
+    const auto first = creations(shared_backup().files / "repository", shared_backup().created);
     REQUIRE_FALSE(first.empty());
-    CHECK(creations() != first);
+    const auto again = create_from(dead.directory(), files / "repository", files.path());
+    CHECK(creations(files / "repository", again) != first);
 }
 
 TEST_CASE("the directory alone, or one around it, is enough") {
@@ -223,8 +242,8 @@ TEST_CASE("what cannot be backed up is said before anything is made") {
                    2)
               .find("which must not be modified") != std::string::npos);
 
-    Broker running;
-    refused(running.data_directory(), 1, "a running node uses");
+    CHECK_THAT(error_of(dead.premature, 1), Catch::Contains("a running node uses"));
+    CHECK(names_in(dead.premature_files.path()).empty());
 }
 
 TEST_CASE("of a damaged directory a file is named, and --salvage brings back what there is") {
@@ -315,7 +334,7 @@ TEST_CASE("--salvage makes a backup from the files where RabbitMQ cannot boot th
     check_fallback("RabbitMQ 4.99, which is newer");
 }
 
-TEST_CASE("messages that a boot drops are named, and --salvage keeps them") {
+TEST_CASE("messages that a boot drops are named, and --salvage keeps them", "[any_release]") {
     const TempDir files;
     const TempDir scratch;
     Broker broker;
@@ -349,7 +368,8 @@ TEST_CASE("messages that a boot drops are named, and --salvage keeps them") {
     CHECK(summary.at("bootable") != dropped);
 }
 
-TEST_CASE("a queue that was declared in a node's last seconds is never left out without a word") {
+TEST_CASE("a queue that was declared in a node's last seconds is never left out without a word",
+          "[any_release]") {
     // Khepri has written a declaration before it answers.
     integration::skip_without_store("mnesia");
     const TempDir files;
@@ -442,7 +462,7 @@ TEST_CASE("one member of a quorum queue's or a stream's three is enough") {
     }
 }
 
-TEST_CASE("an interrupt leaves neither a half backup nor a broker") {
+TEST_CASE("an interrupt leaves neither a half backup nor a broker", "[any_release]") {
     auto& dead = dead_node();
     const TempDir files;
     const TempDir scratch;

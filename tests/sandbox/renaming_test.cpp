@@ -117,7 +117,7 @@ TEST_CASE("a node has all its messages under another name, and takes new ones") 
                Catch::Contains("renaming a node of RabbitMQ 9.8.7 is not supported"));
 }
 
-TEST_CASE("a member of a cluster gets no other name") {
+TEST_CASE("a member of a cluster gets no other name", "[any_release]") {
     const TempDir whole;
     const TempDir member;
     {
