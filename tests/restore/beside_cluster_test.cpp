@@ -121,21 +121,20 @@ TEST_CASE("one node is not restored beside its cluster, and an empty one takes i
             CHECK(result.exit_code == 0);
         }
     };
-    wait_for("other leaders", 1min, [&] {
-        return first.rabbitmqctl({"list_queues", "name", "leader"}).find(lost.node()) ==
-               std::string::npos;
+    wait_for("other leaders", [&] {
+        const auto leaders = first.eval(
+            "[catch amqqueue:qnode(Q) || Q <- rabbit_amqqueue:list(), "
+            "amqqueue:get_type(Q) =/= rabbit_classic_queue].");
+        return erlang::to_string(leaders, 100'000).find(lost.node()) == std::string::npos;
     });
     run_on(cluster.at(0), steps[0]);
     run_on(lost, steps[1]);
     run_on(cluster.at(0), steps[2]);
     run_on(cluster.at(0), steps[3]);
     cluster.wait_until_whole();
+    CHECK_THAT(first.rabbitmqctl({"list_queues", "name", "members"}), Catch::Contains(lost.node()));
     for (const auto& type : queue_types()) {
         INFO(type);
-        if (type != "classic") {
-            CHECK_THAT(first.rabbitmqctl({"list_queues", "name", "members"}),
-                       Catch::Contains(lost.node()));
-        }
         if (type != "stream") {
             CHECK(AmqpClient(first.amqp_port()).get(type) == "old");
         }
@@ -187,8 +186,12 @@ TEST_CASE("a node that has joined a cluster since its backup is not restored bes
     back_up(second, repository);
     harness::join(second, first.node());
     back_up(second, files / "member", {"--this-node"});
+    // In this copy, no backup knows the cluster.
+    fs::copy(repository, files / "earlier", fs::copy_options::recursive);
+    wait_until_idle(second);
+    back_up(first, repository);
     second.kill9();
-    check_refused(restore(second, repository, {}), first, second);
+    check_refused(restore(second, files / "earlier", {}), first, second);
 
     // A backup of the member alone names its cluster, wherever it is restored.
     check_refused(run_cli({"restore", "latest", "--target-dir", files / "elsewhere", "--repository",
@@ -197,9 +200,6 @@ TEST_CASE("a node that has joined a cluster since its backup is not restored bes
                   first, second);
 
     // Its disk is gone, too: then a later backup knows the cluster.
-    second.start();
-    back_up(first, repository);
-    second.kill9();
     fs::remove_all(second.data_directory());
     const auto alone = run_cli({"list", "--repository", repository, "--json"}).lines.front();
     check_refused(run_cli({"restore", alone.at("backup"), "--target-dir", second.data_directory(),

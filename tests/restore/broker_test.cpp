@@ -2,6 +2,7 @@
 #include "sidecar/repository/repository.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/skip.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
 #include "tests/tools/image.hpp"
@@ -157,6 +158,81 @@ void damage(const Backup& backup, const std::string& file) {
     write_file(pack, content);
 }
 
+void check_is_reported(const Backup& backup, const std::string& file) {
+    INFO(file);
+    const TempDir base;
+    const fs::path target = base.path() / backup.broker.node();
+    damage(backup, file);
+    CHECK(restore(backup, target).exit_code == 3);
+    CHECK(fs::is_empty(base.path()));
+    const auto salvaged = restore(backup, target, {"--salvage"});
+    damage(backup, file);  // back
+    INFO(salvaged.output << salvaged.error_output);
+    CHECK(salvaged.exit_code == 3);
+    REQUIRE(!salvaged.line("summary").at("lost").empty());
+    CHECK(salvaged.line("damage").at("what") == "file");
+}
+
+struct Damage {
+    std::string ending;
+    std::string file;
+    std::vector<std::string> affected;  // the queues that may lack messages
+};
+
+// Outside the soak, files of different queues share a boot. Each queue is intact in some boot.
+std::string boot_of(const std::string& ending) {
+    const std::map<std::string, std::string> partners{
+        {".segment", ".rdq"}, {".wal", ".qi"}, {".index", "config"}, {".idx", ".qs"}};
+    return is_soak() || !partners.contains(ending) ? ending : partners.at(ending);
+}
+
+// The ending of the queue's damaged file; empty if it has none.
+std::string damaged_ending(const std::vector<Damage>& damages, const std::string& kind) {
+    for (const Damage& each : damages) {
+        if (std::ranges::count(each.affected, kind) > 0) {
+            return each.ending;
+        }
+    }
+    return {};
+}
+
+void check_salvaged_node(const Backup& backup, const std::vector<Damage>& damages) {
+    const TempDir base;
+    const auto flip_bits = [&] {
+        for (const Damage& each : damages) {
+            damage(backup, each.file);
+        }
+    };
+    flip_bits();
+    const auto salvaged = restore(backup, base.path() / backup.broker.node(), {"--salvage"});
+    flip_bits();  // back
+    INFO(salvaged.output << salvaged.error_output);
+    REQUIRE(salvaged.exit_code == 3);
+
+    const Broker booted({.hot_backup = false, .data = base.path(), .node = backup.broker.node()});
+    wait_for_streams(booted);
+    for (const auto& [kind, arguments] : kinds) {
+        INFO(kind);
+        const auto ending = damaged_ending(damages, kind);
+        if (ending == "config") {
+            AmqpClient client(booted.amqp_port());
+            client.delete_queue(kind);
+            client.declare_queue(kind, {.arguments = arguments});
+        }
+        const auto got = drain(booted, kind);
+        const auto all = bodies(kind);
+        if (ending.empty()) {
+            CHECK(got == all);
+        }
+        if (ending == ".rdq" || ending == ".wal") {
+            CHECK(!got.empty());  // what is before the damage
+        }
+        for (const std::string& body : got) {
+            CHECK(std::find(all.begin(), all.end(), body) != all.end());
+        }
+    }
+}
+
 }  // namespace
 
 TEST_CASE("a node restored elsewhere serves its queues beside the original") {
@@ -190,7 +266,7 @@ TEST_CASE("a node restored elsewhere serves its queues beside the original") {
     CHECK(tools::open_below(booted.pid(), backup.broker.data_base()).empty());
 }
 
-TEST_CASE("restored over the old place by force, the node is what it was") {
+TEST_CASE("restored over the old place by force, the node is what it was", "[any_release]") {
     Backup backup;
     fs::remove_all(backup.broker.data_directory() / "nothing");
     {
@@ -245,7 +321,7 @@ TEST_CASE("a directory that a node works in is found out by another path") {
     CHECK(fs::exists(backup.broker.data_directory()));
 }
 
-TEST_CASE("for people it says what to do next, and needs no Erlang") {
+TEST_CASE("for people it says what to do next, and needs no Erlang", "[any_release]") {
     const Backup& backup = shared_backup();
     const TempDir scratch;
     const auto target = scratch / "it's here";
@@ -261,14 +337,15 @@ TEST_CASE("for people it says what to do next, and needs no Erlang") {
                    Catch::Contains("\n  rabbitmq-server\n"));
 }
 
-TEST_CASE("killed at many moments, and then whole") {
+TEST_CASE("killed at many moments, and then whole", "[any_release]") {
     const Backup& backup = shared_backup();
     const TempDir scratch;
     const fs::path target = scratch / "node";
     REQUIRE(restore(backup, target).exit_code == 0);
     const auto whole = contents(target);
     int killed = 0;
-    for (int round = 0; round < 40; ++round) {
+    // The early moments all run, since a fast machine has finished by the later ones.
+    for (int round = 0; round < 40; round += (is_soak() || round < 12) ? 1 : 4) {
         for (const auto& entry : fs::directory_iterator(scratch.path())) {
             fs::remove_all(entry.path());
         }
@@ -290,7 +367,7 @@ TEST_CASE("killed at many moments, and then whole") {
     CHECK(killed > 5);
 }
 
-TEST_CASE("a signal leaves nothing") {
+TEST_CASE("a signal leaves nothing", "[any_release]") {
     const Backup& backup = shared_backup();
     const TempDir scratch;
     int interrupted = 0;
@@ -309,7 +386,7 @@ TEST_CASE("a signal leaves nothing") {
     CHECK(interrupted > 0);
 }
 
-TEST_CASE("a disk without space, or without permission, is one clear error") {
+TEST_CASE("a disk without space, or without permission, is one clear error", "[any_release]") {
     const Backup& backup = shared_backup();
     const TempDir scratch;
     const auto full = [&](const std::string& size) {
@@ -329,7 +406,8 @@ TEST_CASE("a disk without space, or without permission, is one clear error") {
     CHECK_THAT(check_one_error(mount_point, 2), Catch::Contains("mount point"));
 }
 
-TEST_CASE("space that ends while a node is restored is one clear error, and nothing is left") {
+TEST_CASE("space that ends while a node is restored is one clear error, and nothing is left",
+          "[any_release]") {
     const Backup& backup = shared_backup();
     const TempDir scratch;
     // Blocks are there, inodes are not: what is asked before says nothing of it.
@@ -344,8 +422,7 @@ TEST_CASE("space that ends while a node is restored is one clear error, and noth
 }
 
 TEST_CASE("flipped bits end a restore, and a salvaged node serves the rest") {
-    Backup backup;
-    const TempDir scratch;
+    const Backup& backup = shared_backup();
     const auto file_with = [&](const std::string& ending) {
         const auto repository =
             hot_backup::Repository::open(hot_backup::posix_file_system(), backup.repository);
@@ -381,6 +458,7 @@ TEST_CASE("flipped bits end a restore, and a salvaged node serves the rest") {
         damages[".qi"].emplace_back("classic");
         damages[".qs"].emplace_back("classic");
     }
+    std::map<std::string, std::vector<Damage>> boots;
     for (const auto& [ending, affected] : damages) {
         const bool is_tested = std::ranges::any_of(kinds, [&](const auto& kind) {
             return std::ranges::find(affected, kind.first) != affected.end();
@@ -390,45 +468,12 @@ TEST_CASE("flipped bits end a restore, and a salvaged node serves the rest") {
             continue;
         }
         REQUIRE(!file.empty());
-        INFO(file);
-        damage(backup, file);
-        const fs::path base = scratch.path() / ending;
-        fs::create_directory(base);
-        const fs::path target = base / backup.broker.node();
-        const auto refused = restore(backup, target);
-        CHECK(refused.exit_code == 3);
-        CHECK(fs::is_empty(base));
-
-        const auto salvaged = restore(backup, target, {"--salvage"});
-        INFO(salvaged.output << salvaged.error_output);
-        CHECK(salvaged.exit_code == 3);
-        REQUIRE(!salvaged.line("summary").at("lost").empty());
-        CHECK(salvaged.line("damage").at("what") == "file");
-        damage(backup, file);  // back
-
-        const Broker booted({.hot_backup = false, .data = base, .node = backup.broker.node()});
-        wait_for_streams(booted);
-        for (const auto& [kind, arguments] : kinds) {
-            INFO(kind);
-            const bool is_affected =
-                std::find(affected.begin(), affected.end(), kind) != affected.end();
-            if (is_affected && ending == "config") {
-                AmqpClient client(booted.amqp_port());
-                client.delete_queue(kind);
-                client.declare_queue(kind, {.arguments = arguments});
-            }
-            const auto got = drain(booted, kind);
-            const auto all = bodies(kind);
-            if (!is_affected) {
-                CHECK(got == all);
-            }
-            if (ending == ".rdq" || ending == ".wal") {
-                CHECK(!got.empty());  // what is before the damage
-            }
-            for (const std::string& body : got) {
-                CHECK(std::find(all.begin(), all.end(), body) != all.end());
-            }
-        }
+        check_is_reported(backup, file);
+        boots[boot_of(ending)].push_back({ending, file, affected});
+    }
+    for (const auto& [name, together] : boots) {
+        INFO("the boot of " << name);
+        check_salvaged_node(backup, together);
     }
 }
 

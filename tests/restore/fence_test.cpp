@@ -34,18 +34,21 @@ void await_members(const Broker& node, std::size_t members) {
 // Waits until the fence has polled several times without starting the program.
 void await_backoff(const Broker& node) {
     node.eval("erlang:trace_pattern({rabbit_hot_backup_fence, '_', '_'}, true, [call_count]).");
-    const auto calls = [&](const std::string& function) {
-        return node
-            .eval("element(2, erlang:trace_info({rabbit_hot_backup_fence, " + function +
-                  ", 1}, call_count)).")
-            .as_unsigned()
-            .value();
-    };
-    wait_for("the fence's backoff", [&] {
-        const auto polls = calls("poll");
-        const auto reviews = calls("review");
-        return reviews > 0 && polls >= reviews + 3;
-    });
+    // The node polls by itself, because each request costs a connection.
+    node.eval(R"(
+        Calls = fun(Name) ->
+                    element(2, erlang:trace_info({rabbit_hot_backup_fence, Name, 1}, call_count))
+                end,
+        Await = fun Again() ->
+                    Polls = Calls(poll),
+                    Reviews = Calls(review),
+                    case Reviews > 0 andalso Polls - Reviews >= 3 of
+                        true -> ok;
+                        false -> timer:sleep(100), Again()
+                    end
+                end,
+        Await().)",
+              default_deadline);
 }
 
 // It joins by peer discovery while it boots.

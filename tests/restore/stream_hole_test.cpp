@@ -104,25 +104,27 @@ TEST_CASE("a stream whose newest segment had no record yet can be read after a r
     broker.stop();
     REQUIRE(segments(broker.data_directory()).size() > 2);
 
-    const TempDir files;
-    const bool repaired = GENERATE(false, true);
-    const tools::Image image = tools::copy_image(broker, files / "image");
-    const fs::path newest = segments(image.data_directory()).back();
-    // Each segment but the first begins with a chunk that is no message: what consumers stored.
-    const std::size_t before = published - (chunks_in(newest) - 1);
-    take_back_last_record(newest);
-    if (repaired) {
-        CHECK(hot_backup::repair_stream(newest.parent_path()));
-    }
-    const Broker booted({.data = image.base, .node = image.node});
-    integration::wait_for_streams(booted);
-    const auto read = read_all(booted);
-    if (repaired) {
-        REQUIRE(read);
-        CHECK(*read == before);
-    } else {
-        // Or the repair is needed no more.
-        CHECK_FALSE(read);
+    for (const bool repaired : {false, true}) {
+        CAPTURE(repaired);
+        const TempDir files;
+        const tools::Image image = tools::copy_image(broker, files / "image");
+        const fs::path newest = segments(image.data_directory()).back();
+        // Each segment but the first begins with a chunk that is no message: what consumers stored.
+        const std::size_t before = published - (chunks_in(newest) - 1);
+        take_back_last_record(newest);
+        if (repaired) {
+            CHECK(hot_backup::repair_stream(newest.parent_path()));
+        }
+        const Broker booted({.data = image.base, .node = image.node});
+        integration::wait_for_streams(booted);
+        const auto read = read_all(booted);
+        if (repaired) {
+            REQUIRE(read);
+            CHECK(*read == before);
+        } else {
+            // Or the repair is needed no more.
+            CHECK_FALSE(read);
+        }
     }
 }
 
