@@ -60,6 +60,7 @@ struct Situation {
     std::vector<Receipt> receipts = {};
     std::string named = {};
     std::optional<Timestamp> since = {};
+    std::vector<RemovalEvent> stored_late = {};  // in the newest backup
 };
 
 ChosenEvent choose(const Situation& given) {
@@ -72,6 +73,9 @@ ChosenEvent choose(const Situation& given) {
         FoundRemovals found;
         std::ranges::copy_if(given.events, std::back_inserter(found.removals),
                              [&](const auto& event) { return event.to == ago(hours); });
+        if (hours == 0) {
+            std::ranges::copy(given.stored_late, std::back_inserter(found.removals));
+        }
         if (given.witness != Witness::log) {
             found.unobserved.push_back({ago(hours + 1), ago(hours), "no log"});
         }
@@ -99,6 +103,8 @@ TEST_CASE("undo chooses the event that the user most likely means") {
         {"the last one", {log, {purge(1), purge(2)}}, 1, false},
         {"even if it is undone", {log, {purge(1), purge(2)}, {undo_of(purge(1))}}, 1, false},
         {"of any age with a log", {log, {purge(90)}}, 90, false},
+        {"one that was stored late", {log, {purge(7)}, {}, "", {}, {purge(5)}}, 5, false},
+        {"not an older, late one", {log, {purge(2), purge(3)}, {}, "", {}, {purge(5)}}, 2, false},
         {"a named one", {none, {purge(1), purge(90)}, {}, purge(90).id()}, 90, false},
         {"a drop just now", {none, {drop(0, 5)}}, 0, false},
         {"unobserved time follows", {none, {drop(3, 5)}}, 3, true},

@@ -14,7 +14,11 @@ namespace {
 
 bool ends_before(BackupChain& chain, std::size_t backup, Timestamp time) {
     // An ID is earlier than its backup's point in time.
-    return time_of_backup(chain.ids()[backup]) <= time && chain.open(backup)->set().instant <= time;
+    if (time_of_backup(chain.ids()[backup]) > time) {
+        return false;
+    }
+    const auto opened = open_if_readable(chain, backup);
+    return !opened || opened->set().instant <= time;
 }
 
 QueueName resolve_queue(BackupChain& chain, const std::vector<QueueName>& names) {

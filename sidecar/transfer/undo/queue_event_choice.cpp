@@ -88,8 +88,8 @@ private:
         return subject_.since.value_or(is_open_ended ? Timestamp() : past_.now - recent_event_age);
     }
 
-    bool search_further() {
-        auto found = past_.step_back(search_limit());
+    bool search_further(Timestamp limit = {}) {
+        auto found = past_.step_back(std::max(limit, search_limit()));
         if (!found) {
             return false;
         }
@@ -119,11 +119,26 @@ private:
         }
     }
 
+    // A node stores an event late if the repository had no room for it. The backups in between may
+    // then have later events.
+    void put_later_events_first() {
+        const auto time = pending_.front().to;
+        while (search_further(time)) {
+            const auto others = std::ranges::stable_partition(
+                pending_, [&](const RemovalEvent& event) { return event.from > time; });
+            std::ranges::stable_sort(pending_.begin(), others.begin(), std::greater(),
+                                     &RemovalEvent::from);
+        }
+    }
+
     std::optional<RemovalEvent> next_event() {
         while (pending_.empty()) {
             if (!search_further()) {
                 return std::nullopt;
             }
+        }
+        if (subject_.event.empty()) {
+            put_later_events_first();
         }
         auto event = std::move(pending_.front());
         pending_.pop_front();
