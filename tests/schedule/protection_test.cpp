@@ -164,7 +164,13 @@ struct WatchedNode {
         wait_for("the copy's failure",
                  [&] { return json::parse(webhook.next().body)["kind"] == "copy"; });
         REQUIRE(run_now(broker) == "done");
-        CHECK_THAT(webhook.next().target, Contains("status=down"));
+        // The notifications of the previous round and of this round's copy may come first.
+        const std::string id = backups(broker.repository()).back()["backup"];
+        auto request = webhook.next();
+        while (json::parse(request.body)["backup"] != id) {
+            request = webhook.next();
+        }
+        CHECK_THAT(request.target, Contains("status=down"));
     }
 
     void report_the_repaired_copy() {
