@@ -6,6 +6,7 @@
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/plugin_settings.hpp"
 #include "tests/harness/seed.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/schedule/other_disk.hpp"
 #include "tests/schedule/verdicts.hpp"
@@ -178,16 +179,24 @@ struct Victim {
         heal();
     }
 
+    // Outside the soak, the faults alternate between the repository and the copy.
     void sabotage_storage(const fs::path& place) {
+        bool has_turn = place != copy;
+        const auto sabotage = [&](const std::string& part, const Harm& fault) {
+            if (has_turn || is_soak()) {
+                sabotage_files(place, part, fault);
+            }
+            has_turn = !has_turn;
+        };
         for (const auto* directory : {"packs", "manifests"}) {
             for (const auto& [name, action] : std::map<std::string, Harm>{
                      {"remove", remove_file}, {"halve", halve}, {"forbid", forbid}}) {
                 INFO(name);
-                sabotage_files(place, directory, action);
+                sabotage(directory, action);
             }
         }
-        sabotage_files(place, "manifests", flip);
-        sabotage_files(place, "keys", remove_file);
+        sabotage("manifests", flip);
+        sabotage("keys", remove_file);
     }
 
     // As if the clock had been years ahead during the last backup.
