@@ -5,7 +5,7 @@ target_link_libraries(schedule_support PUBLIC integration_support)
 function(add_schedule_test name)
     add_hot_backup_test(schedule.${name}
         LABEL integration
-        TIMEOUT 600
+        TIMEOUT 1200
         SOURCES ${ARGN}
         LIBRARIES schedule_support)
 endfunction()

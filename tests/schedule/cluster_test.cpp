@@ -43,7 +43,7 @@ void expect_backups(const Cluster& cluster, std::size_t count) {
             return listed.size() == count && is_verified(listed.back()) && is_idle(node);
         };
         try {
-            wait_for(std::to_string(count) + " backups at " + node.node(), 120s, are_there);
+            wait_sparingly(std::to_string(count) + " backups at " + node.node(), are_there);
         } catch (const std::exception& error) {
             FAIL(error.what() << ", there are " << nlohmann::json(listed) << "\n"
                               << cluster.at(0).log() << cluster.at(1).log());

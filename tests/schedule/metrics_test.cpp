@@ -12,6 +12,7 @@
 #include "tests/integration/support.hpp"
 #include "tests/schedule/exposition.hpp"
 #include "tests/schedule/runs.hpp"
+#include "tests/schedule/status_text.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -22,7 +23,8 @@ namespace metrics_cases {
 
 using namespace harness;
 using namespace integration;
-using namespace std::chrono_literals;
+using schedule_tests::status_text;
+using schedule_tests::wait_sparingly;
 
 namespace {
 
@@ -31,7 +33,17 @@ const std::string prefix = "rabbitmq_hot_backup_";
 class Monitored {
 public:
     explicit Monitored(const std::string& settings = {}) : broker(options(port_, settings)) {
-        wait_for("the metrics", 60s, [this] { return !scrape().empty(); });
+        wait_for("the first plan and the first look at the repository", [this] {
+            return broker
+                .eval(
+                    "rabbit_hot_backup_monitor:sync(),"
+                    " case rabbit_hot_backup_monitor:metrics() of"
+                    " {ok, #{planned := #{backup := _}, last_copy := _}} -> true;"
+                    " _ -> false end.")
+                .is_atom("true");
+        });
+        schedule_tests::register_metrics(broker);
+        wait_sparingly("the metrics", [this] { return !scrape().empty(); });
     }
 
     exposition::Families scrape(const std::string& path = "/metrics") const {
@@ -44,7 +56,7 @@ public:
     void expect(const std::string& family, const std::string& labels, double value) const {
         exposition::Families families;
         try {
-            wait_for(family, 60s, [&] {
+            wait_sparingly(family, [&] {
                 families = scrape();
                 const auto& samples = families[prefix + family].samples;
                 const auto sample = samples.find(prefix + family + labels);
@@ -76,6 +88,46 @@ public:
 double value(exposition::Families& families, const std::string& family,
              const std::string& labels = {}) {
     return families[prefix + family].samples.at(prefix + family + labels);
+}
+
+void expect_failed_and_running_backups(const Monitored& monitored) {
+    const Broker& broker = monitored.broker;
+    broker.eval("application:set_env(rabbitmq_hot_backup, repository, \"/proc/none\").");
+    wait_until_finished(broker, start_backup(broker, "/proc/none"));
+    monitored.expect("failures_total", R"({kind="backup",reason="failed"})", 1);
+    broker.eval("application:set_env(rabbitmq_hot_backup, repository, \"" +
+                broker.repository().string() + "\").");
+    add_ballast(broker);
+    const auto stopped = start_and_stop_in_stream(broker, broker.repository());
+    monitored.expect("running", R"({kind="backup"})", 1);
+    REQUIRE(
+        broker.call("rabbit_hot_backup", "cancel", {erlang::integer(stopped.job)}).is_atom("ok"));
+    kill(stopped.program, SIGCONT);
+    monitored.expect("running", R"({kind="backup"})", 0);
+    monitored.expect("failures_total", R"({kind="backup",reason="cancelled"})", 1);
+}
+
+void expect_identity_change_until_acknowledged(const Monitored& monitored) {
+    const Broker& broker = monitored.broker;
+    wait_until_finished(broker, start_backup(broker, broker.repository()));
+    broker.eval(
+        "ets:insert(rabbit_hot_backup_identity, {identity, "
+        "(rabbit_hot_backup_identity:current())#{id := <<\"successor\">>}}).");
+    wait_until_finished(broker, start_backup(broker, broker.repository()));
+    monitored.expect("identity_changed", "", 1);
+    broker.eval("ok = rabbit_hot_backup_identity_change:acknowledge(#{user => <<\"u\">>}).");
+    monitored.expect("identity_changed", "", 0);
+}
+
+void expect_plugins_to_start_in_any_order(const Monitored& monitored) {
+    const Broker& broker = monitored.broker;
+    enable_only(broker, "rabbitmq_hot_backup");
+    enable_only(broker, "rabbitmq_hot_backup,rabbitmq_prometheus");
+    wait_sparingly("the metrics", [&] { return !monitored.scrape().empty(); });
+    enable_only(broker, "rabbitmq_prometheus");
+    CHECK(monitored.scrape().empty());
+    enable_only(broker, "rabbitmq_hot_backup,rabbitmq_prometheus");
+    wait_sparingly("the metrics", [&] { return !monitored.scrape().empty(); });
 }
 
 }  // namespace
@@ -142,41 +194,10 @@ TEST_CASE("metrics tell of backups, good ones and failed ones") {
         CHECK_FALSE(broker.eval("rabbit_hot_backup_health:last_verified(3600).").is_atom("ok"));
     }
 
-    SECTION("a change of identity, until it is acknowledged") {
-        wait_until_finished(broker, start_backup(broker, broker.repository()));
-        broker.eval(
-            "ets:insert(rabbit_hot_backup_identity, {identity, "
-            "(rabbit_hot_backup_identity:current())#{id := <<\"successor\">>}}).");
-        wait_until_finished(broker, start_backup(broker, broker.repository()));
-        monitored.expect("identity_changed", "", 1);
-        broker.eval("ok = rabbit_hot_backup_identity_change:acknowledge(#{user => <<\"u\">>}).");
-        monitored.expect("identity_changed", "", 0);
-    }
-
-    SECTION("a backup that fails, and one that runs") {
-        broker.eval("application:set_env(rabbitmq_hot_backup, repository, \"/proc/none\").");
-        wait_until_finished(broker, start_backup(broker, "/proc/none"));
-        monitored.expect("failures_total", R"({kind="backup",reason="failed"})", 1);
-        broker.eval("application:set_env(rabbitmq_hot_backup, repository, \"" +
-                    broker.repository().string() + "\").");
-        add_ballast(broker);
-        const auto stopped = start_and_stop_in_stream(broker, broker.repository());
-        monitored.expect("running", R"({kind="backup"})", 1);
-        REQUIRE(broker.call("rabbit_hot_backup", "cancel", {erlang::integer(stopped.job)})
-                    .is_atom("ok"));
-        kill(stopped.program, SIGCONT);
-        monitored.expect("running", R"({kind="backup"})", 0);
-        monitored.expect("failures_total", R"({kind="backup",reason="cancelled"})", 1);
-    }
-
-    SECTION("the plugins come and go in any order") {
-        enable_only(broker, "rabbitmq_hot_backup");
-        enable_only(broker, "rabbitmq_hot_backup,rabbitmq_prometheus");
-        wait_for("the metrics", 60s, [&] { return !monitored.scrape().empty(); });
-        enable_only(broker, "rabbitmq_prometheus");
-        CHECK(monitored.scrape().empty());
-        enable_only(broker, "rabbitmq_hot_backup,rabbitmq_prometheus");
-        wait_for("the metrics", 60s, [&] { return !monitored.scrape().empty(); });
+    SECTION("failed and running backups, a change of identity, and restarts of the plugins") {
+        expect_failed_and_running_backups(monitored);
+        expect_identity_change_until_acknowledged(monitored);
+        expect_plugins_to_start_in_any_order(monitored);
     }
 }
 
@@ -188,7 +209,7 @@ TEST_CASE("the age of the newest copy survives a restart without the destination
     CHECK_FALSE(monitored.scrape().contains(prefix + metric));
 
     REQUIRE(schedule_tests::run_now(monitored.broker) == "done");
-    wait_for("the copy", 60s, [&] { return monitored.scrape().contains(prefix + metric); });
+    wait_sparingly("the copy", [&] { return monitored.scrape().contains(prefix + metric); });
     auto copied = monitored.scrape();
     const double time = value(copied, metric);
     CHECK(time <= value(copied, "last_success_timestamp_seconds"));
@@ -205,9 +226,7 @@ TEST_CASE("the age of the newest copy survives a restart without the destination
     REQUIRE(schedule_tests::run_now(monitored.broker) == "done");
     schedule_tests::expect_last_failure(monitored.broker, "job => copy");
     monitored.expect(metric, "", time);
-    const auto status = monitored.broker.tool("rabbitmqctl", {"hot_backup_status"},
-                                              {{"ERL_LIBS", built_path("plugins")}}, 3min);
-    CHECK_THAT(status.output, Catch::Contains("Last copy: backup " + id + ", "));
+    CHECK_THAT(status_text(monitored.broker), Catch::Contains("Last copy: backup " + id + ", "));
 
     // A node whose copies another member makes reports no age, and neither does a new destination.
     monitored.broker.eval("rabbit_hot_backup_copies:leave_to('rabbit@other').");
@@ -221,8 +240,8 @@ TEST_CASE("documentation, dashboard and alerts name metrics that exist") {
     const TempDir files;
     const Monitored monitored("hot_backup.copy_to = " + (files / "copies").string() + "\n");
     REQUIRE(schedule_tests::run_now(monitored.broker) == "done");
-    wait_for("the copy", 60s,
-             [&] { return monitored.scrape().contains(prefix + "last_copy_age_seconds"); });
+    wait_sparingly("the copy",
+                   [&] { return monitored.scrape().contains(prefix + "last_copy_age_seconds"); });
     monitored.expect("last_check_ok", R"({kind="verify"})", 1);
     auto families = monitored.scrape();
     CHECK_FALSE(families.contains(prefix + "standby_state"));
@@ -277,9 +296,7 @@ void expect_undo_log_to_be_monitored(const Monitored& monitored) {
     monitored.expect("undo_log_spool_limit_bytes", "", 16 << 20);
     monitored.expect("undo_log_dropping", "", 0);
     CHECK(monitored.scrape().contains(prefix + "undo_log_spool_bytes"));
-    const auto status = broker.tool("rabbitmqctl", {"hot_backup_status"},
-                                    {{"ERL_LIBS", built_path("plugins")}}, 3min);
-    CHECK_THAT(status.output, Catch::Contains("Undo log: on, spool"));
+    CHECK_THAT(status_text(broker), Catch::Contains("Undo log: on, spool"));
 
     AmqpClient client(broker.amqp_port());
     for (int mebibytes = 0; mebibytes < 10; ++mebibytes) {
@@ -345,9 +362,7 @@ TEST_CASE("retention and copies keep the message log, and a deleted backup is a 
     CHECK(ask("status").line("summary")["message_log"] == period);
     CHECK_THAT(check(), Catch::StartsWith("warning") && Catch::Contains("with 1 gap"));
     monitored.expect("message_log_gaps", "", 1);
-    const auto status = broker.tool("rabbitmqctl", {"hot_backup_status"},
-                                    {{"ERL_LIBS", built_path("plugins")}}, 3min);
-    CHECK_THAT(status.output,
+    CHECK_THAT(status_text(broker),
                Catch::Contains("matching ^orders, spool") && Catch::Contains("gaps: 1"));
     const auto families = monitored.scrape();
     for (const std::string file : {"docs/monitoring.md", "docs/prometheus-alerts.yml"}) {

@@ -57,7 +57,7 @@ struct Node {
     }
 
     void await_metric(const std::string& sample) const {
-        wait_for(sample, 60s, [&] {
+        schedule_tests::wait_sparingly(sample, [&] {
             const auto metrics =
                 HttpClient(prometheus.number(), std::nullopt).request("GET", "/metrics");
             return metrics.body.find("rabbitmq_hot_backup_" + sample + '\n') != std::string::npos;

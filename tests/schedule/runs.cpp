@@ -10,6 +10,10 @@ namespace schedule_tests {
 using namespace harness;
 using namespace std::chrono_literals;
 
+void register_metrics(const Broker& broker) {
+    broker.eval("ok = rabbit_hot_backup_prometheus:register().");
+}
+
 void set(const Broker& broker, const std::string& setting, const std::string& value) {
     broker.eval("application:set_env(rabbitmq_hot_backup, " + setting + ", " + value + ").");
 }
@@ -52,9 +56,9 @@ std::string last_failure(const Broker& broker) {
 
 std::string run_now(const Broker& broker) {
     // A node that has just booted may still look whether it has missed a backup.
-    wait_for("the schedule to take the order", 60s,
+    wait_for("the schedule to take the order",
              [&] { return broker.eval("rabbit_hot_backup_schedule:run_now().").is_atom("ok"); });
-    wait_for("the run", 60s, [&] { return is_idle(broker); });
+    wait_for("the run", [&] { return is_idle(broker); });
     const auto outcome = erlang::to_string(broker.eval("#{backup := #{last := #{outcome := O}}} = "
                                                        "rabbit_hot_backup_schedule:status(), O."),
                                            100);

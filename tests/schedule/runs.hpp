@@ -2,6 +2,7 @@
 #pragma once
 
 #include "tests/harness/broker.hpp"
+#include "tests/harness/wait.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -11,6 +12,23 @@
 #include <vector>
 
 namespace schedule_tests {
+
+// Like wait_for(), for a lasting condition that is expensive to test, such as by a scrape.
+template <class Condition>
+void wait_sparingly(const std::string& what, Condition&& condition) {
+    auto next = std::chrono::steady_clock::now();
+    harness::wait_for(what, [&] {
+        if (std::chrono::steady_clock::now() < next) {
+            return false;
+        }
+        const bool holds = condition();
+        next = std::chrono::steady_clock::now() + std::chrono::milliseconds(500);
+        return holds;
+    });
+}
+
+// The plugin itself looks for Prometheus only every 15 seconds.
+void register_metrics(const harness::Broker& broker);
 
 // A setting of the plugin, in the running node; `value` is an Erlang term.
 void set(const harness::Broker& broker, const std::string& setting, const std::string& value);

@@ -17,6 +17,71 @@ using namespace integration;
 using namespace schedule_tests;
 using namespace std::chrono_literals;
 
+namespace {
+
+// It stops the backup, and the hook after it is told.
+void check_failing_hook(const Broker& broker, const TempDir& files) {
+    const auto listed = backups(broker.repository());
+    write_hook(files / "before", "exit 7");
+    CHECK(run_now(broker) == "failed");
+    CHECK(backups(broker.repository()) == listed);
+    expect_last_failure(broker, "before exited with status 7");
+    CHECK_THAT(read_file(files / "told"),
+               Catch::EndsWith("after failed the hook " + (files / "before").string() +
+                               " exited with status 7. Its output is in the broker's "
+                               "log. Run it manually as the user that RabbitMQ runs as.\n"));
+    // What is well later resolves it.
+    write_hook(files / "before", "");
+    CHECK(run_now(broker) == "done");
+    expect_last_failure(broker, "none");
+}
+
+// It is killed with everything that it has started.
+void check_hanging_hook(const Broker& broker, const TempDir& files) {
+    set(broker, "hook_timeout", "1000");
+    write_hook(files / "before", "sleep 1000 & echo $! > " + (files / "child").string() + "; wait");
+    CHECK(run_now(broker) == "failed");
+    expect_last_failure(broker, "timed out after 1 s");
+    const auto child = std::stoi(read_file(files / "child"));
+    wait_for("the end of the hook's child", 5s, [&] { return program_name(child) != "sleep"; });
+    set(broker, "hook_timeout", "120000");
+    write_hook(files / "before", "");
+}
+
+void check_lack_of_space(const Broker& broker) {
+    const auto listed = backups(broker.repository());
+    REQUIRE(listed.size() == 2);
+    set(broker, "min_free_space", "1 bsl 60");
+    CHECK(run_now(broker) == "failed");
+    CHECK(backups(broker.repository()) == listed);
+    expect_last_failure(broker, "min_free_space");
+    wait_for("the failure in the log", 30s,
+             [&] { return broker.log().find("min_free_space requires") != std::string::npos; });
+
+    // The retention goes first, and keeps the last good backup.
+    set(broker, "retention", "[{keep_last,1}]");
+    CHECK(run_now(broker) == "failed");
+    const auto left = backups(broker.repository());
+    REQUIRE(left.size() == 1);
+    CHECK(left.back()["backup"] == listed.back()["backup"]);
+    set(broker, "min_free_space", "0");
+    set(broker, "retention", "[{keep_last,2}]");
+}
+
+// A backup that does not verify removes nothing.
+void check_failing_verification(const Broker& broker, const TempDir& files) {
+    REQUIRE(backups(broker.repository()).size() == 2);
+    write_file(files / "told", "");
+    set(broker, "retention", "[{keep_last,1}]");
+    damage_what_is_verified(broker, files / "program");
+    CHECK(run_now(broker) == "failed");
+    CHECK(backups(broker.repository()).size() == 3);
+    expect_last_failure(broker, "job => verify");
+    CHECK_THAT(read_file(files / "told"), Catch::Contains("after failed"));
+}
+
+}  // namespace
+
 TEST_CASE("a scheduled backup is verified, older ones go, and hooks are told") {
     const TempDir files;
     write_hook(files / "before",
@@ -30,7 +95,7 @@ TEST_CASE("a scheduled backup is verified, older ones go, and hooks are told") {
     options.configuration = "hot_backup.retention.keep_last = 2\nhot_backup.hook.before = " +
                             (files / "before").string() +
                             "\nhot_backup.hook.after = " + (files / "after").string() +
-                            "\nhot_backup.hook.timeout = 1s\n";
+                            "\nhot_backup.hook.timeout = 2m\n";
     const Broker broker(std::move(options));
 
     for (int i = 0; i < 3; ++i) {
@@ -47,52 +112,10 @@ TEST_CASE("a scheduled backup is verified, older ones go, and hooks are told") {
                Catch::Contains(listed.back()["backup"].get<std::string>()));
     expect_last_failure(broker, "none");
 
-    SECTION("a hook that fails stops it, and the one after it is told") {
-        write_hook(files / "before", "exit 7");
-        CHECK(run_now(broker) == "failed");
-        CHECK(backups(broker.repository()) == listed);
-        expect_last_failure(broker, "before exited with status 7");
-        CHECK_THAT(read_file(files / "told"),
-                   Catch::EndsWith("after failed the hook " + (files / "before").string() +
-                                   " exited with status 7. Its output is in the broker's "
-                                   "log. Run it manually as the user that RabbitMQ runs as.\n"));
-        // What is well later resolves it.
-        write_hook(files / "before", "");
-        CHECK(run_now(broker) == "done");
-        expect_last_failure(broker, "none");
-    }
-    SECTION("a hook that hangs is killed, and everything that it has started") {
-        write_hook(files / "before",
-                   "sleep 1000 & echo $! > " + (files / "child").string() + "; wait");
-        CHECK(run_now(broker) == "failed");
-        expect_last_failure(broker, "timed out after 1 s");
-        const auto child = std::stoi(read_file(files / "child"));
-        wait_for("the end of the hook's child", 5s, [&] { return program_name(child) != "sleep"; });
-    }
-    SECTION("too little free space stops it") {
-        set(broker, "min_free_space", "1 bsl 60");
-        CHECK(run_now(broker) == "failed");
-        CHECK(backups(broker.repository()) == listed);
-        expect_last_failure(broker, "min_free_space");
-        wait_for("the failure in the log", 30s,
-                 [&] { return broker.log().find("min_free_space requires") != std::string::npos; });
-    }
-    SECTION("too little free space lets the retention go first, which keeps the last good one") {
-        set(broker, "min_free_space", "1 bsl 60");
-        set(broker, "retention", "[{keep_last,1}]");
-        CHECK(run_now(broker) == "failed");
-        const auto left = backups(broker.repository());
-        REQUIRE(left.size() == 1);
-        CHECK(left.back()["backup"] == listed.back()["backup"]);
-    }
-    SECTION("one that does not verify removes nothing") {
-        set(broker, "retention", "[{keep_last,1}]");
-        damage_what_is_verified(broker, files / "program");
-        CHECK(run_now(broker) == "failed");
-        CHECK(backups(broker.repository()).size() == 3);
-        expect_last_failure(broker, "job => verify");
-        CHECK_THAT(read_file(files / "told"), Catch::Contains("after failed"));
-    }
+    check_hanging_hook(broker, files);
+    check_lack_of_space(broker);
+    check_failing_hook(broker, files);
+    check_failing_verification(broker, files);
 }
 
 TEST_CASE("a repository that another node writes to is waited for, quietly") {
@@ -191,8 +214,8 @@ TEST_CASE("a schedule below a minute waits for slow backups, and not for other c
     const Broker broker(std::move(options));
     const auto wait_for_more = [&](std::size_t more) {
         const auto wanted = backups(broker.repository()).size() + more;
-        wait_for("more backups", 120s,
-                 [&] { return backups(broker.repository()).size() >= wanted; });
+        wait_sparingly("more backups",
+                       [&] { return backups(broker.repository()).size() >= wanted; });
     };
     wait_for_more(1);
 
@@ -212,14 +235,14 @@ TEST_CASE("a schedule below a minute waits for slow backups, and not for other c
     const auto waiting = backups(broker.repository());
     CHECK_FALSE(waiting.back()["verified"].is_object());
     broker.eval("drill ! stop.");
-    wait_for("the backlog to be verified", 120s, [&] {
+    wait_sparingly("the backlog to be verified", [&] {
         auto listed = backups(broker.repository());
         listed.resize(waiting.size());
         return std::ranges::all_of(listed, [](auto& one) { return one["verified"].is_object(); });
     });
 
     set(broker, "retention", "[{keep_last,2}]");
-    wait_for("the retention", 120s, [&] {
+    wait_sparingly("the retention", [&] {
         const auto listed = backups(broker.repository());
         return !listed.empty() && listed.front()["backup"] != waiting.front()["backup"];
     });

@@ -9,6 +9,7 @@
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
 #include "tests/schedule/runs.hpp"
+#include "tests/schedule/status_text.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -35,7 +36,7 @@ Ids ids_in(const fs::path& repository) {
 // Returns the new backup, after the retention of its copies.
 std::string run_round(const Broker& broker, const fs::path& repository) {
     REQUIRE(run_now(broker) == "done");
-    wait_for("the copy", 60s, [&] {
+    wait_for("the copy", [&] {
         return broker.eval("element(2, sys:get_state(rabbit_hot_backup_copies)).").is_atom("none");
     });
     return ids_in(repository).back();
@@ -60,7 +61,7 @@ Ids hinted_command(const std::string& text) {
 }
 
 std::string review_succession(const Broker& broker) {
-    return broker.rabbitmqctl(hinted_command(broker.rabbitmqctl({"hot_backup_status"})));
+    return broker.rabbitmqctl(hinted_command(status_text(broker)));
 }
 
 // Like a disk snapshot, it preserves the inodes of the subdirectories of `to`.
@@ -105,14 +106,15 @@ TEST_CASE("a rollback and a staging restore delete nothing until a succession is
     const auto shared = files / "shared";
     const auto copies = files / "copies";
     Broker broker;
-    broker.rabbitmqctl({"set_global_parameter", "hot_backup",
-                        nlohmann::json{{"repository", shared},
-                                       {"copy_to", copies},
-                                       {"retention.keep_last", 1},
-                                       {"retention.keep_tag", "audit, legal"},
-                                       {"copy_to.retention.keep_last", 2}}
-                            .dump()});
-    wait_for("the settings", 30s, [&] {
+    const nlohmann::json settings{{"repository", shared},
+                                  {"copy_to", copies},
+                                  {"retention.keep_last", 1},
+                                  {"retention.keep_tag", "audit, legal"},
+                                  {"copy_to.retention.keep_last", 2}};
+    broker.call(
+        "rabbit_runtime_parameters", "parse_set_global",
+        {erlang::binary("hot_backup"), erlang::binary(settings.dump()), erlang::binary("rmq-cli")});
+    wait_for("the settings", [&] {
         return broker.eval("rabbit_hot_backup_settings:repository().") ==
                erlang::binary(shared.string());
     });
@@ -261,8 +263,7 @@ TEST_CASE(
     CHECK_THAT(health_of(first), Contains("degraded") && Contains(lost.node()));
     CHECK_THAT(run_cli({"list", "-r", shared}).output,
                Contains("degraded: it lacks " + lost.node()));
-    CHECK_THAT(first.rabbitmqctl({"hot_backup_status"}),
-               Contains("degraded: missing nodes (without " + lost.node()));
+    CHECK_THAT(status_text(first), Contains("degraded: missing nodes (without " + lost.node()));
     CHECK_THAT(
         run_cli({"restore", "--dry-run", "--target-dir", files / "new", "-r", shared}).error_output,
         Contains("degraded"));
@@ -274,7 +275,7 @@ TEST_CASE(
     lost.await();
     restored.join(lost);
     restored.wait_until_whole();
-    wait_for("the settings", 30s, [&] {
+    wait_for("the settings", [&] {
         return lost.eval("rabbit_hot_backup_settings:repository().") ==
                erlang::binary(shared.string());
     });
