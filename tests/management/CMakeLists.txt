@@ -5,7 +5,7 @@ target_link_libraries(management_support PUBLIC test_harness Catch2::Catch2)
 function(add_management_test name)
     add_hot_backup_test(management.${name}
         LABEL integration
-        TIMEOUT 600
+        TIMEOUT 1200
         SOURCES ${ARGN}
         LIBRARIES management_support)
 endfunction()

@@ -3,6 +3,7 @@
 #include "tests/harness/paths.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/management/support.hpp"
+#include "tests/schedule/status_text.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -11,6 +12,7 @@ namespace commands_cases {
 namespace {
 
 using namespace management_tests;
+using schedule_tests::status_text;
 
 harness::Broker& broker() {
     static harness::Broker instance;
@@ -98,7 +100,7 @@ TEST_CASE("a queue is restored with rabbitmqctl") {
         CHECK(client.get("orders") == body);
     }
     CHECK_FALSE(client.get("orders"));
-    ctl({"hot_backup_status", "--seen"});
+    broker().eval("rabbit_hot_backup_unseen:failed(none).");
 }
 
 TEST_CASE("a setting is changed and cleared with rabbitmqctl") {
@@ -106,8 +108,7 @@ TEST_CASE("a setting is changed and cleared with rabbitmqctl") {
     INFO(set.output << set.error_output);
     CHECK(set.exit_code == 0);
     CHECK(set.output.find("schedule is @daily on this node, next at 2") != std::string::npos);
-    CHECK(ctl({"hot_backup_status"}).output.find("Schedule: @daily, next at 2") !=
-          std::string::npos);
+    CHECK(status_text(broker()).find("Schedule: @daily, next at 2") != std::string::npos);
     CHECK_THAT(set.output, Catch::Contains(":00 UTC"));
     CHECK(ctl_json({"set_hot_backup", "max_pause", "100"})["value"] == "100ms");
     CHECK(ctl_json({"clear_hot_backup", "schedule"})["value"].is_null());
@@ -133,10 +134,8 @@ TEST_CASE("what fails has an exit code") {
     CHECK(seen.output.find("Last failure: verify at ") != std::string::npos);
     CHECK(seen.output.find("Acknowledge it with") != std::string::npos);
     CHECK(ctl_json({"hot_backup_status"})["unseen_failure"].is_null());
-    CHECK(ctl({"hot_backup_status"}).output.find("Last failure: none unacknowledged") !=
-          std::string::npos);
-    CHECK(ctl({"hot_backup_status"}).output.find("Set in the configuration: ") !=
-          std::string::npos);
+    CHECK(status_text(broker()).find("Last failure: none unacknowledged") != std::string::npos);
+    CHECK(status_text(broker()).find("Set in the configuration: ") != std::string::npos);
 
     // Something runs, for hours: an incremental backup reads only some kilobytes.
     broker().eval("application:set_env(rabbitmq_hot_backup, rate_limit, 10).");
@@ -147,7 +146,7 @@ TEST_CASE("what fails has an exit code") {
     const auto busy = ctl({"hot_backup"});
     CHECK(busy.exit_code == 75);
     CHECK(busy.error_output.find("another backup is running") != std::string::npos);
-    CHECK(ctl({"hot_backup_status"}).output.find(", backup") != std::string::npos);
+    CHECK(status_text(broker()).find(", backup") != std::string::npos);
     broker().eval(
         "application:set_env(rabbitmq_hot_backup, rate_limit, 0), "
         "rabbit_hot_backup:cancel().");

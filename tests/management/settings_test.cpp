@@ -9,6 +9,7 @@
 #include <catch2/catch.hpp>
 
 #include <algorithm>
+#include <ctime>
 
 namespace settings_cases {
 
@@ -48,15 +49,15 @@ bool keeps_last(const harness::Broker& broker, int count) {
 }
 
 void wait_for_log(const harness::Broker& broker, const std::string& text) {
-    harness::wait_for(text, 30s,
-                      [&] { return settled_log(broker).find(text) != std::string::npos; });
+    harness::wait_for(text, [&] { return settled_log(broker).find(text) != std::string::npos; });
 }
 
 // With the plugins of the managed broker, or without this one.
 void enable(const harness::Broker& broker, const std::string& plugins) {
     const auto file = broker.directory() / "enabled_plugins";
     harness::write_file(file, "[" + plugins + "].\n");
-    broker.eval("{ok, _, _} = rabbit_plugins:ensure(\"" + file.string() + "\").");
+    broker.eval("{ok, _, _} = rabbit_plugins:ensure(\"" + file.string() + "\").",
+                harness::default_deadline);
 }
 
 const std::string others = "rabbitmq_management,rabbitmq_event_exchange";
@@ -71,6 +72,7 @@ TEST_CASE("a schedule is turned on over HTTP, and a backup is made, without any 
                                               {"default", nullptr},
                                               {"settable", true}});
 
+    const auto due = (std::time(nullptr) / 60 + 1) * 60;
     const auto set = call(client, "PUT", "/settings", 200, {{"schedule", "* * * * *"}});
     CHECK(set["next_runs"]["schedule"].size() == 5);
     CHECK(set["next_runs"]["drill.schedule"].empty());
@@ -80,6 +82,7 @@ TEST_CASE("a schedule is turned on over HTTP, and a backup is made, without any 
     CHECK(now["source"] == "parameter");
     CHECK(call(client, "GET", "/status", 200)["schedule"]["backup"] == "* * * * *");
 
+    harness::wait_for("the next minute", [&] { return std::time(nullptr) >= due; });
     harness::wait_for("a scheduled backup", 150s,
                       [&] { return call(client, "GET", "/backups", 200).size() > before; });
     call(client, "PUT", "/settings", 200, {{"schedule", nullptr}});
@@ -170,10 +173,10 @@ TEST_CASE("nonsense that RabbitMQ has let into the parameter is told, and not ta
         }
         return found;
     };
-    harness::wait_for("the log to say so", 30s, [&] { return times() > 0; });
+    harness::wait_for("the log to say so", [&] { return times() > 0; });
     // The settings have been looked at again when another problem is told.
     broker.rabbitmqctl({"set_global_parameter", "hot_backup", R"({"max_pause": "fast", "x": 1})"});
-    harness::wait_for("the next problem", 30s, [&] {
+    harness::wait_for("the next problem", [&] {
         return settled_log(broker).find("unknown setting x\n") != std::string::npos;
     });
     CHECK(times() == 1);
@@ -243,9 +246,9 @@ TEST_CASE("a change that the plugin did not see is reported, and applied once it
     enable(broker, "rabbitmq_hot_backup");
     CHECK(keeps_last(broker, 5));
 
-    for (const char* command : {"stop_app", "reset", "start_app"}) {
-        broker.rabbitmqctl({command});
-    }
+    harness::stop_app(broker);
+    broker.rabbitmqctl({"reset"});
+    harness::start_app(broker);
     CHECK(text_of(broker, "rabbit_hot_backup_settings:retention().") == "[]");
 }
 
@@ -275,7 +278,7 @@ TEST_CASE("a failure stays until somebody has seen it, also after a success") {
     broker.eval("exit(whereis(rabbit_hot_backup_monitor), kill).");
     enable(broker, others);
     enable(broker, "rabbitmq_hot_backup," + others);
-    harness::wait_for("the API", 30s,
+    harness::wait_for("the API",
                       [&] { return client.request("GET", api + "/status").status == 200; });
     CHECK(unseen() == failure);
 

@@ -96,7 +96,7 @@ std::string settled_log(const harness::Broker& broker) {
     static int number = 0;
     const auto mark = "the log is settled, " + std::to_string(++number) + ";";
     broker.eval("rabbit_hot_backup_compat:log(info, \"" + mark + "\", []).");
-    return harness::wait_for("the log to be written", 30s,
+    return harness::wait_for("the log to be written",
                              [&]() -> std::optional<std::string> {
                                  auto log = broker.log();
                                  return log.find(mark) == std::string::npos ? std::nullopt
