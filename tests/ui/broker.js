@@ -12,6 +12,16 @@ const {until} = require('./until.js');
 const users = {administrator: 'administrator', monitoring: 'monitoring', management: 'management',
                nobody: ''};
 
+// For a plain Erlang VM, which starts in a quarter of the time that rabbitmqctl takes.
+const remote_eval = [
+    '{ok, Tokens, _} = erl_scan:string(os:getenv("EXPRESSION"))',
+    '{ok, Parsed} = erl_parse:parse_exprs(Tokens)',
+    '{value, Value, _} = rpc:call(list_to_atom(os:getenv("BROKER")), erl_eval, exprs, [Parsed, []])',
+    'io:write(Value)',
+    'halt().'
+].join(', ');
+let evaluations = 0;
+
 class Broker {
     others = [];
 
@@ -117,18 +127,26 @@ class Broker {
 
     // Evaluates Erlang in the node.
     eval(expression) {
-        return this.rabbitmqctl('eval', expression);
+        return this.run('erl', ['-noinput', '-hidden', '-start_epmd', 'false',
+                                '-sname', `ui_${process.pid}_${++evaluations}@localhost`,
+                                '-kernel', 'inet_dist_use_interface', '{127,0,0,1}',
+                                '-eval', remote_eval],
+                        {BROKER: this.settings.NODE, EXPRESSION: expression, ERL_CRASH_DUMP_SECONDS: '0'});
     }
 
     rabbitmqctl(...command) {
+        return this.run(this.settings.RABBITMQCTL, ['--node', this.settings.NODE, ...command]);
+    }
+
+    run(program, args, variables = {}) {
         const home = path.dirname(this.settings.COOKIE_FILE);
         return new Promise((resolve, reject) => execFile(
-            ...launched(this.settings.RABBITMQCTL, ['--node', this.settings.NODE, ...command]),
-            {env: {PATH: this.settings.BROKER_PATH, HOME: home, LANG: 'C.UTF-8',
+            ...launched(program, args),
+            {env: {...variables, PATH: this.settings.BROKER_PATH, HOME: home, LANG: 'C.UTF-8',
                    ERL_EPMD_PORT: this.settings.ERL_EPMD_PORT,
                    // It does not spin, and starts no second VM (harness/quick_boot.cpp).
                    ERL_FLAGS: '+sbwt none +sbwtdcpu none +sbwtdio none -env ERL_ZFLAGS +V'}},
-            (error, output) => error ? reject(error) : resolve(output.trim())));
+            (error, output) => error ? reject(new Error(error.message + output)) : resolve(output.trim())));
     }
 
     setting(name, value) {

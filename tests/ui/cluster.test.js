@@ -85,7 +85,7 @@ test('the backup of all is on every page, with the pause of each and their overl
 
 test('a node that is missing is named, with the queues that it matters for', async () => {
     const known = (await broker.backups()).map(each => each.backup);
-    await other.rabbitmqctl('stop_app');
+    await other.eval('ok = rabbit:stop().');
     // The error brings what can be done about it, and no option of a command.
     await admin.openList();
     await admin.page.fill('#hb-tags', 'partial');
@@ -116,5 +116,4 @@ test('a node that is missing is named, with the queues that it matters for', asy
     assert.match(admin.dialogs.pop(), /on all nodes\?/);
     assert.ok(await has(nodes[2], known[0]));
     assert_no_complaints(admin, refused('(404|500)'));
-    await other.rabbitmqctl('start_app');
 });

@@ -74,7 +74,8 @@ test('a list of backups', async () => {
         }
     }
     await broker.api('PUT', '/hot-backup/settings', {copy_to: offsite});
-    await broker.eval('rabbit_hot_backup_schedule:run_now().');
+    await until('the schedule to take the order', 120_000, async () =>
+        await broker.eval('rabbit_hot_backup_schedule:run_now().') === 'ok');
     await until('the copy', 120_000, async () => (await broker.api('GET', '/hot-backup/status')).last_copy);
     await broker.api('DELETE', '/queues/shop/invoices');
     await broker.api('DELETE', '/queues/shop/orders/contents');
