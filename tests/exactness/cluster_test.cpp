@@ -155,7 +155,8 @@ TEST_CASE("backups of a cluster under load hold what the queues of all nodes hel
     const SharedRepository repository;
     const Cluster cluster(3, repository.options);
     Load load(nodes_of(cluster), {.bytes_per_second = 5e5, .steady_traffic = true});
-    for (int cut = 1; cut <= cut_count(); ++cut) {
+    // A full backup, and an incremental one with another coordinator.
+    for (int cut = 1; cut <= cut_count(2); ++cut) {
         const auto moved = load.moved_leaders();
         const auto& coordinator = cluster.at(static_cast<std::size_t>(cut) % cluster.size());
         load.resume();
@@ -195,7 +196,7 @@ TEST_CASE("backups of a cluster under load hold what the queues of all nodes hel
 }
 
 // Each node's backup is exact, and together they are not.
-TEST_CASE("backups of the nodes at different times are found out") {
+TEST_CASE("backups of the nodes at different times are found out", "[any_release]") {
     const Cluster cluster(3);
     ScriptedPipeline traffic(cluster.at(0));
     const TempDir scratch;

@@ -119,7 +119,8 @@ TEST_CASE("backups under load hold what the queues held, and nothing else") {
     const TempDir files;
     const fs::path directory = files / "repository";
     std::string before_that;  // the backup that the next one is built upon
-    for (int cut = 1; cut <= cut_count(); ++cut) {
+    // The third backup is the first to build on one whose own parent is deleted.
+    for (int cut = 1; cut <= cut_count(3); ++cut) {
         load.resume();
         load.run_for(confirms_before);
         const Time before = now();
@@ -173,7 +174,7 @@ TEST_CASE("backups under load hold what the queues held, and nothing else") {
     }
 }
 
-TEST_CASE("what random deletions leave of a chain under load is exact", "[chain]") {
+TEST_CASE("what random deletions leave of a chain under load is exact", "[chain][any_release]") {
     const bool soak = harness::is_soak();
     const std::size_t kept = soak ? 5 : 1;
     const harness::Broker broker(small_files());

@@ -83,9 +83,11 @@ void add(tools::StreamReport& sum, tools::StreamReport report) {
 
 }  // namespace
 
-int cut_count() {
-    const char* count = std::getenv("HOT_BACKUP_TEST_CUTS");
-    return (count != nullptr ? std::stoi(count) : 5) * (harness::is_soak() ? 10 : 1);
+int cut_count(int by_default) {
+    if (const char* count = std::getenv("HOT_BACKUP_TEST_CUTS")) {
+        return std::stoi(count) * (harness::is_soak() ? 10 : 1);
+    }
+    return harness::is_soak() ? 50 : by_default;
 }
 
 bool expects_clean_start() {

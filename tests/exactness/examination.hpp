@@ -40,8 +40,9 @@ struct Examination {
 // Whether a restore has to prepare a clean start for the release under test.
 bool expects_clean_start();
 
-// How many backups a case examines: HOT_BACKUP_TEST_CUTS, or else 5. A soak multiplies it by 10.
-int cut_count();
+// How many backups a case examines: `by_default`, or 50 in a soak. HOT_BACKUP_TEST_CUTS sets
+// another number, which a soak multiplies by 10.
+int cut_count(int by_default);
 // The vhosts whose shutdown files the broker accepted, sorted.
 std::vector<std::string> cleanly_started_vhosts(const harness::Broker& broker);
 
