@@ -2,6 +2,7 @@
 
 #include "tests/harness/administration.hpp"
 #include "tests/harness/skip.hpp"
+#include "tests/harness/soak.hpp"
 
 #include <array>
 #include <thread>
@@ -99,7 +100,8 @@ std::string Site::audit() {
 }
 
 void Site::run_traffic() {
-    constexpr std::chrono::milliseconds publishing_interval{200};
+    // Both are well below the second after which an idle classic queue hibernates.
+    const std::chrono::milliseconds publishing_interval{harness::is_soak() ? 200 : 400};
     while (!is_closing_) {
         std::this_thread::sleep_for(publishing_interval);
         services_.tick();

@@ -9,7 +9,9 @@
 
 #include <catch2/catch.hpp>
 
+#include <array>
 #include <iostream>
+#include <set>
 
 namespace undo_cases {
 namespace {
@@ -17,13 +19,18 @@ namespace {
 using namespace ordinary;
 using Steps = std::vector<Routine>;
 
-constexpr std::size_t accidents_per_round = 20;
+enum class Accident { purge, deletion, redeclaration };
+
+// Twelve cover the two new queues and each of the site's profiles.
+std::size_t accidents_per_round() {
+    return harness::is_soak() ? 20 : 12;
+}
 
 std::size_t wanted_accidents() {
     if (const auto given = hot_backup::environment_value("HOT_BACKUP_TEST_ACCIDENTS")) {
         return std::stoul(*given);
     }
-    return harness::is_soak() ? 200 : 2 * accidents_per_round;
+    return harness::is_soak() ? 200 : 2 * accidents_per_round();
 }
 
 struct Plan {
@@ -68,11 +75,29 @@ std::vector<Application*> deploy_new_queues(Site& site, std::size_t round) {
     return deployed;
 }
 
-// Returns the kind of accident.
-std::string cause_accident(Site& site, Application& victim) {
+// Both vhosts have the same profiles. Moves one application of each profile to the front.
+std::vector<Application*> distinct_profiles_first(const std::vector<Application*>& applications) {
+    std::set<std::string> seen;
+    std::vector<Application*> ordered;
+    for (auto* application : applications) {
+        const bool is_first = seen.insert(application->profile().queue).second;
+        ordered.insert(is_first ? ordered.begin() : ordered.end(), application);
+    }
+    return ordered;
+}
+
+// The short form takes the kinds in turn, because so few random ones could miss a kind.
+Accident choose_accident(std::size_t turn, Dice& dice) {
+    constexpr std::array cycle{Accident::purge, Accident::deletion, Accident::purge,
+                               Accident::redeclaration};
+    return cycle.at(harness::is_soak() ? dice.below(cycle.size()) : turn % cycle.size());
+}
+
+// Returns the accident's description.
+std::string cause_accident(Site& site, Application& victim, Accident accident) {
     const auto& node = site.any_node();
     const auto& profile = victim.profile();
-    if (site.dice().one_in(2)) {
+    if (accident == Accident::purge) {
         // What `rabbitmqctl purge_queue` calls.
         const auto purge = harness::lookup_queue(profile.vhost, profile.queue) +
                            "{ok, Count} = rabbit_amqqueue:purge(Q), Count.";
@@ -83,7 +108,7 @@ std::string cause_accident(Site& site, Application& victim) {
         harness::AmqpClient(node.amqp_port(), profile.vhost).delete_queue(profile.queue);
         harness::await_metadata_replication(node);
     });
-    if (site.dice().one_in(2)) {
+    if (accident == Accident::deletion) {
         return "deletion";
     }
     victim.declare(site.any_node());
@@ -122,7 +147,7 @@ std::string undo_and_audit(Site& site, Application& victim, bool creates_backup)
 std::size_t play_round(Site& site, std::size_t round, std::size_t accidents) {
     auto& dice = site.dice();
     const auto plan = plan_of(round, dice);
-    auto victims = dice.shuffled(site.applications());
+    auto victims = distinct_profiles_first(dice.shuffled(site.applications()));
     for (auto* application : victims) {
         site.vary(*application);
     }
@@ -132,8 +157,11 @@ std::size_t play_round(Site& site, std::size_t round, std::size_t accidents) {
     victims.resize(accidents);
 
     std::map<const Application*, std::string> kinds;
+    std::size_t classic_turn = round;
+    std::size_t quorum_turn = round;
     for (auto* victim : victims) {
-        kinds[victim] = cause_accident(site, *victim);
+        auto& turn = victim->profile().is_quorum ? quorum_turn : classic_turn;
+        kinds[victim] = cause_accident(site, *victim, choose_accident(turn++, dice));
     }
     site.live_through(plan.before_undo);
 
@@ -172,7 +200,7 @@ TEST_CASE("each purge and deletion is undone exactly, with exit status 0") {
     for (std::size_t round = 0, played = 0; played < wanted; ++round) {
         CAPTURE(round);
         site.history().clear();
-        const auto accidents = std::min(accidents_per_round, wanted - played);
+        const auto accidents = std::min(accidents_per_round(), wanted - played);
         exact += play_round(site, round, accidents);
         played += accidents;
         std::cout << exact << " of " << played << " accidents were undone exactly\n" << std::flush;
