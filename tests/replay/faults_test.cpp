@@ -1,6 +1,7 @@
 // After a fault, every confirmed message is replayed or lies in a reported gap.
 #include "tests/harness/administration.hpp"
 #include "tests/harness/plugin_settings.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/replay/logged_queue.hpp"
 
 #include <catch2/catch.hpp>
@@ -31,9 +32,18 @@ void check_loss(Queues& queues, Interval at_risk) {
     check_recovery(queues);
 }
 
-void switch_plugin(const std::string& action) {
+// Does what rabbitmq-plugins does, without starting a VM for each node.
+void switch_plugin(bool is_enabled) {
+    const std::string plugins = is_enabled ? "[rabbitmq_hot_backup | Others]" : "Others";
+    const std::string script = R"(
+        File = os:getenv("RABBITMQ_ENABLED_PLUGINS_FILE"),
+        {ok, [Enabled]} = file:consult(File),
+        Others = lists:delete(rabbitmq_hot_backup, Enabled),
+        ok = file:write_file(File, io_lib:format("~p.~n", [)" +
+                               plugins + R"(])),
+        {ok, _, _} = rabbit_plugins:ensure(File).)";
     for (const auto& node : site().nodes()) {
-        node.rabbitmq_plugins({action, "rabbitmq_hot_backup"});
+        node.eval(script, patience);
     }
 }
 
@@ -43,6 +53,10 @@ TEST_CASE("a clean restart leaves no gap") {
     auto queues = backed_up_queues();
     for (int round = 0; round < rounds(); ++round) {
         for (auto& node : site().nodes()) {
+            // A cluster's first node has only a follower of these queues, as the second has too.
+            if (!harness::is_soak() && site().nodes().size() > 1 && &node == &site().front()) {
+                continue;
+            }
             for (auto& queue : queues) {
                 queue.pass();
                 queue.publish(5);
@@ -118,9 +132,9 @@ TEST_CASE("a disabled plugin leaves a gap") {
     auto queues = backed_up_queues();
     const auto start = now();
     traffic(queues);
-    switch_plugin("disable");
+    switch_plugin(false);
     traffic(queues);
-    switch_plugin("enable");
+    switch_plugin(true);
     site().await_status("#{problem := none}");
     check_loss(queues, {start, now()});
 }

@@ -1,6 +1,7 @@
 // Without a fault, the log has every message and no gap, however the message came and went.
 #include "tests/harness/http_client.hpp"
 #include "tests/harness/paths.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/replay/logged_queue.hpp"
 #include "tests/schedule/runs.hpp"
@@ -162,7 +163,7 @@ TEST_CASE("backups during traffic neither lose nor repeat a message") {
                 queue.purge();
             }
         });
-        for (int backup = 0; backup < 3 * rounds(); ++backup) {
+        for (int backup = 0; backup < (harness::is_soak() ? 30 : 2); ++backup) {
             site().run({"create", "--node", site().front().node()});
         }
         is_done = true;

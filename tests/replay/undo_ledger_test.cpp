@@ -1,6 +1,7 @@
 // `undo` against the ledger of default clients, in seeded random histories: it exits with status 0
 // only if it has restored exactly what was removed, and does so whenever its log was intact.
 #include "tests/harness/seed.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/replay/undo_support.hpp"
 
 #include <list>
@@ -290,7 +291,8 @@ TEST_CASE("an undo is exact, or says that it is not", "[undo]") {
             queues.emplace_back(prefix, kind);
         }
     }
-    for (int round = 0; round < 3 * rounds(); ++round) {
+    // The second round has a restart, and follows an earlier undo.
+    for (int round = 0; round < (harness::is_soak() ? 30 : 2); ++round) {
         CAPTURE(harness::seed(), round);
         site().roll_over();
         std::ranges::for_each(queues, &LedgerQueue::work);
