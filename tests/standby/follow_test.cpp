@@ -41,6 +41,20 @@ private:
     std::map<std::string, std::uint64_t> tags_;
 };
 
+// The primary of the cases that do not kill it. Its earlier backups stay in the repository, where
+// a new standby starts from the latest.
+const Broker& emptied_primary() {
+    const Broker& primary = shared_broker();
+    primary.eval(R"(
+        User = <<"tests">>,
+        [{ok, _} = rabbit_amqqueue:delete(Q, false, false, User) || Q <- rabbit_amqqueue:list()],
+        [ok = rabbit_vhost:delete(V, User) || V <- rabbit_vhost:list_names(), V =/= <<"/">>],
+        [ok = rabbit_policy:delete(<<"/">>, proplists:get_value(name, P), User)
+         || P <- rabbit_policy:list()].)",
+                 default_deadline);
+    return primary;
+}
+
 void purge_behind_our_back(const Broker& standby, const std::string& queue) {
     standby.eval("{ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<\"/\">>, queue, <<\"" + queue +
                  "\">>)), rabbit_amqqueue:purge(Q).");
@@ -69,7 +83,7 @@ std::string back_up_with(const Broker& primary, std::uint64_t messages) {
 
 TEST_CASE("a follower applies only the difference, also when consumers skip messages") {
     skip_without_standby();
-    const Broker primary;
+    const Broker& primary = emptied_primary();
     const Broker standby;
     AmqpClient client(primary.amqp_port());
     const std::vector<std::string> queues{"classic", "priority", "quorum", "limited"};
@@ -175,7 +189,7 @@ TEST_CASE("drift is repaired, a restart is survived, and a promotion can go back
 
 TEST_CASE("a promotion from the local copy catches up when it is repeated, unless it was used") {
     skip_without_standby();
-    const Broker primary;
+    const Broker& primary = emptied_primary();
     const Broker standby;
     const auto away = primary.directory() / "away";
     AmqpClient client(primary.amqp_port());
@@ -269,7 +283,7 @@ TEST_CASE("a standby deletes nothing that is not the primary's") {
 
 TEST_CASE("a standby leaves excluded queues and vhosts alone, and remembers them") {
     skip_without_standby();
-    const Broker primary;
+    const Broker& primary = emptied_primary();
     const Broker standby;
     add_vhost(primary, "scratch");
     AmqpClient client(primary.amqp_port());
@@ -295,7 +309,7 @@ TEST_CASE("a standby leaves excluded queues and vhosts alone, and remembers them
 
 TEST_CASE("a standby with a node down applies nothing, and can be promoted as it is") {
     skip_without_standby();
-    const Broker primary;
+    const Broker& primary = emptied_primary();
     Cluster cluster(3);
     const Broker& standby = cluster.at(0);
     const auto down = cluster.at(2).node();

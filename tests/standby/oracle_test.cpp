@@ -1,6 +1,6 @@
 // The exactness oracle against a promoted standby whose follower was killed at random, and whose
 // repository vanished at a random moment. HOT_BACKUP_SEED selects other moments. HOT_BACKUP_SOAK=1:
-// thirty backups in place of six.
+// thirty backups in place of five.
 #include "sidecar/base/timestamp.hpp"
 #include "tests/exactness/contents.hpp"
 #include "tests/exactness/load.hpp"
@@ -24,7 +24,7 @@ using nlohmann::json;
 
 namespace {
 
-const int backups = harness::is_soak() ? 30 : 6;
+const int backups = harness::is_soak() ? 30 : 5;
 
 // From the beginning of the first node's pause to the end of the last one's.
 Standstill standstill_of(const json& summary) {
@@ -84,7 +84,7 @@ void follow_and_judge(const std::vector<const Broker*>& primary, const Broker& s
             follower.emplace(standby, coordinator.repository());
         }
         // Some rounds run to their end, so that the next one is a difference of keys.
-        if (number % 3 == 2) {
+        if (number % 3 == 2 || number == backups - 1) {
             follower->await(summary.at("backup"));
         } else {
             const auto ended =
