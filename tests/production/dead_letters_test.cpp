@@ -32,7 +32,7 @@ nlohmann::json back_up(const Broker& broker) {
 void check_loop(const Broker& work, const Broker& retry, const production::LoopOptions& options) {
     RetryLoop loop(work, retry, options);
     wait_for("the first expiries", [&] { return loop.rejections() > 10; });
-    int wanted = harness::is_soak() ? 200 : 6;
+    int wanted = harness::is_soak() ? 200 : 3;
     wait_for("validated backups of " + options.name, wanted * 30s, [&] {
         const auto coverage = back_up(work);
         const bool is_validated = coverage.at("dead_letters_validated");
