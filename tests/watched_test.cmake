@@ -90,9 +90,14 @@ function(add_watched_test name label seconds)
     endforeach()
 endfunction()
 
-# repeat_suite(NAME AS): another suite with the same command, for another environment.
+# repeat_suite(NAME AS [WITHOUT tag]): another suite with the same command, for another environment.
 function(repeat_suite name as)
     get_property(arguments DIRECTORY PROPERTY watched_test_${name})
+    cmake_parse_arguments(PARSE_ARGV 2 repeat "" WITHOUT "")
+    if(repeat_WITHOUT)
+        # Each filter of Catch2 already excludes the hidden cases.
+        string(REPLACE "~[.]" "~[.]~[${repeat_WITHOUT}]" arguments "${arguments}")
+    endif()
     add_watched_test(${as} ${arguments})
     get_property(sources DIRECTORY PROPERTY suite_sources_${name})
     suite_sources(${as} ${sources})
@@ -116,9 +121,10 @@ function(only_on_debian)
 endfunction()
 
 # also_on_debian(NAME...): repeats each suite as NAME.debian on that package, which has Mnesia and classic queues of version 1.
+# Cases with the tag [any_release] do not depend on the release, and are not repeated.
 function(also_on_debian)
     foreach(name ${ARGN})
-        repeat_suite(${name} ${name}.debian)
+        repeat_suite(${name} ${name}.debian WITHOUT any_release)
         only_on_debian(${name}.debian)
     endforeach()
 endfunction()
