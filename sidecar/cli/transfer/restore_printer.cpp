@@ -83,7 +83,10 @@ void RestorePrinter::already_present(const QueueName& queue, const PresentCounts
 
 void RestorePrinter::predicted(const TransferPlan& plan,
                                const std::map<QueueName, ExpectedCount>& counts) {
-    print_expected_messages(plan, counts, request_.messages, output_);
+    // Programs also read the state of the live queues from these lines.
+    if (!request_.definitions_only || output_.json()) {
+        print_expected_messages(plan, counts, request_.messages, output_);
+    }
 }
 
 void RestorePrinter::assessed(const TransferPlan& plan, const std::vector<Eviction>& evictions) {
