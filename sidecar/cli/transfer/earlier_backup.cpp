@@ -3,11 +3,13 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/moment.hpp"
 #include "sidecar/base/shell_word.hpp"
+#include "sidecar/cli/transfer/lead_texts.hpp"
 #include "sidecar/contents/backup_queues.hpp"
 #include "sidecar/contents/history/queue_history.hpp"
 #include "sidecar/repository/lineage/timeline.hpp"
 #include "sidecar/storage/object/object_cache.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
+#include "sidecar/transfer/undo/event_choice.hpp"
 
 #include <algorithm>
 
@@ -141,6 +143,45 @@ std::vector<std::string> search_earlier_backups(const EarlierBackupSearch& searc
     return {};
 }
 
+// The plan of the same request decides, so that a definition outside its scope does not count.
+void add_lost_definitions(std::vector<std::string>& advice, BackupChain& chain,
+                          const RecentPast& past, const RestoreRequest& request,
+                          const RestoreEnvironment& environment) {
+    DefinitionDifference difference;
+    const auto removed = past.last_removed_definitions([&](const RemovedDefinitions& candidate) {
+        const auto backup = chain.open(candidate.backup);
+        auto snapshot = backup->files().metadata();
+        try {
+            difference = plan_transfer(snapshot, backup->set().rabbitmq_version,
+                                       *environment.connect(), request.full_scope())
+                             .difference;
+        } catch (const Error&) {
+            // The backup may be older than a selected queue.
+            throw_if_interrupted();
+            return false;
+        }
+        std::erase_if(difference.missing, [](const auto& missing) { return missing.may_exist; });
+        return !difference.missing.empty();
+    });
+    if (removed) {
+        const auto& example = difference.findings[difference.missing.front().finding];
+        advice.push_back("Backup " + dated_backup(chain, removed->backup) + " has " +
+                         plural(difference.missing.size(), "definition", "definitions") +
+                         " that the broker lacks, such as " + example.kind + ' ' + example.name +
+                         '.');
+    }
+}
+
+void add_lost_messages(std::vector<std::string>& advice, BackupChain& chain, const RecentPast& past,
+                       const TransferPlan& plan) {
+    std::vector<QueueName> queues;
+    std::ranges::transform(plan.queues, std::back_inserter(queues),
+                           [](const PlannedQueue& queue) { return queue.move.from; });
+    if (const auto shrunken = past.last_shrunken(queues)) {
+        advice.push_back(describe_shrunken(chain, *shrunken) + " Consumers may have taken them.");
+    }
+}
+
 }  // namespace
 
 Error EarlierBackupSearch::explain(const Error& error) const {
@@ -184,6 +225,30 @@ std::vector<std::string> EarlierBackupSearch::warnings(const std::vector<QueueNa
         text.insert(0, "a selected queue is " + state + " in backup " + backup + ". ");
     }
     return advice;
+}
+
+std::vector<std::string> EarlierBackupSearch::alternatives(
+    const TransferPlan& plan, const RestoreEnvironment& environment) const try {
+    const auto origins = read_origins(repositories.front()).readable;
+    const auto history = history_up_to(origins, backup);
+    if (history.empty()) {
+        return {};
+    }
+    std::vector<std::string> ids;
+    std::ranges::transform(history, std::back_inserter(ids), &BackupOrigin::id);
+    BackupChain chain(repositories, std::move(ids), [](std::uint64_t) { throw_if_interrupted(); });
+    const RecentPast past(chain, history.back()->instant - recent_event_age);
+    std::vector<std::string> advice;
+    add_lost_definitions(advice, chain, past, arguments.request, environment);
+    if (!arguments.request.definitions_only) {
+        add_lost_messages(advice, chain, past, plan);
+    }
+    if (const auto* former = last_backup_of_former_host(origins, backup)) {
+        advice.push_back(describe_former_host(*former));
+    }
+    return advice;
+} catch (const Error&) {
+    return {};
 }
 
 }  // namespace hot_backup

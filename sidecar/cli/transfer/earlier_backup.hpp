@@ -1,5 +1,5 @@
 // Earlier backup: where a queue's messages are, if the chosen backup lacks the queue, has it
-// empty or cannot read it.
+// empty or cannot read it; and what to restore if the chosen one adds nothing.
 //
 // With a frequent schedule, `latest` is usually from after the accident. The search covers only the
 // history of the chosen backup, and only the first few queues that were selected by name. It takes
@@ -7,6 +7,7 @@
 #pragma once
 
 #include "sidecar/cli/restore/restore_command.hpp"
+#include "sidecar/transfer/restore/restore_job.hpp"
 
 namespace hot_backup {
 
@@ -21,6 +22,9 @@ struct EarlierBackupSearch {
     // them in the chosen one, such as "empty".
     std::vector<std::string> warnings(const std::vector<QueueName>& queues,
                                       const std::string& state) const;
+    // For a restore with this plan that has added nothing: the backups that would, in sentences.
+    std::vector<std::string> alternatives(const TransferPlan& plan,
+                                          const RestoreEnvironment& environment) const;
 };
 
 }  // namespace hot_backup

@@ -55,6 +55,36 @@ void suggest_undo(const RestoreArguments& arguments, const RestoreResult& result
     summary["undo"] = {{"vhost", queue.vhost}, {"queue", queue.name}, {"has_log", has_log}};
 }
 
+// A dry run does not total its messages, so it counts only with --definitions-only.
+bool adds_nothing(const RestoreRequest& request, const RestoreResult& result) {
+    const bool knows_messages = !request.dry_run || request.definitions_only;
+    const bool has_delivered = result.messages > 0 || result.earlier > 0 || result.delayed > 0;
+    return knows_messages && !has_delivered && result.plan.difference.missing.empty() &&
+           result.failures.empty();
+}
+
+// `latest` may be from after the accident, if only because `undo` has created a backup.
+void suggest_earlier_backups(const RestoreArguments& arguments, const RestoreResult& result,
+                             const RestoreEnvironment& environment, Output& output) {
+    const auto& request = arguments.request;
+    const bool is_plain_latest = !request.selector.empty() && !arguments.period.since &&
+                                 request.messages.is_all() && !request.rerouting &&
+                                 !request.scope.delayed_only;
+    if (!is_plain_latest || output.json()) {
+        return;
+    }
+    const EarlierBackupSearch search{environment.repositories, arguments, result.origin.id};
+    const auto alternatives = search.alternatives(result.plan, environment);
+    if (alternatives.empty()) {
+        return;
+    }
+    output.paragraph(std::string("This backup adds nothing. To use an earlier one, give its ID") +
+                     (request.definitions_only ? ":" : " and --missing:"));
+    for (const auto& text : alternatives) {
+        output.line("  " + printable(text));
+    }
+}
+
 RestoreResult restore_with_advice(const RestoreArguments& arguments, const RestoreRequest& request,
                                   const RestoreEnvironment& environment, RestorePrinter& printer) {
     const auto earlier = [&] {
@@ -113,6 +143,9 @@ ExitCode restore_into_command(const RestoreArguments& arguments, Output& output)
         return exit_done;
     }
     const auto result = restore_with_advice(arguments, request, environment, printer);
+    if (adds_nothing(request, result)) {
+        suggest_earlier_backups(arguments, result, environment, output);
+    }
     auto summary = OrderedJson::object();
     if (printer.is_own_backup()) {
         suggest_undo(arguments, result, summary, output);
