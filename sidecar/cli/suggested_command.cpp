@@ -12,6 +12,10 @@ std::string into_options(const std::string& node) {
            (node.find('.', node.find('@')) != std::string::npos ? " --longnames" : "");
 }
 
+std::string other_node_options(const std::string& node) {
+    return node == default_node() ? "" : into_options(node);
+}
+
 std::string repository_options(const RepositoryArguments& repository) {
     std::string command;
     const auto add = [&](const char* option, const std::string& value) {
@@ -32,11 +36,14 @@ std::string repository_options(const RepositoryArguments& repository) {
     return command;
 }
 
+std::string undo_queue_argument(const QueueName& queue) {
+    const auto name = queue_argument(queue);
+    return (name.starts_with('-') ? "--queue=" : "") + shell_word(name);
+}
+
 std::string undo_command_line(const QueueName& queue, const std::string& node,
                               const RepositoryArguments& repository) {
-    const auto name = queue_argument(queue);
-    return "rabbitmq-hot-backup undo " + std::string(name.starts_with('-') ? "--queue=" : "") +
-           shell_word(name) + (node == default_node() ? "" : into_options(node)) +
+    return "rabbitmq-hot-backup undo " + undo_queue_argument(queue) + other_node_options(node) +
            repository_options(repository);
 }
 

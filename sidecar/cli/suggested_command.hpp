@@ -8,8 +8,10 @@ namespace hot_backup {
 
 // Each option begins with a space.
 std::string into_options(const std::string& node);
+std::string other_node_options(const std::string& node);  // empty for the local node
 std::string repository_options(const RepositoryArguments& repository);
 
+std::string undo_queue_argument(const QueueName& queue);
 std::string undo_command_line(const QueueName& queue, const std::string& node,
                               const RepositoryArguments& repository);
 

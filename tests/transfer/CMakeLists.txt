@@ -45,6 +45,10 @@ add_hot_backup_test(transfer.undo_without_log
     SOURCES undo_without_log_test.cpp
     LIBRARIES transfer_support)
 also_on_debian(transfer.undo_without_log)
+add_hot_backup_test(transfer.undo_advice
+    LABEL integration
+    SOURCES undo_advice_test.cpp
+    LIBRARIES transfer_support)
 add_hot_backup_test(transfer.interrupted
     LABEL integration
     TIMEOUT 600

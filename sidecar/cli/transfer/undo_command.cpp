@@ -2,13 +2,16 @@
 #include "sidecar/backup/delegated_backup.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/moment.hpp"
+#include "sidecar/base/shell_word.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/confirmation.hpp"
 #include "sidecar/cli/output/result_output.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
+#include "sidecar/cli/suggested_command.hpp"
 #include "sidecar/cli/transfer/log_catch_up.hpp"
 #include "sidecar/cli/transfer/restore_printer.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
+#include "sidecar/cli/transfer/undo_advice.hpp"
 #include "sidecar/contents/removals/removal_search.hpp"
 #include "sidecar/repository/tags.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
@@ -34,6 +37,7 @@ struct UndoArguments {
     bool yes = false;
 
     bool lists() const { return !queue && !exchange && !vhost; }
+    Timestamp recent_start() const { return since.value_or(now() - recent_event_age); }
 };
 
 void bind_undo(CLI::App& command, UndoArguments& arguments) {
@@ -142,13 +146,13 @@ std::string event_size(const RemovalEvent& event) {
                                  plural(*event.messages, "message", "messages");
 }
 
-void list_events(BackupChain& chain, const Receipts& receipts, const UndoArguments& arguments,
-                 Output& output) {
-    constexpr std::chrono::seconds listing_time{5};
+// Returns their number.
+std::size_t list_events(BackupChain& chain, const Receipts& receipts,
+                        const UndoArguments& arguments, Output& output) {
     const auto list =
-        list_removals(chain, arguments.since.value_or(now() - recent_event_age),
+        list_removals(chain, arguments.recent_start(),
                       arguments.since ? std::chrono::steady_clock::time_point::max()
-                                      : std::chrono::steady_clock::now() + listing_time,
+                                      : std::chrono::steady_clock::now() + event_listing_time,
                       [&](const std::string& text) { output.warning(printable(text)); });
     const auto row = [](const std::string& id, const std::string& time, const std::string& kind,
                         const std::string& messages, const std::string& name) {
@@ -190,6 +194,7 @@ void list_events(BackupChain& chain, const Receipts& receipts, const UndoArgumen
                     {"to", to_text(list.to)},
                     {"line", total},
                     {"warnings", output.warnings()}});
+    return list.removals.size();
 }
 
 UndoSubject undo_subject(const UndoArguments& arguments) {
@@ -201,6 +206,27 @@ UndoSubject undo_subject(const UndoArguments& arguments) {
             name ? possible_queue_names(*name, arguments.vhost)
                  : std::vector<QueueName>{{arguments.vhost.value_or(""), ""}},
             arguments.event, arguments.since};
+}
+
+UndoAdviceContext advice_context(const UndoArguments& arguments, const Repository& repository,
+                                 BackupChain& chain, const Receipts& receipts) {
+    const auto& request = arguments.request;
+    return {.repository = repository,
+            .chain = chain,
+            .receipts = receipts,
+            .since = arguments.recent_start(),
+            .node = arguments.target.node().name,
+            .repository_options = repository_options(arguments.repository),
+            .cautious_options = (request.scope.as ? " --as " + shell_word(*request.scope.as) : "") +
+                                (request.dry_run ? " --dry-run" : "")};
+}
+
+ChosenEvent choose_or_advise(const UndoAdviceContext& context, const UndoSubject& subject) try {
+    return choose_event(context.chain, subject, context.receipts);
+} catch (const NoSuchEvent& error) {
+    auto hints = advise_on_subject(context, subject);
+    hints.push_back(error.hint());
+    throw Error(error, error.what(), joined(hints, " "));
 }
 
 void print_chosen_event(const ChosenEvent& chosen, Output& output) {
@@ -329,15 +355,22 @@ ExitCode undo_command(const UndoArguments& arguments, Output& output) {
             throw_if_interrupted();
             output.progress("search", bytes += size, 0);
         });
+    const auto context =
+        advice_context(arguments, environment.repositories.front(), *chain, receipts);
     if (arguments.lists()) {
-        list_events(*chain, receipts, arguments, output);
+        const auto events = list_events(*chain, receipts, arguments, output);
+        if (events == 0 && !output.json()) {
+            for (const auto& advice : advise_on_empty_list(context)) {
+                output.line(printable(advice));
+            }
+        }
         return exit_done;
     }
     if (arguments.no_backup) {
         const auto last = chain->open(chain->ids().size() - 1)->set().instant;
         output.note("with --no-backup, no event after " + moment_text(last) + " is found");
     }
-    const auto chosen = choose_event(*chain, undo_subject(arguments), receipts);
+    const auto chosen = choose_or_advise(context, undo_subject(arguments));
     print_chosen_event(chosen, output);
     UndoOptions options{arguments.request, node.cluster, arguments.again};
     options.request.scratch = scratch_parent(arguments.sandbox);

@@ -180,8 +180,8 @@ ChosenEvent choose_event(BackupChain& chain, const UndoSubject& subject, const R
                : choose_deleted_definition(chain, subject);
 }
 
-Error no_such_event(const UndoSubject& subject, const QueueName& name, const std::string& detail,
-                    const std::string& hint) {
+NoSuchEvent no_such_event(const UndoSubject& subject, const QueueName& name,
+                          const std::string& detail, const std::string& hint) {
     std::string message = "the backups show no ";
     if (!subject.event.empty()) {
         message += "event " + subject.event + " of ";

@@ -7,6 +7,7 @@
 namespace hot_backup {
 
 inline constexpr std::chrono::hours recent_event_age{24};
+inline constexpr std::chrono::seconds event_listing_time{5};
 
 struct UndoSubject {
     RemovalEvent::Object object = RemovalEvent::Object::queue;
@@ -23,12 +24,17 @@ struct ChosenEvent {
         {};  // other events that the search has met, and are not undone
 };
 
-// Error failed: there is no such event, or the choice would be a guess.
+class NoSuchEvent : public Error {
+public:
+    using Error::Error;
+};
+
+// Throws NoSuchEvent, or Error failed if the choice would be a guess.
 ChosenEvent choose_event(BackupChain& chain, const UndoSubject& subject, const Receipts& receipts);
 
 // `detail` and `hint` are appended to its message and its hint.
-Error no_such_event(const UndoSubject& subject, const QueueName& name,
-                    const std::string& detail = {}, const std::string& hint = {});
+NoSuchEvent no_such_event(const UndoSubject& subject, const QueueName& name,
+                          const std::string& detail = {}, const std::string& hint = {});
 // Names the setting with which a later undo of this queue is exact.
 std::string exact_undo_hint(const AnyQueueType& type);
 

@@ -168,7 +168,7 @@ private:
         throw nothing_found(consumed_hint);
     }
 
-    Error nothing_found(std::string hint) const {
+    NoSuchEvent nothing_found(std::string hint) const {
         if (!is_fully_logged_) {
             hint += " --since looks further back than a day.";
         }

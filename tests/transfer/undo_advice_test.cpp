@@ -1,0 +1,173 @@
+// When `undo` finds no event, the command that it prints gets the data back.
+#include "tests/harness/administration.hpp"
+#include "tests/harness/amqp_client.hpp"
+#include "tests/harness/live_queues.hpp"
+#include "tests/harness/wait.hpp"
+#include "tests/transfer/two_brokers.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <regex>
+
+namespace undo_advice_cases {
+namespace {
+
+using Catch::Contains;
+using harness::AmqpClient;
+using harness::Broker;
+
+constexpr auto patient_pause = "hot_backup.max_pause = 10s\n";
+
+Broker& node() {
+    static Broker shared({.configuration = patient_pause});
+    return shared;
+}
+
+// Returns all of its output.
+std::string type(const Broker& broker, const std::string& arguments, int status) {
+    const auto result = broker.shell("TMPDIR=$HOME rabbitmq-hot-backup " + arguments + " 2>&1",
+                                     harness::default_deadline);
+    CAPTURE(arguments, result.output);
+    REQUIRE(result.exit_code == status);
+    return result.output;
+}
+
+std::string first_match(const std::string& text, const std::string& pattern) {
+    std::smatch match;
+    CAPTURE(text, pattern);
+    REQUIRE(std::regex_search(text, match, std::regex(pattern)));
+    return match[1];
+}
+
+std::string suggestion(const std::string& output) {
+    return first_match(output, "run `rabbitmq-hot-backup ([^`]*)`");
+}
+
+std::string without_dry_run(const std::string& arguments) {
+    return first_match(arguments, "(.*) --dry-run$");
+}
+
+std::string back_up(const Broker& broker) {
+    return first_match(type(broker, "create", 0), R"((\d{8}T[\d.]+Z))");
+}
+
+void fill(AmqpClient& client, const std::string& queue, const std::string& kind, int messages) {
+    client.declare_queue(queue, transfer_tests::of_type(kind));
+    for (int number = 0; number < messages; ++number) {
+        client.publish("", queue, std::to_string(number));
+    }
+}
+
+}  // namespace
+
+TEST_CASE("after removed definitions, undo and a restore of latest name the backup with them") {
+    AmqpClient client(node().amqp_port());
+    client.declare_queue("paid");
+    harness::add_user(node(), "shopapp", "secret");
+    const auto id = back_up(node());
+    const std::string recipe =
+        "restore latest --everything --definitions-only --into " + node().node();
+    CHECK_THAT(type(node(), recipe, 0), !Contains("earlier"));
+    node().eval(R"(rabbit_auth_backend_internal:delete_user(<<"shopapp">>, <<"test">>).)");
+
+    const auto list = type(node(), "undo", 0);
+    CHECK_THAT(list, Contains("user shopapp"));
+    CHECK_THAT(type(node(), recipe, 0), Contains(id) && Contains("user shopapp"));
+    CHECK_THAT(type(node(), "restore latest --queue paid", 0), !Contains(id));
+    CHECK(suggestion(type(node(), "undo --no-backup shopapp", 1)) == suggestion(list));
+    CHECK_THAT(type(node(), "undo --no-backup paid", 1), !Contains("shopapp"));
+    CHECK_THAT(type(node(), suggestion(list), 0),
+               Contains("to declare") && !Contains("to deliver"));
+    type(node(), without_dry_run(suggestion(list)), 0);
+    node().eval(R"({ok, _} = rabbit_auth_backend_internal:lookup_user(<<"shopapp">>).)");
+    CHECK_THAT(type(node(), "undo", 0), !Contains("shopapp"));
+}
+
+TEST_CASE("undo leads from a wrong name to the purge") {
+    harness::add_vhost(node(), "shop");
+    AmqpClient client(node().amqp_port(), "shop");
+    fill(client, "my carts", "quorum", 5);
+    client.declare_exchange("events", "fanout");
+    back_up(node());
+    client.purge_queue("my carts");
+    const auto event = first_match(type(node(), "undo", 0), R"(\n(\w{8}) .*my carts)");
+
+    const std::string right = "undo 'shop/my carts'";
+    const std::vector<std::pair<std::string, std::string>> mistakes{
+        {"'my carts'", right},
+        {"'shop/my crats'", right},
+        {"'shpo/my carts' --as copy --dry-run", right + " --as copy --dry-run"},
+        {event, right + " --event " + event},
+        {"other --event " + event, right + " --event " + event},
+        {"shop/events", "undo --exchange shop/events"},
+        {"--vhost shpo", "undo --vhost shop"}};
+    for (const auto& [typed, meant] : mistakes) {
+        CAPTURE(typed);
+        CHECK(suggestion(type(node(), "undo --no-backup " + typed, 1)) == meant);
+    }
+    CHECK_THAT(type(node(), "undo --no-backup unheard-of", 1), Contains("no queue of that name"));
+
+    AmqpClient(node().amqp_port()).declare_queue("my carts");
+    type(node(), suggestion(type(node(), "undo 'my carts'", 1)), 0);
+    CHECK(client.queue_length("my carts") == 5);
+}
+
+TEST_CASE("undo leads to the messages that a client took") {
+    const std::string kind = GENERATE("classic", "quorum");
+    AmqpClient client(node().amqp_port());
+    fill(client, kind, kind, 30);
+    const auto id = back_up(node());
+    for (int taken = 0; taken < 12; ++taken) {
+        REQUIRE(client.get(kind));
+    }
+    harness::await_depth(node(), kind, 18);
+    // A later, small loss does not hide it.
+    back_up(node());
+    REQUIRE(client.get(kind));
+    harness::await_depth(node(), kind, 17);
+
+    const auto answer = type(node(), "undo " + kind, 1);
+    CHECK_THAT(answer, Contains("has 30 messages") && Contains("Get messages"));
+    CHECK_THAT(type(node(), "restore latest --missing --queue " + kind, 0), Contains(id));
+    type(node(), suggestion(answer), 0);
+    CHECK_THAT(type(node(), "undo --no-backup " + kind, 1), Contains("already got messages"));
+    std::multiset<std::string> bodies;
+    while (const auto body = client.get(kind)) {
+        bodies.insert(*body);
+    }
+    CHECK(bodies.size() == 30);
+    CHECK(std::set(bodies.begin(), bodies.end()).size() == 30);
+}
+
+TEST_CASE("undo names the transient messages that a backup omitted") {
+    AmqpClient client(node().amqp_port());
+    client.declare_queue("sms");
+    client.send("", "sms", "text", {.persistent = false});
+    REQUIRE(client.next_event(harness::default_deadline));
+    back_up(node());
+    client.purge_queue("sms");
+    CHECK_THAT(type(node(), "undo sms", 1),
+               Contains("omitted 1 transient message") && Contains("transient_messages true"));
+}
+
+TEST_CASE("undo and a restore of latest name the backups of an earlier host name") {
+    AmqpClient old_client(node().amqp_port());
+    fill(old_client, "orders", "classic", 3);
+    const auto id = back_up(node());
+    const Broker renamed({.configuration = patient_pause, .repository = node().repository()});
+    AmqpClient client(renamed.amqp_port());
+    fill(client, "orders", "classic", 0);
+
+    const auto answer = type(renamed, "undo orders", 1);
+    CHECK_THAT(answer, Contains(node().node()));
+    CHECK_THAT(type(renamed, "restore latest --everything --into " + renamed.node(), 0),
+               Contains(id));
+    type(renamed, without_dry_run(suggestion(answer)), 0);
+    CHECK(client.queue_length("orders") == 3);
+
+    // A broker that is still backed up only shares the repository.
+    back_up(node());
+    CHECK_THAT(type(renamed, "undo orders", 1), !Contains("host name"));
+}
+
+}  // namespace undo_advice_cases
