@@ -121,7 +121,7 @@ function(only_on_debian)
 endfunction()
 
 # also_on_debian(NAME...): repeats each suite as NAME.debian on that package, which has Mnesia and classic queues of version 1.
-# Cases with the tag [any_release] do not depend on the release, and are not repeated.
+# Cases with the tag [any_release] do not depend on the release, and are not repeated. Each file must keep one case without it.
 function(also_on_debian)
     foreach(name ${ARGN})
         repeat_suite(${name} ${name}.debian WITHOUT any_release)

@@ -10,8 +10,7 @@ namespace repository_pin_cases {
 using namespace harness;
 using namespace integration;
 
-TEST_CASE("a repository whose disk is not mounted is missed, whoever asks for the backup",
-          "[any_release]") {
+TEST_CASE("a repository whose disk is not mounted is missed, whoever asks for the backup") {
     Broker broker;
     const TempDir files;
     const auto repository = files / "mount/repository";
