@@ -1,4 +1,5 @@
 // When `undo` finds no event, the command that it prints gets the data back.
+#include "sidecar/base/timestamp.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/live_queues.hpp"
@@ -100,12 +101,18 @@ TEST_CASE("undo leads from a wrong name to the purge") {
         {event, right + " --event " + event},
         {"other --event " + event, right + " --event " + event},
         {"shop/events", "undo --exchange shop/events"},
-        {"--vhost shpo", "undo --vhost shop"}};
+        {"--vhost shpo", "undo --vhost shop"},
+        {"--vhost shpo --hold-links", "undo --vhost shop --hold-links"}};
     for (const auto& [typed, meant] : mistakes) {
         CAPTURE(typed);
         CHECK(suggestion(type(node(), "undo --no-backup " + typed, 1)) == meant);
     }
     CHECK_THAT(type(node(), "undo --no-backup unheard-of", 1), Contains("no queue of that name"));
+
+    // The suggestion must not reach a purge that --since has ruled out.
+    const auto since = " --since " + hot_backup::to_text(hot_backup::now());
+    type(node(), suggestion(type(node(), "undo 'my carts'" + since, 1)), 1);
+    CHECK(client.queue_length("my carts") == 0);
 
     AmqpClient(node().amqp_port()).declare_queue("my carts");
     type(node(), suggestion(type(node(), "undo 'my carts'", 1)), 0);

@@ -53,14 +53,14 @@ public:
         : context_(context), chain_(context.chain), past_(context.chain, context.since) {}
 
     std::vector<std::string> on_subject(const UndoSubject& subject) {
-        const auto known = known_objects();
-        const auto named = std::ranges::find_if(known, [&](const UndoCandidate& one) {
-            return one.object == subject.object && std::ranges::count(subject.names, one.name) > 0;
-        });
         const auto& typed = bare_name(subject.names.front());
         if (suggest_event(subject.event.empty() ? typed : subject.event)) {
             return std::move(advice_);
         }
+        const auto known = known_objects();
+        const auto named = std::ranges::find_if(known, [&](const UndoCandidate& one) {
+            return one.object == subject.object && std::ranges::count(subject.names, one.name) > 0;
+        });
         if (named == known.end()) {
             suggest_spelling(known, subject);
         } else {
@@ -92,7 +92,7 @@ private:
 
     std::string undo_of(const UndoCandidate& subject) const {
         return "undo " + subject.arguments() + other_node_options(context_.node) +
-               context_.cautious_options;
+               context_.cautious_options + context_.undo_limits;
     }
 
     std::string restore_of(const std::string& backup) const {

@@ -12,9 +12,10 @@ struct UndoAdviceContext {
     const Receipts& receipts;
     Timestamp since;
     std::string node;
-    // Both are quoted for a shell, with a space before each option.
+    // These are quoted for a shell, with a space before each option.
     std::string repository_options;
     std::string cautious_options;  // --as and --dry-run, which a suggestion must not drop
+    std::string undo_limits;       // nor these: --since and --hold-links
 };
 
 // Both return a few sentences for each lead, the most likely first. Names are not escaped.

@@ -218,7 +218,9 @@ UndoAdviceContext advice_context(const UndoArguments& arguments, const Repositor
             .node = arguments.target.node().name,
             .repository_options = repository_options(arguments.repository),
             .cautious_options = (request.scope.as ? " --as " + shell_word(*request.scope.as) : "") +
-                                (request.dry_run ? " --dry-run" : "")};
+                                (request.dry_run ? " --dry-run" : ""),
+            .undo_limits = (arguments.since ? " --since " + to_text(*arguments.since) : "") +
+                           (request.scope.definitions.hold_links ? " --hold-links" : "")};
 }
 
 ChosenEvent choose_or_advise(const UndoAdviceContext& context, const UndoSubject& subject) try {
