@@ -4,6 +4,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/spare_cores.hpp"
 #include "sidecar/cli/command_line.hpp"
+#include "sidecar/cli/output/advice.hpp"
 
 #include <unistd.h>
 #include <algorithm>
@@ -19,16 +20,26 @@ namespace hot_backup {
 namespace {
 
 // A URL in the wrong place is quoted as an unknown argument, a node, a queue or a backup.
-Error without_passwords(const Error& error, const std::vector<std::string_view>& words) {
-    std::string message = error.what();
-    auto hint = error.hint();
+std::string without_passwords(std::string text, const std::vector<std::string_view>& words) {
     for (const auto word : words) {
         if (word.find(":/") != std::string_view::npos) {
-            message = hide_password(std::move(message), word);
-            hint = hide_password(std::move(hint), word);
+            text = hide_password(std::move(text), word);
         }
     }
-    return {error, message, hint};
+    return text;
+}
+
+void report_error(const Error& error, const std::vector<std::string_view>& words, Output& output) {
+    const auto message = without_passwords(error.what(), words);
+    const auto* advised = dynamic_cast<const AdvisedError*>(&error);
+    if (advised == nullptr || output.json()) {
+        output.error({error, message, without_passwords(error.hint(), words)});
+        return;
+    }
+    output.error({error, message, ""});
+    for (const auto& line : advised->lines()) {
+        std::cerr << without_passwords(line, words) << '\n';
+    }
 }
 
 ExitCode run_command_line(int argc, const char* const* argv) {
@@ -59,7 +70,7 @@ ExitCode run_command_line(int argc, const char* const* argv) {
         output.finish();
         return code;
     } catch (const Error& error) {
-        output.error(without_passwords(error, {argv + 1, argv + argc}));
+        report_error(error, {argv + 1, argv + argc}, output);
         return exit_code(error.code());
     } catch (const std::bad_alloc&) {
         output.error(Error(ErrorCode::failed, "out of memory",

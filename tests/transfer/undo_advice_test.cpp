@@ -41,7 +41,7 @@ std::string first_match(const std::string& text, const std::string& pattern) {
 }
 
 std::string suggestion(const std::string& output) {
-    return first_match(output, "run `rabbitmq-hot-backup ([^`]*)`");
+    return first_match(output, "run:\n  rabbitmq-hot-backup (.*)\n");
 }
 
 std::string without_dry_run(const std::string& arguments) {
@@ -59,9 +59,19 @@ void fill(AmqpClient& client, const std::string& queue, const std::string& kind,
     }
 }
 
+std::vector<std::string> take(AmqpClient& client, const std::string& queue, std::size_t messages) {
+    const auto depth = harness::depth_of(node(), queue).value();
+    std::vector<std::string> bodies;
+    while (bodies.size() < messages) {
+        bodies.push_back(client.get(queue).value());
+    }
+    harness::await_depth(node(), queue, depth - messages);
+    return bodies;
+}
+
 }  // namespace
 
-TEST_CASE("after removed definitions, undo and a restore of latest name the backup with them") {
+TEST_CASE("undo and a restore of latest lead to a removed definition") {
     AmqpClient client(node().amqp_port());
     client.declare_queue("paid");
     harness::add_user(node(), "shopapp", "secret");
@@ -75,13 +85,15 @@ TEST_CASE("after removed definitions, undo and a restore of latest name the back
     CHECK_THAT(list, Contains("user shopapp"));
     CHECK_THAT(type(node(), recipe, 0), Contains(id) && Contains("user shopapp"));
     CHECK_THAT(type(node(), "restore latest --queue paid", 0), !Contains(id));
-    CHECK(suggestion(type(node(), "undo --no-backup shopapp", 1)) == suggestion(list));
+    const auto event = first_match(list, R"(\n(\w{8}) .*user shopapp)");
+    const auto command = suggestion(type(node(), "undo --no-backup shopapp", 1));
+    CHECK(command == "undo --event " + event);
+    CHECK(suggestion(type(node(), "undo --no-backup " + event, 1)) == command);
+    CHECK_THAT(type(node(), "undo --no-backup shopapp --json", 1), Contains(command + '`'));
     CHECK_THAT(type(node(), "undo --no-backup paid", 1), !Contains("shopapp"));
-    CHECK_THAT(type(node(), suggestion(list), 0),
-               Contains("to declare") && !Contains("to deliver"));
-    type(node(), without_dry_run(suggestion(list)), 0);
+    type(node(), command, 0);
     node().eval(R"({ok, _} = rabbit_auth_backend_internal:lookup_user(<<"shopapp">>).)");
-    CHECK_THAT(type(node(), "undo", 0), !Contains("shopapp"));
+    CHECK_THAT(type(node(), "undo shopapp", 1), !Contains(event));
 }
 
 TEST_CASE("undo leads from a wrong name to the purge") {
@@ -101,6 +113,8 @@ TEST_CASE("undo leads from a wrong name to the purge") {
         {event, right + " --event " + event},
         {"other --event " + event, right + " --event " + event},
         {"shop/events", "undo --exchange shop/events"},
+        {"shop/events --as copy", "undo --exchange shop/events --dry-run"},
+        {"shop --as copy", "undo --vhost shop --dry-run"},
         {"--vhost shpo", "undo --vhost shop"},
         {"--vhost shpo --hold-links", "undo --vhost shop --hold-links"}};
     for (const auto& [typed, meant] : mistakes) {
@@ -119,31 +133,45 @@ TEST_CASE("undo leads from a wrong name to the purge") {
     CHECK(client.queue_length("my carts") == 5);
 }
 
-TEST_CASE("undo leads to the messages that a client took") {
-    const std::string kind = GENERATE("classic", "quorum");
+TEST_CASE("undo leads to the backup with the messages that a client took from a classic queue") {
     AmqpClient client(node().amqp_port());
-    fill(client, kind, kind, 30);
+    fill(client, "bills", "classic", 30);
     const auto id = back_up(node());
-    for (int taken = 0; taken < 12; ++taken) {
-        REQUIRE(client.get(kind));
-    }
-    harness::await_depth(node(), kind, 18);
-    // A later, small loss does not hide it.
+    const auto taken = take(client, "bills", 12);
+    // A later, small loss neither hides it nor is repeated.
     back_up(node());
-    REQUIRE(client.get(kind));
-    harness::await_depth(node(), kind, 17);
+    take(client, "bills", 1);
 
-    const auto answer = type(node(), "undo " + kind, 1);
-    CHECK_THAT(answer, Contains("has 30 messages") && Contains("Get messages"));
-    CHECK_THAT(type(node(), "restore latest --missing --queue " + kind, 0), Contains(id));
+    const auto answer = type(node(), "undo bills", 1);
+    CHECK_THAT(answer, Contains("lacks 12 of them") && Contains("Get messages"));
+    CHECK_THAT(type(node(), "restore latest --missing --queue bills", 0), Contains(id));
     type(node(), suggestion(answer), 0);
-    CHECK_THAT(type(node(), "undo --no-backup " + kind, 1), Contains("already got messages"));
-    std::multiset<std::string> bodies;
-    while (const auto body = client.get(kind)) {
-        bodies.insert(*body);
-    }
-    CHECK(bodies.size() == 30);
-    CHECK(std::set(bodies.begin(), bodies.end()).size() == 30);
+    CHECK_THAT(type(node(), "undo --no-backup bills", 1), Contains("already got messages"));
+    take(client, "bills", 17);
+    CHECK(take(client, "bills", 12) == taken);
+    CHECK(client.queue_length("bills") == 0);
+}
+
+TEST_CASE("an earlier purge does not hide the messages that a client took") {
+    const std::string kind = GENERATE("classic", "quorum");
+    CAPTURE(kind);
+    AmqpClient client(node().amqp_port());
+    fill(client, kind, kind, 2);
+    back_up(node());
+    client.purge_queue(kind);
+    back_up(node());
+    fill(client, kind, kind, 30);
+    back_up(node());
+    const auto taken = take(client, kind, 12);
+
+    const auto command = suggestion(type(node(), "undo " + kind, kind == "quorum" ? 0 : 1));
+    take(client, kind, 20);
+    const auto repeated = type(node(), "undo --no-backup " + kind, kind == "quorum" ? 0 : 1);
+    CHECK(suggestion(repeated) == command);
+    type(node(), command, 0);
+    type(node(), command, 0);
+    CHECK(take(client, kind, 12) == taken);
+    CHECK(client.queue_length(kind) == 0);
 }
 
 TEST_CASE("undo names the transient messages that a backup omitted") {

@@ -148,8 +148,8 @@ void add_lost_definitions(std::vector<std::string>& advice, BackupChain& chain,
                           const RecentPast& past, const RestoreRequest& request,
                           const RestoreEnvironment& environment) {
     DefinitionDifference difference;
-    const auto removed = past.last_removed_definitions([&](const RemovedDefinitions& candidate) {
-        const auto backup = chain.open(candidate.backup);
+    const auto removed = past.last_with_removed_definitions([&](std::size_t candidate) {
+        const auto backup = chain.open(candidate);
         auto snapshot = backup->files().metadata();
         try {
             difference = plan_transfer(snapshot, backup->set().rabbitmq_version,
@@ -165,7 +165,7 @@ void add_lost_definitions(std::vector<std::string>& advice, BackupChain& chain,
     });
     if (removed) {
         const auto& example = difference.findings[difference.missing.front().finding];
-        advice.push_back("Backup " + dated_backup(chain, removed->backup) + " has " +
+        advice.push_back("Backup " + dated_backup(chain, *removed) + " has " +
                          plural(difference.missing.size(), "definition", "definitions") +
                          " that the broker lacks, such as " + example.kind + ' ' + example.name +
                          '.');

@@ -13,7 +13,7 @@ std::string describe_shrunken(BackupChain& chain, const ShrunkenQueue& shrunken)
     const auto& [backup, queue, messages] = shrunken.before;
     return "Backup " + dated_backup(chain, backup) + " has " +
            plural(messages, "message", "messages") + " of " + describe(queue) +
-           ", and the next one has " + std::to_string(shrunken.left) + '.';
+           ", and the next one lacks " + std::to_string(shrunken.gone.size()) + " of them.";
 }
 
 std::string describe_former_host(const BackupOrigin& last_backup) {

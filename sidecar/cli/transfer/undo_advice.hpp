@@ -1,7 +1,8 @@
-// Undo advice: what the backups do show when `undo` finds no event, with the next command.
-// docs/undo.md, "If it finds nothing".
+// Undo advice: what the backups show besides the event that `undo` has found, or has not found,
+// with the next command. docs/undo.md, "If it finds nothing".
 #pragma once
 
+#include "sidecar/cli/output/advice.hpp"
 #include "sidecar/transfer/undo/event_choice.hpp"
 
 namespace hot_backup {
@@ -12,15 +13,22 @@ struct UndoAdviceContext {
     const Receipts& receipts;
     Timestamp since;
     std::string node;
-    // These are quoted for a shell, with a space before each option.
+    // These are quoted for a shell, with a space before each option. A suggestion must not drop an
+    // option that limits what the command does.
     std::string repository_options;
-    std::string cautious_options;  // --as and --dry-run, which a suggestion must not drop
-    std::string undo_limits;       // nor these: --since and --hold-links
+    std::string copy_options;  // --as and --keep-dead-lettering
+    std::string undo_limits;   // --since and --hold-links
+    bool is_dry_run = false;
 };
 
-// Both return a few sentences for each lead, the most likely first. Names are not escaped.
-std::vector<std::string> advise_on_subject(const UndoAdviceContext& context,
-                                           const UndoSubject& subject);
-std::vector<std::string> advise_on_empty_list(const UndoAdviceContext& context);
+// Returns the error with the leads in its hint, the most likely first.
+AdvisedError with_undo_advice(const UndoAdviceContext& context, const UndoSubject& subject,
+                              const Error& error);
+
+// These print their leads, if there are any. With --json, each is an `advice` line.
+void advise_on_empty_list(const UndoAdviceContext& context, Output& output);
+// For a queue whose last event was chosen: the user may mean what a client has taken since then.
+void advise_on_later_loss(const UndoAdviceContext& context, const RemovalEvent& chosen,
+                          Output& output);
 
 }  // namespace hot_backup

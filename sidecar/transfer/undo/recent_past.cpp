@@ -1,9 +1,11 @@
 #include "sidecar/transfer/undo/recent_past.hpp"
 
 #include "sidecar/contents/removals/removal_search.hpp"
+#include "sidecar/contents/replay/classic_replay.hpp"
 #include "sidecar/definitions/backup_diff.hpp"
 
 #include <algorithm>
+#include <numeric>
 
 namespace hot_backup {
 namespace {
@@ -14,16 +16,67 @@ public:
 
 private:
     std::chrono::steady_clock::time_point end_ =
-        std::chrono::steady_clock::now() + std::chrono::seconds(2);
+        std::chrono::steady_clock::now() + lead_search_time;
 };
 
-// From the files, because recorded counts may lag behind an accident. Nothing if it is unknown, or
-// for a stream, which only its retention shortens.
-std::optional<std::uint64_t> stored_depth(BackupQueues& files, const QueueName& queue) {
-    if (!files.is_durable(queue) || files.is_stream(queue) || !files.has_members(queue)) {
+// Only its retention shortens a stream.
+bool has_stored_backlog(BackupQueues& files, const QueueName& queue) {
+    return files.is_durable(queue) && !files.is_stream(queue) && files.has_members(queue);
+}
+
+// It compares keys, and reads only the newest message that seems to be kept. If that one differs,
+// a restart or a new declaration has reused the keys, and all messages count as gone.
+std::vector<std::uint64_t> gone_positions(BackupQueue& earlier, BackupQueue& later) {
+    std::vector<std::pair<std::uint64_t, std::uint64_t>> kept;
+    kept.reserve(later.counts().messages);
+    for (std::uint64_t position = 0; position < later.counts().messages; ++position) {
+        kept.emplace_back(later.key(position), position);
+    }
+    std::ranges::sort(kept);
+    std::vector<std::uint64_t> gone;
+    std::optional<std::pair<std::uint64_t, std::uint64_t>> sample;  // its position in both
+    for (std::uint64_t position = 0; position < earlier.counts().messages; ++position) {
+        const auto key = earlier.key(position);
+        const auto found = std::ranges::lower_bound(kept, std::pair(key, std::uint64_t{0}));
+        if (found != kept.end() && found->first == key) {
+            sample = {position, found->second};
+        } else {
+            gone.push_back(position);
+        }
+    }
+    const bool has_reused_keys = sample && replay_identity(earlier.read(sample->first).value()) !=
+                                               replay_identity(later.read(sample->second).value());
+    if (has_reused_keys) {
+        gone.resize(earlier.counts().messages);
+        std::iota(gone.begin(), gone.end(), std::uint64_t{0});
+    }
+    return gone;
+}
+
+// From the files, because recorded counts may lag behind an accident.
+std::optional<ShrunkenQueue> loss_after(BackupChain& chain, std::size_t backup,
+                                        const QueueName& queue) {
+    const auto earlier = chain.open(backup);
+    const auto later = chain.open(backup + 1);
+    if (!has_stored_backlog(earlier->files(), queue) ||
+        !has_stored_backlog(later->files(), queue)) {
         return std::nullopt;
     }
-    return files.open(queue)->counts().messages;
+    const auto before = earlier->files().open(queue);
+    if (before->counts().messages == 0) {
+        return std::nullopt;
+    }
+    const auto after = later->files().open(queue);
+    auto gone = gone_positions(*before, *after);
+    if (gone.empty()) {
+        return std::nullopt;
+    }
+    return ShrunkenQueue{
+        {backup, queue, before->counts().messages}, after->counts().messages, std::move(gone)};
+}
+
+std::pair<bool, bool> weight_of_loss(const ShrunkenQueue& loss) {
+    return {loss.has_fallen(), loss.gone.size() >= ShrunkenQueue::notable_loss};
 }
 
 }  // namespace
@@ -82,23 +135,18 @@ std::optional<CountedQueue> RecentPast::last_omitted_transient(const QueueName& 
 }
 
 std::optional<ShrunkenQueue> RecentPast::last_shrunken(const std::vector<QueueName>& queues) const {
-    constexpr std::uint64_t notable_loss = 10;
     const LeadDeadline deadline;
     std::optional<ShrunkenQueue> found;
-    search_back([&](std::size_t index, LoggedBackup& backup) {
+    search_back([&](std::size_t index, LoggedBackup&) {
         if (index + 1 == chain_.ids().size()) {
             return false;
         }
-        const auto later = chain_.open(index + 1);
         for (const auto& queue : queues) {
-            const auto before = stored_depth(backup.files(), queue).value_or(0);
-            const auto after =
-                before == 0 ? 0 : stored_depth(later->files(), queue).value_or(before);
-            const bool is_notable = before >= after + notable_loss;
-            if (is_notable || (before > after && !found)) {
-                found = ShrunkenQueue{{index, queue, before}, after};
+            auto loss = loss_after(chain_, index, queue);
+            if (loss && (!found || weight_of_loss(*loss) > weight_of_loss(*found))) {
+                found = std::move(loss);
             }
-            if (is_notable || deadline.has_passed()) {
+            if ((found && found->has_fallen()) || deadline.has_passed()) {
                 return true;
             }
         }
@@ -107,10 +155,27 @@ std::optional<ShrunkenQueue> RecentPast::last_shrunken(const std::vector<QueueNa
     return found;
 }
 
-std::optional<RemovedDefinitions> RecentPast::last_removed_definitions(
-    const std::function<bool(const RemovedDefinitions&)>& is_wanted) const {
+std::vector<Withdrawal> RecentPast::withdrawals(const QueueName& queue) const {
+    std::vector<Withdrawal> found;
+    search_back([&](std::size_t index, LoggedBackup& backup) {
+        if (backup.set().instant <= since_) {
+            return true;
+        }
+        for (auto& withdrawal : find_withdrawals(chain_, index, queue)) {
+            if (withdrawal.event.to >= since_) {
+                withdrawal.event.locate = {};
+                found.push_back(std::move(withdrawal));
+            }
+        }
+        return false;
+    });
+    return found;
+}
+
+std::optional<std::size_t> RecentPast::last_with_removed_definitions(
+    const std::function<bool(std::size_t)>& is_wanted) const {
     const auto last = chain_.ids().size() - 1;
-    std::optional<RemovedDefinitions> found;
+    std::optional<std::size_t> found;
     search_back([&](std::size_t index, LoggedBackup& backup) {
         // Metadata that was derived from a stopped node's files has only the queues.
         if (index == last) {
@@ -119,13 +184,12 @@ std::optional<RemovedDefinitions> RecentPast::last_removed_definitions(
         const auto newest = chain_.open(last);
         auto before = backup.files().metadata();
         auto after = newest->files().metadata();
-        RemovedDefinitions removed{index,
-                                   diff_definitions(before, after, backup.set().rabbitmq_version)};
-        std::erase_if(removed.definitions, [](const Difference& difference) {
-            return !difference.found.is_null() || !difference.excuse.empty();
-        });
-        if (!removed.definitions.empty() && is_wanted(removed)) {
-            found = std::move(removed);
+        const auto differences = diff_definitions(before, after, backup.set().rabbitmq_version);
+        const auto is_removal = [](const Difference& difference) {
+            return difference.found.is_null() && difference.excuse.empty();
+        };
+        if (std::ranges::any_of(differences, is_removal) && is_wanted(index)) {
+            found = index;
         }
         return found.has_value();
     });

@@ -5,11 +5,12 @@
 // seconds or at an unreadable backup.
 #pragma once
 
-#include "sidecar/contents/replay/backup_chain.hpp"
-#include "sidecar/definitions/difference.hpp"
+#include "sidecar/contents/removals/withdrawals.hpp"
 #include "sidecar/repository/lineage/lineage.hpp"
 
 namespace hot_backup {
+
+inline constexpr std::chrono::seconds lead_search_time{2};
 
 struct CountedQueue {
     std::size_t backup = 0;  // in the chain
@@ -19,12 +20,11 @@ struct CountedQueue {
 
 struct ShrunkenQueue {
     CountedQueue before;
-    std::uint64_t left = 0;  // in the next backup
-};
+    std::uint64_t left = 0;           // in the next backup, including newer messages
+    std::vector<std::uint64_t> gone;  // the positions of the messages that the next backup lacks
 
-struct RemovedDefinitions {
-    std::size_t backup = 0;  // the last one that has them
-    std::vector<Difference> definitions;
+    static constexpr std::uint64_t notable_loss = 10;
+    bool has_fallen() const { return before.messages >= left + notable_loss; }
 };
 
 class RecentPast {
@@ -36,11 +36,14 @@ public:
     // As vhosts_and_exchanges() lists them.
     std::set<QueueName> exchanges() const;
     std::optional<CountedQueue> last_omitted_transient(const QueueName& queue) const;
-    // The last time that one of the queues lost ten messages, or else that one lost any.
+    // The last time that the depth of one of the queues fell by ten; or else that one lost ten
+    // messages while others arrived; or else that one lost any.
     std::optional<ShrunkenQueue> last_shrunken(const std::vector<QueueName>& queues) const;
-    // The last backup with wanted definitions that the newest one lacks.
-    std::optional<RemovedDefinitions> last_removed_definitions(
-        const std::function<bool(const RemovedDefinitions&)>& is_wanted) const;
+    // The last first, without RemovalEvent::locate.
+    std::vector<Withdrawal> withdrawals(const QueueName& queue) const;
+    // The last wanted backup with definitions that the newest one lacks.
+    std::optional<std::size_t> last_with_removed_definitions(
+        const std::function<bool(std::size_t)>& is_wanted) const;
 
 private:
     // Ends when `is_found` returns true.
