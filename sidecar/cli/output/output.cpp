@@ -113,7 +113,7 @@ void Output::paragraph(std::string_view text) {
 }
 
 void Output::line(std::string_view text) {
-    if (json_) {
+    if (json_ || (lines_are_details_ && !is_verbose())) {
         return;
     }
     if (verbosity_ == Verbosity::silent) {

@@ -32,6 +32,9 @@ public:
     std::optional<std::size_t> width() const noexcept { return width_; }
     bool goes_to_file() const noexcept { return goes_to_file_; }
     void set_verbosity(Verbosity verbosity) noexcept { verbosity_ = verbosity; }
+    bool is_verbose() const noexcept { return verbosity_ == Verbosity::verbose; }
+    // While this is set, line() prints only with --verbose.
+    void treat_lines_as_details(bool are_details) noexcept { lines_are_details_ = are_details; }
     // Prints the lines that Verbosity::silent held back. They explain a failure.
     void print_held_lines();
 
@@ -92,6 +95,7 @@ private:
     std::deque<std::string> held_lines_;
     std::optional<EscapingFilter>
         terminal_filter_;  // for commands that write to std::cout directly
+    bool lines_are_details_ = false;
     bool progress_shown_ = false;
     std::string repository_;
     std::vector<std::string> warnings_;

@@ -24,7 +24,8 @@ constexpr std::array<OptionTask, 12> option_tasks{{
      "into as to-vhost via-exchange to-origin if-empty allow-eviction keep-deadlines "
      "keep-dead-lettering overdue again rate-limit journal"},
     {"definitions",
-     "definitions-only messages-only users permissions parameters queue-type hold-links"},
+     "definitions-only messages-only users permissions parameters queue-type hold-links user "
+     "restore-access"},
     {"a data directory",
      "target-dir from-directory part force owner as-node node-name rabbitmq-version salvage "
      "no-boot single-directory crash-recovery assume-down beside-cluster require-down"},

@@ -9,8 +9,8 @@
 namespace hot_backup {
 namespace {
 
-// What is there already is not worth a line.
-void print_finding(const DefinitionFinding& finding, bool is_planned, Output& output) {
+// For programs, and for people.
+std::pair<const char*, const char*> finding_words(const DefinitionFinding& finding) {
     using State = DefinitionFinding::State;
     static const std::map<State, std::pair<const char*, const char*>> words{
         {State::missing, {"missing", "to declare"}},
@@ -19,17 +19,16 @@ void print_finding(const DefinitionFinding& finding, bool is_planned, Output& ou
         {State::withheld, {"withheld", "NOT declared"}},
         {State::refused, {"refused", "REFUSED"}},
         {State::extra, {"extra", "not in the backup, kept"}}};
-    const auto& [word, line] = words.at(finding.state);
-    if (finding.state != State::same || !finding.detail.empty()) {
-        const bool has_vhost = !finding.vhost.empty() && finding.kind != "vhost";
-        output.line(std::string("  ") +
-                    (is_planned || finding.state != State::missing ? line : "MISSING") + ": " +
-                    finding.kind + " " + printable(finding.name) +
-                    (has_vhost ? " in vhost " + printable(finding.vhost) : "") +
-                    (finding.detail.empty() ? "" : ": " + printable(finding.detail)));
+    return words.at(finding.state);
+}
+
+// What is there already is not worth a line.
+void print_finding(const DefinitionFinding& finding, bool is_planned, Output& output) {
+    if (finding.state != DefinitionFinding::State::same || !finding.detail.empty()) {
+        output.line("  " + finding_line(finding, is_planned));
     }
     output.message({{"message_type", is_planned ? "definition" : "scope_difference"},
-                    {"state", word},
+                    {"state", finding_words(finding).first},
                     {"kind", finding.kind},
                     {"vhost", finding.vhost},
                     {"name", finding.name},
@@ -114,6 +113,19 @@ void print_stream(const QueueName& name, const StreamOutcome& stream, Output& ou
 }
 
 }  // namespace
+
+std::string describe_finding(const DefinitionFinding& finding) {
+    const bool has_vhost = !finding.vhost.empty() && finding.kind != "vhost";
+    return finding.kind + " " + printable(finding.name) +
+           (has_vhost ? " in vhost " + printable(finding.vhost) : "") +
+           (finding.detail.empty() ? "" : ": " + printable(finding.detail));
+}
+
+std::string finding_line(const DefinitionFinding& finding, bool is_planned) {
+    const bool is_lost = !is_planned && finding.state == DefinitionFinding::State::missing;
+    return std::string(is_lost ? "MISSING" : finding_words(finding).second) + ": " +
+           describe_finding(finding);
+}
 
 void print_limitations(const std::vector<TransferLimitation>& limitations, Output& output) {
     for (const auto& [topic, what] : limitations) {

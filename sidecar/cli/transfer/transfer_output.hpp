@@ -11,6 +11,10 @@
 
 namespace hot_backup {
 
+// Both are escaped. The line begins with the state, in a plan or else after the restore.
+std::string describe_finding(const DefinitionFinding& finding);
+std::string finding_line(const DefinitionFinding& finding, bool is_planned);
+
 // Prints missing and differing definitions, skipped queues, and notes on the other queues.
 void print_plan(const TransferPlan& plan, Output& output);
 void print_evictions(const std::vector<Eviction>& evictions, Output& output);

@@ -5,7 +5,6 @@
 namespace hot_backup {
 
 std::shared_ptr<LoggedBackup> BackupChain::open(std::size_t index) {
-    constexpr std::size_t most_open = 3;
     if (const auto found = std::ranges::find(open_, index, &decltype(open_)::value_type::first);
         found != open_.end()) {
         std::rotate(open_.begin(), found, found + 1);
@@ -15,7 +14,7 @@ std::shared_ptr<LoggedBackup> BackupChain::open(std::size_t index) {
             index, std::make_shared<LoggedBackup>(
                        find_backup_set(repositories_, ids_.at(index)),
                        LoggedBackup::Options{[this](std::uint64_t size) { before_read_(size); }}));
-        open_.resize(std::min(open_.size(), most_open));
+        open_.resize(std::min(open_.size(), most_open_));
     }
     return open_.front().second;
 }

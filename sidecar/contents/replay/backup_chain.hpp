@@ -21,6 +21,8 @@ public:
     const std::vector<std::string>& ids() const noexcept { return ids_; }
     // Throws like find_backup_set().
     std::shared_ptr<LoggedBackup> open(std::size_t index);
+    // For a reader that visits the same backups for each of many queues.
+    void keep_open(std::size_t backups) noexcept { most_open_ = backups; }
     // Also applies to the backups that are open. Returns the previous function.
     BackupDirectory::BeforeRead before_read(BackupDirectory::BeforeRead function) {
         return std::exchange(before_read_, std::move(function));
@@ -30,6 +32,7 @@ private:
     const std::vector<Repository>& repositories_;
     std::vector<std::string> ids_;
     BackupDirectory::BeforeRead before_read_;
+    std::size_t most_open_ = 3;
     std::deque<std::pair<std::size_t, std::shared_ptr<LoggedBackup>>> open_;  // the last used first
 };
 

@@ -49,7 +49,7 @@ std::string logged_scope(const RestoreRequest& request) {
             text += (text.empty() ? "" : "; ") + words;
         }
     };
-    add(request.undo.has_value(), request.undo ? "undo " + request.undo->event : "");
+    add(request.undo.has_value(), request.undo ? "undo " + request.undo->id : "");
     add(definitions.users, "users");
     add(definitions.permissions, "permissions");
     add(definitions.parameters, "parameters");

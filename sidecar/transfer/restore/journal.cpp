@@ -152,6 +152,25 @@ QueueJournal new_entry() {
     return entry;
 }
 
+OrderedJson undo_attempt_json(const UndoAttempt& attempt) {
+    const auto number = [](const std::optional<Timestamp>& time) {
+        return time ? OrderedJson(time->time_since_epoch().count()) : OrderedJson();
+    };
+    return {{"since", number(attempt.since)},
+            {"until", number(attempt.until)},
+            {"deliveries", attempt.deliveries}};
+}
+
+UndoAttempt undo_attempt_of(const OrderedJson& fields) {
+    const auto time = [&](const char* key) -> std::optional<Timestamp> {
+        if (fields.at(key).is_null()) {
+            return std::nullopt;
+        }
+        return Timestamp(std::chrono::microseconds(fields.at(key).get<std::int64_t>()));
+    };
+    return {time("since"), time("until"), fields.at("deliveries").get<std::vector<std::string>>()};
+}
+
 }  // namespace
 
 void MessageSum::add(const MessageSum& other) noexcept {
@@ -250,6 +269,9 @@ void Journal::parse_line(std::string_view text) {
                                   line.at("repositories").get<std::vector<std::string>>(),
                                   line.at("input_version"),
                                   line.value("first_messages", std::vector<std::string>())};
+        if (line.contains("undo")) {
+            context_->undo = undo_attempt_of(line.at("undo"));
+        }
     } else if (line.contains("backups")) {
         period_ = period_of(line);
     } else if (line.contains("left_out")) {
@@ -309,11 +331,15 @@ void Journal::write(const QueueName& queue, const QueueJournal& entry, Destinati
 }
 
 void Journal::write_context(const JournalContext& context) {
-    append(to_line(OrderedJson{{"selector", context.selector},
-                               {"pin_task", context.pin_task},
-                               {"repositories", context.repositories},
-                               {"input_version", context.input_version},
-                               {"first_messages", context.first_messages}}));
+    OrderedJson line{{"selector", context.selector},
+                     {"pin_task", context.pin_task},
+                     {"repositories", context.repositories},
+                     {"input_version", context.input_version},
+                     {"first_messages", context.first_messages}};
+    if (context.undo) {
+        line["undo"] = undo_attempt_json(*context.undo);
+    }
+    append(to_line(line));
     context_ = context;
 }
 

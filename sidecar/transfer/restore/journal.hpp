@@ -82,6 +82,14 @@ struct RestoreIdentity {
     bool operator==(const RestoreIdentity&) const = default;
 };
 
+struct UndoAttempt {
+    // What its --since and --until meant, which may be relative times.
+    std::optional<Timestamp> since = {};
+    std::optional<Timestamp> until = {};
+    // The delivery_key() of each queue whose entry is valid.
+    std::vector<std::string> deliveries = {};
+};
+
 // Describes the last attempt. Journals of version 1.0.0 have none.
 struct JournalContext {
     std::string selector = {};  // see RestoreRequest
@@ -89,6 +97,7 @@ struct JournalContext {
     std::vector<std::string> repositories = {};    // that hold its pins
     std::string input_version = {};                // changes when an imported file does
     std::vector<std::string> first_messages = {};  // of an imported file, as digests
+    std::optional<UndoAttempt> undo = {};          // version 1.2.0 has none
 };
 
 class Journal {

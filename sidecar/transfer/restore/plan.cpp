@@ -204,8 +204,10 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
 
     const bool others =
         wishes.users || wishes.permissions || wishes.parameters || !plan.scope.empty();
-    plan.definitions = std::make_shared<const DefinitionSet>(
-        read_definitions(backup, rabbitmq_version, {vhosts, others, request.to_vhost}));
+    plan.definitions = request.merged_definitions
+                           ? request.merged_definitions
+                           : std::make_shared<const DefinitionSet>(read_definitions(
+                                 backup, rabbitmq_version, {vhosts, others, request.to_vhost}));
     const auto& ours = *plan.definitions;
     const auto our_queues = match_policies(ours);
     std::vector<QueueMove> candidates;
@@ -215,8 +217,12 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
             candidates.push_back({moved, {moved.vhost, request.as.value_or(name.name)}});
         }
     }
-    const auto theirs = target.read_definitions(
-        {request.to_vhost ? std::set{*request.to_vhost} : vhosts, others}, ours, candidates);
+    DefinitionScope live_scope{request.to_vhost ? std::set{*request.to_vhost} : vhosts, others};
+    for (const auto& [key, reversal] : wishes.reversals) {
+        live_scope.vhosts.insert(key.category == Category::vhosts ? key.name : key.vhost);
+        live_scope.others = true;
+    }
+    const auto theirs = target.read_definitions(live_scope, ours, candidates);
 
     // By their names in `ours`, and in the target.
     std::vector<QueueMove> moves;
@@ -251,7 +257,11 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     }
     const auto rules = target.definition_rules();
     plan.difference = compare_definitions(ours, theirs, moves, rules, wishes);
-    for (const auto& record : backup.skipped()) {
+    if (!wishes.allow_eviction) {
+        withhold_evicting_reversals(plan.difference, theirs, target);
+    }
+    for (const auto& record :
+         request.merged_definitions ? request.merged_skipped : backup.skipped()) {
         if (is_concerned(record, selected, vhosts, wishes)) {
             plan.difference.findings.push_back(
                 {DefinitionFinding::State::withheld, std::string(singular_of(record.category)),
@@ -299,7 +309,8 @@ Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* jo
         }
     }
     Failures failures;
-    for (const auto& [number, reason] : target.declare(declarations)) {
+    for (const auto& [number, refusal] : target.declare(declarations)) {
+        const auto reason = without_credentials(missing[number]->key, refusal);
         auto& finding = findings[missing[number]->finding];
         finding.state = DefinitionFinding::State::refused;
         finding.detail = reason;
@@ -309,9 +320,10 @@ Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* jo
                                                ": check that it exists");
             continue;
         }
+        const bool is_in_vhost = !missing[number]->key.vhost.empty();
         failures.emplace_back(ErrorCode::failed,
                               finding.kind + " " + finding.name +
-                                  (finding.kind == "vhost" ? "" : " in vhost " + finding.vhost) +
+                                  (is_in_vhost ? " in vhost " + finding.vhost : "") +
                                   " was refused by " + target.identity().node + ": " + reason,
                               "Declare it manually and restore again.");
         // A copy without its shielding policy would feed other queues.

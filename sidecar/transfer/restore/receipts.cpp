@@ -30,7 +30,8 @@ Receipt receipt_of(const Json& fields) {
     }
     if (fields.size() > 3) {
         receipt.event =
-            UndoneEvent{fields.at(3), receipt_time(fields.at(4)), receipt_time(fields.at(5))};
+            UndoneEvent{fields.at(3), receipt_time(fields.at(4)), receipt_time(fields.at(5)),
+                        fields.size() > 6 && fields.at(6) == true};
     }
     return receipt;
 }
@@ -83,6 +84,9 @@ std::string receipt_line(const std::string& job, bool is_final,
                     receipt.is_proven};
         if (const auto& event = receipt.event) {
             fields.insert(fields.end(), {event->id, number(event->from), number(event->to)});
+            if (event->is_discard) {
+                fields.push_back(true);
+            }
         }
         queues[receipt_key(queue)] = std::move(fields);
     }

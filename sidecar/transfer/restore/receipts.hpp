@@ -14,6 +14,7 @@ struct UndoneEvent {
     std::string id;  // these are as in RemovalEvent
     Timestamp from;
     Timestamp to;
+    bool is_discard = false;
 
     bool operator==(const UndoneEvent&) const = default;
 };

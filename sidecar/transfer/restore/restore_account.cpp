@@ -53,9 +53,13 @@ std::vector<QueueResult> RestoreAccount::results() const {
 
 void RestoreAccount::begin_deliveries(const TransferPlan& plan) {
     for (const auto& queue : plan.queues) {
-        auto& receipt = receipts_[queue.move.to] = {now()};
-        if (request_.undo) {
-            receipt.event = request_.undo->queues.at(queue.move.from).event;
+        auto& receipts = receipts_[queue.move.to];
+        if (!request_.undo) {
+            receipts = {Receipt{now()}};
+            continue;
+        }
+        for (const auto& part : request_.undo->queues.at(queue.move.from).parts) {
+            receipts.push_back({now(), part.event});
         }
     }
     write_receipts(false);
@@ -63,7 +67,7 @@ void RestoreAccount::begin_deliveries(const TransferPlan& plan) {
 
 void RestoreAccount::delivered(const QueueOutcome& outcome) {
     const auto& [from, to] = outcome.move;
-    auto& receipt = receipts_.at(to);
+    auto& receipt = receipts_.at(to).front();
     receipt.messages = outcome.messages;
     if (request_.rerouting) {
         return;
@@ -81,22 +85,48 @@ void RestoreAccount::delivered(const QueueOutcome& outcome) {
     }
     finish(from, outcome.present.value_or(PresentCounts{}).messages);
     receipt.is_proven = result_of(queues_.at(from)).gaps.empty();
+    if (request_.undo) {
+        complete_undo_receipts(outcome);
+    }
+}
+
+// If the queue already had some of the messages, only the sum of the receipts' counts is exact.
+void RestoreAccount::complete_undo_receipts(const QueueOutcome& outcome) {
+    const auto& parts = request_.undo->queues.at(outcome.move.from).parts;
+    auto& receipts = receipts_.at(outcome.move.to);
+    auto left = outcome.messages;
+    for (std::size_t n = 0; n < parts.size(); ++n) {
+        const auto share = n + 1 == parts.size() ? left : std::min(left, parts[n].messages);
+        left -= share;
+        receipts[n].messages = share;
+        receipts[n].is_proven = parts[n].is_exact && queues_.at(outcome.move.from).losses.empty();
+    }
 }
 
 void RestoreAccount::end_deliveries() {
-    if (receipts_.empty()) {
-        return;
-    }
-    std::erase_if(receipts_, [&](const auto& one) {
-        return !sent_.contains(one.first) && !(one.second.event && one.second.messages);
-    });
     write_receipts(true);
     receipts_.clear();
 }
 
+// A line has one receipt for each queue, so further events of a queue count as further jobs.
 void RestoreAccount::write_receipts(bool is_final) try {
-    if (target_.plugin() != nullptr && (is_final || !receipts_.empty())) {
-        add_receipt_line(*target_.plugin(), receipt_line(job_, is_final, receipts_));
+    std::vector<std::map<QueueName, Receipt>> jobs;
+    for (const auto& [queue, receipts] : receipts_) {
+        jobs.resize(std::max(jobs.size(), receipts.size()));
+        const bool is_finished_undo = receipts.front().event && receipts.front().messages;
+        if (is_final && !sent_.contains(queue) && !is_finished_undo) {
+            continue;
+        }
+        for (std::size_t n = 0; n < receipts.size(); ++n) {
+            jobs[n][queue] = receipts[n];
+        }
+    }
+    std::string lines;
+    for (std::size_t n = 0; n < jobs.size(); ++n) {
+        lines += receipt_line(n == 0 ? job_ : job_ + '-' + std::to_string(n), is_final, jobs[n]);
+    }
+    if (target_.plugin() != nullptr && !lines.empty()) {
+        add_receipt_line(*target_.plugin(), lines);
     }
 } catch (const Error& error) {
     if (request_.undo || error.code() != ErrorCode::failed) {

@@ -39,13 +39,15 @@ private:
     };
 
     static QueueResult result_of(const Entry& entry);
+    void complete_undo_receipts(const QueueOutcome& outcome);
     void write_receipts(bool is_final);
 
     const RestoreRequest& request_;
     TransferTarget& target_;
     std::map<QueueName, Entry> queues_;
     std::string job_ = random_uuid();
-    std::map<QueueName, Receipt> receipts_;  // by target queue
+    // By target queue. An undo has one for each event.
+    std::map<QueueName, std::vector<Receipt>> receipts_;
     std::set<QueueName> sent_;
 };
 

@@ -50,7 +50,7 @@ std::map<QueueName, ExpectedCount> RestoreForecast::predict() {
     for (const auto& queue : plan_.queues) {
         if (survey_.readable.contains(queue.move.from)) {
             expected[queue.move.from] = {count_to_deliver(queue), false};
-        } else if (only_missing()) {
+        } else if (only_missing(queue)) {
             listener_.warning("which messages " + describe(queue.move.to) +
                               " lacks is known only after a boot: the count includes all messages");
         }
@@ -70,13 +70,13 @@ std::uint64_t RestoreForecast::count_to_deliver(const PlannedQueue& queue) {
     if (!is_period()) {
         const auto total = survey_.readable.at(name).messages;
         require_numbers(choice_, name, total);
-        if (!only_missing() && choice_.is_all()) {
+        if (!only_missing(queue) && choice_.is_all()) {
             return total;
         }
     }
     const auto reader = source_.open(name, poll_);
     ChosenMessages chosen(*reader, choice_, poll_);
-    const auto count = only_missing() ? count_missing(queue, chosen) : count_remaining(chosen);
+    const auto count = only_missing(queue) ? count_missing(queue, chosen) : count_remaining(chosen);
     warn_of_caveats(name, chosen.caveats(), request_, listener_);
     return count;
 }
@@ -118,7 +118,7 @@ std::uint64_t RestoreForecast::count_missing(const PlannedQueue& queue, MessageS
     return count;
 }
 
-void RestoreForecast::assess(const SandboxSource* sandbox) {
+std::map<QueueName, Error> RestoreForecast::assess(const SandboxSource* sandbox) {
     const auto booted = sandbox != nullptr ? counts_in_sandbox(*sandbox)
                         : request_.dry_run ? estimate_from_statistics(backup_)
                                            : std::map<QueueName, ExpectedCount>();
@@ -126,9 +126,24 @@ void RestoreForecast::assess(const SandboxSource* sandbox) {
         plan_, [&](const PlannedQueue& queue) { return pending(queue, booted); },
         request_.keep_deadlines);
     listener_.assessed(plan_, evictions);
-    if (!request_.allow_eviction) {
-        refuse_evictions(evictions);
+    if (request_.allow_eviction) {
+        return {};
     }
+    const bool skips_full_queues = request_.undo && request_.undo->skips_full_queues;
+    refuse_evictions(skips_full_queues ? plan_.policy_evictions : evictions);
+    std::map<QueueName, Error> full;
+    for (const auto& eviction : evictions) {
+        if (eviction.live > 0) {
+            full.try_emplace(eviction.queue, ErrorCode::failed,
+                             describe(eviction.queue) + " gets nothing: it " + eviction.reason,
+                             "Raise the limit or let consumers drain the queue, and run the "
+                             "command again. --allow-eviction accepts the loss of live messages.",
+                             ErrorCause::eviction);
+        }
+    }
+    std::erase_if(plan_.queues,
+                  [&](const PlannedQueue& queue) { return full.contains(queue.move.to); });
+    return full;
 }
 
 // `booted` has the lengths of the queues that only a sandbox can read.
@@ -148,7 +163,7 @@ PendingMessages RestoreForecast::pending(const PlannedQueue& queue,
         return {is_period() ? std::nullopt : std::optional(survey_.readable.at(from).messages),
                 [this, &queue, delivered] { return measure(queue, delivered); }};
     }
-    if (!booted.contains(from) || only_missing() || !choice_.is_all()) {
+    if (!booted.contains(from) || only_missing(queue) || !choice_.is_all()) {
         return {};
     }
     return {std::max(booted.at(from).messages, delivered) - delivered};
@@ -158,7 +173,7 @@ QueueLoad RestoreForecast::measure(const PlannedQueue& queue, std::uint64_t deli
     const auto reader = source_.open(queue.move.from, poll_);
     ChosenMessages chosen(*reader, choice_, poll_);
     const auto rule = size_rule(queue.type, target_.identity().rabbitmq_version);
-    if (!only_missing()) {
+    if (!only_missing(queue)) {
         while (delivered > 0 && chosen.next()) {
             --delivered;
         }

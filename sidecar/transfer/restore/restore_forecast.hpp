@@ -36,10 +36,13 @@ public:
     // After predict(): the messages that --missing would skip.
     const std::map<QueueName, std::uint64_t>& present() const { return present_; }
     // Reports evictions, and throws unless the request allows them. `sandbox`: null without a boot.
-    void assess(const SandboxSource* sandbox);
+    // Returns the queues that it has removed from the plan instead, for an undo of many.
+    std::map<QueueName, Error> assess(const SandboxSource* sandbox);
 
 private:
-    bool only_missing() const { return request_.non_empty == NonEmptyPolicy::only_missing; }
+    bool only_missing(const PlannedQueue& queue) const {
+        return queue.only_missing || request_.non_empty == NonEmptyPolicy::only_missing;
+    }
     bool is_period() const { return source_.kind() == QueueSource::Kind::period; }
     std::uint64_t count_to_deliver(const PlannedQueue& queue);
     LiveMessages live_messages(const PlannedQueue& queue);

@@ -1,4 +1,4 @@
-// The restore source for an undo: the messages that an event has removed. The undo has counted and
+// The restore source for an undo: the messages that its events removed. The undo has counted and
 // judged them before the job starts.
 #include "sidecar/transfer/restore/restore_source.hpp"
 #include "sidecar/transfer/restore/routed_plan.hpp"
@@ -28,31 +28,6 @@ private:
     BackupDirectory::BeforeRead replaced_;
 };
 
-// A backup's metadata, followed by further chunks. Both outlive it.
-class ExtendedSnapshot final : public SnapshotSource {
-public:
-    ExtendedSnapshot(const BackedUpNode& node, std::string_view chunks)
-        : stored_(*node.repository, node.backup), chunks_(chunks) {}
-
-    void rewind() override {
-        stored_.rewind();
-        is_at_end_ = false;
-    }
-    std::optional<std::string_view> next() override {
-        if (is_at_end_) {
-            return std::nullopt;
-        }
-        const auto bytes = stored_.next();
-        is_at_end_ = !bytes;
-        return bytes.value_or(chunks_);
-    }
-
-private:
-    StoredSnapshot stored_;
-    std::string_view chunks_;
-    bool is_at_end_ = false;
-};
-
 class RestoreFromUndo final : public RestoreSource {
 public:
     RestoreFromUndo(const SourceContext& job, const RequestedUndo& undo)
@@ -60,18 +35,28 @@ public:
 
     QueueSource& queues() override { return queues_; }
 
+    BackupQueues& files_of(const QueueName& stream) override {
+        return undo_.queues.at(stream).stream_backup->files();
+    }
+
     TransferPlan plan() override {
-        if (!undo_.declarations.empty()) {
-            ExtendedSnapshot source(job_.backup.with_metadata(), undo_.declarations);
-            Snapshot snapshot(source, SnapshotIndex::scan(source));
-            return plan_transfer(snapshot, job_.backup.rabbitmq_version, job_.target, job_.scope);
+        // A copy is of one queue. If that has no definition, there is nothing to compare.
+        const bool is_undefined_copy = job_.scope.as && job_.scope.queues.empty();
+        auto planned = is_undefined_copy ? TransferPlan() : RestoreSource::plan();
+        for (const auto& [name, queue] : undo_.queues) {
+            if (queue.undefined_type) {
+                const QueueMove move{name, {name.vhost, job_.scope.as.value_or(name.name)}};
+                planned.queues.push_back(
+                    plan_existing_queue(move, *queue.undefined_type, job_.target).queues.front());
+            }
         }
-        if (!undo_.undefined_type) {
-            return RestoreSource::plan();
+        for (auto& queue : planned.queues) {
+            queue.only_missing = undo_.queues.at(queue.move.from).only_missing;
         }
-        const auto& queue = undo_.queues.begin()->first;
-        return plan_existing_queue({queue, {queue.vhost, job_.scope.as.value_or(queue.name)}},
-                                   *undo_.undefined_type, job_.target);
+        if (job_.scope.definitions.everything) {
+            limit_plugin_state(planned);
+        }
+        return planned;
     }
 
     QueueSurvey survey(const TransferPlan&) override {
@@ -92,6 +77,22 @@ public:
     bool fails_on_gaps() const override { return false; }
 
 private:
+    // A vhost that was not deleted still has its delayed and retained messages. Delayed messages
+    // cannot be compared with the live ones, so they must not follow another restore either.
+    void limit_plugin_state(TransferPlan& planned) const {
+        auto vhosts = undo_.stateful_vhosts;
+        std::erase_if(planned.mqtt_vhosts,
+                      [&](const auto& names) { return !vhosts.contains(names.first); });
+        for (const auto& [name, queue] : undo_.queues) {
+            if (queue.only_missing) {
+                vhosts.erase(name.vhost);
+            }
+        }
+        for (auto& delayed : planned.delayed) {
+            delayed.wanted = vhosts.contains(delayed.exchange.from.vhost);
+        }
+    }
+
     const RequestedUndo& undo_;
     UndoSource queues_;
 };

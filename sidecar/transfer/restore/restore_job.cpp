@@ -212,7 +212,8 @@ private:
         survey();
         auto forecast = make_forecast();
         forecast.check_earlier_attempts();
-        listener_.predicted(plan_, forecast.predict());
+        auto expected = forecast.predict();
+        listener_.predicted(plan_, expected);
         auto present = forecast.present();
         for (const auto& queue : plan_.queues) {
             result_.present += present[queue.move.from];
@@ -220,7 +221,10 @@ private:
                 account_.finish(queue.move.from, present[queue.move.from]);
             }
         }
-        forecast.assess(nullptr);
+        fail_queues(forecast.assess(nullptr));
+        for (const auto& queue : plan_.queues) {
+            result_.counts[queue.move.to] = expected[queue.move.from].messages;
+        }
         restore_retained();
     }
 
@@ -246,6 +250,7 @@ private:
         }
         if (request_.dry_run && !only_missing()) {
             journal_ = std::make_unique<Journal>(std::move(*journal));
+            forget_outdated_deliveries(*journal_, request_);
         }
     }
 
@@ -270,6 +275,7 @@ private:
         } else {
             journal_ = std::make_unique<Journal>(location.path, location.identity);
         }
+        forget_outdated_deliveries(*journal_, request_);
         record_context(*journal_, request_, repositories_, location);
         try {
             restore_messages();
@@ -294,10 +300,7 @@ private:
         if (choice_.regex) {
             forecast.try_regex();
         }
-        for (const auto& [queue, error] : forecast.check_earlier_attempts()) {
-            account_.add_gap(queue, error.what());
-            fail({error});
-        }
+        fail_queues(forecast.check_earlier_attempts());
         source_->begin_attempt(plan_);
         if (const auto booted = survey_.needs_boot(plan_) ? try_boot() : nullptr) {
             with_sandbox_source(*booted, poll_, [&](SandboxSource& sandbox) {
@@ -317,6 +320,7 @@ private:
             const auto comparison =
                 compare_scope(plan_, target_->read_definitions({plan_.scope, true}, {}, {}));
             listener_.compared(comparison.differences);
+            result_.differences = comparison.differences;
             // A queue that has failed is withdrawn.
             if (result_.failures.empty()) {
                 fail(comparison.failures);
@@ -407,7 +411,7 @@ private:
         if (request_.non_empty == NonEmptyPolicy::refuse) {
             apply_non_empty_policy();
         }
-        forecast.assess(&sandbox);
+        fail_queues(forecast.assess(&sandbox));
         declare();
         copy_delayed_messages(plan_, sandbox);
         for (auto& delayed : plan_.delayed) {
@@ -419,7 +423,10 @@ private:
         const auto select = [&](const QueueName& queue) -> QueueSource& {
             return survey_.readable.contains(queue) ? readable_source() : sandbox;
         };
-        const TransferSources sources{select, files_, backup_.rabbitmq_version,
+        const auto files_of = [&](const QueueName& stream) -> BackupQueues& {
+            return source_->files_of(stream);
+        };
+        const TransferSources sources{select, files_of, backup_.rabbitmq_version,
                                       [&] { sandbox.keep_alive(); }};
         account_.begin_deliveries(plan_);
         fail(transfer_messages(
@@ -454,6 +461,7 @@ private:
         } else {
             const auto present = outcome.present.value_or(PresentCounts{}).messages;
             result_.messages += outcome.messages;
+            result_.counts[outcome.move.to] = outcome.messages;
             result_.earlier += outcome.earlier;
             result_.present += present;
             result_.doubtful += outcome.doubtful_end - outcome.doubtful_begin;
@@ -474,6 +482,13 @@ private:
                         "--message or a filter.")});
         }
         warn_of_caveats(outcome.move.from, outcome.caveats, request_, listener_);
+    }
+
+    void fail_queues(const std::map<QueueName, Error>& queues) {
+        for (const auto& [queue, error] : queues) {
+            account_.add_gap(queue, error.what());
+            fail({error});
+        }
     }
 
     void fail(const Failures& failures) {

@@ -72,6 +72,9 @@ struct RestoreResult {
     std::uint64_t unroutable = 0;
     std::uint64_t rescheduled = 0;         // by --overdue
     std::vector<QueueResult> queues = {};  // except in an undo, a gap implies a failure
+    // The messages that each target queue got, or in a dry run would get.
+    std::map<QueueName, std::uint64_t> counts = {};
+    std::vector<DefinitionFinding> differences = {};  // as in RestoreListener::compared()
 };
 
 // Failures of single queues and definitions are in the result; any other Error is thrown. Call it

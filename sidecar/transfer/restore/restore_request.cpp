@@ -51,6 +51,14 @@ std::string resume_obstacle(const RestoreRequest& request, const Journal& journa
 
 }  // namespace
 
+std::string RequestedUndo::Queue::delivery_key() const {
+    std::string key;
+    for (const auto& part : parts) {
+        key += part.event.id;
+    }
+    return key;
+}
+
 TransferRequest RestoreRequest::full_scope() const {
     auto full = scope;
     if (auto& wanted = full.definitions; wanted.everything && wanted.whole_vhosts.empty()) {
@@ -69,11 +77,11 @@ JournalLocation locate_journal(const RestoreRequest& request, const Repository& 
                                const BackupSet& backup, const std::string& cluster) {
     const auto& scope = request.scope;
     if (const auto& undo = request.undo) {
-        const auto name = journal_name("undo-" + undo->event, {cluster, scope.as.value_or(""),
-                                                               canonical_location(repository)});
+        const auto name = journal_name(
+            "undo-" + undo->id, {cluster, scope.as.value_or(""), canonical_location(repository)});
         return {name,
                 (request.scratch / name).string(),
-                {"undo " + undo->event, "", cluster, scope.as.value_or("")}};
+                {"undo " + undo->id, "", cluster, scope.as.value_or("")}};
     }
     const auto& period = request.period;
     const auto& [queues, vhosts, all] = scope.selection;
@@ -105,6 +113,19 @@ JournalLocation locate_journal(const RestoreRequest& request, const Repository& 
              scope.as.value_or(""), messages}};
 }
 
+void forget_outdated_deliveries(Journal& journal, const RestoreRequest& request) {
+    if (!request.undo) {
+        return;
+    }
+    const auto begun = journal.progress();
+    for (const auto& [name, queue] : request.undo->queues) {
+        const QueueName target{name.vhost, request.scope.as.value_or(name.name)};
+        if (!queue.resumes && begun.contains(target)) {
+            journal.forget(target);
+        }
+    }
+}
+
 void record_context(Journal& journal, const RestoreRequest& request,
                     const std::vector<Repository>& repositories, const JournalLocation& location) {
     JournalContext context{request.selector, location.name};
@@ -116,6 +137,14 @@ void record_context(Journal& journal, const RestoreRequest& request,
     // An attempt by ID does not keep the original command from resuming.
     if (context.selector.empty() && journal.context()) {
         context.selector = journal.context()->selector;
+    }
+    if (const auto& undo = request.undo) {
+        context.undo = UndoAttempt{undo->since, undo->until};
+        for (const auto& [name, queue] : undo->queues) {
+            if (!queue.only_missing) {
+                context.undo->deliveries.push_back(queue.delivery_key());
+            }
+        }
     }
     journal.write_context(context);
 }

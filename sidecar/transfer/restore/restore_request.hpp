@@ -26,21 +26,36 @@ struct RequestedPeriod {
 
 // The messages that an undo restores, instead of those of a backup.
 struct RequestedUndo {
-    struct Queue {
+    struct Part {
         UndoneEvent event;
-        RemovedMessages messages;
-        // What other restores have delivered since the event. None: an unknown number.
+        std::uint64_t messages = 0;
+        bool is_exact = false;
+    };
+    struct Queue {
+        std::vector<Part> parts = {};   // the oldest first
+        RemovedMessages messages = {};  // of all parts
+        // What other restores have delivered since its events. None: an unknown number.
         std::optional<std::uint64_t> restored_before = 0;
+        bool only_missing = false;
+        bool resumes = false;  // the journal's entry is of the same parts
+        // Set if nothing defines it as durable. It must exist in the target.
+        std::optional<QueueType> undefined_type = {};
+        std::shared_ptr<LoggedBackup> stream_backup = {};  // has a stream's stored offsets
+
+        // Changes with the queue's parts, and so with the positions of its messages.
+        std::string delivery_key() const;
     };
 
-    std::string event;
-    std::shared_ptr<BackupChain> chain;
+    std::string id;  // names its journal: the one event's ID, or a digest of the command
+    std::shared_ptr<BackupChain> chain = {};
+    std::optional<Timestamp> since = {};
+    std::optional<Timestamp> until = {};
     std::vector<std::string> backups = {};  // those that it reads
     std::map<QueueName, Queue> queues = {};
-    // Metadata chunks that define the queues which only the undo log has seen.
-    std::string declarations = {};
-    // Set for a single queue that nothing defines as durable. It must exist in the target.
-    std::optional<QueueType> undefined_type = {};
+    // The deleted vhosts that get the delayed and retained messages of the job's backup.
+    std::set<std::string> stateful_vhosts = {};
+    // A queue that would evict live messages is left out, and does not end the job.
+    bool skips_full_queues = false;
 };
 
 struct RestoreRequest {
@@ -81,6 +96,8 @@ struct JournalLocation {
 JournalLocation locate_journal(const RestoreRequest& request, const Repository& repository,
                                const BackupSet& backup, const std::string& cluster);
 
+// Discards the entries of an undo's queues that cannot resume. Call it before record_context().
+void forget_outdated_deliveries(Journal& journal, const RestoreRequest& request);
 // Records the selector and the pins.
 void record_context(Journal& journal, const RestoreRequest& request,
                     const std::vector<Repository>& repositories, const JournalLocation& location);

@@ -44,6 +44,7 @@ public:
 
     // The messages of the queues that survey() finds readable.
     virtual QueueSource& queues() = 0;
+    virtual BackupQueues& files_of(const QueueName& /*stream*/) { return job_.files; }
     // The kind of source and the time span that the request asks of a queue.
     virtual QueueResult asked() const;
     // Compares the source's definitions with the target as it is now.

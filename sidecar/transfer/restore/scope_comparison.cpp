@@ -15,13 +15,9 @@ DefinitionKey comparable_key(DefinitionKey key, const Json& text) {
 }
 
 std::string vhost_difference(const Definition& ours, const Definition& theirs) {
-    const auto default_type = [](const Definition& vhost) {
-        const auto type = text_of(part_of(vhost.text, "metadata"), "default_queue_type");
-        return type.empty() || type == "undefined" ? "classic" : type;
-    };
-    if (default_type(ours) != default_type(theirs)) {
-        return "its default queue type is " + default_type(theirs) + ", in the backup " +
-               default_type(ours);
+    if (assumed_queue_type(ours) != assumed_queue_type(theirs)) {
+        return "its default queue type is " + assumed_queue_type(theirs) + ", in the backup " +
+               assumed_queue_type(ours);
     }
     return are_equivalent(Category::vhosts, ours, theirs) ? ""
                                                           : "its description, tags or protection";

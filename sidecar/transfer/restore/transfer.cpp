@@ -43,10 +43,13 @@ public:
         if (const auto count = source.count(queue.move.from)) {
             require_numbers(choice_, queue.move.from, *count);
         }
-        if (options_.missing) {
+        if (options_.missing || queue.only_missing) {
             lock_live_queue(*target_.plugin(), to);
         }
-        JournaledDelivery delivery(target_, journal_, to, queue.destination, *this);
+        // Positions among the missing messages are valid for only one attempt.
+        Journal unstored;
+        JournaledDelivery delivery(target_, queue.only_missing ? unstored : journal_, to,
+                                   queue.destination, *this);
         check_type(queue, delivery.transport());
         const auto& entry = delivery.entry();
         outcome_ = {.move = queue.move,
@@ -115,9 +118,9 @@ private:
         Broker& broker = *target_.plugin();
         if (entry.from_files &&
             StreamDelivery::is_possible(broker, *to_plugin, sources_.rabbitmq_version)) {
-            return std::make_unique<StreamDelivery>(broker, queue.move.to, *to_plugin,
-                                                    sources_.files, queue.move.from, entry,
-                                                    source.kind() == QueueSource::Kind::period);
+            return std::make_unique<StreamDelivery>(
+                broker, queue.move.to, *to_plugin, sources_.files_of(queue.move.from),
+                queue.move.from, entry, source.kind() == QueueSource::Kind::period);
         }
         outcome_.stream = StreamDelivery::without_chunks(
             entry.from_files ? "the target's RabbitMQ or plugin is too old for its chunks"
@@ -151,7 +154,7 @@ private:
         ChosenMessages chosen(*reader, choice_, reading);
         MessageSource* messages = &chosen;
         std::optional<MissingMessages> missing;
-        if (options_.missing) {
+        if (options_.missing || queue.only_missing) {
             messages =
                 &missing.emplace(chosen,
                                  read_live_messages(*target_.plugin(), queue.move, queue.type,

@@ -51,6 +51,9 @@ struct TransferRequest {
     bool delayed_only = false;  // and nothing into any queue
     Exclusion exclusion = {};
     std::vector<QueueName> queues = {};  // by their exact names, sorted; instead of a selection
+    // Instead of the backup's: an undo takes them from several backups.
+    std::shared_ptr<const DefinitionSet> merged_definitions = {};
+    SkippedRecords merged_skipped = {};  // what those backups could not interpret
 };
 
 struct PlannedQueue {
@@ -66,6 +69,7 @@ struct PlannedQueue {
     // For an exchange, `move.from` is the sandbox's classic queue with the delayed messages.
     Destination destination = Destination::queue;
     bool needs_routing_keys = false;  // it dead-letters by them, and AMQP would replace them
+    bool only_missing = false;        // as TransferOptions::missing, for this queue alone
 };
 
 // What waits in an exchange of a type that delays messages.
@@ -140,7 +144,8 @@ void copy_delayed_messages(TransferPlan& plan, SandboxSource& sandbox);
 struct TransferSources {
     // Selects the source of a queue, by its name in the backup.
     std::function<QueueSource&(const QueueName&)> of;
-    BackupQueues& files;  // for the stored offsets and sequences of streams
+    // The backup with the stored offsets and sequences of a stream.
+    std::function<BackupQueues&(const QueueName&)> files_of;
     std::string rabbitmq_version;
     std::function<void()> keep_alive;  // called often
 };

@@ -2,17 +2,24 @@
 
 #include "sidecar/base/plural.hpp"
 
+#include <algorithm>
+
 namespace hot_backup {
 namespace {
 
-// The source exchange of each binding that only the backup has, by queue. Bindings are compared as
-// JSON, because the broker may order or type their arguments differently.
-std::map<DefinitionKey, std::vector<std::string>> find_lost_bindings(const DefinitionSet& backup,
-                                                                     const DefinitionSet& live) {
+// Bindings are compared as JSON, because the broker may order or type their arguments differently.
+std::set<std::string> live_binding_texts(const DefinitionSet& live) {
     std::set<std::string> present;
     for (const auto& [key, binding] : in_category(live, Category::bindings)) {
         present.insert(to_line(binding.text));
     }
+    return present;
+}
+
+// The source exchange of each binding that only the backup has, by queue.
+std::map<DefinitionKey, std::vector<std::string>> find_lost_bindings(const DefinitionSet& backup,
+                                                                     const DefinitionSet& live) {
+    const auto present = live_binding_texts(live);
     std::map<DefinitionKey, std::vector<std::string>> lost;
     for (const auto& [key, binding] : in_category(backup, Category::bindings)) {
         const auto& text = binding.text;
@@ -54,6 +61,23 @@ std::map<QueueName, std::string> find_live_defects(const std::vector<ExpectedQue
         }
     }
     return defects;
+}
+
+bool has_topology_of(const DefinitionKey& subject, const DefinitionSet& backup,
+                     const DefinitionSet& live) {
+    const auto bindings = live_binding_texts(live);
+    const bool is_vhost = subject.category == Category::vhosts;
+    return std::ranges::all_of(backup, [&](const DefinitionSet::value_type& entry) {
+        const auto& [key, definition] = entry;
+        if (key.category != Category::bindings) {
+            const bool routes =
+                key.category == Category::queues || key.category == Category::exchanges;
+            return !is_vhost || !routes || live.contains(key);
+        }
+        const bool is_concerned = is_vhost || binding_source(definition.declaration) == subject ||
+                                  binding_destination(definition.declaration) == subject;
+        return !is_concerned || bindings.contains(to_line(definition.text));
+    });
 }
 
 }  // namespace hot_backup

@@ -19,4 +19,9 @@ std::map<QueueName, std::string> find_live_defects(const std::vector<ExpectedQue
                                                    const DefinitionSet& backup,
                                                    const DefinitionSet& live);
 
+// Whether the broker has an exchange's bindings, or a vhost's queues, exchanges and bindings.
+// `backup` has only their vhost.
+bool has_topology_of(const DefinitionKey& subject, const DefinitionSet& backup,
+                     const DefinitionSet& live);
+
 }  // namespace hot_backup

@@ -20,7 +20,9 @@ bool is_about(const Receipt& receipt, const RemovalEvent& event) {
         return false;
     }
     const bool overlaps = receipt.event->from < event.to && receipt.event->to > event.from;
-    return receipt.event->id == event.id() || (!event.is_recorded() && overlaps);
+    // A queue can discard some messages and lose the rest between the same two backups.
+    const bool may_be_same = !event.is_recorded() && overlaps && !receipt.event->is_discard;
+    return receipt.event->id == event.id() || may_be_same;
 }
 
 std::optional<Receipt> find_undo(const std::vector<Receipt>& receipts, const RemovalEvent& event) {
@@ -59,6 +61,38 @@ std::optional<std::uint64_t> restored_since(const RemovalEvent& event,
         total += *receipt.messages;
     }
     return total;
+}
+
+std::optional<std::uint64_t> restored_since_any(const std::vector<RemovalEvent>& events,
+                                                std::vector<Receipt> receipts,
+                                                OwnAttempts own_attempts) {
+    if (own_attempts == OwnAttempts::ignore) {
+        for (const auto& event : events) {
+            std::erase_if(receipts, [&](const Receipt& one) { return is_about(one, event); });
+        }
+    }
+    std::uint64_t most = 0;
+    for (const auto& event : events) {
+        const auto restored = restored_since(event, receipts, own_attempts);
+        if (!restored) {
+            return std::nullopt;
+        }
+        most = std::max(most, *restored);
+    }
+    return most;
+}
+
+bool may_repeat_messages(const RemovalEvent& earlier, const RemovalEvent& later,
+                         const std::vector<Receipt>& receipts) {
+    const auto is_exact = [](const RemovalEvent& event) {
+        return event.is_proven() && event.messages.has_value();
+    };
+    const auto has_restored_between = [&](const Receipt& receipt) {
+        return receipt.time <= later.to &&
+               (is_about(receipt, earlier) || may_share_messages(receipt, earlier));
+    };
+    return !is_exact(earlier) || !is_exact(later) ||
+           std::ranges::any_of(receipts, has_restored_between);
 }
 
 bool may_be_in_queue(const RemovalEvent& event, std::optional<std::uint64_t> restored) {

@@ -30,6 +30,15 @@ std::optional<std::uint64_t> restored_since(const RemovalEvent& event,
                                             const std::vector<Receipt>& receipts,
                                             OwnAttempts own_attempts);
 
+// The same for several events of the queue that are undone together.
+std::optional<std::uint64_t> restored_since_any(const std::vector<RemovalEvent>& events,
+                                                std::vector<Receipt> receipts,
+                                                OwnAttempts own_attempts);
+
+// Whether a later event may have removed messages of an earlier one again.
+bool may_repeat_messages(const RemovalEvent& earlier, const RemovalEvent& later,
+                         const std::vector<Receipt>& receipts);
+
 // An undo skips the messages that the live queue has only if some of the event's may be there.
 // Otherwise it must not compare: a message that the queue kept may equal a removed one.
 bool may_be_in_queue(const RemovalEvent& event, std::optional<std::uint64_t> restored);

@@ -1,0 +1,263 @@
+#include "sidecar/cli/transfer/undo_list.hpp"
+
+#include "sidecar/base/moment.hpp"
+#include "sidecar/cli/transfer/event_output.hpp"
+#include "sidecar/contents/removals/episodes.hpp"
+#include "sidecar/contents/removals/removal_search.hpp"
+#include "sidecar/transfer/source/queue_argument.hpp"
+#include "sidecar/transfer/undo/accidents.hpp"
+#include "sidecar/transfer/undo/definition_search.hpp"
+#include "sidecar/transfer/undo/live_check.hpp"
+#include "sidecar/transfer/undo/merged_definitions.hpp"
+#include "sidecar/transfer/undo/queue_event_choice.hpp"
+#include "sidecar/transfer/undo/selected_definitions.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+struct ListedEvent {
+    std::string id;
+    EventTime time;
+    OrderedJson json;
+    bool is_undone = false;
+    bool is_guess = false;
+    bool is_access = false;
+    bool is_repair = false;  // it has probably corrected an earlier event
+    std::string group = {};
+};
+
+class EventList {
+public:
+    EventList(const BrokerPast& past, const UndoArguments& arguments, Output& output)
+        : past_(past), arguments_(arguments), output_(output) {}
+
+    void print(const UndoAdviceContext& advice) {
+        search();
+        const auto accidents = group();
+        print_rows();
+        const bool has_drop = count("kind", "drop") > 0;
+        const auto total = plural(rows_.size(), "event", "events") + " in the backups from " +
+                           moment_text(from_) + " to " + moment_text(to_) + '.' +
+                           (has_drop ? " A drop may be a purge, or the work of consumers." : "");
+        output_.paragraph(total + " --since looks further back.");
+        if (rows_.empty()) {
+            advise_on_empty_list(advice, output_);
+        }
+        for (std::size_t n = 0; n < accidents.size() && command_.empty(); ++n) {
+            suggest(accidents[n], n == 0);
+        }
+        output_.summary({{"events", count("message_type", "event")},
+                         {"discards", count("message_type", "discard")},
+                         {"definition_events", count("message_type", "definition_event")},
+                         {"from", to_text(from_)},
+                         {"to", to_text(to_)},
+                         {"line", total},
+                         {"command", command_.empty() ? OrderedJson() : OrderedJson(command_)},
+                         {"warnings", output_.warnings()}});
+    }
+
+private:
+    static std::string row(const std::string& id, const std::string& time, const std::string& kind,
+                           const std::string& messages, const std::string& name) {
+        return pad(id, 10) + pad(time, 31) + pad(kind, 10) + pad(messages, 10) + printable(name);
+    }
+
+    std::ptrdiff_t count(const char* field, const char* value) const {
+        return std::ranges::count_if(
+            rows_, [&](const ListedEvent& event) { return event.json.at(field) == value; });
+    }
+
+    std::chrono::steady_clock::time_point deadline() const {
+        return arguments_.query.since ? std::chrono::steady_clock::time_point::max()
+                                      : std::chrono::steady_clock::now() + event_listing_time;
+    }
+
+    void search() {
+        const auto warn = [&](const std::string& text) { output_.warning(printable(text)); };
+        auto list = list_removals(past_.chain, arguments_.recent_start(), deadline(), warn);
+        auto found = find_definition_events(past_.chain, {list.from, Timestamp::max(), deadline()});
+        std::ranges::for_each(found.warnings, warn);
+        from_ = std::max(list.from, std::min(found.from, list.to));
+        to_ = list.to;
+        const auto changes_back = find_changes_back(found.events);
+        std::erase_if(found.events, [](const DefinitionEvent& event) {
+            return event.kind == DefinitionEvent::Kind::addition;
+        });
+        read_live(list.removals, found.events);
+        const auto episodes = fold_episodes(std::move(list.removals));
+        for (const auto& episode : episodes) {
+            add(episode);
+        }
+        for (const auto& event : found.events) {
+            add(event);
+            rows_.back().is_repair =
+                changes_back.contains(event.id()) || may_end_discard(event, episodes);
+        }
+        std::ranges::stable_sort(rows_, std::greater(),
+                                 [](const ListedEvent& event) { return event.time.to; });
+    }
+
+    static bool may_end_discard(const DefinitionEvent& event, const std::vector<Episode>& all) {
+        return event.key.is_policy() && std::ranges::any_of(all, [&](const Episode& episode) {
+                   const auto& whole = episode.whole;
+                   return whole.discard && !whole.is_at_delivery_limit() &&
+                          whole.name.vhost == event.vhost() && episode_start(whole) < event.from;
+               });
+    }
+
+    void read_live(const std::vector<RemovalEvent>& removals,
+                   const std::vector<DefinitionEvent>& definitions) {
+        std::set<std::string> vhosts;
+        for (const auto& event : removals) {
+            if (event.object != RemovalEvent::Object::queue) {
+                vhosts.insert(event.name.vhost);
+            }
+        }
+        for (const auto& event : definitions) {
+            vhosts.merge(vhosts_of_event(event));
+        }
+        if (!vhosts.empty()) {
+            live_ = past_.read_live(vhosts);
+        }
+    }
+
+    bool is_undone(const Episode& episode) {
+        const auto& event = episode.whole;
+        if (event.object == RemovalEvent::Object::queue) {
+            return past_.is_undone(episode.parts);
+        }
+        const auto key = event.object == RemovalEvent::Object::exchange
+                             ? exchange_key(event.name)
+                             : DefinitionKey{Category::vhosts, {}, event.name.vhost};
+        if (!live_.contains(key)) {
+            return false;
+        }
+        const auto stored = definitions_in(*past_.chain.open(event.before), {event.name.vhost});
+        return has_topology_of(key, stored.definitions, live_);
+    }
+
+    void add(const Episode& episode) {
+        const auto& event = episode.whole;
+        const bool is_queue = event.object == RemovalEvent::Object::queue;
+        const bool undone = is_undone(episode);
+        std::string messages = is_queue ? "?" : "-";
+        if (event.messages) {
+            messages = (event.is_proven() ? "" : "~") + std::to_string(*event.messages);
+        }
+        const auto subject =
+            name_of(event.object) + ' ' +
+            (event.name.name.empty() ? event.name.vhost : queue_argument(event.name)) +
+            (event.discard ? ", by " + describe(*event.discard) : "") +
+            (event.is_expiry ? ", expired" : "") + (undone ? " (undone)" : "");
+        const auto line =
+            row(event.id(), (event.is_recorded() ? "at " : "by ") + moment_text(event.to),
+                name_of(event.kind), messages, subject);
+        rows_.push_back({event.id(),
+                         {event.from, event.to},
+                         event_json(event, line),
+                         undone,
+                         is_queue && is_guess(event, {})});
+    }
+
+    void add(const DefinitionEvent& event) {
+        const bool undone = event.is_undone(live_);
+        const auto line = row(event.id(), "by " + moment_text(event.to), name_of(event.kind), "-",
+                              subject_of(event) + (undone ? " (undone)" : ""));
+        rows_.push_back({.id = event.id(),
+                         .time = {event.from, event.to},
+                         .json = event_json(event, line),
+                         .is_undone = undone,
+                         .is_access = event.is_access()});
+    }
+
+    std::vector<Accident> group() {
+        std::vector<EventTime> times;
+        std::ranges::transform(rows_, std::back_inserter(times), &ListedEvent::time);
+        auto accidents = group_into_accidents(times);
+        for (const auto& accident : accidents) {
+            const auto oldest = std::ranges::max(accident.events);
+            for (const auto place : accident.events) {
+                rows_[place].group = rows_[oldest].id;
+            }
+        }
+        return accidents;
+    }
+
+    void print_rows() {
+        if (!rows_.empty()) {
+            output_.line(row("EVENT", "TIME", "KIND", "MESSAGES", "OF"));
+        }
+        for (std::size_t n = 0; n < rows_.size(); ++n) {
+            auto& event = rows_[n];
+            if (n > 0 && rows_[n - 1].group != event.group) {
+                output_.line("");
+            }
+            output_.line(event.json.at("line").get<std::string>());
+            event.json["undone"] = event.is_undone;
+            event.json["guess"] = event.is_guess;
+            event.json["repair"] = event.is_repair;
+            event.json["group"] = event.group;
+            output_.message(event.json);
+        }
+    }
+
+    void print_command(const std::string& text, const std::string& options) {
+        const bool is_first = command_.empty();
+        command_ = arguments_.command_line({{UndoStep::Kind::undo, options}});
+        output_.paragraph((is_first ? "--event ID undoes a single event. " : "") + text);
+        output_.line("  " + printable(command_));
+    }
+
+    // Prints nothing if nothing is left to undo.
+    void suggest(const Accident& accident, bool is_last) {
+        std::size_t plain = 0;
+        std::size_t access = 0;
+        std::string guesses;
+        for (const auto place : accident.events) {
+            const auto& event = rows_[place];
+            if (event.is_undone || event.is_repair) {
+                continue;
+            }
+            if (event.is_guess) {
+                guesses += " --event " + event.id;
+            } else {
+                ++(event.is_access ? access : plain);
+            }
+        }
+        const auto period = " --all --since " + to_text(accident.since) +
+                            (is_last ? "" : " --until " + to_text(accident.until));
+        const auto of_events = [](std::size_t number) {
+            return "To undo the last accident (" + plural(number, "event", "events") + ')';
+        };
+        if (plain > 0) {
+            print_command(of_events(plain) + ':', period);
+        }
+        if (access > 0) {
+            print_command(of_events(plain + access) + ", including the access that was revoked:",
+                          period + " --restore-access");
+        }
+        if (plain + access == 0 && !guesses.empty()) {
+            print_command("To undo the last accident, which is a guess:", guesses);
+        }
+    }
+
+    const BrokerPast& past_;
+    const UndoArguments& arguments_;
+    Output& output_;
+    std::vector<ListedEvent> rows_;  // the last first
+    DefinitionSet live_;
+    Timestamp from_;  // the time that was searched
+    Timestamp to_;
+    std::string command_;  // the last that was suggested
+};
+
+}  // namespace
+
+void list_events(const BrokerPast& past, const UndoArguments& arguments,
+                 const UndoAdviceContext& advice, Output& output) {
+    EventList(past, arguments, output).print(advice);
+}
+
+}  // namespace hot_backup

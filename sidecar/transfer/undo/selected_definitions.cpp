@@ -1,0 +1,242 @@
+#include "sidecar/transfer/undo/selected_definitions.hpp"
+
+#include "sidecar/transfer/undo/definition_search.hpp"
+#include "sidecar/transfer/undo/merged_definitions.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+class DefinitionSelector {
+public:
+    DefinitionSelector(const BrokerPast& past, const UndoQuery& query, UndoSelection& selection)
+        : past_(past), query_(query), selection_(selection) {}
+
+    void run() {
+        if (query_.user) {
+            select_user(*query_.user);
+        } else if (query_.all) {
+            search_period();
+            select_found();
+            select_additions();
+        } else if (!selection_.is_single) {
+            search_around_selection();
+            select_additions();
+        } else if (selection_.removals.front().event.object == RemovalEvent::Object::vhost) {
+            search_users_of(selection_.removals.front().event);
+            select_found();
+        }
+        auto& events = selection_.definitions;
+        std::ranges::stable_sort(events, {}, &DefinitionEvent::to);
+        std::ranges::copy(events, std::back_inserter(reversed_));
+        selection_.reversals = reversals_of(std::move(reversed_));
+    }
+
+private:
+    static bool is_added(const DefinitionEvent& event) {
+        return event.kind == DefinitionEvent::Kind::addition;
+    }
+
+    bool had(std::size_t backup, const std::string& vhost, const DefinitionKey& key) {
+        const auto [place, is_new] = stored_.try_emplace({backup, vhost});
+        if (is_new) {
+            place->second = definitions_in(*past_.chain.open(backup), {vhost}).definitions;
+        }
+        return place->second.contains(key);
+    }
+
+    bool is_user_of(const DefinitionEvent& event, std::size_t backup, const std::string& vhost) {
+        const auto user = event.user();
+        return event.vhost().empty() && !user.empty() &&
+               had(backup, vhost, {Category::permissions, vhost, user, user});
+    }
+
+    const DefinitionSet& live() {
+        if (!live_) {
+            std::set<std::string> vhosts;
+            for (const auto& event : found_) {
+                vhosts.merge(vhosts_of_event(event));
+            }
+            live_ = past_.read_live(vhosts);
+        }
+        return *live_;
+    }
+
+    void search(const DefinitionSearch& period) {
+        auto found = find_definition_events(past_.chain, period);
+        found_ = std::move(found.events);
+        for (auto& warning : found.warnings) {
+            const bool may_hide_wanted_event = query_.all || query_.user;
+            selection_.not_undone.push_back({std::move(warning), "", {}, may_hide_wanted_event});
+        }
+    }
+
+    void search_period() {
+        search({query_.since.value(), query_.until.value_or(Timestamp::max())});
+        if (const auto& vhost = query_.vhost) {
+            std::erase_if(found_, [&](const DefinitionEvent& event) {
+                return event.vhost() != *vhost && !is_user_of(event, event.before, *vhost);
+            });
+        }
+    }
+
+    void search_around_selection() {
+        auto since = Timestamp::max();
+        Timestamp until;
+        std::set<std::size_t> backups;
+        const auto include = [&](const auto& event) {
+            since = std::min(since, event.from);
+            until = std::max(until, event.to);
+            backups.insert(event.after);
+        };
+        std::ranges::for_each(selection_.definitions, include);
+        for (const auto& chosen : selection_.removals) {
+            include(chosen.event);
+            std::ranges::for_each(chosen.queues, include);
+        }
+        if (!backups.empty()) {
+            search({since, until});
+            std::erase_if(found_,
+                          [&](const auto& event) { return !backups.contains(event.after); });
+        }
+    }
+
+    void search_users_of(const RemovalEvent& vhost) {
+        search({vhost.from, vhost.to});
+        std::erase_if(found_, [&](const DefinitionEvent& event) {
+            return event.kind != DefinitionEvent::Kind::removal ||
+                   !is_user_of(event, vhost.before, vhost.name.vhost);
+        });
+    }
+
+    // A definition returns to its value before its first event. So one that was added stays away.
+    void select_found() {
+        std::map<DefinitionKey, const DefinitionEvent*> first_events;
+        for (const auto& event : found_) {
+            first_events[event.key] = &event;
+        }
+        for (const auto& event : found_) {
+            const auto& first = *first_events.at(event.key);
+            if (is_added(first)) {
+                // A restored queue needs its newer bindings, but not a newer policy.
+                if (event.key.is_policy()) {
+                    reversed_.push_back(event);
+                }
+            } else if (!event.is_access() || query_.restore_access) {
+                (is_added(event) ? reversed_ : selection_.definitions).push_back(event);
+            } else if (&event == &first && !event.is_undone(live())) {
+                selection_.not_undone.push_back(
+                    {"the " + name_of(event.kind) + " of " + subject_of(event) +
+                         ", because access may have been revoked on purpose",
+                     event.id(),
+                     {{UndoStep::Kind::repeat, " --restore-access"}}});
+            }
+        }
+    }
+
+    // Nobody must be told to remove what this undo, or an earlier attempt at it, restores.
+    bool is_restored(const DefinitionEvent& addition) {
+        const auto owner = addition.key.category == Category::bindings
+                               ? binding_destination(addition.new_value.value().declaration)
+                               : addition.key;
+        return std::ranges::any_of(selection_.removals, [&](const ChosenEvent& chosen) {
+            const auto& event = chosen.event;
+            if (event.name.vhost != addition.vhost()) {
+                return false;
+            }
+            const bool is_of_new_queue =
+                owner == queue_key(event.name) && !had(addition.before, event.name.vhost, owner);
+            const bool follows_deletion =
+                event.kind == RemovalEvent::Kind::deletion && event.before <= addition.before;
+            return is_of_new_queue ||
+                   (follows_deletion && had(event.before, event.name.vhost, addition.key));
+        });
+    }
+
+    void select_additions() {
+        if (std::ranges::none_of(found_, is_added)) {
+            return;
+        }
+        auto& additions = selection_.additions = remaining_additions(found_, live());
+        std::erase_if(additions, [&](const auto& addition) { return is_restored(addition); });
+        std::ranges::stable_partition(
+            additions, [](const DefinitionEvent& addition) { return addition.key.is_policy(); });
+    }
+
+    // Without --since, it takes the events between the last two backups that have any.
+    void select_user(const std::string& user) {
+        const auto is_of_user = [&](const DefinitionEvent& event) {
+            return event.user() == user && !is_added(event);
+        };
+        search({query_.since.value_or(now() - recent_event_age)});
+        if (!query_.since && std::ranges::none_of(found_, is_of_user)) {
+            search({.is_enough = is_of_user});
+        }
+        const auto changes_back = find_changes_back(found_);
+        auto& events = selection_.definitions;
+        for (const auto& event : found_) {
+            const bool is_recent =
+                query_.since || events.empty() || events.front().after == event.after;
+            if (!is_of_user(event) || !is_recent) {
+                continue;
+            }
+            if (changes_back.contains(event.id())) {
+                selection_.not_undone.push_back({"this leaves " + describe(event) +
+                                                     ", because it took back the change before it",
+                                                 event.id(),
+                                                 {{UndoStep::Kind::undo, " --event " + event.id()}},
+                                                 false});
+            } else {
+                events.push_back(event);
+            }
+        }
+        if (events.empty()) {
+            throw Error(
+                ErrorCode::failed,
+                "the backups show no removal or change of user " + user + " or its permissions",
+                "Nothing was restored. `rabbitmq-hot-backup undo` lists the recent events.");
+        }
+    }
+
+    const BrokerPast& past_;
+    const UndoQuery& query_;
+    UndoSelection& selection_;
+    std::vector<DefinitionEvent> found_;     // the last first
+    std::vector<DefinitionEvent> reversed_;  // they shape the reversals, but are not shown
+    std::optional<DefinitionSet> live_;
+    std::map<std::pair<std::size_t, std::string>, DefinitionSet> stored_;  // by backup and vhost
+};
+
+}  // namespace
+
+void select_definitions(const BrokerPast& past, const UndoQuery& query, UndoSelection& selection) {
+    DefinitionSelector(past, query, selection).run();
+}
+
+std::set<std::string> vhosts_of_event(const DefinitionEvent& event) {
+    std::set<std::string> vhosts{event.vhost()};
+    for (const auto& [key, dependent] : event.dependents) {
+        vhosts.insert(key.vhost);
+    }
+    return vhosts;
+}
+
+std::set<std::string> find_changes_back(const std::vector<DefinitionEvent>& events) {
+    std::set<std::string> ids;
+    std::map<DefinitionKey, const DefinitionEvent*> last_changes;
+    for (auto event = events.rbegin(); event != events.rend(); ++event) {
+        const auto* earlier = std::exchange(last_changes[event->key], nullptr);
+        if (event->kind != DefinitionEvent::Kind::change) {
+            continue;
+        }
+        if (earlier != nullptr && earlier->old_value->text == event->new_value->text) {
+            ids.insert(event->id());
+        } else {
+            last_changes[event->key] = &*event;
+        }
+    }
+    return ids;
+}
+
+}  // namespace hot_backup
