@@ -61,6 +61,16 @@ std::string describe(const DefinitionKey& key) {
                                 (key.vhost.empty() ? "" : " in vhost " + key.vhost));
 }
 
+std::string reported_name(const DefinitionKey& key, const Json& text) {
+    if (key.category == Category::topic_permissions) {
+        return text_of(text, "user") + " on " + text_of(text, "exchange");
+    }
+    if (key.category == Category::bindings && !text.at("arguments").empty()) {
+        return key.name + " " + to_line(text.at("arguments"));
+    }
+    return key.name;
+}
+
 AnyQueueType queue_type_of(const Definition& queue) {
     return AnyQueueType::from_name(text_of(queue.text, "type"));
 }

@@ -28,6 +28,8 @@ struct DefinitionKey {
     bool is_predeclared() const {
         return category == Category::exchanges && name.starts_with("amq.");
     }
+    // Only an undo treats these as a definition of their own (definition_lookup.hpp).
+    bool is_user_limits() const { return category == Category::users && qualifier == "limits"; }
     bool is_policy() const {
         return category == Category::policies || is_parameter("operator_policy");
     }
@@ -47,6 +49,8 @@ DefinitionKey binding_destination(const erlang::Term& binding);
 DefinitionKey as_exported(DefinitionKey key);
 // Describes the key for output: "policy ttl in vhost /".
 std::string describe(const DefinitionKey& key);
+// A name that identifies the definition without the key's qualifier.
+std::string reported_name(const DefinitionKey& key, const Json& text);
 
 // A broker's own comparison with the backup, for a definition that it cannot list.
 struct DefinitionVerdict {

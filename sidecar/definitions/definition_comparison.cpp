@@ -60,6 +60,20 @@ bool are_equivalent(Category category, const Definition& backup, const Definitio
     }
 }
 
+std::string assumed_queue_type(const Definition& vhost) {
+    const auto type = text_of(part_of(vhost.text, "metadata"), "default_queue_type");
+    return type.empty() || type == "undefined" ? "classic" : type;
+}
+
+bool is_unchanged(const DefinitionKey& key, const Definition& before, const Definition& after) {
+    if (key.is_user_limits()) {
+        return before.text == after.text;
+    }
+    const bool has_other_default =
+        key.category == Category::vhosts && assumed_queue_type(before) != assumed_queue_type(after);
+    return !has_other_default && are_equivalent(key.category, before, after);
+}
+
 std::string resource_difference(const Json& backup, const Json& target) {
     std::string text;
     const auto compare = [&](const std::string& key, const Json& ours, const Json& theirs) {

@@ -15,6 +15,11 @@ std::pair<Json, Json> changed_fields(Json expected, Json found);
 // vhost's limits, which are a parameter, and its default queue type, which may be the node's.
 bool are_equivalent(Category category, const Definition& backup, const Definition& target);
 
+// A vhost's default queue type, or "classic" if it has none.
+std::string assumed_queue_type(const Definition& vhost);
+// Like are_equivalent(), for two states of one broker: a vhost's default queue type matters.
+bool is_unchanged(const DefinitionKey& key, const Definition& before, const Definition& after);
+
 // Describes why two queues or two exchanges are not equivalent; empty if they are. Ignores names.
 std::string resource_difference(const Json& backup, const Json& target);
 

@@ -14,13 +14,8 @@ namespace {
 
 // The name that is reported must identify the definition, so it replaces the qualifier.
 DefinitionKey reported_key(Category category, const Json& text, const erlang::Term& record) {
-    auto key = as_exported(key_of(category, declaration_of(category, record)));
-    if (category == Category::topic_permissions) {
-        key.name = text_of(text, "user") + " on " + text_of(text, "exchange");
-    } else if (category == Category::bindings && !text.at("arguments").empty()) {
-        key.name += " " + to_line(text.at("arguments"));
-    }
-    return {category, std::move(key.vhost), std::move(key.name)};
+    const auto key = as_exported(key_of(category, declaration_of(category, record)));
+    return {category, key.vhost, reported_name(key, text)};
 }
 
 // Missing definitions are reported in alphabetical order.

@@ -19,6 +19,7 @@
 -type definition() ::
         {vhost | vhost_metadata, VHost :: binary(), Metadata :: map()}
       | {user, Name :: binary(), Properties :: map()}
+      | {user_limits, User :: binary(), Limits :: map()}
       | {permission, VHost :: binary(), User :: binary(),
          Configure :: binary(), Write :: binary(), Read :: binary()}
       | {topic_permission, VHost :: binary(), User :: binary(), Exchange :: binary(),
@@ -77,7 +78,7 @@ withdraw(VHost, Name) ->
 
 -spec is_definition(term()) -> boolean().
 is_definition({Kind, Name, Properties})
-  when Kind =:= vhost; Kind =:= vhost_metadata; Kind =:= user ->
+  when Kind =:= vhost; Kind =:= vhost_metadata; Kind =:= user; Kind =:= user_limits ->
     is_binary(Name) andalso is_map(Properties);
 is_definition({Kind, VHost, User, First, Second, Third})
   when Kind =:= permission; Kind =:= topic_permission ->
@@ -145,6 +146,11 @@ add({vhost_metadata, VHost, Metadata}) ->
     end;
 add({user, Name, Properties}) ->
     rabbit_auth_backend_internal:put_user(Properties#{name => Name}, ?ACTOR);
+add({user_limits, User, Limits}) ->
+    %% RabbitMQ merges them with the present ones, so the others are cleared afterwards.
+    true = added(rabbit_auth_backend_internal:set_user_limits(User, Limits, ?ACTOR)),
+    Clear = fun(Limit) -> rabbit_auth_backend_internal:clear_user_limits(User, Limit, ?ACTOR) end,
+    lists:foreach(Clear, [<<"max-connections">>, <<"max-channels">>] -- maps:keys(Limits));
 add({permission, VHost, User, Configure, Write, Read}) ->
     rabbit_auth_backend_internal:set_permissions(User, VHost, Configure, Write, Read, ?ACTOR);
 add({topic_permission, VHost, User, Exchange, Write, Read}) ->

@@ -14,7 +14,7 @@ is_removable({user_limits, User}) ->
     is_binary(User);
 is_removable(Definition) ->
     rabbit_hot_backup_declaration:is_definition(Definition)
-        andalso not lists:member(element(1, Definition), [delayed, vhost_metadata]).
+        andalso not lists:member(element(1, Definition), [delayed, vhost_metadata, user_limits]).
 
 -spec remove(Session :: pid(), [removable()]) ->
           #{refused := [#{number := non_neg_integer(), reason := binary()}]}.

@@ -56,6 +56,11 @@ bool is_link(const DefinitionKey& key) {
            (key.qualifier == "shovel" || key.qualifier.starts_with("federation-"));
 }
 
+std::string without_credentials(const DefinitionKey& key, const std::string& refusal) {
+    const bool quotes_uri = is_link(key) && refusal.find("://") != std::string::npos;
+    return quotes_uri ? "RabbitMQ rejects its URI" : refusal;
+}
+
 std::vector<StateNotice> find_starting_links(const DefinitionDifference& difference,
                                              const DefinitionSet& target) {
     std::vector<StateNotice> notices;

@@ -7,6 +7,7 @@
 #include "sidecar/transfer/definitions/adaptation.hpp"
 #include "sidecar/transfer/definitions/isolated_copy.hpp"
 #include "sidecar/transfer/definitions/links.hpp"
+#include "sidecar/transfer/definitions/reversal_plan.hpp"
 #include "sidecar/transfer/definitions/type_conflicts.hpp"
 
 #include <algorithm>
@@ -85,6 +86,7 @@ public:
         others(Category::topic_permissions, wishes_.permissions, "--permissions");
         others(Category::parameters, wishes_.parameters, "--parameters");
         others(Category::global_parameters, wishes_.parameters && !is_limited(), "--parameters");
+        plan_reversals(result_, target_, wishes_);
         sort_missing();
         return std::move(result_);
     }
@@ -122,7 +124,9 @@ private:
     }
 
     void find(State state, const Key& key, const std::string& detail = {}) {
-        result_.findings.push_back(finding_for(key, state, detail));
+        if (!is_decided_by_reversal(key, target_, wishes_)) {
+            result_.findings.push_back(finding_for(key, state, detail));
+        }
     }
 
     // Returns false if the target does not have the definition.
@@ -148,6 +152,9 @@ private:
 
     void declare(const Key& key, Definition definition, const std::string& detail = {},
                  bool may_exist = false) {
+        if (is_decided_by_reversal(key, target_, wishes_)) {
+            return;
+        }
         if (wishes_.messages_only) {
             find(State::withheld, key, "--messages-only declares nothing");
             return;
@@ -295,6 +302,14 @@ private:
         }
     }
 
+    // Whether the restore declares this queue or exchange if it is missing.
+    bool is_restored(const Key& key) const {
+        if (key.category == Category::exchanges) {
+            return exchanges_.contains(key) || wishes_.exchanges.contains(key.resource());
+        }
+        return std::ranges::count(result_.missing, key, &MissingDefinition::key) > 0;
+    }
+
     void collect_exchange(const Key& exchange) {
         vhost(exchange.vhost);
         exchanges_.insert(exchange);
@@ -305,7 +320,7 @@ private:
                 continue;
             }
             if (const auto& other = source == exchange ? destination : source;
-                other == exchange || exists(other)) {
+                exists(other) || is_restored(other)) {
                 bindings_.push_back(&binding);
             } else {
                 find(State::withheld, binding.first, other.name + " no longer exists");
@@ -456,7 +471,11 @@ private:
     }
 
     void bindings() {
+        std::set<const Entry*> seen;  // both ends may have collected a binding
         for (const auto* binding : bindings_) {
+            if (!seen.insert(binding).second) {
+                continue;
+            }
             const auto& [key, ours] = *binding;
             const auto source = source_of(*binding);
             const auto destination = destination_of(*binding);
@@ -521,7 +540,10 @@ private:
     // Whether the target has the user after the restore.
     bool has_user(const std::string& user) const {
         const Key key{Category::users, {}, user};
-        return target_.contains(key) ||
+        const auto reversal = wishes_.reversals.find(key);
+        const bool returns = reversal != wishes_.reversals.end() && reversal->second.wanted &&
+                             reversal->second.was_removed;
+        return target_.contains(key) || returns ||
                (wishes_.users && backup_.contains(key) && !is_unrelated_user(key));
     }
 
@@ -550,6 +572,9 @@ DefinitionFinding finding_for(const DefinitionKey& key, State state, const std::
     } else if (key.is_parameter("vhost-limits")) {
         finding.kind = "limits";
         finding.name = key.vhost;
+    } else if (key.is_user_limits()) {
+        finding.kind = "user limits";
+        finding.name = "of " + key.name;
     } else if (is_permission(key.category)) {
         if (key.category == Category::topic_permissions) {
             finding.name.insert(replace_invalid_utf8(key.qualifier).size(), " for exchange");

@@ -9,6 +9,7 @@
 #pragma once
 
 #include "sidecar/definitions/policy_matching.hpp"
+#include "sidecar/transfer/definitions/definition_reversal.hpp"
 
 #include <cstddef>
 #include <set>
@@ -39,6 +40,8 @@ struct MissingDefinition {
     DefinitionKey key = {};
     Json text = {};
     bool may_exist = false;  // AMQP cannot list bindings
+    bool is_reversal = false;
+    bool overwrites = false;  // only a reversal does
 };
 
 struct DefinitionDifference {
@@ -47,6 +50,10 @@ struct DefinitionDifference {
     std::vector<MissingDefinition> missing;
     bool isolates_copy = false;             // a renamed queue gets other settings than its original
     std::vector<QueueName> converted = {};  // to quorum queues
+    // The withheld findings of reversals: those that are impossible, and those of definitions that
+    // were added before they were removed.
+    std::vector<std::size_t> irreversible = {};
+    std::vector<std::size_t> stays_removed = {};
 };
 
 // What the broker's RabbitMQ takes. It refuses a policy that says anything else, and a queue with
@@ -79,6 +86,9 @@ struct DefinitionWishes {
     std::set<QueueName> exchanges = {};  // with their bindings, where the other end exists
     // A classic queue may have been replaced by a quorum queue, or the reverse.
     bool accepts_live_type = false;
+    // These take precedence over the backup's definitions, and may overwrite live ones.
+    DefinitionReversals reversals = {};
+    bool allow_eviction = false;  // a policy among them may drop live messages
 };
 
 // Whether a queue of the backup may be a quorum queue in the broker although it was none: it was

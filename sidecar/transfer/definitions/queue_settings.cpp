@@ -1,6 +1,7 @@
 #include "sidecar/transfer/definitions/queue_settings.hpp"
 
 #include <algorithm>
+#include <charconv>
 
 namespace hot_backup {
 namespace {
@@ -26,6 +27,20 @@ Json known_arguments(const Definition& queue) {
         }
     }
     return arguments;
+}
+
+// Such as "7D", with the units of rabbit_amqqueue:check_max_age/1.
+std::optional<std::chrono::seconds> parse_max_age(const std::string& text) {
+    using namespace std::chrono_literals;
+    const std::map<std::string, std::chrono::seconds> units{
+        {"Y", 365 * 24h}, {"M", 30 * 24h}, {"D", 24h}, {"h", 1h}, {"m", 1min}, {"s", 1s}};
+    std::uint32_t count = 0;
+    const auto number = std::from_chars(text.data(), text.data() + text.size(), count);
+    const auto unit = units.find(number.ptr);
+    if (number.ec != std::errc() || unit == units.end()) {
+        return std::nullopt;
+    }
+    return count * unit->second;
 }
 
 struct SettingLayers {
@@ -82,14 +97,14 @@ void QueuePolicies::add(const DefinitionKey& key, const Json& text) {
     const Definition policy{by_operator ? part_of(text, "value") : text, {}};
     try {
         by_vhost_[key.vhost].push_back({PolicyMatcher(policy), policy_priority(policy),
-                                        part_of(policy.text, "definition"), by_operator});
+                                        part_of(policy.text, "definition"), by_operator, key});
     } catch (const UnknownShape&) {
         return;
     }
 }
 
-Json QueuePolicies::effective(const QueueName& name, const AnyQueueType& type,
-                              bool by_operator) const {
+const QueuePolicies::Rule* QueuePolicies::best_rule(const QueueName& name, const AnyQueueType& type,
+                                                    bool by_operator) const {
     const Rule* best = nullptr;
     if (const auto rules = by_vhost_.find(name.vhost); rules != by_vhost_.end()) {
         for (const auto& rule : rules->second) {
@@ -100,6 +115,19 @@ Json QueuePolicies::effective(const QueueName& name, const AnyQueueType& type,
             }
         }
     }
+    return best;
+}
+
+std::optional<DefinitionKey> QueuePolicies::policy_of(const QueueName& name,
+                                                      const AnyQueueType& type,
+                                                      bool by_operator) const {
+    const auto* best = best_rule(name, type, by_operator);
+    return best == nullptr ? std::nullopt : std::optional(best->key);
+}
+
+Json QueuePolicies::effective(const QueueName& name, const AnyQueueType& type,
+                              bool by_operator) const {
+    const auto* best = best_rule(name, type, by_operator);
     return best == nullptr ? Json::object() : best->settings;
 }
 
@@ -112,6 +140,10 @@ QueueSettings QueuePolicies::settings_of(const QueueName& name, const Definition
     if (type == QueueType::stream) {
         limits.max_length_bytes = layers.lowest("max-length-bytes");
         limits.retention = limits.max_length_bytes || layers.first("max-age");
+        // A stream's policy takes precedence over its argument.
+        const auto by_policy = parse_max_age(text_of(layers.policy, "max-age"));
+        settings.max_age =
+            by_policy ? by_policy : parse_max_age(text_of(layers.arguments, "x-max-age"));
         return settings;
     }
     auto& lengths = layers.rejects_overflow(type) ? settings.rejecting_limits : limits;

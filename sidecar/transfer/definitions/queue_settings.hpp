@@ -18,6 +18,7 @@ struct QueueSettings {
     std::string dead_letter_exchange = {};
     std::optional<std::string> dead_letter_key = {};  // none: each message's own
     bool at_least_once = false;  // it keeps a dead letter until the target has confirmed it
+    std::optional<std::chrono::seconds> max_age = {};  // of a stream
 };
 
 class QueuePolicies {
@@ -28,6 +29,9 @@ public:
     // Ignores anything but policies and operator policies with a supported pattern.
     void add(const DefinitionKey& key, const Json& text);
     QueueSettings settings_of(const QueueName& name, const Definition& queue) const;
+    // The policy or the operator policy that applies.
+    std::optional<DefinitionKey> policy_of(const QueueName& name, const AnyQueueType& type,
+                                           bool by_operator) const;
 
 private:
     struct Rule {
@@ -35,7 +39,9 @@ private:
         std::int64_t priority;
         Json settings;
         bool by_operator;
+        DefinitionKey key;
     };
+    const Rule* best_rule(const QueueName& name, const AnyQueueType& type, bool by_operator) const;
     Json effective(const QueueName& name, const AnyQueueType& type, bool by_operator) const;
 
     std::map<std::string, std::vector<Rule>> by_vhost_;

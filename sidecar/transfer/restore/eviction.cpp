@@ -22,19 +22,37 @@ std::string harmful_new_limit(const QueueSettings& before, const QueueSettings& 
     if (is_tightened(before.expires, after.expires) && queue.consumers == 0) {
         return "queue expiry of " + std::to_string(after.expires->count()) + " ms";
     }
+    if (is_tightened(before.max_age, after.max_age)) {
+        return "max-age of " + std::to_string(after.max_age->count()) + " s";
+    }
     queue.limits = after.limits;
     return exceeded_limit(queue, {});
 }
 
-// An operator policy also affects queues that the restore does not select.
+DefinitionSet policies_among(const DefinitionSet& definitions) {
+    DefinitionSet policies;
+    for (const auto& [key, definition] : definitions) {
+        if (key.is_policy()) {
+            policies.emplace(key, definition);
+        }
+    }
+    return policies;
+}
+
+bool reverses_policy(const MissingDefinition& missing) {
+    return missing.is_reversal && missing.key.is_policy();
+}
+
+// An operator policy or a reversal also affects queues that the restore does not select.
 std::vector<Eviction> find_policy_evictions(const DefinitionSet& live, const QueuePolicies& before,
-                                            const QueuePolicies& after, TransferTarget& target) {
+                                            const QueuePolicies& after, const std::string& cause,
+                                            TransferTarget& target) {
     std::vector<QueueName> names;
     std::vector<std::pair<QueueSettings, QueueSettings>> changes;
     for (const auto& [key, queue] : in_category(live, Category::queues)) {
         const auto from = before.settings_of(key.resource(), queue);
         const auto to = after.settings_of(key.resource(), queue);
-        if (from.limits != to.limits || from.expires != to.expires) {
+        if (from.limits != to.limits || from.expires != to.expires || from.max_age != to.max_age) {
             names.push_back(key.resource());
             changes.emplace_back(from, to);
         }
@@ -46,8 +64,8 @@ std::vector<Eviction> find_policy_evictions(const DefinitionSet& live, const Que
         const auto limit = harmful_new_limit(changes[n].first, changes[n].second, queue);
         if (queue.messages > 0 && !limit.empty()) {
             evictions.push_back({names[n], queue.messages, 0,
-                                 "has " + plural(queue.messages, "message", "messages") +
-                                     ", and an operator policy of the backup sets a " + limit});
+                                 "has " + plural(queue.messages, "message", "messages") + ", and " +
+                                     cause + " sets a " + limit});
         }
     }
     return evictions;
@@ -119,12 +137,45 @@ QueueLoad pending_load(const PendingMessages& messages) {
 
 }  // namespace
 
+void withhold_evicting_reversals(DefinitionDifference& difference, const DefinitionSet& live,
+                                 TransferTarget& target) {
+    auto policies = policies_among(live);
+    for (const auto& missing : difference.missing) {
+        if (!reverses_policy(missing)) {
+            continue;
+        }
+        auto next = policies;
+        next[missing.key].text = missing.text;
+        const auto evictions = find_policy_evictions(
+            live, QueuePolicies(policies), QueuePolicies(next), "restoring the policy", target);
+        if (evictions.empty()) {
+            policies = std::move(next);
+            continue;
+        }
+        auto& finding = difference.findings[missing.finding];
+        finding.state = DefinitionFinding::State::withheld;
+        finding.detail = "queue " + evictions.front().queue.name + ' ' + evictions.front().reason;
+        if (const auto others = evictions.size() - 1; others > 0) {
+            finding.detail += "; likewise " + plural(others, "other queue", "other queues");
+        }
+        finding.detail += "; --allow-eviction accepts the loss";
+        difference.irreversible.push_back(missing.finding);
+    }
+    std::erase_if(difference.missing, [&](const MissingDefinition& missing) {
+        return difference.findings[missing.finding].state == DefinitionFinding::State::withheld;
+    });
+}
+
 void plan_limits(TransferPlan& plan, const DefinitionSet& backup, const DefinitionSet& live,
                  TransferTarget& target) {
     // AMQP does not show policies, so the backup's are the best guess for an existing queue.
     const bool over_amqp = target.plugin() == nullptr;
     const QueuePolicies before(over_amqp ? backup : live);
-    QueuePolicies after(live);
+    auto unchanged = policies_among(live);
+    for (const auto& missing : plan.difference.missing) {
+        unchanged.erase(missing.key);
+    }
+    QueuePolicies after(unchanged);
     DefinitionSet declared;
     for (const auto& missing : plan.difference.missing) {
         after.add(missing.key, missing.text);
@@ -156,7 +207,10 @@ void plan_limits(TransferPlan& plan, const DefinitionSet& backup, const Definiti
     }
     check_dead_letter_targets(plan, live, over_amqp);
     if (!over_amqp) {
-        plan.policy_evictions = find_policy_evictions(live, before, after, target);
+        const auto* cause = std::ranges::any_of(plan.difference.missing, reverses_policy)
+                                ? "a restored policy"
+                                : "an operator policy of the backup";
+        plan.policy_evictions = find_policy_evictions(live, before, after, cause, target);
     }
 }
 

@@ -6,6 +6,11 @@
 
 namespace hot_backup {
 
+// Makes each reversal of a policy irreversible whose declaration would drop live messages, even if
+// only until the next policy is declared.
+void withhold_evicting_reversals(DefinitionDifference& difference, const DefinitionSet& live,
+                                 TransferTarget& target);
+
 // Sets the `settings` of the plan's queues as they will be after its declarations, and its
 // `policy_evictions`. The plan already has its `difference` and the queues' occupancy.
 void plan_limits(TransferPlan& plan, const DefinitionSet& backup, const DefinitionSet& live,
