@@ -10,6 +10,7 @@ add_hot_backup_test(transfer.parts
         amqp_parts_test.cpp
         chunk_builder_test.cpp
         content_filter_test.cpp
+        definition_events_test.cpp
         delay_levels_test.cpp
         delayed_count_test.cpp
         foreign_storage_test.cpp
@@ -31,7 +32,7 @@ add_hot_backup_test(transfer.parts
     LIBRARIES hot_backup_transfer)
 add_hot_backup_test(transfer.undo_rules
     LABEL unit
-    SOURCES undo_evidence_test.cpp undo_rules_test.cpp
+    SOURCES discard_rules_test.cpp undo_evidence_test.cpp undo_joining_test.cpp undo_rules_test.cpp
     LIBRARIES hot_backup_transfer)
 add_fuzzer(fuzz_content_filter hot_backup_transfer)
 add_fuzzer(fuzz_message_input hot_backup_transfer)
@@ -45,6 +46,10 @@ add_hot_backup_test(transfer.undo_without_log
     SOURCES undo_without_log_test.cpp
     LIBRARIES transfer_support)
 also_on_debian(transfer.undo_without_log)
+add_hot_backup_test(transfer.undo_definitions
+    LABEL integration
+    SOURCES undo_definitions_test.cpp
+    LIBRARIES transfer_support)
 add_hot_backup_test(transfer.undo_advice
     LABEL integration
     SOURCES undo_advice_test.cpp

@@ -1,0 +1,13 @@
+// Definition commands: the shell commands that remove what was added. An undo only prints them.
+#pragma once
+
+#include "sidecar/transfer/undo/definition_event.hpp"
+
+namespace hot_backup {
+
+// One line that is safe to paste, such as "rabbitmqctl clear_policy -p / ttl".
+std::string removal_command(const DefinitionEvent& addition);
+// The same for a policy or an operator policy.
+std::string policy_removal_command(const DefinitionKey& policy);
+
+}  // namespace hot_backup
