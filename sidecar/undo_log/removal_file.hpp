@@ -1,4 +1,4 @@
-// Removal file: the keys of all messages that one purge or deletion removed, and those of the
+// Removal file: the keys of all messages that one LoggedRemoval removed, and those of the
 // messages that the backup before it may lack. Keys are those of QueueContents::key().
 // docs/internals/format.md, "The undo log".
 #pragma once

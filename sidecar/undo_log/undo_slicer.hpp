@@ -1,5 +1,5 @@
 // Undo slicer: takes from an undo spool what a backup stores. That is a small table, and a removal
-// file for each purge or deletion. Without one, it reads no message.
+// file for each purge, deletion or discard. Without one, it reads no message.
 #pragma once
 
 #include "sidecar/undo_log/undo_spool.hpp"
@@ -14,6 +14,9 @@ struct UndoSeal {
     std::vector<QueueName> untapped = {};  // an empty name: all classic queues
     // Whether the repository can take this many more bytes.
     std::function<bool(std::uint64_t)> has_room = [](std::uint64_t) { return true; };
+    // What one backup stores of discarded messages: by changed limits, and at the delivery limit.
+    std::uint64_t window_bytes = std::uint64_t{256} << 20;
+    std::uint64_t delivery_limit_bytes = std::uint64_t{32} << 20;
 };
 
 struct UndoSlice {

@@ -9,7 +9,20 @@ namespace {
 
 constexpr std::string_view undo_table_magic = "RHUL\1";
 
+enum class StoredRemovalKind : std::uint8_t { purge, deletion, expiry, discard };
+
+StoredRemovalKind stored_kind_of(const LoggedRemoval& removal) {
+    if (removal.is_deletion) {
+        return removal.is_expiry ? StoredRemovalKind::expiry : StoredRemovalKind::deletion;
+    }
+    return removal.discard ? StoredRemovalKind::discard : StoredRemovalKind::purge;
+}
+
 }  // namespace
+
+std::string LoggedRemoval::id() const {
+    return log + '-' + std::to_string(position) + (discard ? '-' + name_of(discard->cause) : "");
+}
 
 std::string undo_removal_path(std::size_t number) {
     return std::string(message_log_kind) + "/undo-" + std::to_string(number);
@@ -50,21 +63,32 @@ UndoTable parse_undo_table(std::string_view bytes) try {
 void append_logged_removal(std::string& out, const LoggedRemoval& removal) {
     append_queue_name(out, removal.queue);
     out += static_cast<char>(removal.is_quorum);
-    out += static_cast<char>(removal.is_deletion);
+    out += static_cast<char>(stored_kind_of(removal));
     append_log_time(out, removal.time);
     append_long_string(out, removal.log);
     append_big_endian(out, removal.position, 8);
     append_big_endian(out, removal.messages, 8);
+    if (stored_kind_of(removal) == StoredRemovalKind::discard) {
+        append_discard(out, *removal.discard);
+    }
 }
 
 LoggedRemoval read_logged_removal(FieldReader& reader) {
-    return {.queue = read_queue_name(reader),
-            .is_quorum = reader.number(1) != 0,
-            .is_deletion = reader.number(1) != 0,
-            .time = read_log_time(reader),
-            .log = std::string(reader.long_string()),
-            .position = reader.number(8),
-            .messages = reader.number(8)};
+    LoggedRemoval removal{.queue = read_queue_name(reader), .is_quorum = reader.number(1) != 0};
+    const auto kind = static_cast<StoredRemovalKind>(reader.number(1));
+    if (kind > StoredRemovalKind::discard) {
+        throw Error(ErrorCode::failed, "invalid kind of removal");
+    }
+    removal.is_expiry = kind == StoredRemovalKind::expiry;
+    removal.is_deletion = removal.is_expiry || kind == StoredRemovalKind::deletion;
+    removal.time = read_log_time(reader);
+    removal.log = reader.long_string();
+    removal.position = reader.number(8);
+    removal.messages = reader.number(8);
+    if (kind == StoredRemovalKind::discard) {
+        removal.discard = read_discard(reader);
+    }
+    return removal;
 }
 
 void append_undo_gaps(std::string& out, const std::vector<UndoGap>& gaps) {

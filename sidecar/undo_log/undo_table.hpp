@@ -1,9 +1,10 @@
-// Undo table: the purges and deletions that one node's undo log has recorded since its previous
-// backup, and the times in which it could have missed one. It lists no queue to which nothing has
-// happened. docs/internals/format.md, "The undo log".
+// Undo table: the purges, deletions and discards that one node's undo log has recorded since its
+// previous backup, and the times in which it could have missed one. It lists no queue to which
+// nothing has happened. docs/internals/format.md, "The undo log".
 #pragma once
 
 #include "sidecar/message_log/slice_table.hpp"
+#include "sidecar/undo_log/discard.hpp"
 
 namespace hot_backup {
 
@@ -23,9 +24,12 @@ struct LoggedRemoval {
     std::string log = {};        // the member's UID, or the run's number
     std::uint64_t position = 0;  // in that log
     std::uint64_t messages = 0;
+    // Then `time` and `position` are those of the last discarded message.
+    std::optional<Discard> discard = {};
+    bool is_expiry = false;  // a deletion by the setting `expires`
 
     // Unique on its node.
-    std::string id() const { return log + '-' + std::to_string(position); }
+    std::string id() const;
 };
 
 struct UndoGap {

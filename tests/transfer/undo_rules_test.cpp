@@ -44,6 +44,19 @@ RemovalEvent purge(int hours, Count messages = 5) {
     return recorded(Kind::purge, hours, messages);
 }
 
+// By a length limit that was set just before the backup of `changed` hours ago.
+RemovalEvent evicted(int hours, Count messages, int changed) {
+    auto event = recorded(Kind::discard, hours, messages);
+    event.discard = Discard{.episode = ago(changed) - std::chrono::minutes(1), .first = event.to};
+    return event;
+}
+
+RemovalEvent poisoned(int hours, Count messages) {
+    auto event = recorded(Kind::discard, hours, messages);
+    event.discard = Discard{.cause = Discard::Cause::delivery_limit, .first = event.to};
+    return event;
+}
+
 Receipt undo_of(const RemovalEvent& event, Count messages = 5) {
     return {event.to, UndoneEvent{event.id(), event.from, event.to}, messages, event.is_recorded()};
 }
@@ -128,6 +141,63 @@ TEST_CASE("undo chooses the event that the user most likely means") {
         CHECK(chosen.event.to == ago(row.chosen_age));
         CHECK(chosen.doubts.empty() != row.has_doubts);
     }
+}
+
+TEST_CASE("undo takes a later discard, unless it is routine or trifling") {
+    struct Row {
+        const char* what;
+        std::vector<RemovalEvent> events;
+        int chosen_age;
+        std::size_t passed_over;
+        std::vector<Receipt> receipts = {};
+    };
+    const std::vector<Row> rows{
+        {"a loss by policy", {evicted(0, 10, 0), purge(2, 50'000)}, 0, 0},
+        {"a trifle", {evicted(0, 9, 0), purge(2, 500)}, 2, 1},
+        {"beside a small purge", {evicted(0, 9, 0), purge(2, 20)}, 0, 0},
+        {"beside an old purge", {evicted(0, 1, 0), purge(30, 500)}, 0, 0},
+        {"it began before the purge", {evicted(0, 90, 2), purge(1), evicted(2, 90, 2)}, 1, 1},
+        {"a poison message", {poisoned(0, 1), poisoned(1, 1), purge(2)}, 2, 1},
+        {"after a loss by policy", {poisoned(0, 1), evicted(1, 50, 1)}, 1, 1},
+        {"after that purge's undo", {poisoned(0, 1), purge(2)}, 0, 0, {undo_of(purge(2))}},
+        {"a crashing consumer", {poisoned(0, 300), purge(1, 500), poisoned(2, 1)}, 0, 0},
+        {"the usual failures", {poisoned(0, 300), purge(1, 500), poisoned(2, 200)}, 1, 1},
+        {"no known message", {poisoned(0, 0), purge(30)}, 30, 0},
+        {"a later purge", {purge(0), evicted(1, 500, 1)}, 0, 0},
+    };
+    for (const auto& row : rows) {
+        INFO(row.what);
+        const auto chosen = choose({Witness::log, row.events, row.receipts});
+        CHECK(chosen.event.to == ago(row.chosen_age));
+        CHECK(chosen.passed_over.size() == row.passed_over);
+        CHECK(chosen.doubts.empty());
+    }
+}
+
+TEST_CASE("an episode is chosen as a whole, by any of its parts") {
+    const std::vector events{evicted(0, 1, 3), evicted(1, 2, 3), evicted(3, 40, 3),
+                             evicted(5, 800, 5)};
+    for (const auto& named : {std::string(), events[0].id(), events[2].id()}) {
+        const auto chosen = choose({Witness::log, events, {}, named});
+        CHECK(chosen.event.id() == events[0].id());
+        CHECK(chosen.event.messages == 43U);
+        REQUIRE(chosen.queues.size() == 3);
+        CHECK(chosen.queues.front().id() == events[2].id());
+        CHECK_FALSE(choose({Witness::none, events, {}, named}).doubts.empty());
+    }
+    const std::vector failures{poisoned(0, 1), poisoned(20, 2), poisoned(30, 4)};
+    CHECK(choose({Witness::log, failures}).event.messages == 3U);
+}
+
+TEST_CASE("the list omits a trickle at the delivery limit") {
+    const auto listed = [](std::vector<RemovalEvent> events) {
+        omit_trickles(events);
+        return events.size();
+    };
+    CHECK(listed({poisoned(0, 1), poisoned(1, 9), poisoned(2, 1), purge(3)}) == 1);
+    CHECK(listed({poisoned(0, 10), poisoned(1, 1), poisoned(2, 1)}) == 3);
+    CHECK(listed({poisoned(0, 1)}) == 1);
+    CHECK(listed({evicted(0, 1, 2), evicted(1, 1, 2), evicted(2, 1, 2)}) == 3);
 }
 
 TEST_CASE("undo refuses to choose an unlikely event") {

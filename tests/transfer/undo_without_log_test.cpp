@@ -1,5 +1,6 @@
 // `undo` on a broker without any log: what its counters prove, and what remains a guess.
 #include "tests/cli/on_terminal.hpp"
+#include "tests/harness/administration.hpp"
 #include "tests/harness/live_queues.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/transfer/two_brokers.hpp"
@@ -206,6 +207,50 @@ TEST_CASE("the counters prove a purge only if nothing else left the queue") {
         CHECK(undo(1, {queue->name, "--no-backup", "--dry-run"}).line("event").at("kind") ==
               "drop");
     }
+}
+
+TEST_CASE("a loss by policy does not bring back an earlier purge") {
+    Queue classic("capped-classic");
+    Queue quorum("capped-quorum", "quorum");
+    classic.publish(5);
+    quorum.publish(5);
+    back_up();
+    classic.purge();
+    quorum.purge();
+    classic.publish(30);
+    const auto good = quorum.publish(30);
+    back_up();
+    const harness::Policy cap{"/", "cap", "^capped-", R"({"max-length": 1})"};
+    harness::set_policy(node(), cap);
+    harness::await_depth(node(), classic.name, 1);
+    harness::await_depth(node(), quorum.name, 1);
+    harness::clear_policy(node(), cap);
+
+    CHECK_THAT(undo(1, {classic.name}).output,
+               Contains("29 messages left it") && Contains("the earlier purge of 5 messages"));
+    CHECK(classic.drain().size() == 1);
+    undo(0, {quorum.name, "--no-backup"});
+    CHECK_THAT(quorum.drain(), Catch::UnorderedEquals(good));
+}
+
+TEST_CASE("only the dead letters that reached no queue come back") {
+    Queue dead("dead-letters");
+    Queue source("half-routed", "quorum");
+    dead.client.bind_queue(dead.name, "amq.topic", "routed.*");
+    source.client.bind_queue(source.name, "amq.fanout", "");
+    for (const auto* key : {"routed.1", "lost.1", "routed.2", "lost.2", "kept"}) {
+        source.client.publish("amq.fanout", key, key);
+    }
+    back_up();
+    const harness::Policy cap{"/", "half", "^half-",
+                              R"({"max-length": 1, "dead-letter-exchange": "amq.topic"})"};
+    harness::set_policy(node(), cap);
+    harness::await_depth(node(), source.name, 1);
+    harness::await_depth(node(), dead.name, 2);
+    harness::clear_policy(node(), cap);
+    const bool has_all_routes = node().eval("catch rabbit_khepri:is_enabled().").is_atom("true");
+    undo(has_all_routes ? 0 : 1, {source.name});
+    CHECK(source.drain() == Texts{"kept", "lost.1", "lost.2"});
 }
 
 TEST_CASE("after a hole in a Raft log, undo uses the surviving publications") {

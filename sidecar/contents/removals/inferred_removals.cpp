@@ -171,8 +171,12 @@ void infer_removal(const BackupInterval& interval, FoundRemovals& found) {
         found.removals.push_back(inferred_deletion(interval));
     } else if (may_hide_purge(found) && !interval.had_type(QueueType::stream)) {
         const auto traffic = interval.traffic();
-        found.unexplained = unexplained_departures(traffic);
-        if (auto removal = find_vanished_backlog(interval, traffic)) {
+        const auto discarded = count_discarded(found.removals);
+        if (const auto departed = unexplained_departures(traffic)) {
+            found.unexplained = excess_over(*departed, discarded);
+        }
+        auto removal = find_vanished_backlog(interval, traffic);
+        if (removal && removal->messages > discarded) {
             found.removals.push_back(std::move(*removal));
         }
     }

@@ -3,7 +3,6 @@
 #include "sidecar/base/interval_set.hpp"
 #include "sidecar/rabbitmq/message/basic_properties.hpp"
 #include "sidecar/rabbitmq/message/stored_form.hpp"
-#include "sidecar/undo_log/removal_file.hpp"
 
 #include <algorithm>
 
@@ -14,16 +13,17 @@ struct KeyedPlace {
     std::uint64_t key = 0;
     std::size_t backup = 0;      // that of the removal file, or an earlier one
     std::uint64_t position = 0;  // an offset in that file, or a position in the queue's image
+    std::size_t file = 0;        // which of the removal files
 };
 
-// Reads the removal file and the images. The chain outlives it.
+// Reads the removal files and the images. The chain outlives it.
 class KeyedMessages final : public MessageSource {
 public:
-    KeyedMessages(BackupChain& chain, LoggedRemoval removal, RemovalFilePlace file,
+    KeyedMessages(BackupChain& chain, LoggedRemoval removal, std::vector<RemovalFilePlace> files,
                   std::shared_ptr<const std::vector<KeyedPlace>> places)
         : chain_(chain),
           removal_(std::move(removal)),
-          file_(std::move(file)),
+          files_(std::move(files)),
           places_(std::move(places)) {}
 
     std::optional<Message> next() override {
@@ -32,8 +32,9 @@ public:
     WorkDone work_done() const override { return WorkDone::messages(next_, places_->size()); }
 
     Message read(const KeyedPlace& place) {
-        return place.backup == file_.backup ? read_entry(place.position)
-                                            : image(place.backup).read(place.position).value();
+        return place.backup == files_.front().backup
+                   ? read_entry(place)
+                   : image(place.backup).read(place.position).value();
     }
 
     BackupQueue& image(std::size_t backup) {
@@ -44,26 +45,27 @@ public:
         return *opened;
     }
 
-    std::pair<DataDirectory*, DataFile>& removal_file() {
-        if (!opened_) {
-            auto& backup = *backups_.emplace_back(chain_.open(file_.backup));
+    std::pair<DataDirectory*, DataFile>& removal_file(std::size_t number) {
+        if (!opened_.contains(number)) {
+            const auto& place = files_[number];
+            auto& backup = *backups_.emplace_back(chain_.open(place.backup));
             const auto& logs = backup.undo_logs();
-            const auto log = logs.find(file_.node);
-            const auto path = undo_removal_path(file_.number);
+            const auto log = logs.find(place.node);
+            const auto path = undo_removal_path(place.number);
             const auto file = log != logs.end() ? log->second.files->find(path) : std::nullopt;
             if (!file) {
                 throw Error(ErrorCode::failed, "backup " + backup.set().id + " lacks " + path);
             }
             version_ = backup.files().version();
-            opened_.emplace(log->second.files, *file);
+            opened_.try_emplace(number, log->second.files, *file);
         }
-        return *opened_;
+        return opened_.at(number);
     }
 
 private:
-    Message read_entry(std::uint64_t offset) {
-        const auto& [files, file] = removal_file();
-        FieldReader reader(read_spool_record(*files, file, offset).value_or(""));
+    Message read_entry(const KeyedPlace& place) {
+        const auto& [files, file] = removal_file(place.file);
+        FieldReader reader(read_spool_record(*files, file, place.position).value_or(""));
         const auto entry = read_undo_entry(reader);
         auto message = message_of_term(entry.term, version_);
         const auto time = static_cast<std::uint64_t>(
@@ -78,24 +80,32 @@ private:
 
     BackupChain& chain_;
     LoggedRemoval removal_;
-    RemovalFilePlace file_;
+    std::vector<RemovalFilePlace> files_;
     std::shared_ptr<const std::vector<KeyedPlace>> places_;
     std::size_t next_ = 0;
     std::vector<std::shared_ptr<LoggedBackup>> backups_;  // the members below refer to their files
     std::map<std::size_t, std::unique_ptr<BackupQueue>> images_;
-    std::optional<std::pair<DataDirectory*, DataFile>> opened_;
+    std::map<std::size_t, std::pair<DataDirectory*, DataFile>> opened_;
     RabbitmqVersion version_;
 };
 
 class KeySearch {
 public:
-    KeySearch(BackupChain& chain, const LoggedRemoval& removal, const RemovalFilePlace& file)
-        : chain_(chain), removal_(removal), file_(file) {}
+    KeySearch(BackupChain& chain, const LoggedRemoval& removal,
+              const std::vector<RemovalFilePlace>& files,
+              const std::optional<std::vector<KeyRange>>& keys)
+        : chain_(chain), removal_(removal), files_(files), has_given_keys_(keys.has_value()) {
+        if (keys) {
+            expect(*keys);
+        }
+    }
 
     RemovedMessages run() {
         // An older image helps if the last one is corrupt, or has omitted transient messages.
         constexpr std::size_t most_images = 5;
-        attempt(file_.backup, [&] { search_file(); });
+        for (std::size_t number = 0; number < files_.size(); ++number) {
+            attempt(file_.backup, [&] { search_file(number); });
+        }
         for (auto index = file_.backup; index-- > 0;) {
             if (is_exhausted_ || images_ == most_images || is_finished()) {
                 break;
@@ -103,8 +113,8 @@ public:
             attempt(index, [&] { search_backup(index); });
         }
         const auto places = std::make_shared<const std::vector<KeyedPlace>>(in_queue_order());
-        const auto open = [&chain = chain_, removal = removal_, file = file_, places] {
-            return std::make_unique<KeyedMessages>(chain, removal, file, places);
+        const auto open = [&chain = chain_, removal = removal_, files = files_, places] {
+            return std::make_unique<KeyedMessages>(chain, removal, files, places);
         };
         return {result(), places->size(), oldest_backup_, open, head_.declaration};
     }
@@ -121,30 +131,50 @@ private:
         reason_ = "backup " + chain_.ids()[backup] + " cannot be read: " + error.what();
     }
 
-    void search_file() {
-        const auto& [files, file] = reader_.removal_file();
-        head_ = read_removal_head(*files, file.path);
-        keys_ = KeySet(head_.keys);
-        for (const auto& range : head_.keys) {
+    void expect(const std::vector<KeyRange>& keys) {
+        head_.keys = keys;
+        keys_ = KeySet(keys);
+        for (const auto& range : keys) {
             certain_left_ += range.is_certain ? range.end - range.first : 0;
+        }
+    }
+
+    void search_file(std::size_t number) {
+        const auto& [files, file] = reader_.removal_file(number);
+        const auto head = read_removal_head(*files, file.path);
+        head_.proven_since = std::max(head_.proven_since, head.proven_since);
+        head_.declaration = head.declaration;
+        logs_.insert(head.removal.log);
+        if (!has_given_keys_) {
+            expect(head.keys);
         }
         for_each_undo_entry(*files, file, [&](const UndoEntry& entry, std::uint64_t offset) {
             if (const auto* range = keys_.find(entry.key)) {
-                offer({entry.key, file_.backup, offset}, *range, range->since);
+                offer({entry.key, file_.backup, offset, number}, *range, range->since);
             }
         });
     }
 
     bool has_same_queue(BackupQueues& files) const {
         const auto& queue = removal_.queue;
-        return removal_.is_quorum ? files.member_uids(queue).contains(removal_.log)
+        const auto is_source = [&](const std::string& uid) { return logs_.contains(uid); };
+        return removal_.is_quorum ? std::ranges::any_of(files.member_uids(queue), is_source)
                                   : files.has_type(queue, QueueType::classic) &&
                                         files.home_of(queue) == file_.node;
     }
 
+    const Summary* recording_node(const LoggedBackup& backup) const {
+        for (const auto& file : files_) {
+            if (const auto* node = backup.node(file.node)) {
+                return node;
+            }
+        }
+        return nullptr;
+    }
+
     void search_backup(std::size_t index) {
         const auto backup = chain_.open(index);
-        const auto* node = backup->node(file_.node);
+        const auto* node = recording_node(*backup);
         if (node == nullptr || node->instant >= removal_.time ||
             !backup->files().has_members(removal_.queue)) {
             return;
@@ -223,8 +253,11 @@ private:
 
     BackupChain& chain_;
     const LoggedRemoval& removal_;
-    const RemovalFilePlace& file_;
-    KeyedMessages reader_{chain_, removal_, file_, nullptr};
+    const std::vector<RemovalFilePlace>& files_;
+    const RemovalFilePlace& file_ = files_.front();
+    bool has_given_keys_;
+    std::set<std::string> logs_{removal_.log};
+    KeyedMessages reader_{chain_, removal_, files_, nullptr};
     RemovalHead head_;
     KeySet keys_{std::vector<KeyRange>()};
     std::uint64_t certain_left_ = 0;
@@ -240,8 +273,9 @@ private:
 }  // namespace
 
 RemovedMessages find_logged_messages(BackupChain& chain, const LoggedRemoval& removal,
-                                     const RemovalFilePlace& place) {
-    return KeySearch(chain, removal, place).run();
+                                     const std::vector<RemovalFilePlace>& files,
+                                     const std::optional<std::vector<KeyRange>>& keys) {
+    return KeySearch(chain, removal, files, keys).run();
 }
 
 }  // namespace hot_backup

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "sidecar/contents/removals/removal.hpp"
+#include "sidecar/undo_log/removal_file.hpp"
 
 namespace hot_backup {
 
@@ -15,8 +16,10 @@ struct RemovalFilePlace {
     std::size_t number = 0;  // in that node's undo table
 };
 
-// Corrupt and deleted backups become gaps.
+// Corrupt and deleted backups become gaps. The files are in one backup. `keys` replaces the keys
+// that they list, and is needed if there are several.
 RemovedMessages find_logged_messages(BackupChain& chain, const LoggedRemoval& removal,
-                                     const RemovalFilePlace& place);
+                                     const std::vector<RemovalFilePlace>& files,
+                                     const std::optional<std::vector<KeyRange>>& keys = {});
 
 }  // namespace hot_backup

@@ -1,4 +1,4 @@
-// Logged removals: the purges and deletions in the undo tables of an interval's backups.
+// Logged removals: the events in the undo tables of an interval's backups.
 #include "sidecar/contents/removals/logged_messages.hpp"
 #include "sidecar/contents/removals/witnesses.hpp"
 
@@ -29,6 +29,7 @@ public:
             for (const auto& [node, log] : backup->undo_logs()) {
                 merge_events(found.removals, events_in(log.table, index, node));
             }
+            merge_events(found.removals, find_logged_discards(interval_, *backup, index));
         }
         found.unobserved = unobserved();
         add_unrecorded_events(found);
@@ -41,8 +42,8 @@ private:
         std::vector<RemovalEvent> events;
         for (std::size_t number = 0; number < table.removals.size(); ++number) {
             const auto& removal = table.removals[number];
-            const auto before =
-                removal.queue == interval_.queue ? backup_before(removal) : std::nullopt;
+            const bool is_wanted = removal.queue == interval_.queue && !removal.discard;
+            const auto before = is_wanted ? backup_before(removal) : std::nullopt;
             if (!before) {
                 continue;
             }
@@ -52,9 +53,10 @@ private:
                 removal.position));
             event.before = *before;
             event.messages = removal.messages;
+            event.is_expiry = removal.is_expiry;
             event.locate = [&chain = interval_.chain, removal,
                             place = RemovalFilePlace{backup, node, number}] {
-                return find_logged_messages(chain, removal, place);
+                return find_logged_messages(chain, removal, {place});
             };
         }
         return events;
@@ -79,7 +81,7 @@ private:
     // it too: the search finds it there, in its proper order.
     std::optional<std::size_t> backup_before(const LoggedRemoval& removal) const {
         const auto is_same = [&](const LoggedRemoval& other) {
-            return other.queue == removal.queue && other.time == removal.time &&
+            return !other.discard && other.queue == removal.queue && other.time == removal.time &&
                    other.position == removal.position;
         };
         if (!interval_.earlier) {

@@ -6,10 +6,27 @@
 #include <array>
 
 namespace hot_backup {
+namespace {
+
+std::string event_phrase(const RemovalEvent& removal) {
+    if (removal.discard) {
+        return "discard by " + describe(*removal.discard) + " in ";
+    }
+    if (removal.kind == RemovalEvent::Kind::withdrawal) {
+        return "withdrawal from ";
+    }
+    if (removal.is_expiry) {
+        return "expiry of ";
+    }
+    return name_of(removal.kind) + (removal.kind == RemovalEvent::Kind::drop ? " in " : " of ");
+}
+
+}  // namespace
 
 std::string RemovalEvent::id() const {
+    const auto part = discard ? name_of(discard->cause) + to_text(discard->first) : "";
     return checksum(name_of(object) + '\n' + name.vhost + '\n' + name.name + '\n' + to_text(from) +
-                    std::to_string(position) + name_of(kind))
+                    std::to_string(position) + name_of(kind) + part)
         .hex()
         .substr(0, 8);
 }
@@ -22,7 +39,8 @@ QueueTraffic BackupInterval::traffic() const {
 }
 
 std::string name_of(RemovalEvent::Kind kind) {
-    return std::array{"purge", "deletion", "drop"}.at(static_cast<std::size_t>(kind));
+    return std::array{"purge", "deletion", "drop", "discard", "withdrawal"}.at(
+        static_cast<std::size_t>(kind));
 }
 
 std::string name_of(RemovalEvent::Object object) {
@@ -31,8 +49,7 @@ std::string name_of(RemovalEvent::Object object) {
 
 std::string describe(const RemovalEvent& removal) {
     const auto& [vhost, name] = removal.name;
-    return "the " + name_of(removal.kind) +
-           (removal.kind == RemovalEvent::Kind::drop ? " in " : " of ") +
+    return "the " + event_phrase(removal) +
            (removal.object == RemovalEvent::Object::vhost
                 ? ""
                 : name_of(removal.object) + ' ' + name + " in ") +
@@ -50,6 +67,20 @@ std::shared_ptr<LoggedBackup> open_if_readable(BackupChain& chain, std::size_t i
         throw;
     }
     return nullptr;
+}
+
+BackupInterval interval_before(BackupChain& chain, const QueueName& queue, std::size_t backup) {
+    BackupInterval interval{chain, queue, backup, backup, nullptr, chain.open(backup)};
+    for (auto index = backup; index-- > 0 && !interval.earlier;) {
+        if (auto opened = open_if_readable(chain, index);
+            opened && opened->files().has_members(queue)) {
+            interval.before = index;
+            interval.earlier = std::move(opened);
+        } else if (opened && opened->has_log(queue)) {
+            interval.between.push_back(std::move(opened));
+        }
+    }
+    return interval;
 }
 
 }  // namespace hot_backup

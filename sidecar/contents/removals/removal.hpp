@@ -4,6 +4,7 @@
 #include "sidecar/contents/queue_result.hpp"
 #include "sidecar/contents/removals/traffic.hpp"
 #include "sidecar/contents/replay/backup_chain.hpp"
+#include "sidecar/undo_log/discard.hpp"
 
 namespace hot_backup {
 
@@ -19,8 +20,9 @@ struct RemovedMessages {
 struct RemovalEvent {
     enum class Object { queue, exchange, vhost };
     // A drop is a backlog that vanished between two backups, perhaps to consumers; or all bindings
-    // of an exchange, or all queues of a vhost.
-    enum class Kind { purge, deletion, drop };
+    // of an exchange, or all queues of a vhost. A discard is always recorded, at the time of its
+    // last message. A withdrawal is what a client fetched or moved.
+    enum class Kind { purge, deletion, drop, discard, withdrawal };
 
     Object object = Object::queue;
     Kind kind = Kind::deletion;
@@ -36,7 +38,14 @@ struct RemovalEvent {
     bool may_be_transient = false;  // a drop that the later backup's omissions could explain
     bool is_consumed = false;       // a drop that the broker's counters attribute to consumers
     std::function<RemovedMessages()> locate = {};  // only of a queue
+    // Only of that kind. After a search, `dead_letters` means that a queue may have the messages.
+    std::optional<Discard> discard = {};
+    bool is_expiry = false;                            // a deletion by the setting `expires`
+    std::optional<DeadLetterRoute> failed_route = {};  // which a discard's messages took
 
+    bool is_at_delivery_limit() const noexcept {
+        return discard && discard->cause == Discard::Cause::delivery_limit;
+    }
     bool is_recorded() const noexcept { return from == to; }
     // Whether a log or the broker's counters show which messages it removed.
     bool is_proven() const noexcept { return is_recorded() || kind == Kind::purge; }
@@ -49,6 +58,8 @@ std::string name_of(RemovalEvent::Object object);
 // Such as "the purge of queue q in vhost / at 2026-12-18 14:05:00 +01:00".
 std::string describe(const RemovalEvent& removal);
 
+struct LimitChanges;
+
 // The time between two backups of a chain, for one queue. Both backups have its members.
 struct BackupInterval {
     BackupChain& chain;
@@ -58,6 +69,7 @@ struct BackupInterval {
     std::shared_ptr<LoggedBackup> earlier;  // null before the first backup
     std::shared_ptr<LoggedBackup> later;
     std::vector<std::shared_ptr<LoggedBackup>> between = {};  // with the log of a minority
+    LimitChanges* limit_changes = nullptr;                    // a cache for the whole search
 
     Timestamp from() const { return earlier ? earlier->set().instant : Timestamp(); }
     Timestamp to() const { return later->set().instant; }
@@ -72,11 +84,17 @@ struct BackupInterval {
     }
 };
 
+// The interval that ends with this backup, which has the queue's members.
+BackupInterval interval_before(BackupChain& chain, const QueueName& queue, std::size_t backup);
+
 struct FoundRemovals {
     std::vector<RemovalEvent> removals;
     std::vector<ResultGap> unobserved;  // times in which no log would show one
     // At most how many messages an event in those times removed, by the counters. None: unknown.
     std::optional<std::uint64_t> unexplained = {};
+    bool shows_discards = true;  // a log that records them covers the whole time
+    // A time in which the broker may have discarded messages that no event has.
+    std::optional<ResultGap> unrecorded_discard = {};
 };
 
 // Null if it is unreadable. The logs of the next backup then show a gap.
@@ -84,14 +102,19 @@ std::shared_ptr<LoggedBackup> open_if_readable(BackupChain& chain, std::size_t i
 
 // What the undo log shows. Nothing if no backup of the interval has it.
 std::optional<FoundRemovals> find_logged_removals(const BackupInterval& interval);
+// The discards in the undo tables of one of the interval's backups, which has this index.
+std::vector<RemovalEvent> find_logged_discards(const BackupInterval& interval, LoggedBackup& backup,
+                                               std::size_t index);
+// Removes what was dead-lettered into a queue, and adds each discard's doubts to its result.
+void keep_lost_discards(BackupChain& chain, std::vector<RemovalEvent>& events);
 // Each adds what one source shows.
 void find_classic_removals(const BackupInterval& interval, FoundRemovals& found);
 void find_quorum_removals(const BackupInterval& interval, FoundRemovals& found);
 // Compares the two images, for what the logs have not explained. Call it last.
 void infer_removal(const BackupInterval& interval, FoundRemovals& found);
 
-// Since when a quorum queue's log in this backup proves that it was not purged. It reads no further
-// back than `since`.
+// Since when a quorum queue's log in this backup proves that it was not purged, and discarded
+// nothing. It looks no further back than `since`.
 Timestamp unpurged_since(LoggedBackup& backup, const QueueName& queue, Timestamp since);
 
 }  // namespace hot_backup

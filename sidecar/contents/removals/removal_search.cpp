@@ -10,6 +10,27 @@
 namespace hot_backup {
 namespace {
 
+// Whether an undo log has this discard, or may store it in a later backup.
+bool is_left_to_undo_log(const BackupInterval& interval, const RemovalEvent& event) {
+    return event.discard && std::ranges::any_of(interval.later->undo_logs(), [&](const auto& log) {
+               const auto& table = log.second.table;
+               return table.from <= event.to && !is_excluded_by(table.exclude, interval.queue);
+           });
+}
+
+// The undo log and the Raft log divide discards differently, so only one of them may supply each.
+// If the undo log lacks some, its gaps remain.
+void add_undo_log(const BackupInterval& interval, FoundRemovals logged, FoundRemovals& found) {
+    const auto replayed = count_discarded(found.removals);
+    std::erase_if(found.removals,
+                  [&](const RemovalEvent& event) { return is_left_to_undo_log(interval, event); });
+    merge_events(found.removals, std::move(logged.removals));
+    const bool lacks_discards = count_discarded(found.removals) < replayed;
+    found.shows_discards = logged.unobserved.empty() || (found.shows_discards && !lacks_discards);
+    found.unobserved =
+        lacks_discards ? logged.unobserved : common_gaps(logged.unobserved, found.unobserved);
+}
+
 // An undo log without a gap saves reading the queue's Raft log. The message log is always asked,
 // because it also keeps old transient messages.
 FoundRemovals find_recorded_removals(const BackupInterval& interval) {
@@ -24,12 +45,106 @@ FoundRemovals find_recorded_removals(const BackupInterval& interval) {
     } catch (const UnsupportedQueue& unsupported) {
         found.unobserved.push_back({interval.from(), interval.to(), unsupported.what()});
     }
+    found.shows_discards = found.unobserved.empty() && !found.unrecorded_discard &&
+                           !interval.had_type(QueueType::classic);
     if (logged) {
-        merge_events(found.removals, std::move(logged->removals));
-        found.unobserved = common_gaps(logged->unobserved, found.unobserved);
+        add_undo_log(interval, std::move(*logged), found);
+    }
+    if (found.shows_discards) {
+        found.unrecorded_discard.reset();
     }
     return found;
 }
+
+// Follows all queues back through the backups.
+class BrokerRemovalSearch {
+public:
+    // RemovalEvent::locate may keep backups open.
+    BrokerRemovalSearch(BackupChain& chain, RemovalScope scope, bool keeps_locate)
+        : chain_(chain), scope_(std::move(scope)), keeps_locate_(keeps_locate) {}
+
+    RemovalSurvey run(std::chrono::steady_clock::time_point deadline) {
+        for (auto index = chain_.ids().size(); index-- > 0 && reached_ > scope_.since;) {
+            attempt("the time before backup " + chain_.ids()[index], [&] { search_before(index); });
+            if (std::chrono::steady_clock::now() > deadline) {
+                break;
+            }
+        }
+        std::erase_if(survey_.removals, [&](const RemovalEvent& event) {
+            return (event.discard ? event.discard->first : event.from) > scope_.until;
+        });
+        std::ranges::stable_sort(survey_.removals, std::greater(), &RemovalEvent::to);
+        return std::move(survey_);
+    }
+
+    Timestamp reached() const { return reached_; }
+
+private:
+    void attempt(const std::string& what, const std::function<void()>& step) try {
+        step();
+    } catch (const Error& error) {
+        if (!is_about_backup(error)) {
+            throw;
+        }
+        if (failed_.insert(what).second) {
+            survey_.failures.push_back(what + " was not searched completely: " + error.what());
+        }
+    }
+
+    void search_before(std::size_t index) {
+        std::ranges::move(find_deleted_definitions(chain_, index),
+                          std::back_inserter(survey_.removals));
+        const auto earlier = chain_.open(std::max<std::size_t>(index, 1) - 1);
+        const auto later = chain_.open(index);
+        for (const auto& queue : queues_before(chain_, index)) {
+            if (scope_.has_queue(queue)) {
+                attempt(describe(queue), [&] {
+                    search_queue(queue, index,
+                                 can_be_purged(*earlier, queue) || can_be_purged(*later, queue));
+                });
+            }
+        }
+        reached_ = std::max(scope_.since, earlier->set().instant);
+    }
+
+    static bool can_be_purged(LoggedBackup& backup, const QueueName& queue) {
+        return backup.files().is_durable(queue) && !backup.files().is_stream(queue);
+    }
+
+    void search_queue(const QueueName& queue, std::size_t index, bool reports_gaps) {
+        auto& search = searches_.try_emplace(queue, chain_, queue, scope_.since).first->second;
+        auto found = search.before(index);
+        std::uint64_t counted = 0;
+        for (auto& removal : found.removals) {
+            if (removal.kind == RemovalEvent::Kind::purge && !removal.is_recorded()) {
+                counted += removal.messages.value_or(0);
+            }
+            if (!keeps_locate_) {
+                removal.locate = nullptr;
+            }
+            if (is_worth_listing(removal, chain_.open(removal.before)->files().is_durable(queue))) {
+                survey_.removals.push_back(std::move(removal));
+            }
+        }
+        if (found.unrecorded_discard) {
+            found.unobserved.push_back(*found.unrecorded_discard);
+        }
+        for (auto& gap : found.unobserved) {
+            const bool is_in_period = gap.to > scope_.since && gap.from <= scope_.until;
+            if (reports_gaps && is_in_period && found.unexplained != counted) {
+                survey_.unobserved[queue].push_back(std::move(gap));
+            }
+        }
+    }
+
+    BackupChain& chain_;
+    RemovalScope scope_;
+    bool keeps_locate_;
+    Timestamp reached_ = chain_.open(chain_.ids().size() - 1)->set().instant;
+    std::map<QueueName, QueueRemovalSearch> searches_;
+    std::set<std::string> failed_;
+    RemovalSurvey survey_;
+};
 
 }  // namespace
 
@@ -55,22 +170,15 @@ FoundRemovals QueueRemovalSearch::before(std::size_t backup) {
     if (!is_first && later->undo_logs().empty() && later->set().instant < unpurged_since_) {
         unpurged_since_ = unpurged_since(*later, queue_, since_);
     }
-    BackupInterval interval{chain_, queue_, backup, backup, nullptr, later};
-    for (auto index = backup; index-- > 0 && !interval.earlier;) {
-        if (auto opened = open_if_readable(chain_, index);
-            opened && opened->files().has_members(queue_)) {
-            interval.before = index;
-            interval.earlier = std::move(opened);
-        } else if (opened && opened->has_log(queue_)) {
-            interval.between.push_back(std::move(opened));
-        }
-    }
+    auto interval = interval_before(chain_, queue_, backup);
+    interval.limit_changes = &limit_changes_;
     searched_from_ = interval.before;
     auto found = find_recorded_removals(interval);
     infer_removal(interval, found);
     std::erase_if(found.removals, [&](const RemovalEvent& removal) {
         return removal.to < since_ || !found_.insert(removal.id()).second;
     });
+    keep_lost_discards(chain_, found.removals);
     sort_last_first(found.removals, later->files().has_queue(queue_));
     return found;
 }
@@ -129,48 +237,16 @@ RemovalList list_removals(BackupChain& chain, Timestamp since,
                           std::chrono::steady_clock::time_point deadline,
                           const std::function<void(const std::string&)>& warn) {
     const auto newest = chain.open(chain.ids().size() - 1)->set().instant;
-    RemovalList list{{}, newest, newest};
-    std::map<QueueName, QueueRemovalSearch> searches;
-    std::set<std::string> failed;
-    const auto attempt = [&](const std::string& what, const auto& step) {
-        try {
-            step();
-        } catch (const Error& error) {
-            if (!is_about_backup(error)) {
-                throw;
-            }
-            if (failed.insert(what).second) {
-                warn(what + " was not searched completely: " + error.what());
-            }
-        }
-    };
-    const auto search_queue = [&](const QueueName& queue, std::size_t index) {
-        for (auto& removal : searches.try_emplace(queue, chain, queue, since)
-                                 .first->second.before(index)
-                                 .removals) {
-            const bool was_durable = chain.open(removal.before)->files().is_durable(queue);
-            if (is_worth_listing(removal, was_durable)) {
-                removal.locate = nullptr;
-                list.removals.push_back(std::move(removal));
-            }
-        }
-    };
-    for (auto index = chain.ids().size(); index-- > 0 && list.from > since;) {
-        attempt("the time before backup " + chain.ids()[index], [&] {
-            std::ranges::move(find_deleted_definitions(chain, index),
-                              std::back_inserter(list.removals));
-            for (const auto& queue : queues_before(chain, index)) {
-                attempt(describe(queue), [&] { search_queue(queue, index); });
-            }
-            list.from =
-                std::max(since, chain.open(std::max<std::size_t>(index, 1) - 1)->set().instant);
-        });
-        if (std::chrono::steady_clock::now() > deadline) {
-            break;
-        }
-    }
-    std::ranges::stable_sort(list.removals, std::greater(), &RemovalEvent::to);
-    return list;
+    BrokerRemovalSearch search(chain, {since}, false);
+    auto survey = search.run(deadline);
+    std::ranges::for_each(survey.failures, warn);
+    omit_trickles(survey.removals);
+    return {std::move(survey.removals), search.reached(), newest};
+}
+
+RemovalSurvey survey_removals(BackupChain& chain, const RemovalScope& scope) {
+    return BrokerRemovalSearch(chain, scope, true)
+        .run(std::chrono::steady_clock::time_point::max());
 }
 
 }  // namespace hot_backup

@@ -1,6 +1,7 @@
-// Removal search: goes back through the backups of a broker, and finds its purges and deletions.
+// Removal search: goes back through the backups of a broker, and finds its events.
 #pragma once
 
+#include "sidecar/contents/removals/quorum_discards.hpp"
 #include "sidecar/contents/removals/removal.hpp"
 
 namespace hot_backup {
@@ -22,6 +23,7 @@ private:
     std::size_t searched_from_ = SIZE_MAX;  // the backup at which the searched time begins
     Timestamp unpurged_since_ = Timestamp::max();
     std::set<std::string> found_;
+    LimitChanges limit_changes_;
 };
 
 // A vhost is listed like its default exchange, with an empty name.
@@ -37,10 +39,26 @@ struct RemovalList {
     Timestamp to;
 };
 
-// Stops at the first backup after the deadline. Small drops and empty temporary queues are left
-// out.
+// Stops at the first backup after the deadline. Small drops, trickles at the delivery limit and
+// empty temporary queues are left out.
 RemovalList list_removals(BackupChain& chain, Timestamp since,
                           std::chrono::steady_clock::time_point deadline,
                           const std::function<void(const std::string&)>& warn);
+
+struct RemovalScope {
+    Timestamp since = {};
+    Timestamp until = Timestamp::max();
+    std::function<bool(const QueueName&)> has_queue = [](const QueueName&) { return true; };
+};
+
+struct RemovalSurvey {
+    std::vector<RemovalEvent> removals = {};  // the last first; also of all exchanges and vhosts
+    // The times in which a durable queue may have lost messages that no event has.
+    std::map<QueueName, std::vector<ResultGap>> unobserved = {};
+    std::vector<std::string> failures = {};  // "... was not searched completely: ..."
+};
+
+// The events of the list, and trickles, whose time overlaps the period, with RemovalEvent::locate.
+RemovalSurvey survey_removals(BackupChain& chain, const RemovalScope& scope);
 
 }  // namespace hot_backup

@@ -8,7 +8,7 @@ namespace {
 // Each tap of a classic queue reads the clock, and counts positions, for itself.
 bool is_same_event(const RemovalEvent& one, const RemovalEvent& other) {
     constexpr std::chrono::seconds between_taps{5};
-    if (one.kind != other.kind || one.type != other.type) {
+    if (one.discard || one.kind != other.kind || one.type != other.type) {
         return false;
     }
     if (one.type == QueueType::quorum) {
@@ -23,6 +23,7 @@ void add_witness(RemovalEvent& event, const RemovalEvent& other) {
         event = other;
         return;
     }
+    event.is_expiry = event.is_expiry || other.is_expiry;
     event.after = std::max(event.after, other.after);
     event.locate = [first = event.locate, second = other.locate] {
         auto preferred = first();

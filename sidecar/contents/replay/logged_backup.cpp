@@ -14,6 +14,16 @@ BackupQueues& LoggedBackup::files() {
     return *files_;
 }
 
+const DeadLetterRoutes& LoggedBackup::routes() {
+    if (!routes_) {
+        auto metadata = files().metadata();
+        DeadLetterRoutes all(read_all_definitions(metadata, backup_.rabbitmq_version));
+        all.add_transient(metadata);
+        routes_ = std::move(all);
+    }
+    return *routes_;
+}
+
 const std::list<LoggedBackup::Slice>& LoggedBackup::slices() {
     if (slices_) {
         return *slices_;
@@ -127,6 +137,7 @@ std::set<QueueName> LoggedBackup::logged_queues() {
 }
 
 void LoggedBackup::close() {
+    routes_.reset();
     undo_logs_.reset();
     logs_.clear();
     slices_.reset();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sidecar/contents/backup_queues.hpp"
+#include "sidecar/contents/dead_letter_routes.hpp"
 #include "sidecar/contents/queue_flow.hpp"
 #include "sidecar/contents/queue_result.hpp"
 #include "sidecar/contents/recorded_counts.hpp"
@@ -47,6 +48,7 @@ public:
     BackupQueues& files();
     const RecordedCounts& recorded() { return recorded_ ? *recorded_ : recorded_.emplace(backup_); }
     const BackupFlow& flow() { return flow_ ? *flow_ : flow_.emplace(read_flow(backup_)); }
+    const DeadLetterRoutes& routes();
     const std::list<Slice>& slices();
     // Null if the backup lacks the node, or a slice of it whose pattern selects the queue.
     const Summary* node(const std::string& name) const;
@@ -72,6 +74,7 @@ private:
     std::optional<BackupQueues> files_;
     std::optional<RecordedCounts> recorded_;
     std::optional<BackupFlow> flow_;
+    std::optional<DeadLetterRoutes> routes_;
     std::optional<std::list<Slice>> slices_;
     std::optional<std::map<std::string, UndoLog>> undo_logs_;
     std::multimap<QueueName, std::pair<const Slice*, std::size_t>> logs_;

@@ -3,9 +3,11 @@
 #include "sidecar/base/moment.hpp"
 #include "sidecar/contents/removals/removal_rules.hpp"
 #include "sidecar/contents/removals/removal_search.hpp"
+#include "sidecar/contents/removals/withdrawals.hpp"
 #include "sidecar/definitions/records.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/transfer/undo/queue_event_choice.hpp"
+#include "sidecar/transfer/undo/unrecorded_discard.hpp"
 
 #include <algorithm>
 
@@ -38,14 +40,33 @@ ChosenEvent search_queue_event(BackupChain& chain, const UndoSubject& subject,
     const auto queue = resolve_queue(chain, subject.names);
     QueueRemovalSearch search(chain, queue, subject.since.value_or(Timestamp()));
     auto unsearched = chain.ids().size();
+    std::vector<std::size_t> without_discards;
     const auto step_back = [&](Timestamp limit) -> std::optional<FoundRemovals> {
         if (unsearched == 0 || ends_before(chain, unsearched - 1, limit)) {
             return std::nullopt;
         }
-        return search.before(--unsearched);
+        auto found = search.before(--unsearched);
+        if (!found.shows_discards) {
+            without_discards.push_back(unsearched);
+        }
+        return found;
+    };
+    const auto discard_after = [&](const RemovalEvent& purge) {
+        return find_unrecorded_discard(chain, purge, without_discards);
     };
     const bool has_undo_log = !chain.open(unsearched - 1)->undo_logs().empty();
-    return choose_queue_event({queue, now(), receipts.of(queue), step_back, has_undo_log}, subject);
+    try {
+        return choose_queue_event(
+            {queue, now(), receipts.of(queue), step_back, has_undo_log, discard_after}, subject);
+    } catch (const NoSuchEvent&) {
+        if (!subject.event.empty()) {
+            const auto since = subject.since.value_or(now() - recent_event_age);
+            if (const auto withdrawal = find_withdrawal(chain, queue, subject.event, since)) {
+                return {*withdrawal, {*withdrawal}};
+            }
+        }
+        throw;
+    }
 }
 
 bool has_permissions(LoggedBackup& backup, const std::string& vhost) {
@@ -65,7 +86,7 @@ std::vector<RemovalEvent> deleted_queues_of(BackupChain& chain, const RemovalEve
                 continue;
             }
             for (auto& removal : QueueRemovalSearch(chain, queue).before(index).removals) {
-                if (removal.kind != RemovalEvent::Kind::purge) {
+                if (removal.kind != RemovalEvent::Kind::purge && !removal.discard) {
                     deleted.try_emplace(queue, std::move(removal));
                 }
             }

@@ -1,4 +1,4 @@
-// Event choice: which purge or deletion an undo is about. docs/undo.md, "Which event".
+// Event choice: which event an undo is about. docs/undo.md, "Which event".
 #pragma once
 
 #include "sidecar/contents/removals/removal.hpp"
@@ -18,10 +18,12 @@ struct UndoSubject {
 
 struct ChosenEvent {
     RemovalEvent event;
-    std::vector<RemovalEvent> queues = {};  // the event itself, or those of a vhost's queues
-    std::vector<ResultGap> doubts = {};     // why it may not be the last one
+    // The event itself, or the parts of its Episode, or the events of a vhost's queues.
+    std::vector<RemovalEvent> queues = {};
+    std::vector<ResultGap> doubts = {};  // why it may not be the last one
     std::vector<RemovalEvent> earlier =
         {};  // other events that the search has met, and are not undone
+    std::vector<RemovalEvent> passed_over = {};  // later discards, each an Episode::whole
 };
 
 class NoSuchEvent : public Error {

@@ -1,6 +1,8 @@
 #include "sidecar/transfer/undo/queue_event_choice.hpp"
 
 #include "sidecar/base/moment.hpp"
+#include "sidecar/contents/removals/removal_rules.hpp"
+#include "sidecar/transfer/undo/discard_weight.hpp"
 #include "sidecar/transfer/undo/receipt_rules.hpp"
 
 #include <algorithm>
@@ -38,12 +40,12 @@ bool follows_undo(const RemovalEvent& event, const std::vector<Receipt>& receipt
 }
 
 // Consumers cause small drops all the time, also after the purge that the user means. A drop is
-// outweighed by any purge or deletion of messages, and by an unexplained drop of more than ten
-// times its size.
+// outweighed by any purge or deletion of messages, and by a discard or an unexplained drop of
+// more than ten times its size.
 bool outweighs(const RemovalEvent& earlier, const RemovalEvent& drop) {
-    constexpr std::uint64_t much_larger = 10;
-    if (is_drop(earlier)) {
-        return !earlier.is_consumed && earlier.messages > drop.messages.value_or(0) * much_larger;
+    if (is_drop(earlier) || earlier.discard) {
+        return !earlier.is_consumed &&
+               is_much_larger(earlier.messages.value_or(0), drop.messages.value_or(0));
     }
     return earlier.messages != 0U;
 }
@@ -53,30 +55,148 @@ public:
     QueueEventChoice(const QueuePast& past, const UndoSubject& subject)
         : past_(past), subject_(subject) {}
 
+    // The ID of any part names an episode. At the delivery limit, that part is also its last.
     ChosenEvent choose_named() {
+        std::vector<RemovalEvent> later;
         while (auto event = next_event()) {
             if (event->id() == subject_.event) {
-                return {*event, {*event}};
+                std::erase_if(later,
+                              [&](const auto& one) { return !is_same_episode(one, *event); });
+                return named_choice(take_episode(*event, std::move(later)));
+            }
+            if (event->discard && !event->is_at_delivery_limit()) {
+                later.push_back(std::move(*event));
             }
         }
         throw no_such_event(subject_, past_.queue);
     }
 
     ChosenEvent choose_last() {
-        const auto event = find_last();
+        std::vector<RemovalEvent> passed_over;
+        auto episode = take_episode(find_last());
+        while (episode.whole.discard && follows_accident(episode)) {
+            const auto& whole = episode.whole;
+            if (whole.messages != 0U && !is_undone(whole)) {
+                passed_over.push_back(whole);
+            }
+            if (!whole.is_at_delivery_limit() && !whole.discard->cut_off.empty()) {
+                doubts_.push_back({whole.to, whole.to, whole.discard->cut_off});
+            }
+            episode = take_episode(find_last());
+        }
+        const auto& event = episode.whole;
         if (is_drop(event) && !is_undone(event)) {
             refuse_if_outweighed(event);
         }
-        ChosenEvent chosen{event, {event}};
-        std::ranges::copy_if(doubts_, std::back_inserter(chosen.doubts),
-                             [&](const ResultGap& gap) { return gap.to > event.to; });
-        std::ranges::copy_if(
-            pending_, std::back_inserter(chosen.earlier),
-            [&](const RemovalEvent& other) { return !is_drop(other) && !is_undone(other); });
+        if (event.kind == RemovalEvent::Kind::purge) {
+            check_for_later_discard(event);
+        }
+        ChosenEvent chosen{event, episode.parts, doubts_since(episode), {}, passed_over};
+        for (const auto& other : pending_episodes()) {
+            if (!is_drop(other.whole) && !is_undone(other.whole)) {
+                chosen.earlier.push_back(other.whole);
+            }
+        }
         return chosen;
     }
 
 private:
+    ChosenEvent named_choice(const Episode& episode) const {
+        ChosenEvent chosen{episode.whole, episode.parts};
+        if (episode.whole.discard) {
+            // It may have continued unobserved.
+            const auto end = episode.whole.to + discard_window({});
+            chosen.doubts = doubts_since(episode);
+            std::erase_if(chosen.doubts, [&](const ResultGap& gap) { return gap.from > end; });
+        }
+        return chosen;
+    }
+
+    // An unobserved time within an episode may hide one of its parts.
+    std::vector<ResultGap> doubts_since(const Episode& episode) const {
+        const auto& first = episode.parts.front();
+        auto start = first.to;
+        if (first.discard) {
+            start = first.is_at_delivery_limit() ? first.discard->first : episode_start(first);
+        }
+        auto doubts = doubts_;
+        std::erase_if(doubts, [&](const ResultGap& gap) { return gap.to <= start; });
+        return doubts;
+    }
+
+    // Adds the event and its earlier parts to the later `parts`.
+    Episode take_episode(const RemovalEvent& event, std::vector<RemovalEvent> parts = {}) {
+        if (!event.discard) {
+            return {event, {event}};
+        }
+        const auto start = std::max(episode_start(event), subject_.since.value_or(Timestamp()));
+        while (auto found = past_.step_back(start)) {
+            add_found(std::move(*found));
+        }
+        const auto is_part = [&](const RemovalEvent& one) { return is_same_episode(one, event); };
+        parts.push_back(event);
+        std::ranges::copy_if(pending_, std::back_inserter(parts), is_part);
+        std::erase_if(pending_, is_part);
+        std::ranges::stable_sort(parts, std::greater(), &RemovalEvent::to);
+        return fold_episodes(std::move(parts)).front();
+    }
+
+    std::vector<Episode> pending_episodes() const {
+        return fold_episodes({pending_.begin(), pending_.end()});
+    }
+
+    bool is_explained(const RemovalEvent& event) const {
+        return event.is_consumed || follows_undo(event, past_.receipts, subject_.since);
+    }
+
+    // The discard competes with the recent events back to the last one that is no discard. An undo
+    // changes nothing about that, so that a second run chooses the same, unless the discard is new.
+    bool follows_accident(const Episode& discard) {
+        if (discard.whole.is_at_delivery_limit() && discard.whole.messages == 0U) {
+            return true;
+        }
+        const auto recent = subject_.since.value_or(past_.now - recent_event_age);
+        const auto is_last_rival = [&](const RemovalEvent& event) {
+            return !event.discard && !is_explained(event);
+        };
+        bool has_more = !is_loss_by_policy(discard.whole);
+        while (has_more && std::ranges::none_of(pending_, is_last_rival)) {
+            has_more = search_further(recent);
+        }
+        for (const auto& episode : pending_episodes()) {
+            const auto& rival = episode.whole;
+            const auto undo = find_undo(past_.receipts, rival);
+            const bool was_settled = undo && undo->time < discard.parts.front().discard->first;
+            const bool competes = rival.to >= recent && !was_settled && !is_explained(rival);
+            if (competes && yields_to(discard, rival)) {
+                return true;
+            }
+            if (is_last_rival(rival)) {
+                break;
+            }
+        }
+        return false;
+    }
+
+    // The purge may have been deliberate.
+    void check_for_later_discard(const RemovalEvent& purge) {
+        const auto loss = past_.discard_after(purge);
+        if (!loss) {
+            return;
+        }
+        if (was_attempted(purge, past_.receipts)) {
+            doubts_.insert(doubts_.begin(), *loss);
+            return;
+        }
+        throw NoSuchEvent(ErrorCode::failed,
+                          "no log shows what " + describe(past_.queue) + " lost between " +
+                              moment_text(loss->from) + " and " + moment_text(loss->to) + ": " +
+                              loss->cause,
+                          "Nothing was restored. If you mean the earlier purge of " +
+                              messages_of_event(purge) + ", add --event " + purge.id() + '.' +
+                              (past_.has_undo_log ? "" : ' ' + exact_undo_hint(purge.type)));
+    }
+
     bool is_undone(const RemovalEvent& event) const {
         return find_undo(past_.receipts, event).has_value();
     }
@@ -93,12 +213,19 @@ private:
         if (!found) {
             return false;
         }
-        std::ranges::move(found->removals, std::back_inserter(pending_));
-        is_fully_logged_ = is_fully_logged_ && found->unobserved.empty();
-        for (auto& gap : found->unobserved) {
-            add_unobserved(std::move(gap), found->unexplained);
-        }
+        add_found(std::move(*found));
         return true;
+    }
+
+    void add_found(FoundRemovals found) {
+        std::ranges::move(found.removals, std::back_inserter(pending_));
+        is_fully_logged_ = is_fully_logged_ && found.unobserved.empty();
+        if (found.unrecorded_discard) {
+            doubts_.push_back(*found.unrecorded_discard);
+        }
+        for (auto& gap : found.unobserved) {
+            add_unobserved(std::move(gap), found.unexplained);
+        }
     }
 
     // A time without a log is in doubt, unless the counters explain every message that left.
@@ -149,9 +276,7 @@ private:
     RemovalEvent find_last() {
         std::string consumed_hint;
         while (auto event = next_event()) {
-            const bool is_explained =
-                event->is_consumed || follows_undo(*event, past_.receipts, subject_.since);
-            if (!is_explained || was_attempted(*event, past_.receipts)) {
+            if (!is_explained(*event) || was_attempted(*event, past_.receipts)) {
                 return std::move(*event);
             }
             if (event->is_consumed) {
@@ -229,7 +354,8 @@ bool is_guess(const RemovalEvent& removal, const std::vector<ResultGap>& doubts)
     // After a hole, a log shows the event but not its messages. A stream keeps what is consumed.
     const bool knows_messages =
         (removal.is_proven() && removal.messages) || removal.type == QueueType::stream;
-    return !knows_messages || !doubts.empty();
+    const bool may_be_dead_lettered = removal.discard && removal.discard->dead_letters;
+    return !knows_messages || may_be_dead_lettered || !doubts.empty();
 }
 
 }  // namespace hot_backup

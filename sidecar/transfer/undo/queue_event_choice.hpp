@@ -14,9 +14,13 @@ struct QueuePast {
     // backup after `limit` is left.
     std::function<std::optional<FoundRemovals>(Timestamp limit)> step_back;
     bool has_undo_log = false;  // in the newest backup
+    // As find_unrecorded_discard(), in the time that was searched.
+    std::function<std::optional<ResultGap>(const RemovalEvent& purge)> discard_after =
+        [](const RemovalEvent&) { return std::nullopt; };
 };
 
-// Takes the event that the subject names, or else the last one that consumers do not explain.
+// Takes the event that the subject names, or else the last one that consumers do not explain
+// and that is no routine discard.
 // Error failed: there is none, or an earlier one is more likely to be meant.
 ChosenEvent choose_queue_event(const QueuePast& past, const UndoSubject& subject);
 

@@ -1,0 +1,43 @@
+#include "sidecar/transfer/undo/discard_weight.hpp"
+
+#include "sidecar/contents/removals/removal_rules.hpp"
+
+namespace hot_backup {
+namespace {
+
+// The queue was discarding before that time, and has not discarded much more since.
+bool was_routine_at(const Episode& discard, Timestamp time) {
+    std::uint64_t before = 0;
+    std::uint64_t after = 0;
+    for (const auto& part : discard.parts) {
+        auto& sum = part.discard->first < time ? before : after;
+        sum += part.messages.value_or(0);
+    }
+    return before > 0 && !is_much_larger(after, before);
+}
+
+}  // namespace
+
+bool is_loss_by_policy(const RemovalEvent& whole) {
+    if (!whole.discard || whole.is_at_delivery_limit()) {
+        return false;
+    }
+    const bool has_lost_more = whole.messages > 0U && !whole.discard->cut_off.empty();
+    return whole.messages >= smallest_notable_loss || has_lost_more;
+}
+
+bool yields_to(const Episode& discard, const RemovalEvent& earlier) {
+    const auto& whole = discard.whole;
+    const auto messages = whole.messages.value_or(0);
+    const bool is_trifling = is_much_larger(earlier.messages.value_or(UINT64_MAX), messages);
+    if (earlier.discard && !is_loss_by_policy(earlier)) {
+        return false;
+    }
+    if (is_loss_by_policy(whole)) {
+        return !earlier.discard && earlier.is_proven() && was_routine_at(discard, earlier.to);
+    }
+    const bool is_poison = whole.is_at_delivery_limit() && messages < smallest_notable_loss;
+    return is_trifling || is_poison || was_routine_at(discard, earlier.to);
+}
+
+}  // namespace hot_backup

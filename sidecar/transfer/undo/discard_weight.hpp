@@ -1,0 +1,16 @@
+// Discard weight: whether a queue's last discard is the accident, or only followed it.
+// docs/undo.md, "Which event".
+#pragma once
+
+#include "sidecar/contents/removals/episodes.hpp"
+
+namespace hot_backup {
+
+// A loss of ten or more messages to a changed limit. No purge before that change outweighs
+// it, whatever its size.
+bool is_loss_by_policy(const RemovalEvent& whole);
+
+// Whether the discard is routine or trifling beside an earlier, recent event.
+bool yields_to(const Episode& discard, const RemovalEvent& earlier);
+
+}  // namespace hot_backup
