@@ -50,7 +50,9 @@ ExitCode sweep_command(Output& output) {
         .started = Timestamp(std::chrono::microseconds(json.at("started").get<std::int64_t>())),
         .exclude = json.at("exclude"),
         .room = json.at("room"),
-        .compacts = json.at("compact")};
+        .compacts = json.at("compact"),
+        .discard_room = json.at("discard_room"),
+        .seal = Timestamp(std::chrono::microseconds(json.at("seal").get<std::int64_t>()))};
     for (const auto& wal : json.at("wals")) {
         request.wals.push_back({wal.at("path"), wal.at("name"), wal.at("retained")});
     }

@@ -28,6 +28,43 @@ UndoCursor read_undo_cursor(DataDirectory& files, Timestamp started) {
     }
 }
 
+void append_progress_number(std::string& out, std::optional<std::uint64_t> number) {
+    append_big_endian(out, number.value_or(UINT64_MAX), 8);
+}
+
+std::optional<std::uint64_t> read_progress_number(FieldReader& reader) {
+    const auto number = reader.number(8);
+    return number != UINT64_MAX ? std::optional(number) : std::nullopt;
+}
+
+void append_discard_progress(std::string& out, const RaftProgress::Discards& discards) {
+    append_progress_number(out, discards.unreplayed);
+    append_big_endian(out, static_cast<std::uint64_t>(discards.spare_returns), 8);
+    append_big_endian(out, discards.journal_size, 8);
+    append_big_endian(out, discards.windows.size(), 4);
+    for (const auto& [index, window] : discards.windows) {
+        append_big_endian(out, index, 8);
+        append_log_time(out, window.opened);
+        append_progress_number(out, window.limits.max_length);
+        append_progress_number(out, window.limits.max_bytes);
+        append_progress_number(out, window.limits.ttl);
+    }
+}
+
+RaftProgress::Discards read_discard_progress(FieldReader& reader) {
+    RaftProgress::Discards discards{.unreplayed = read_progress_number(reader),
+                                    .spare_returns = static_cast<std::int64_t>(reader.number(8)),
+                                    .journal_size = reader.number(8)};
+    for (auto left = reader.number(4); left > 0; --left) {
+        auto& window = discards.windows[reader.number(8)];
+        window.opened = read_log_time(reader);
+        window.limits.max_length = read_progress_number(reader);
+        window.limits.max_bytes = read_progress_number(reader);
+        window.limits.ttl = read_progress_number(reader);
+    }
+    return discards;
+}
+
 RaftProgress parse_raft_progress(FieldReader reader) {
     RaftProgress progress{read_log_time(reader), std::string(reader.long_string()),
                           reader.number(8)};
@@ -37,20 +74,31 @@ RaftProgress parse_raft_progress(FieldReader reader) {
     }
     for (auto left = reader.number(4); left > 0; --left) {
         auto& member = progress.members[std::string(reader.long_string())];
-        if (const auto last = reader.number(8); last != UINT64_MAX) {
-            member.last = last;
-        }
+        member.last = read_progress_number(reader);
         member.last_time = read_log_time(reader);
         for (auto removals = reader.number(4); removals > 0; --removals) {
             const auto index = reader.number(8);
             member.removals[index] = reader.number(8);
         }
+        member.discards = read_discard_progress(reader);
     }
     progress.gaps = read_undo_gaps(reader);
+    progress.sealed = read_log_time(reader);
     return progress;
 }
 
 }  // namespace
+
+// A member that was down sees a removal late, when the last backup lacks its messages too.
+Timestamp UndoCursor::lacks_since(Timestamp removed) const {
+    return removed <= instant ? Timestamp() : covered - clock_tolerance;
+}
+
+bool RaftProgress::lacks_discards(Timestamp instant) const {
+    return sealed < instant && std::ranges::any_of(members, [](const auto& member) {
+               return member.second.discards.are_waiting();
+           });
+}
 
 std::string encode_undo_cursor(const UndoCursor& cursor) {
     std::string out;
@@ -75,15 +123,17 @@ std::string encode_raft_progress(const RaftProgress& progress) {
     append_big_endian(out, progress.members.size(), 4);
     for (const auto& [uid, member] : progress.members) {
         append_long_string(out, uid);
-        append_big_endian(out, member.last.value_or(UINT64_MAX), 8);
+        append_progress_number(out, member.last);
         append_log_time(out, member.last_time);
         append_big_endian(out, member.removals.size(), 4);
         for (const auto& [index, term] : member.removals) {
             append_big_endian(out, index, 8);
             append_big_endian(out, term, 8);
         }
+        append_discard_progress(out, member.discards);
     }
     append_undo_gaps(out, progress.gaps);
+    append_log_time(out, progress.sealed);
     return spool_record(out);
 }
 

@@ -2,6 +2,7 @@
 // docs/internals/protocol.md, "Undo log".
 #pragma once
 
+#include "sidecar/undo_log/discard_replay.hpp"
 #include "sidecar/undo_log/removal_file.hpp"
 
 #include <map>
@@ -18,16 +19,32 @@ struct UndoCursor {
     // That backup has the messages that entered before this time and stayed until its instant.
     Timestamp covered = {};
     std::set<std::string> stored = {};  // the IDs of removals that may still be in the spool
+
+    // That backup may lack a quorum queue's message that was removed at this time, if it entered at
+    // the returned time or later.
+    Timestamp lacks_since(Timestamp removed) const;
 };
 std::string encode_undo_cursor(const UndoCursor& cursor);
 
 // How far the sweeps have read the write-ahead logs.
 struct RaftProgress {
+    struct Discards {
+        // The first entry that may have discarded something, and was not replayed yet.
+        std::optional<std::uint64_t> unreplayed = {};
+        // This many more entries can return messages before one may reach the delivery limit.
+        std::int64_t spare_returns = 0;
+        QuorumWindows windows = {};
+        std::uint64_t journal_size = 0;
+        bool has_new_hole = false;  // in this sweep; it is not stored
+
+        bool are_waiting() const noexcept { return unreplayed || journal_size > 0; }
+    };
     struct Member {
         std::optional<std::uint64_t> last = {};  // none: it is older than the spool, and idle
         Timestamp last_time = {};
         // The terms of its purges and deletions that are in the spool, by index.
         std::map<std::uint64_t, std::uint64_t> removals = {};
+        Discards discards = {};
     };
 
     Timestamp swept = {};  // all that was written before this time is read; 0: no sweep yet
@@ -36,6 +53,10 @@ struct RaftProgress {
     std::map<std::uint64_t, std::string> writers = {};  // the UIDs, by their numbers in that file
     std::map<std::string, Member> members = {};         // by UID
     std::vector<UndoGap> gaps = {};
+    Timestamp sealed = {};  // the discards up to this time are in removal files
+
+    // Whether the removal files may lack discards from before this instant.
+    bool lacks_discards(Timestamp instant) const;
 };
 std::string encode_raft_progress(const RaftProgress& progress);
 

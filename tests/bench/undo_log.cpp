@@ -127,7 +127,9 @@ private:
         return static_cast<double>(count.as_unsigned().value());
     }
 
-    void await_sweep() const { broker_.eval("rabbit_hot_backup_undo_log:seal(fun(_) -> ok end)."); }
+    void await_sweep() const {
+        broker_.eval("rabbit_hot_backup_undo_log:seal(0, fun(_) -> ok end).");
+    }
 
     double back_up() const {
         const auto result = broker_.shell(

@@ -10,6 +10,6 @@ add_hot_backup_test(replay.cluster
     TIMEOUT 3600
     WITHOUT single_node
     SOURCES traffic_test.cpp selection_test.cpp faults_test.cpp failover_test.cpp node_down_test.cpp)
-add_hot_backup_test(replay.undo LABEL integration TIMEOUT 3600 SOURCES undo_test.cpp undo_ledger_test.cpp)
-add_hot_backup_test(replay.undo_cluster LABEL integration TIMEOUT 3600 SOURCES undo_ledger_test.cpp)
+add_hot_backup_test(replay.undo LABEL integration TIMEOUT 3600 SOURCES undo_test.cpp undo_accident_test.cpp undo_ledger_test.cpp undo_discard_test.cpp)
+add_hot_backup_test(replay.undo_cluster LABEL integration TIMEOUT 3600 SOURCES undo_ledger_test.cpp undo_discard_test.cpp)
 set_property(TEST replay.cluster replay.undo_cluster APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_CLUSTER=1)

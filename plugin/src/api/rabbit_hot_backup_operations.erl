@@ -192,8 +192,9 @@ plan(receipts, #{add := Receipt}, _) when is_binary(Receipt) ->
 plan(message_log_release, #{files := Files, deleted_members := Uids, cursor := Cursor}, _)
   when length(Files) >= 0, length(Uids) >= 0, is_binary(Cursor) ->
     {later, fun() -> answer_of(rabbit_hot_backup_message_log:release(Files, Uids, Cursor)) end};
-plan(undo_log_seal, #{stream := Stream}, _) when is_integer(Stream), Stream >= 0 ->
-    {stream, Stream, fun rabbit_hot_backup_undo_log:seal/1};
+plan(undo_log_seal, #{stream := Stream, instant := Instant}, _)
+  when is_integer(Stream), Stream >= 0, is_integer(Instant) ->
+    {stream, Stream, fun(HandOver) -> rabbit_hot_backup_undo_log:seal(Instant, HandOver) end};
 plan(undo_log_release, #{cursor := Cursor}, _) when is_binary(Cursor) ->
     {later, fun() -> answer_of(rabbit_hot_backup_undo_log:release(Cursor)) end};
 plan(checkpoint_end, _, #{session := Session, checkpoint := Checkpoint}) ->

@@ -111,7 +111,8 @@ measure() ->
     Retained = ?LINKS:retained_wals(undo_log),
     Live = [Path || {_, _, Path} <- ?LINKS:wals(undo_log)] -- Retained,
     Marks = Bytes(<<".marks">>),
-    #{records => Marks + Bytes(<<".batches">>), marks => Marks, removals => Bytes(<<".removal">>),
+    #{records => Marks + Bytes(<<".batches">>), marks => Marks,
+      removals => Bytes(<<".removal">>) + Bytes(<<".discards">>),
       live_wals => ?FILES:total_bytes(Live), retained_wals => Retained}.
 
 -spec can_run() -> boolean().

@@ -51,6 +51,7 @@ struct Message {
     // entered this queue, if that may be later than `received`.
     std::optional<std::uint64_t> expires = {};
     std::optional<std::uint64_t> enqueued = {};
+    bool restarts_ttl = false;  // the broker has discarded it, so its old deadline is void
 
     std::size_t size() const noexcept {
         return exchange.size() + routing_key.size() + properties.size() + body.size();

@@ -5,6 +5,7 @@
 #include "sidecar/rabbitmq/queue/queue_contents.hpp"
 
 #include <algorithm>
+#include <cstring>
 
 namespace hot_backup::fifo {
 namespace {
@@ -289,6 +290,10 @@ void dequeue(State& state, const ConsumerId& id, bool settled, TermView meta) {
     if (const auto delivered = deliver_one(state); !delivered) {
         state.consumers.erase(id);
     } else if (settled) {
+        const auto& held = state.consumers.at(id).deliveries;
+        if (held.contains(*delivered)) {
+            state.fetched = held.at(*delivered).entry;
+        }
         settle(state, id, {*delivered}, std::nullopt);
     }
     enforce_limits(state);
@@ -570,6 +575,7 @@ State initial_state(TermView config) {
 void apply_entry(State& state, std::uint64_t index, TermView entry) {
     const auto kind = entry[0].atom();
     state.index = index;
+    state.discarded.clear();
     if (kind == "$ra_cluster_change" || kind == "$ra_cluster") {
         return;
     }
@@ -596,6 +602,35 @@ bool is_deletion(TermView entry) {
 
 bool is_purge(TermView entry) {
     return entry.is_record("$usr") && entry[2].is_record("purge");
+}
+
+Effect effect_of(TermView entry) {
+    if (!entry.is_record("$usr")) {
+        return Effect::other;
+    }
+    const auto command = entry[2];
+    if (is_publication(command)) {
+        // The search spares most messages the decoding.
+        constexpr std::string_view name = "delivery_count";
+        const auto bytes = command.bytes();
+        const bool has_failed =
+            ::memmem(bytes.data(), bytes.size(), name.data(), name.size()) != nullptr &&
+            facts_of(message_in(entry)).delivery_count > 0;
+        return has_failed ? Effect::adds_failed_message : Effect::other;
+    }
+    if (command.is_record("update_config")) {
+        return Effect::configures;
+    }
+    if (command.is_record("timeout")) {
+        const auto timer = command[1];
+        const bool expires = timer.is_atom("expire_msgs") || timer.is_record("expire_msgs");
+        return expires ? Effect::expires : Effect::may_return;
+    }
+    const bool ends_consumer = command.is_record("down") || command.is_record("purge_nodes") ||
+                               (command.is_record("checkout") && command[2].is_atom("remove"));
+    const bool returns =
+        command.is_record("return") || command.is_record("modify") || command.is_record("requeue");
+    return ends_consumer || returns ? Effect::may_return : Effect::other;
 }
 
 void require_known_version(TermView entry) {

@@ -17,6 +17,10 @@ void apply_entry(State& state, std::uint64_t index, TermView entry);
 std::int64_t time_of(TermView entry);
 bool is_deletion(TermView entry);
 bool is_purge(TermView entry);
+// What an entry means for the queue's limits, as far as it shows without a replay. An entry returns
+// each message at most once. A failed message brings a delivery count from another queue.
+enum class Effect { other, configures, expires, may_return, adds_failed_message };
+Effect effect_of(TermView entry);
 // Throws UnsupportedQueue if the entry switches to an unknown machine version.
 void require_known_version(TermView entry);
 

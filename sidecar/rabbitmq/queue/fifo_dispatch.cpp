@@ -39,13 +39,20 @@ bool has_expired_front(const State& state, const Entries* lane) {
     return lane != nullptr && !lane->empty() && lane->front().expiry <= state.now;
 }
 
+void discard_by(Limit limit, State& state, const Entry& entry) {
+    dead_letter(state, entry);
+    if (!state.settings.at_least_once) {
+        state.discarded[limit].push_back(entry.index);
+    }
+}
+
 void expire(State& state) {
     while (has_expired_front(state, next_lane(state))) {
         if (state.version >= 8) {
             expire_all_fronts(state);
             return;
         }
-        dead_letter(state, take_ready(state));
+        discard_by(Limit::ttl, state, take_ready(state));
     }
 }
 
@@ -137,10 +144,14 @@ auto next_waiting(State& state) {
     return best;
 }
 
+// Version 8 counts only failed deliveries.
+std::uint16_t counted_returns(const State& state, const Entry& entry) {
+    return state.version >= 8 ? entry.failures : entry.returns;
+}
+
 bool exceeds_delivery_limit(const State& state, const Entry& entry) {
     const auto& limit = state.settings.delivery_limit;
-    // Version 8 counts only failed deliveries.
-    const auto count = state.version >= 8 ? entry.failures : entry.returns;
+    const auto count = counted_returns(state, entry);
     if (count == highest_count && limit >= highest_count) {
         throw UnsupportedQueue("a message was returned at least " + std::to_string(highest_count) +
                                " times, and may have reached the delivery limit");
@@ -178,7 +189,7 @@ void dead_letter(State& state, const Entry& entry) {
 void expire_all_fronts(State& state) {
     const auto clear_front = [&](Entries& lane) {
         while (has_expired_front(state, &lane)) {
-            dead_letter(state, take_from(state, lane));
+            discard_by(Limit::ttl, state, take_from(state, lane));
         }
     };
     clear_front(state.returned);
@@ -193,7 +204,7 @@ void enforce_limits(State& state) {
         if (state.settings.at_least_once) {
             throw UnsupportedQueue("it combines drop-head with at-least-once dead lettering");
         }
-        take_ready(state);
+        discard_by(Limit::length, state, take_ready(state));
     }
 }
 
@@ -371,7 +382,7 @@ void return_messages(State& state, const ConsumerKey& key, const std::vector<std
             add_credit(state, found->second, 1);
         }
         if (spent) {
-            dead_letter(state, entry);
+            discard_by(Limit::deliveries, state, entry);
         } else {
             make_ready_again(state, entry, terms);
         }
@@ -387,6 +398,29 @@ void return_all(State& state, const ConsumerKey& key, bool failed) {
         ids.push_back(id);
     }
     return_messages(state, key, ids, {.failed = failed});
+}
+
+std::int64_t spare_returns(const State& state) {
+    if (!state.settings.delivery_limit || state.settings.at_least_once) {
+        return never;
+    }
+    std::uint16_t most = 0;
+    const auto count = [&](const Entry& entry) {
+        most = std::max({most, counted_returns(state, entry), entry.failures});
+    };
+    std::ranges::for_each(state.returned, count);
+    for (const auto& [priority, lane] : state.ready) {
+        std::ranges::for_each(lane, count);
+    }
+    for (const auto& [key, entry] : state.delayed) {
+        count(entry);
+    }
+    for (const auto& [key, consumer] : state.consumers) {
+        for (const auto& [id, delivery] : consumer.deliveries) {
+            count(delivery.entry);
+        }
+    }
+    return std::max<std::int64_t>(0, *state.settings.delivery_limit - most);
 }
 
 void require_ordered_map(const State& state, std::size_t keys) {

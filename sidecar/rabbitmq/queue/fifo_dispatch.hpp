@@ -45,6 +45,9 @@ struct ReturnTerms {
 void return_messages(State& state, const ConsumerKey& key, const std::vector<std::int64_t>& ids,
                      const ReturnTerms& terms);
 void return_all(State& state, const ConsumerKey& key, bool failed);
+// How often each message can be returned before the delivery limit discards one, even after an
+// upgrade. `never` if it discards none.
+std::int64_t spare_returns(const State& state);
 
 // Up to version 5 RabbitMQ walks maps in their internal order, which is a hash beyond 32 keys.
 void require_ordered_map(const State& state, std::size_t keys);

@@ -106,7 +106,12 @@ struct Settings {
     bool single_active = false;
     bool at_least_once = false;
     DelayedRetry retry;
+    // Only at most once: otherwise the state machine does not know them.
+    std::optional<std::string> dead_letter_exchange = {};
+    std::optional<std::string> dead_letter_key = {};
 };
+
+enum class Limit { length, ttl, deliveries };
 
 // At-least-once dead letters, which are kept until the target queue has confirmed them.
 struct DeadLetters {
@@ -136,6 +141,8 @@ struct State {
     std::map<std::string, std::vector<RetryKey>> deferred;
     std::map<RetryKey, std::string> deferral_tokens;  // the reverse of `deferred`
     DeadLetters dead_letters;
+    // The indexes of the messages that a limit took from the queue during the last entry.
+    std::map<Limit, std::vector<std::uint64_t>> discarded;
     std::map<std::uint64_t, Annotations> annotations;  // by index
 
     std::map<Pid, std::int64_t> publishers;  // the next sequence number of each
@@ -143,6 +150,8 @@ struct State {
     std::vector<std::pair<ConsumerKey, Consumer>> waiting;  // to become the single active one
     // Consumers with credit, by priority and then arrival.
     std::deque<std::pair<std::int64_t, ConsumerKey>> service_queue;
+    // The last message that a basic.get took without the need for an acknowledgement.
+    std::optional<Entry> fetched;
 };
 
 }  // namespace hot_backup::fifo

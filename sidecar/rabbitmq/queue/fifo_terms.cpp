@@ -86,15 +86,34 @@ Entries decode_queue(TermView queue, const Decode& decode) {
     return entries;
 }
 
+// `{at_most_once, {Module, Function, [Exchange, Key, Queue]}}`. The queue's contents do not depend
+// on it, so another shape only leaves the exchange unknown.
+void decode_dead_letter_route(std::optional<TermView> handler, Settings& settings) try {
+    if (!handler || !handler->is_record("at_most_once")) {
+        return;
+    }
+    (*handler)[1][2].for_each([&](TermView argument) {
+        if (argument.is_record("resource") && argument[2].is_atom("exchange")) {
+            settings.dead_letter_exchange = argument[3].binary();
+        } else if (argument.type() == Type::binary) {
+            settings.dead_letter_key = argument.binary();
+        }
+    });
+} catch (const Error&) {
+    settings.dead_letter_exchange.reset();
+}
+
 Settings decode_saved_settings(TermView saved, std::int64_t version) {
-    return {optional_integer(saved[7]),
-            optional_integer(saved[8]),
-            optional_integer(saved[10]),
-            optional_integer(saved[12]),
-            !saved[6].is_atom("reject_publish"),
-            saved[9].is_atom("single_active"),
-            saved[4].is_atom("at_least_once"),
-            version >= 8 ? decode_retry(saved[14]) : DelayedRetry{}};
+    Settings settings{optional_integer(saved[7]),
+                      optional_integer(saved[8]),
+                      optional_integer(saved[10]),
+                      optional_integer(saved[12]),
+                      !saved[6].is_atom("reject_publish"),
+                      saved[9].is_atom("single_active"),
+                      saved[4].is_atom("at_least_once"),
+                      version >= 8 ? decode_retry(saved[14]) : DelayedRetry{}};
+    decode_dead_letter_route(saved[4], settings);
+    return settings;
 }
 
 void decode_ready(TermView ready, TermView returned, State& state) {
@@ -268,6 +287,7 @@ Settings decode_settings(TermView config, std::int64_t version) {
                       is_set_to(config.find("single_active_consumer_on"), "true"),
                       is_set_to(config.find("dead_letter_handler"), "at_least_once"),
                       version >= 8 ? decode_retry(config.find("delayed_retry")) : DelayedRetry{}};
+    decode_dead_letter_route(config.find("dead_letter_handler"), settings);
     if (version >= 4 && settings.delivery_limit < 0) {
         settings.delivery_limit.reset();
     }

@@ -129,6 +129,14 @@ PastState replay_until(fifo::State state, const MergedLog& log, std::int64_t tim
     return {std::move(state), true};
 }
 
+void QuorumMessages::add_discarded(std::uint64_t index, const fifo::State& state) {
+    backlog_.indexes.push_back(index);
+    backlog_.delayed_begin = backlog_.dead_letters_begin = backlog_.indexes.size();
+    if (const auto added = state.annotations.find(index); added != state.annotations.end()) {
+        annotations_.insert(*added);
+    }
+}
+
 QueueCounts QuorumMessages::counts() const {
     return {.messages = backlog_.indexes.size(),
             .dead_letters = backlog_.indexes.size() - backlog_.dead_letters_begin,

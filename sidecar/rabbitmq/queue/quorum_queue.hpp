@@ -40,6 +40,11 @@ class QuorumMessages {
 public:
     explicit QuorumMessages(const fifo::State& state)
         : backlog_(fifo::backlog_of(state)), annotations_(state.annotations) {}
+    QuorumMessages() = default;
+
+    // Adds a message that has left `state`, as a ready one without a deadline. Only for an object
+    // that began empty.
+    void add_discarded(std::uint64_t index, const fifo::State& state);
 
     const std::vector<std::uint64_t>& indexes() const noexcept { return backlog_.indexes; }
     QueueCounts counts() const;

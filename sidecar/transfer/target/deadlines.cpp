@@ -24,7 +24,7 @@ void Deadlines::begin(const QueueName& queue, const QueueSettings& settings, std
 }
 
 void Deadlines::apply(Message& message, QueueDelivery& delivery) {
-    if (!settings_.dead_letter_target) {
+    if (!settings_.dead_letter_target || message.restarts_ttl) {
         return;
     }
     const auto ttl = std::min(ttl_of_message(message).value_or(UINT64_MAX),

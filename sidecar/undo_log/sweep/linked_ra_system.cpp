@@ -5,12 +5,12 @@
 namespace hot_backup {
 
 LinkedRaSystem::LinkedRaSystem(const SweepRequest& request, const MemberLinks& links,
-                               const std::set<std::string>& uids)
-    : links_(links) {
+                               const std::set<std::string>& uids) {
     for (const auto& wal : request.wals) {
         add_numbered(system_.directory(), wal.path, ".wal");
     }
     for (const auto& uid : uids) {
+        snapshots_[uid] = links.snapshots_of(uid);
         for (const auto& segment : links.segments_of(uid)) {
             add_numbered(system_.directory() + '/' + uid, segment, ".segment");
         }
@@ -25,14 +25,16 @@ void LinkedRaSystem::add_numbered(const std::string& directory, const std::strin
     }
 }
 
-std::optional<std::pair<RaSnapshot, std::string>> LinkedRaSystem::snapshot_before(
-    const std::string& uid, std::uint64_t index) const {
-    const auto paths = links_.snapshots_of(uid);
-    for (auto path = paths.rbegin(); path != paths.rend(); ++path) {
-        auto content = text_of_file(*path);
-        const auto snapshot = parse_ra_snapshot({*path, content.size()}, content);
-        if (snapshot && snapshot->index < index) {
-            return std::pair(*snapshot, std::move(content));
+std::optional<fifo::State> LinkedRaSystem::state_between(const std::string& uid,
+                                                         std::uint64_t first,
+                                                         std::uint64_t end) const {
+    const auto& snapshots = snapshots_.at(uid);
+    for (auto link = std::make_reverse_iterator(snapshots.lower_bound(end));
+         link != snapshots.rend() && link->first >= first; ++link) {
+        const auto content = text_of_file(link->second);
+        if (const auto snapshot = parse_ra_snapshot({link->second, content.size()}, content)) {
+            return fifo::decode_state(erlang::TermView::of_message(state_in_ra_snapshot(content)),
+                                      snapshot->machine_version, snapshot->index);
         }
     }
     return std::nullopt;

@@ -6,6 +6,9 @@
 #include "sidecar/storage/target_file.hpp"
 #include "sidecar/undo_log/sweep/live_spool.hpp"
 
+#include <algorithm>
+#include <cstdlib>
+
 namespace hot_backup {
 
 std::string MemberLinks::config_path(const std::string& uid) const {
@@ -104,6 +107,19 @@ void MemberLinks::unlink_deleted_files() const {
     }
 }
 
+bool MemberLinks::loses_entries(const std::string& uid) const {
+    const auto is_obsolete = [&](const std::string& path) { return obsolete_.contains(path); };
+    return !members_.contains(uid) || std::ranges::any_of(segments_of(uid), is_obsolete);
+}
+
+void MemberLinks::keep_snapshots_before(const std::string& uid, std::uint64_t index) {
+    for (const auto& [last, path] : snapshots_of(uid)) {
+        if (last < index) {
+            obsolete_.erase(path);
+        }
+    }
+}
+
 bool MemberLinks::is_known(const std::string& uid) const {
     return members_.contains(uid) || is_there(request_.members + '/' + uid) ||
            is_there(config_path(uid));
@@ -134,8 +150,13 @@ std::vector<std::string> MemberLinks::segments_of(const std::string& uid) const 
     return links_of(uid, ".segment");
 }
 
-std::vector<std::string> MemberLinks::snapshots_of(const std::string& uid) const {
-    return links_of(uid, ".snapshot");
+// Ra names them TERM_INDEX, in hexadecimal.
+std::multimap<std::uint64_t, std::string> MemberLinks::snapshots_of(const std::string& uid) const {
+    std::multimap<std::uint64_t, std::string> snapshots;
+    for (const auto& path : links_of(uid, ".snapshot")) {
+        snapshots.emplace(std::strtoull(&path[path.rfind('_') + 1], nullptr, 16), path);
+    }
+    return snapshots;
 }
 
 }  // namespace hot_backup

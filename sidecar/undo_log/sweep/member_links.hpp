@@ -20,6 +20,10 @@ public:
     bool link_current_files();
     // Lets go of what Ra had deleted before that call.
     void unlink_deleted_files() const;
+    // Whether that includes a segment or the config of this member.
+    bool loses_entries(const std::string& uid) const;
+    // Exempts the member's snapshots before this entry.
+    void keep_snapshots_before(const std::string& uid, std::uint64_t index);
 
     // The UIDs that link_current_files() has found.
     const std::set<std::string>& members() const noexcept { return members_; }
@@ -31,7 +35,8 @@ public:
     std::string declaration_of(const std::string& uid) const;
     // The paths of the links, in Ra's order.
     std::vector<std::string> segments_of(const std::string& uid) const;
-    std::vector<std::string> snapshots_of(const std::string& uid) const;
+    // By their indexes.
+    std::multimap<std::uint64_t, std::string> snapshots_of(const std::string& uid) const;
 
 private:
     std::string config_path(const std::string& uid) const;

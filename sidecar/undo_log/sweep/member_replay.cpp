@@ -12,11 +12,8 @@ const fifo::State& MemberReplay::state_before(std::uint64_t index) {
         log_.add(std::make_shared<RaLog>(system_.open_log(uid_)));
     }
     auto start = std::exchange(state_, std::nullopt);
-    const auto found = system_.snapshot_before(uid_, index);
-    if (found && (!start || start->index < found->first.index)) {
-        const auto& [snapshot, content] = *found;
-        start = fifo::decode_state(TermView::of_message(state_in_ra_snapshot(content)),
-                                   snapshot.machine_version, snapshot.index);
+    if (auto newer = system_.state_between(uid_, start ? start->index + 1 : 0, index)) {
+        start = std::move(newer);
     } else if (!start) {
         start = fifo::initial_state(TermView::of_message(config_));
     }

@@ -4,6 +4,7 @@
 #include "sidecar/rabbitmq/queue/ra_config.hpp"
 #include "sidecar/storage/target_file.hpp"
 #include "sidecar/undo_log/sweep/compaction.hpp"
+#include "sidecar/undo_log/sweep/discard_sweep.hpp"
 #include "sidecar/undo_log/sweep/member_replay.hpp"
 #include "sidecar/undo_log/sweep/wal_watch.hpp"
 
@@ -13,7 +14,10 @@ namespace {
 class QuorumSweep {
 public:
     QuorumSweep(const SweepRequest& request, const UndoSpool& spool)
-        : request_(request), cursor_(spool.cursor), progress_(spool.read_progress(now())) {}
+        : request_(request),
+          cursor_(spool.cursor),
+          progress_(spool.read_progress(now())),
+          discards_(request, spool, links_, progress_) {}
 
     void run() {
         const bool is_settled = links_.link_current_files();
@@ -51,7 +55,7 @@ private:
     }
 
     void record(const std::map<std::string, MemberNews>& news) {
-        std::set<std::string> to_replay;
+        auto to_replay = discards_.due_members();
         for (const auto& [uid, member] : news) {
             for (const auto index : member.overwritten) {
                 remove_tree(removal_path(uid, index));
@@ -91,6 +95,7 @@ private:
                                         .position = index});
             }
         }
+        discards_.run(system, room_);
     }
 
     // One queue that cannot be replayed must not keep the files of all others.
@@ -103,12 +108,9 @@ private:
             add_gap("the queue was excluded");
             return;
         }
-        // A member that was down sees a purge late, when the last backup lacks its messages too.
-        const bool is_late = removal.time <= cursor_.instant;
-        const auto new_since = is_late ? Timestamp() : cursor_.covered - clock_tolerance;
         try {
             SpoolReplacement file(request_.directory);
-            if (replay.write_removal(removal, new_since, room_, file)) {
+            if (replay.write_removal(removal, cursor_.lacks_since(removal.time), room_, file)) {
                 room_ -= std::min(room_, file.size());
                 file.commit(removal.id().append(removal_suffix));
             }
@@ -123,8 +125,9 @@ private:
     void forget_stored() {
         std::erase_if(progress_.gaps,
                       [&](const UndoGap& gap) { return gap.to <= cursor_.instant; });
-        std::erase_if(progress_.members,
-                      [&](const auto& member) { return !links_.is_known(member.first); });
+        std::erase_if(progress_.members, [&](const auto& member) {
+            return !links_.is_known(member.first) && !member.second.discards.are_waiting();
+        });
         for (auto& member : progress_.members) {
             std::erase_if(member.second.removals, [&](const auto& removal) {
                 return !is_there(removal_path(member.first, removal.first));
@@ -146,7 +149,9 @@ private:
     const UndoCursor& cursor_;
     RaftProgress progress_;
     MemberLinks links_{request_};
-    std::uint64_t room_ = request_.room / 2;
+    DiscardSweep discards_;
+    // Half of the space that there would be without discards.
+    std::uint64_t room_ = std::min(request_.room, (request_.room + discards_.spooled()) / 2);
 };
 
 }  // namespace
@@ -162,7 +167,7 @@ std::optional<std::uint64_t> sweep_undo_spool(const SweepRequest& request) {
     }
     std::optional<std::uint64_t> kept;
     if (request.compacts) {
-        kept = compact_undo_spool(request.directory, spool);
+        kept = compact_undo_spool(request.directory, spool, request.discard_room);
     }
     // On a file system without hard links, only classic queues are covered.
     if (!request.wals.empty()) {

@@ -6,6 +6,7 @@
 //
 //     link the members' files, read the logs, replay each purge or deletion, unlink
 //
+// Discards are replayed less often: see discard_sweep.hpp.
 // A sweep may be killed at any point. One runs at a time.
 #pragma once
 
@@ -32,6 +33,8 @@ struct SweepRequest {
     std::string exclude = {};
     std::uint64_t room = 0;  // the disk space that the broker can spare
     bool compacts = false;
+    std::uint64_t discard_room = 0;  // for the discards of each queue type
+    Timestamp seal = {};             // the instant of the last backup that has asked for a sweep
 };
 
 // Returns the result of compact_undo_spool(), if that was requested. Throws Error failed.

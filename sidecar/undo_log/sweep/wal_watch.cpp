@@ -20,6 +20,24 @@ bool skips_a_wal(const SweepRequest::Wal& previous, const SweepRequest::Wal& nex
            std::strtoull(previous.name.c_str(), nullptr, 10) + 1;
 }
 
+// Whether only a replay can tell what the entry has discarded. Counts its returns.
+bool needs_discard_replay(RaftProgress::Discards& discards, erlang::TermView entry,
+                          Timestamp time) {
+    const auto& windows = discards.windows;
+    if (!windows.empty() && time <= windows.rbegin()->second.watched_until()) {
+        return true;
+    }
+    const auto effect = fifo::effect_of(entry);
+    if (discards.spare_returns != fifo::never) {
+        if (effect == fifo::Effect::adds_failed_message) {
+            discards.spare_returns = 0;
+        } else if (effect == fifo::Effect::may_return) {
+            return --discards.spare_returns < 0;
+        }
+    }
+    return effect == fifo::Effect::configures;
+}
+
 class WalWatch {
 public:
     WalWatch(DataDirectory& files, const SweepRequest& request, RaftProgress& progress)
@@ -92,6 +110,7 @@ private:
             news_[uid].holes.emplace_back(std::min(member.last_time, time), time);
         }
         retract_overwritten(uid, member, record);
+        watch_discards(member, record.index, entry, time);
         if (is_removal && time >= request_.started &&
             member.removals.emplace(record.index, record.term).second) {
             news_[uid].removals[record.index] = time;
@@ -100,6 +119,27 @@ private:
         member.last_time = time;
     } catch (const Error&) {
         news_[uid].holes = {{Timestamp(), now()}};
+    }
+
+    void watch_discards(RaftProgress::Member& member, std::uint64_t index, erlang::TermView entry,
+                        Timestamp time) const {
+        auto& discards = member.discards;
+        const auto expected = member.last ? *member.last + 1 : index;
+        if (index != expected) {
+            discards.spare_returns = 0;
+        }
+        // Only a snapshot bridges a hole, and Ra may soon replace it.
+        if (index > expected) {
+            discards.has_new_hole = true;
+        }
+        // A replay also takes back what came of overwritten entries.
+        if (index < expected && (discards.are_waiting() || !discards.windows.empty())) {
+            discards.unreplayed = std::min(discards.unreplayed.value_or(index), index);
+        }
+        if (!discards.unreplayed && time >= request_.started &&
+            needs_discard_replay(discards, entry, time)) {
+            discards.unreplayed = index;
+        }
     }
 
     // Terms never decrease along a log. The same entry may also just be written again.

@@ -1,5 +1,5 @@
 // WAL watch: reads what Ra has added to its write-ahead logs since the last sweep, for purges,
-// deletions and holes.
+// deletions, holes, and entries that may have discarded messages.
 #pragma once
 
 #include "sidecar/undo_log/sweep/sweep.hpp"
