@@ -93,18 +93,23 @@ private:
         for (const auto& event : found.events) {
             add(event);
             rows_.back().is_repair =
-                changes_back.contains(event.id()) || may_end_discard(event, episodes);
+                changes_back.contains(event.id()) || may_end_loss(event, episodes);
         }
         std::ranges::stable_sort(rows_, std::greater(),
                                  [](const ListedEvent& event) { return event.time.to; });
     }
 
-    static bool may_end_discard(const DefinitionEvent& event, const std::vector<Episode>& all) {
-        return event.key.is_policy() && std::ranges::any_of(all, [&](const Episode& episode) {
-                   const auto& whole = episode.whole;
-                   return whole.discard && !whole.is_at_delivery_limit() &&
-                          whole.name.vhost == event.vhost() && episode_start(whole) < event.from;
-               });
+    static bool may_end_loss(const DefinitionEvent& event, const std::vector<Episode>& all) {
+        const auto began_before = [&](const Episode& episode) {
+            const auto& loss = episode.whole;
+            if (loss.name.vhost != event.vhost()) {
+                return false;
+            }
+            const bool is_by_limit = loss.discard && !loss.is_at_delivery_limit();
+            return is_by_limit ? episode_start(loss) < event.from
+                               : loss.is_expiry && loss.messages != 0U && loss.to < event.from;
+        };
+        return event.key.is_policy() && std::ranges::any_of(all, began_before);
     }
 
     void read_live(const std::vector<RemovalEvent>& removals,

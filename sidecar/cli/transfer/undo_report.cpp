@@ -182,13 +182,18 @@ void UndoReport::conclude(UndoResult result, const std::string& node, RestorePri
         output_.line("Nothing was changed.");
     }
     auto& restore = result.restore;
+    // The error has the hint of the first failure, so those with a command come first.
+    std::ptrdiff_t with_command = 0;
     for (const auto& item : result.not_undone) {
         if (item.is_failure) {
             const auto command = command_of(item.remedy);
             const auto hint = command.is_null() ? "`rabbitmq-hot-backup undo` lists the events."
                               : output_.json()  ? "Run `" + command.get<std::string>() + "`."
                                                 : "The command above undoes it.";
-            restore.failures.emplace_back(ErrorCode::failed, "not undone: " + item.text, hint);
+            auto& failures = restore.failures;
+            const auto place =
+                command.is_null() ? failures.end() : failures.begin() + with_command++;
+            failures.emplace(place, ErrorCode::failed, "not undone: " + item.text, hint);
         }
     }
     const auto ids = selection_.event_ids();

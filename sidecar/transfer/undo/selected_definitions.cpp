@@ -18,6 +18,7 @@ public:
             select_user(*query_.user);
         } else if (query_.all) {
             search_period();
+            leave_out_removed_additions();
             select_found();
             select_additions();
         } else if (!selection_.is_single) {
@@ -110,6 +111,42 @@ private:
         });
     }
 
+    // Whether it deleted something empty that was new in the period.
+    bool removes_addition(const ChosenEvent& chosen) {
+        const auto& event = chosen.event;
+        const auto is_empty = [](const RemovalEvent& queue) { return queue.messages == 0U; };
+        if (event.kind != RemovalEvent::Kind::deletion ||
+            !std::ranges::all_of(chosen.queues, is_empty)) {
+            return false;
+        }
+        const DefinitionKey vhost{Category::vhosts, {}, event.name.vhost};
+        const auto key = event.object == RemovalEvent::Object::queue ? queue_key(event.name)
+                                                                     : exchange_key(event.name);
+        return std::ranges::any_of(found_, [&](const DefinitionEvent& other) {
+            return is_added(other) && other.after <= event.before &&
+                   (other.key == key || other.key == vhost) && !follows_deletion(other);
+        });
+    }
+
+    // The user may have run the commands that an earlier undo printed for the additions.
+    void leave_out_removed_additions() {
+        std::set<std::string> ids;
+        for (const auto& chosen : selection_.removals) {
+            if (removes_addition(chosen)) {
+                const auto id = chosen.event.id();
+                ids.insert(id);
+                selection_.not_undone.push_back(
+                    {"this leaves " + describe(chosen.event) +
+                         ", because it was added in this period, and had no messages",
+                     id,
+                     {{UndoStep::Kind::undo, " --event " + id}},
+                     false});
+            }
+        }
+        std::erase_if(selection_.removals,
+                      [&](const ChosenEvent& chosen) { return ids.contains(chosen.event.id()); });
+    }
+
     // A definition returns to its value before its first event. So one that was added stays away.
     void select_found() {
         std::map<DefinitionKey, const DefinitionEvent*> first_events;
@@ -119,10 +156,7 @@ private:
         for (const auto& event : found_) {
             const auto& first = *first_events.at(event.key);
             if (is_added(first)) {
-                // A restored queue needs its newer bindings, but not a newer policy.
-                if (event.key.is_policy()) {
-                    reversed_.push_back(event);
-                }
+                reversed_.push_back(event);
             } else if (!event.is_access() || query_.restore_access) {
                 (is_added(event) ? reversed_ : selection_.definitions).push_back(event);
             } else if (&event == &first && !event.is_undone(live())) {
@@ -135,23 +169,26 @@ private:
         }
     }
 
+    // Whether it only brought back what a selected deletion had removed.
+    bool follows_deletion(const DefinitionEvent& addition) {
+        return std::ranges::any_of(selection_.removals, [&](const ChosenEvent& chosen) {
+            const auto& event = chosen.event;
+            return event.kind == RemovalEvent::Kind::deletion &&
+                   event.name.vhost == addition.vhost() && event.before <= addition.before &&
+                   had(event.before, event.name.vhost, addition.key);
+        });
+    }
+
     // Nobody must be told to remove what this undo, or an earlier attempt at it, restores.
     bool is_restored(const DefinitionEvent& addition) {
         const auto owner = addition.key.category == Category::bindings
                                ? binding_destination(addition.new_value.value().declaration)
                                : addition.key;
-        return std::ranges::any_of(selection_.removals, [&](const ChosenEvent& chosen) {
-            const auto& event = chosen.event;
-            if (event.name.vhost != addition.vhost()) {
-                return false;
-            }
-            const bool is_of_new_queue =
-                owner == queue_key(event.name) && !had(addition.before, event.name.vhost, owner);
-            const bool follows_deletion =
-                event.kind == RemovalEvent::Kind::deletion && event.before <= addition.before;
-            return is_of_new_queue ||
-                   (follows_deletion && had(event.before, event.name.vhost, addition.key));
-        });
+        const bool is_of_selected_queue = std::ranges::any_of(
+            selection_.removals,
+            [&](const ChosenEvent& chosen) { return owner == queue_key(chosen.event.name); });
+        return (is_of_selected_queue && !had(addition.before, owner.vhost, owner)) ||
+               follows_deletion(addition);
     }
 
     void select_additions() {
