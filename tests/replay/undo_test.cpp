@@ -84,7 +84,7 @@ TEST_CASE("undo completes a plain restore, which points to it", "[undo]") {
                 .run({"history", "--queue", queue.name, "--since", queue.since})
                 .line("summary")
                 .at("undo_command");
-        const auto result = site().front().shell(command, patience);
+        const auto result = site().front().shell(command + " --verbose", patience);
         CAPTURE(command, result.output, result.error_output);
         CHECK(result.exit_code == 0);
         CHECK_THAT(result.output, Contains("from the message log") && Contains(": complete"));
