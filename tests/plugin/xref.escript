@@ -30,7 +30,7 @@ knows_releases(Module) ->
                           rabbit_hot_backup_consumer_compat, rabbit_hot_backup_standby_definitions,
                           rabbit_hot_backup_classic_compat, rabbit_hot_backup_routing, rabbit_hot_backup_log_compat,
                           rabbit_hot_backup_guard, rabbit_hot_backup_dead_letter_compat,
-                          rabbit_hot_backup_flow_compat,
+                          rabbit_hot_backup_flow_compat, rabbit_hot_backup_discard_compat,
                           rabbit_hot_backup_prometheus, rabbit_hot_backup_mgmt_compat]).
 
 is_rabbitmq(Module) ->
@@ -44,7 +44,7 @@ is_rabbitmq(Module) ->
                           rabbit_binary_parser, credit_flow, mc, mc_amqpl, amqp10_framing,
                           rabbit_framing_amqp_0_9_1, prometheus_model_helpers,
                           rabbit_db_ch_exchange, rabbit_policy, rabbit_global_counters, rabbit_db_vhost_defaults,
-                          rabbit_variable_queue, rabbit_vhost_sup_sup, lqueue,
+                          rabbit_variable_queue, rabbit_vhost_sup_sup, lqueue, rabbit_queue_consumers,
                           rabbit_mgmt_metrics_collector, exometer_slide,
                           rabbit_log, rabbit_mgmt_util, rabbit_mgmt_headers]).
 

@@ -5,8 +5,9 @@
 -export([is_hibernating/1, count/2, sync/2, sync_stores/2, with_lanes/3]).
 -export([can_read_memory/0, list_memory/2, read_memory/4, encode/1]).
 -export([contents/1, next_sequences/1, sizes/1, added/2, may_hold/1, inventory/3]).
+-export([departures/3, persistent/1, keys_before_head/1]).
 
--export_type([count/0, lane/0, contents/0, key/0, inventory_kind/0]).
+-export_type([count/0, lane/0, contents/0, key/0, range/0, answered/0, inventory_kind/0]).
 
 -type count() :: #{process := non_neg_integer(), messages := non_neg_integer(),
                    persistent := non_neg_integer(), arrivals := non_neg_integer()}.
@@ -24,6 +25,12 @@
 
 -type key() :: {Lane :: byte(), sequence()}.
 %% A message in its queue. Lanes count from 0, the highest priority.
+
+-type range() :: {Lane :: byte(), First :: sequence(), End :: sequence(), IsCertain :: boolean()}.
+%% A range that is not certain is from before a restart, and may have holes.
+
+-type answered() :: {settled, Tags :: list()} | {requeued, Tags :: list() | any}.
+%% What a request did with unacknowledged messages.
 
 -type inventory_kind() :: backlog | purge | deletion.
 
@@ -237,6 +244,116 @@ ranges(Sequences) ->
                             (First, Lower) -> [{First, First + 1} | Lower]
                          end, [], lists:sort(Sequences)),
     [<<(length(Ranges)):32>> | [<<First:64, End:64>> || {First, End} <- lists:reverse(Ranges)]].
+
+%% ------------------------------------------------------------------
+%% Departures, in the queue's process
+
+-spec persistent(contents()) -> non_neg_integer().
+persistent(Contents) ->
+    lists:sum([element(3, Lane) || Lane <- Contents]).
+
+-spec keys_before_head(contents()) -> [range()].
+keys_before_head(Contents) ->
+    Ends = [first_ready(Next, Head, Tail) || {Next, _, _, Head, Tail, _, _} <- Contents],
+    [{Lane, 0, End, false}
+     || {Lane, End} <- lists:zip(lists:seq(0, length(Ends) - 1), Ends), End > 0].
+
+-spec departures(answered(), Before :: contents(), After :: contents()) ->
+          {Count :: non_neg_integer(), Ascending :: [range()]}.
+%% The messages that have left in one step without being settled. They always leave from the head.
+departures(Answered, Before, After) ->
+    departures(Answered, Before, After, 0).
+
+-spec departures(answered(), contents(), contents(), Lane :: non_neg_integer()) ->
+          {non_neg_integer(), [range()]}.
+departures(_, [], [], _) ->
+    {0, []};
+departures(Answered, [Before | LowerBefore], [After | LowerAfter], Lane) ->
+    {LowerCount, LowerKeys} = departures(Answered, LowerBefore, LowerAfter, Lane + 1),
+    Count = count_departures(Answered, Before, After),
+    case Count > 0 andalso departed(Answered, Before, After) of
+        [_ | _] = Ranges ->
+            Keys = [{Lane, First, End, IsCertain} || {First, End, IsCertain} <- Ranges],
+            {Count + LowerCount, Keys ++ LowerKeys};
+        _ ->
+            {LowerCount, LowerKeys}
+    end.
+
+-spec count_departures(answered(), Before :: tuple(), After :: tuple()) -> integer().
+count_departures(Answered, Before, After) ->
+    {DepthBefore, ReadyBefore, _} = sizes([Before]),
+    {Depth, Ready, _} = sizes([After]),
+    Gone = DepthBefore - Depth + element(1, After) - element(1, Before),
+    case Answered of
+        {settled, [_ | _]} when Ready =:= ReadyBefore -> 0;
+        {settled, [_ | _] = Tags} -> Gone - length(released(Tags, Before, After));
+        _ -> Gone
+    end.
+
+-spec released(Tags :: list() | any, Before :: tuple(), After :: tuple()) -> [sequence()].
+%% Those that are no longer unacknowledged. The tags may include those of other lanes.
+released(any, Before, After) ->
+    released(unacknowledged(Before), Before, After);
+released(Tags, Before, After) ->
+    [Sequence || Sequence <- lists:usort(lists:map(fun tag_sequence/1, Tags)),
+                 is_unacknowledged(Sequence, Before), not is_unacknowledged(Sequence, After)].
+
+-spec tag_sequence(sequence() | {Priority :: byte(), sequence()}) -> sequence().
+tag_sequence({_, Sequence}) -> Sequence;
+tag_sequence(Sequence) -> Sequence.
+
+-spec unacknowledged(tuple()) -> [sequence()].
+unacknowledged({_, _, _, _, _, InMemory, OnDisk}) ->
+    maps:keys(InMemory) ++ maps:keys(OnDisk).
+
+-spec is_unacknowledged(sequence(), tuple()) -> boolean().
+is_unacknowledged(Sequence, {_, _, _, _, _, InMemory, OnDisk}) ->
+    is_map_key(Sequence, InMemory) orelse is_map_key(Sequence, OnDisk).
+
+-spec departed(answered(), Before :: tuple(), After :: tuple()) ->
+          [{sequence(), sequence(), boolean()}].
+departed(Answered, {NextBefore, Threshold, _, HeadBefore, TailBefore, _, _} = Before, After) ->
+    {Next, _, _, Head, Tail, _, _} = After,
+    FirstReady = first_ready(Next, Head, Tail),
+    Requeued = case Answered of
+                   {requeued, Tags} -> released(Tags, Before, After);
+                   {settled, _} -> []
+               end,
+    Single = [{Sequence, Sequence + 1, true}
+              || Sequence <- Requeued ++ head_below(FirstReady, HeadBefore)],
+    WereReady = [{NextBefore, Next, true} | tail_ranges(Threshold, TailBefore)] ++ Single,
+    [{From, To, IsCertain} || {First, End, IsCertain} <- lists:sort(WereReady),
+                              {From, To} <- undelivered(First, min(End, FirstReady), After)].
+
+-spec head_below(End :: sequence(), Head :: term()) -> [sequence()].
+head_below(End, Head) ->
+    case lqueue:peek(Head) of
+        {value, Status} when element(2, Status) < End ->
+            [element(2, Status) | head_below(End, lqueue:drop(Head))];
+        _ ->
+            []
+    end.
+
+-spec tail_ranges(Threshold :: sequence(), tuple()) -> [{sequence(), sequence(), boolean()}].
+tail_ranges(Threshold, Tail) ->
+    case {element(3, Tail), element(2, Tail), element(tuple_size(Tail), Tail)} of
+        {0, _, _} -> [];
+        {Count, First, End} when End - First =:= Count -> [{First, End, true}];
+        {_, First, End} -> [{First, min(Threshold, End), false}, {max(First, Threshold), End, true}]
+    end.
+
+-spec undelivered(First :: sequence(), End :: sequence(), tuple()) -> [{sequence(), sequence()}].
+%% Splits a range at the unacknowledged messages. It searches the smaller of the two.
+undelivered(First, End, _) when First >= End ->
+    [];
+undelivered(First, End, {_, _, _, _, _, InMemory, OnDisk} = Lane) ->
+    Candidates = case End - First < map_size(InMemory) + map_size(OnDisk) of
+                     true -> lists:seq(First, End - 1);
+                     false -> lists:sort(unacknowledged(Lane))
+                 end,
+    Holes = [Hole || Hole <- Candidates, First =< Hole, Hole < End, is_unacknowledged(Hole, Lane)],
+    Parts = lists:zip([First | [Hole + 1 || Hole <- Holes]], Holes ++ [End]),
+    [Part || {From, To} = Part <- Parts, From < To].
 
 %% ------------------------------------------------------------------
 

@@ -6,6 +6,7 @@
 %% rabbit_hot_backup_parameter_compat (finds out who wrote a parameter),
 %% rabbit_hot_backup_classic_compat (flushes and reads classic queues),
 %% rabbit_hot_backup_log_compat (serves the message log),
+%% rabbit_hot_backup_discard_compat (reads the limits of classic queues),
 %% rabbit_hot_backup_guard (reaches its processes),
 %% rabbit_hot_backup_dead_letter_compat (follows dead letters),
 %% rabbit_hot_backup_flow_compat (reads the counters of queues),

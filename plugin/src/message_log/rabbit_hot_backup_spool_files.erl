@@ -9,7 +9,7 @@
 
 -export([directory/1, directory_in/2, make_directory_in/2, path/2, exists/1, open/1, remove/1]).
 -export([numbered/2, numbered_path/3, record/1, record_clean_stop/1, was_stopped_cleanly/1]).
--export([write/3, sync/1, bytes/1, total_bytes/1, inode/1, list/1, remove_tree/1]).
+-export([write/3, read/2, sync/1, bytes/1, total_bytes/1, inode/1, list/1, remove_tree/1]).
 -export([must/2, problem/2, attempt/1]).
 
 -export_type([spool/0]).

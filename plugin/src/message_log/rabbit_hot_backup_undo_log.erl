@@ -6,7 +6,7 @@
 
 -behaviour(rabbit_queue_decorator).
 
--export([configure/1, check_taps/0, prepare_stop/0, status/0, seal/1, release/1]).
+-export([configure/1, check_taps/0, prepare_stop/0, status/0, seal/2, release/1]).
 -export([active_for/1]).
 
 -export_type([status/0]).
@@ -206,14 +206,14 @@ prepare_stop() ->
 %% ------------------------------------------------------------------
 %% Backups
 
--spec seal(rabbit_hot_backup_stream:hand_over()) -> ok | {error, term()}.
-%% Afterwards the spool's complete files have every purge and deletion up to this call.
-seal(HandOver) ->
+-spec seal(Instant :: integer(), rabbit_hot_backup_stream:hand_over()) -> ok | {error, term()}.
+%% Afterwards the spool's complete files have every purge, deletion and discard up to this call.
+seal(Instant, HandOver) ->
     case current() of
         {#{exclude := Exclude}, {running, _}} ->
             Unobserved = rabbit_hot_backup_guard:protect(fun seal_taps/0, [{<<>>, <<>>}]),
             _ = monitor(process, ?SPOOL),
-            ok = ?SPOOL:request_sweep(),
+            ok = ?SPOOL:request_sweep(Instant),
             case await_sweep(?HEARTBEATS, HandOver) of
                 {ok, Started} -> describe_spool(Started, Exclude, Unobserved, HandOver);
                 Error -> Error
@@ -229,9 +229,17 @@ seal(HandOver) ->
 seal_taps() ->
     Missing = untapped(selected_queues()),
     ok = install_taps(Missing),
-    Unobserved = [Name || {_, Name} <- untapped(Missing)],
+    Unobserved = [Name || {_, Name} <- untapped(Missing)] ++ collect_discards(),
     ok = ?WRITER:rotate(?TIMEOUT),
     Unobserved.
+
+-spec collect_discards() -> Unresponsive :: [queue()].
+collect_discards() ->
+    Buffering = [{Queue, Run, ?TAP:unsent_discards(Run)}
+                 || {Queue, Run, _} <- ?WRITER:runs(?TIMEOUT), ?TAP:unsent_discards(Run) =/= none],
+    ok = ?TAP:ask_all(discards, [Queue || {Queue, _, _} <- Buffering], ?TIMEOUT),
+    [Name || {_, #{queue := Name} = Run, Unsent} <- Buffering,
+             Unsent =/= none, ?TAP:unsent_discards(Run) =:= Unsent].
 
 -spec await_sweep(Heartbeats :: non_neg_integer(), rabbit_hot_backup_stream:hand_over()) ->
           {ok, Started :: integer()} | {error, term()}.

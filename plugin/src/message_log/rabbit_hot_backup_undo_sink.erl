@@ -2,6 +2,7 @@
 %% for the writer, and no sender ever blocks. The writer receives:
 %%
 %%     {batch, Queue, Body, Bytes}     and calls written/2 or dropped/2
+%%     {discard, Record}               and calls dropped/2 with its size
 %%     {mark, Queue, Run, Inventory}
 %%     {stopped, Queue}                from a tap that has failed, or whose queue was excluded
 -module(rabbit_hot_backup_undo_sink).
@@ -9,6 +10,7 @@
 -export([new/0, current/0, writer/1, set_capacity/2, written/2, dropped/2]).
 -export([total_written/1, is_full/1]).
 -export([set_closing/2, is_closing/1, send_messages/3, send_mark/3, send_stop/1]).
+-export([allow_discards/3, discard_share/1, send_discards/4, offer_windows/1, take_window/1]).
 
 -export_type([sink/0, message/0]).
 
@@ -23,16 +25,21 @@
 -define(CAPACITY, 2).
 -define(CLOSING, 3).
 -define(WRITTEN, 4).
+-define(DISCARD_CEILING, 5).
+-define(DISCARD_SHARE, 6).
 
 %% In bytes: a batch is freed as a whole; the memory of a waiting message besides its data.
 -define(BATCH_SIZE, (256 bsl 10)).
 -define(OVERHEAD, 200).
+%% Until the spool has been measured.
+-define(UNLIMITED, (1 bsl 58)).
 
 -spec new() -> sink().
 %% Makes the caller the writer.
 new() ->
-    Sink = #sink{writer = self(), counters = atomics:new(4, [])},
-    true = ets:insert(ets:new(?MODULE, [named_table]), Sink),
+    Sink = #sink{writer = self(), counters = atomics:new(6, [])},
+    ok = allow_discards(Sink, ?UNLIMITED, ?UNLIMITED),
+    true = ets:insert(ets:new(?MODULE, [named_table, public]), Sink),
     Sink.
 
 -spec current() -> sink().
@@ -94,6 +101,45 @@ send_messages(Sink, Run, Messages) ->
     case is_full(Sink) of
         true -> ok;
         false -> send_batches(Sink, Run, lists:keysort(1, Messages))
+    end.
+
+-spec allow_discards(sink(), Room :: integer(), Share :: integer()) -> ok.
+%% Discards are accepted until the spool has grown by Room. One window may record Share bytes.
+allow_discards(#sink{counters = Counters} = Sink, Room, Share) ->
+    ok = atomics:put(Counters, ?DISCARD_CEILING, total_written(Sink) + Room),
+    atomics:put(Counters, ?DISCARD_SHARE, Share).
+
+-spec discard_share(sink()) -> integer().
+discard_share(#sink{counters = Counters}) ->
+    atomics:get(Counters, ?DISCARD_SHARE).
+
+-spec send_discards(sink(), Run :: non_neg_integer(), Records :: [binary()], [message()]) ->
+          HasRoom :: boolean().
+%% The records go first, or a compaction could free their messages. Without room, only they are
+%% sent. Half of the sink stays free for the messages that a purge may need.
+send_discards(#sink{writer = Writer, counters = Counters} = Sink, Run, Records, Messages) ->
+    ok = assert_current(Sink),
+    Pending = atomics:add_get(Counters, ?PENDING, iolist_size(Records)),
+    lists:foreach(fun(Record) -> Writer ! {discard, Record} end, Records),
+    HasRoom = 2 * Pending < atomics:get(Counters, ?CAPACITY)
+        andalso total_written(Sink) + Pending < atomics:get(Counters, ?DISCARD_CEILING),
+    ok = case HasRoom of
+             true -> send_messages(Sink, Run, Messages);
+             false -> ok
+         end,
+    HasRoom.
+
+-spec offer_windows([{rabbit_hot_backup_compat:queue(), Saved :: term()}]) -> ok.
+%% Keeps the discard windows from before a restart, each for the first tap of its queue.
+offer_windows(Windows) ->
+    true = ets:insert(?MODULE, Windows),
+    ok.
+
+-spec take_window(rabbit_hot_backup_compat:queue()) -> Saved :: term().
+take_window(Queue) ->
+    case ets:take(?MODULE, Queue) of
+        [{_, Saved}] -> Saved;
+        [] -> none
     end.
 
 -spec assert_current(sink()) -> ok.

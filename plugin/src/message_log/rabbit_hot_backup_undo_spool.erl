@@ -6,7 +6,7 @@
 
 -behaviour(gen_server).
 
--export([configure/1, request_sweep/0, release/1, has_room/0]).
+-export([configure/1, request_sweep/1, release/1, has_room/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 -type settings() :: rabbit_hot_backup_settings:undo_log().
@@ -20,6 +20,8 @@
                 sweep = none :: #sweep{} | none,
                 %% They wait for the next sweep.
                 callers = [] :: [pid()],
+                %% Of the last backup that asked for one.
+                instant = 0 :: integer(),
                 plan :: rabbit_hot_backup_undo_sweep:plan(),
                 failures = 0 :: non_neg_integer(),
                 sweep_problem = none :: binary() | none}).
@@ -35,6 +37,8 @@
 -define(RESERVE, (256 bsl 20)).
 %% Marks are written to a full spool too. If they alone exceed this, it is deleted.
 -define(MOST_MARKS, (256 bsl 20)).
+%% Discarded messages may keep a quarter of the spool, up to this size.
+-define(MOST_DISCARDS, (256 bsl 20)).
 %% WALs that may wait for a sweep, even if they exceed the limit.
 -define(WAITING_WALS, 2).
 %% After this many sweeps in a row have failed, the links to the members' files are given up.
@@ -44,10 +48,11 @@
 configure(Settings) ->
     gen_server:cast(?MODULE, {configure, Settings}).
 
--spec request_sweep() -> ok.
+-spec request_sweep(Instant :: integer()) -> ok.
 %% The caller receives {swept, Started} after a sweep that began after this call, even a failed one.
-request_sweep() ->
-    gen_server:cast(?MODULE, {sweep, self()}).
+%% That sweep completes the discards of quorum queues up to the backup's instant, in microseconds.
+request_sweep(Instant) ->
+    gen_server:cast(?MODULE, {sweep, self(), Instant}).
 
 -spec release(Cursor :: binary()) -> ok | {error, binary()}.
 %% Records what a backup has stored, which the next sweep frees.
@@ -86,8 +91,8 @@ handle_call(_, _, State) ->
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
 handle_cast({configure, Settings}, State) ->
     {noreply, scan(State#state{settings = Settings})};
-handle_cast({sweep, Caller}, #state{callers = Callers} = State) ->
-    {noreply, scan(State#state{callers = [Caller | Callers]})};
+handle_cast({sweep, Caller, Instant}, #state{callers = Callers} = State) ->
+    {noreply, scan(State#state{callers = [Caller | Callers], instant = Instant})};
 handle_cast(released, #state{plan = Plan} = State) ->
     {noreply, scan(State#state{plan = ?SWEEP:released(Plan)})}.
 
@@ -168,10 +173,29 @@ tend(#state{settings = #{max_spool := Limit}, plan = Plan} = State) ->
     Usable = Spare - LiveWals,
     Room = min(Limit - Records, Usable),
     ok = rabbit_hot_backup_undo_writer:allow(Room),
+    ok = rabbit_hot_backup_guard:protect(fun() -> allow_discards(Usage, Limit, Usable) end, ok),
     Health = #{problem => Problem, spool_bytes => Records + Removals, dropping => Room =< 0,
                needs_backup => ?SWEEP:needs_backup(Usage, Limit, Plan)},
     ok = rabbit_hot_backup_log_health:report(?MODULE, Health),
     sweep_if_due(Usage, Usable, State#state{next_wal = NextWal}).
+
+-spec allow_discards(rabbit_hot_backup_undo_sweep:usage(), pos_integer(), integer()) -> ok.
+%% Discards leave the second half of the spool, and most of the room for marks, to purges.
+allow_discards(#{records := Records, marks := Marks} = Usage, Limit, Usable) ->
+    Room = case Marks > ?MOST_MARKS div 8 of
+               true -> 0;
+               false -> capacity(Usage, Limit, Usable) div 2 - Records
+           end,
+    Sink = rabbit_hot_backup_undo_sink:current(),
+    rabbit_hot_backup_undo_sink:allow_discards(Sink, Room, discard_room(Usage, Limit, Usable)).
+
+-spec discard_room(rabbit_hot_backup_undo_sweep:usage(), pos_integer(), integer()) -> integer().
+discard_room(Usage, Limit, Usable) ->
+    min(?MOST_DISCARDS, capacity(Usage, Limit, Usable) div 4).
+
+-spec capacity(rabbit_hot_backup_undo_sweep:usage(), pos_integer(), integer()) -> integer().
+capacity(#{records := Records}, Limit, Usable) ->
+    max(0, min(Limit, Records + Usable)).
 
 -spec enforce_limits(rabbit_hot_backup_undo_sweep:usage(), pos_integer(), Spare :: integer()) -> ok.
 enforce_limits(#{marks := Marks}, _, Spare) when Spare < -?RESERVE div 2; Marks > ?MOST_MARKS ->
@@ -194,7 +218,9 @@ sweep_if_due(Usage, Usable, #state{sweep = none, callers = Callers, plan = Plan}
         true ->
             Compacts = Due =:= compaction,
             Process = ?SWEEP:start_link(#{started => Started, links => Links, exclude => Exclude,
-                                          room => max(0, Usable), compact => Compacts}),
+                                          room => max(0, Usable), compact => Compacts,
+                                          discard_room => discard_room(Usage, Limit, Usable),
+                                          seal => State#state.instant}),
             Sweep = #sweep{process = Process, began = Now, callers = Callers},
             State#state{sweep = Sweep, callers = [], plan = ?SWEEP:begun(Usage, Compacts, Plan)};
         false ->

@@ -7,12 +7,13 @@
 %% - when a message has waited for a consumer;
 %% - when it holds too much that the queue itself no longer has in memory;
 %% - before a purge or a deletion, together with an inventory of the queue;
+%% - when the queue has discarded it during a window (rabbit_hot_backup_discard_window);
 %% - after each change while the node shuts down, because no event announces the queue's exit.
 %%
 %% The tap never waits. If the writer is behind, it drops messages, which the inventory reveals.
 -module(rabbit_hot_backup_undo_tap).
 
--export([install/3, ensure/2, ask_all/3, remove/2, has_changed/1]).
+-export([install/3, ensure/2, ask_all/3, remove/2, has_changed/1, unsent_discards/1]).
 %% Called in the queue's process.
 -export([event/3]).
 
@@ -23,10 +24,15 @@
 
 -type run() :: #{id := non_neg_integer(), queue := queue(), opened := integer(),
                  fresh := boolean(), first := binary(), changed := atomics:atomics_ref(),
-                 declaration => binary()}.
+                 declaration => binary(), expires => boolean(),
+                 window => rabbit_hot_backup_discard_window:saved()}.
 %% `fresh`: the tap preceded the first delivery. `first`: each priority's first sequence number.
 
--type request() :: inventory | flush | stop.
+-type request() :: inventory | flush | discards | stop.
+
+-record(discards, {limits :: rabbit_hot_backup_discard_compat:limits(),
+                   window = none :: rabbit_hot_backup_discard_window:window(),
+                   buffer :: rabbit_hot_backup_discard_buffer:buffer()}).
 
 -record(tap, {sink :: rabbit_hot_backup_undo_sink:sink(),
               run :: run(),
@@ -35,7 +41,10 @@
               contents :: contents(),
               depth :: non_neg_integer(),
               %% The request that the queue is handling, if its outcome matters.
-              handling = none :: {delivery, Message :: term()} | deletion | none,
+              handling = none :: {delivery, Message :: term()} | deletion | policy | none,
+              %% Whether a policy is being applied, a window is open, or discards are buffered.
+              is_watching = false :: boolean(),
+              discards :: #discards{},
               held = [] :: [rabbit_hot_backup_undo_sink:message()],
               held_count = 0 :: non_neg_integer(),
               %% Of held messages that the queue has moved to disk.
@@ -46,8 +55,13 @@
 
 -type state() :: #tap{} | {new, rabbit_hot_backup_undo_sink:sink(), queue(), IsFresh :: boolean()}.
 
+-define(BUFFER, rabbit_hot_backup_discard_buffer).
 -define(COMPAT, rabbit_hot_backup_classic_compat).
 -define(SINK, rabbit_hot_backup_undo_sink).
+-define(WINDOW, rabbit_hot_backup_discard_window).
+
+%% The run's second flag: 0, or a unique number while discards are buffered.
+-define(UNSENT, 2).
 
 %% In milliseconds. The reminder comes before the queue can hibernate.
 -define(WAIT, 400).
@@ -94,14 +108,25 @@ remove(Queue, Timeout) ->
 has_changed(#{changed := Flag}) ->
     atomics:get(Flag, 1) =:= 1.
 
+-spec unsent_discards(run()) -> integer() | none.
+%% Identifies the discards that the tap has yet to send. Wakes no queue.
+unsent_discards(#{changed := Flags}) ->
+    case atomics:get(Flags, ?UNSENT) of
+        0 -> none;
+        Id -> Id
+    end.
+
 %% ------------------------------------------------------------------
 %% In the queue's process
 
 -spec event(state(), Event :: term(), term()) -> state() | done.
 %% OTP removes a debug function that raises an exception or returns `done`.
-event(#tap{} = Tap, Event, _) ->
+event(#tap{is_watching = IsWatching} = Tap, Event, _) ->
     try
-        handle(Event, Tap)
+        case IsWatching of
+            false -> handle(Event, Tap);
+            true -> watch(Event, Tap)
+        end
     catch
         _:_ -> stop(Tap)
     end;
@@ -122,10 +147,17 @@ open([], _, New) ->
 open(Contents, State, {new, Sink, Name, IsFresh}) ->
     Run = #{id => rabbit_hot_backup_tap:new_run_id(), queue => Name,
             opened => os:system_time(microsecond), fresh => IsFresh,
-            first => ?COMPAT:next_sequences(Contents), changed => atomics:new(1, [])},
+            first => ?COMPAT:next_sequences(Contents), changed => atomics:new(2, [])},
     {Depth, _, _} = ?COMPAT:sizes(Contents),
-    take_inventory(backlog, #tap{sink = Sink, run = Run, contents = Contents, depth = Depth,
-                                 record = rabbit_hot_backup_log_compat:record(State)}).
+    Discards = #discards{limits = rabbit_hot_backup_discard_compat:limits(State),
+                         buffer = ?BUFFER:new()},
+    Tap = #tap{sink = Sink, run = Run, contents = Contents, depth = Depth, discards = Discards,
+               record = rabbit_hot_backup_log_compat:record(State)},
+    Resumed = case ?SINK:take_window(Name) of
+                  Saved when IsFresh -> note_discard(?WINDOW:resume(Saved, State), Tap);
+                  _ -> Tap
+              end,
+    take_inventory(backlog, Resumed).
 
 -spec stop(#tap{}) -> done.
 stop(#tap{sink = Sink}) ->
@@ -147,25 +179,30 @@ handle({in, {'$gen_call', {_, {?MODULE, Request}}, _}}, Tap) ->
 handle({in, {'$gen_call', _, purge}}, Tap) ->
     flush(purge, Tap);
 handle({in, {'$gen_call', _, {delete, _, _, _}}}, Tap) ->
-    prepare_deletion(Tap);
+    prepare_deletion(false, Tap);
 handle({in, {maybe_expire, _}}, Tap) ->
-    prepare_deletion(Tap);
+    prepare_deletion(true, Tap);
+handle({in, {'$gen_cast', Cast}}, Tap)
+  when Cast =:= policy_changed; element(1, Cast) =:= policy_changed ->
+    Tap#tap{handling = policy, is_watching = true};
 handle(_, Tap) ->
     Tap.
 
--spec prepare_deletion(#tap{}) -> #tap{}.
+-spec prepare_deletion(IsExpiry :: boolean(), #tap{}) -> #tap{}.
 %% The queue may be too new for any backup to have its definition.
-prepare_deletion(#tap{run = Run, record = Record} = Tap) ->
+prepare_deletion(IsExpiry, #tap{run = Run, record = Record} = Tap) ->
     Declaration = rabbit_hot_backup_log_compat:declaration(Record),
-    Flushed = flush(deletion, Tap#tap{run = Run#{declaration => Declaration}}),
+    Flushed = flush(deletion, Tap#tap{run = Run#{declaration => Declaration, expires => IsExpiry}}),
     Flushed#tap{run = Run, handling = deletion}.
 
 -spec answer(request() | open | reminder, #tap{}) -> #tap{} | done.
 answer(open, Tap) -> Tap;
 answer(inventory, Tap) -> take_inventory(backlog, forget_departed(Tap));
 answer(flush, Tap) -> flush(backlog, Tap);
-answer(reminder, Tap) -> spool_waiting(forget_departed(Tap#tap{has_reminder = false}));
-answer(stop, Tap) -> stop(Tap).
+answer(discards, Tap) -> send_discards(Tap);
+answer(reminder, Tap) ->
+    spool_waiting(send_discards(forget_departed(Tap#tap{has_reminder = false})));
+answer(stop, Tap) -> stop(send_discards(Tap)).
 
 -spec observe(QueueState :: tuple(), #tap{}) -> #tap{}.
 %% Takes the state after a request. If that was a deletion, the queue has refused it.
@@ -178,9 +215,11 @@ observe(State, #tap{contents = Before, depth = DepthBefore, handling = Handled} 
     Next = case Handled of
                {delivery, Message} ->
                    note_change(hold(?COMPAT:added(Before, Contents), Message, Paged, Seen));
-               none when Depth =/= DepthBefore ->
+               policy when Tap#tap.is_watching ->
                    note_change(Seen);
-               none ->
+               _ when Depth =/= DepthBefore ->
+                   note_change(Seen);
+               _ ->
                    Seen
            end,
     ensure_reminder(Ready, bound(Next)).
@@ -214,7 +253,7 @@ note_change(#tap{run = #{changed := Flag}, sink = Sink} = Tap) ->
 %% halves them, so the cost for each message is constant.
 bound(#tap{held = []} = Tap) ->
     Tap;
-bound(#tap{depth = 0} = Tap) ->
+bound(#tap{depth = 0, is_watching = false} = Tap) ->
     set_held([], Tap);
 bound(#tap{paged_bytes = Bytes} = Tap) when Bytes > ?MOST_PAGED_BYTES ->
     spool_all(forget_departed(Tap));
@@ -229,15 +268,21 @@ bound(Tap) ->
 -spec ensure_reminder(Ready :: non_neg_integer(), #tap{}) -> #tap{}.
 %% Unacknowledged messages need none: the queue keeps them in memory anyway.
 ensure_reminder(Ready, #tap{held = [_ | _], has_reminder = false} = Tap) when Ready > 0 ->
-    _ = rabbit_hot_backup_guard:remind_tap(?WAIT, {?MODULE, reminder}, ?SINK:writer(Tap#tap.sink)),
-    Tap#tap{has_reminder = true};
+    remind(Tap);
 ensure_reminder(_, Tap) ->
     Tap.
+
+-spec remind(#tap{}) -> #tap{}.
+remind(#tap{has_reminder = true} = Tap) ->
+    Tap;
+remind(#tap{sink = Sink} = Tap) ->
+    _ = rabbit_hot_backup_guard:remind_tap(?WAIT, {?MODULE, reminder}, ?SINK:writer(Sink)),
+    Tap#tap{has_reminder = true}.
 
 -spec forget_departed(#tap{}) -> #tap{}.
 forget_departed(#tap{held = Held, contents = Contents} = Tap) ->
     MayHold = ?COMPAT:may_hold(Contents),
-    set_held([Message || {Key, _, _} = Message <- Held, MayHold(Key)], Tap).
+    set_held([Message || {Key, _, _} = Message <- Held, MayHold(Key)], keep_discarded(Tap)).
 
 -spec set_held([rabbit_hot_backup_undo_sink:message()], #tap{}) -> #tap{}.
 set_held([], Tap) -> Tap#tap{held = [], held_count = 0, paged_bytes = 0};
@@ -261,8 +306,11 @@ flush(Kind, Tap) ->
     take_inventory(Kind, spool_all(forget_departed(Tap))).
 
 -spec take_inventory(rabbit_hot_backup_classic_compat:inventory_kind(), #tap{}) -> #tap{}.
-take_inventory(Kind, #tap{run = #{changed := Flag} = Run, inventories = Taken} = Tap) ->
-    ok = ?SINK:send_mark(Tap#tap.sink, Run, ?COMPAT:inventory(Kind, Taken + 1, Tap#tap.contents)),
+%% Discards go first: a compaction frees what an inventory lacks, unless a record names it.
+take_inventory(Kind, #tap{run = #{changed := Flag} = Run, inventories = Taken} = Unsent) ->
+    #tap{contents = Contents, discards = #discards{window = Window}} = Tap = send_discards(Unsent),
+    ok = ?SINK:send_mark(Tap#tap.sink, Run#{window => ?WINDOW:save(Contents, Window)},
+                         ?COMPAT:inventory(Kind, Taken + 1, Contents)),
     case Tap#tap.held of
         [] ->
             ok = atomics:put(Flag, 1, 0),
@@ -270,3 +318,68 @@ take_inventory(Kind, #tap{run = #{changed := Flag} = Run, inventories = Taken} =
         _ ->
             Tap#tap{inventories = Taken + 1}
     end.
+
+%% ------------------------------------------------------------------
+%% Discards
+
+-spec watch(Event :: term(), #tap{}) -> #tap{} | done.
+watch({in, Message} = Event, #tap{discards = #discards{window = Window} = Discards} = Tap) ->
+    Prepared = ?WINDOW:before_step(rabbit_hot_backup_discard_compat:step(Message), Window),
+    handle(Event, Tap#tap{discards = Discards#discards{window = Prepared}});
+watch(Event, #tap{handling = deletion} = Tap) ->
+    handle(Event, Tap);
+watch({noreply, State}, Tap) ->
+    end_step(State, Tap);
+watch({out, _, _, State}, Tap) ->
+    end_step(State, Tap);
+watch(_, Tap) ->
+    Tap.
+
+-spec end_step(QueueState :: tuple(), #tap{}) -> #tap{}.
+end_step(State, #tap{contents = Before} = Tap) ->
+    #tap{discards = #discards{window = Window}} = Changed = apply_policy(State, Tap),
+    Seen = observe(State, note_discard(?WINDOW:after_step(Before, State, Window), Changed)),
+    case ?BUFFER:is_full(Seen#tap.discards#discards.buffer) of
+        true -> send_discards(Seen);
+        false -> Seen
+    end.
+
+-spec apply_policy(QueueState :: tuple(), #tap{}) -> #tap{}.
+apply_policy(State, #tap{handling = policy, discards = Discards} = Tap) ->
+    #discards{limits = Limits, window = Window} = Discards,
+    Tap#tap{discards = Discards#discards{limits = rabbit_hot_backup_discard_compat:limits(State),
+                                         window = ?WINDOW:change(Limits, State, Window)}};
+apply_policy(_, Tap) ->
+    Tap.
+
+-spec note_discard({rabbit_hot_backup_discard_window:discard() | none,
+                    rabbit_hot_backup_discard_window:window()}, #tap{}) -> #tap{}.
+note_discard({none, Window}, #tap{discards = #discards{buffer = Buffer}} = Tap) ->
+    set_discards(Window, Buffer, Tap);
+note_discard({Discard, Window}, #tap{run = #{changed := Flags}, discards = Discards} = Tap) ->
+    _ = atomics:compare_exchange(Flags, ?UNSENT, 0, erlang:unique_integer([positive])),
+    remind(set_discards(Window, ?BUFFER:add(Discard, Discards#discards.buffer), Tap)).
+
+-spec keep_discarded(#tap{}) -> #tap{}.
+keep_discarded(#tap{is_watching = false} = Tap) ->
+    Tap;
+keep_discarded(#tap{held = Held, discards = #discards{window = Window, buffer = Buffer}} = Tap) ->
+    set_discards(Window, ?BUFFER:keep_discarded(Held, Buffer), Tap).
+
+-spec send_discards(#tap{}) -> #tap{}.
+send_discards(#tap{sink = Sink, run = #{id := Id, changed := Flags}} = Tap) ->
+    #tap{discards = #discards{window = Window, buffer = Buffer}} = keep_discarded(Tap),
+    case ?BUFFER:take(Id, Buffer) of
+        {[], _, _} ->
+            Tap;
+        {Records, Messages, Empty} ->
+            HasRoom = ?SINK:send_discards(Sink, Id, Records, Messages),
+            ok = atomics:put(Flags, ?UNSENT, 0),
+            set_discards(?WINDOW:charge(HasRoom, ?SINK:discard_share(Sink), Window), Empty, Tap)
+    end.
+
+-spec set_discards(rabbit_hot_backup_discard_window:window(),
+                   rabbit_hot_backup_discard_buffer:buffer(), #tap{}) -> #tap{}.
+set_discards(Window, Buffer, #tap{discards = Discards} = Tap) ->
+    Tap#tap{is_watching = Window =/= none orelse not ?BUFFER:is_empty(Buffer),
+            discards = Discards#discards{window = Window, buffer = Buffer}}.

@@ -24,6 +24,8 @@
                 batches = [] :: iolist(),
                 pending = 0 :: non_neg_integer(),
                 queues = #{} :: #{pid() => #tapped{}},
+                %% The discard windows of the queues that the shutdown has stopped.
+                windows = [] :: [{rabbit_hot_backup_compat:queue(), Saved :: term()}],
                 problem = none :: binary() | none}).
 
 -define(FILES, rabbit_hot_backup_spool_files).
@@ -43,6 +45,7 @@
 %% Record types, and the states of a run.
 -define(MARK, 1).
 -define(START, 2).
+-define(DISCARD, 4).
 -define(OPEN, 0).
 -define(EXITED, 1).
 -define(STOPPED, 2).
@@ -81,7 +84,16 @@ init([]) ->
     ok = ?SINK:set_capacity(Sink, capacity()),
     ok = rabbit_hot_backup_log_health:new(?MODULE),
     IsBoot = rabbit_hot_backup_log_compat:is_before_recovery(),
+    _ = ?FILES:attempt(fun() -> offer_windows(IsBoot) end),
     {ok, #state{sink = Sink}, {continue, {os:system_time(microsecond), IsBoot}}}.
+
+-spec offer_windows(IsBoot :: boolean()) -> ok.
+offer_windows(IsBoot) ->
+    IsContinuous = IsBoot andalso ?FILES:was_stopped_cleanly(undo_log),
+    case IsContinuous andalso ?FILES:read(undo_log, "windows") of
+        [_ | _] = Windows -> ?SINK:offer_windows(Windows);
+        _ -> ok
+    end.
 
 -spec handle_continue({Started :: integer(), IsBoot :: boolean()}, #state{}) ->
           {noreply, #state{}} | {stop, shutdown, #state{}}.
@@ -138,11 +150,14 @@ finish(#state{queues = Queues} = State) ->
 
 -spec record_stop(#state{}) -> ok.
 %% Batches need no sync for that, because an inventory reveals a lost one.
-record_stop(#state{problem = Problem}) ->
+record_stop(#state{problem = Problem, windows = Windows}) ->
     IsSynced = fun({_, Path}) -> ?FILES:sync(Path) =:= ok end,
     case Problem =:= none andalso lists:all(IsSynced, ?FILES:numbered(undo_log, ".marks")) of
-        true -> ?FILES:record_clean_stop(undo_log);
-        false -> ok
+        true ->
+            ok = ?FILES:write(undo_log, "windows", term_to_binary(Windows)),
+            ?FILES:record_clean_stop(undo_log);
+        false ->
+            ok
     end.
 
 -spec handle(term(), #state{}) -> #state{}.
@@ -165,10 +180,13 @@ handle({mark, Queue, Run, Inventory}, #state{queues = Queues} = State) ->
                      #tapped{run = Run, inventory = Inventory}
              end,
     add_mark(?OPEN, Tapped, State#state{queues = Queues#{Queue => Tapped}});
+handle({discard, Record}, #state{sink = Sink} = State) ->
+    ok = ?SINK:dropped(Sink, byte_size(Record)),
+    add_record([?DISCARD, Record], State);
 handle({stopped, Queue}, State) ->
     end_run(?STOPPED, Queue, State);
 handle({'DOWN', _, _, Queue, _}, State) ->
-    end_run(?EXITED, Queue, State);
+    end_run(?EXITED, Queue, keep_window(Queue, State));
 handle(flush, #state{size = Size} = State) when Size >= ?FILE_SIZE ->
     next_files(flush(State));
 handle(flush, State) ->
@@ -181,9 +199,18 @@ handle(tick, #state{sink = Sink, problem = Problem} = State) ->
     State;
 handle(end_closing, #state{sink = Sink} = State) ->
     ok = ?SINK:set_closing(Sink, false),
-    State;
+    State#state{windows = []};
 handle(_, State) ->
     State.
+
+-spec keep_window(Exited :: term(), #state{}) -> #state{}.
+keep_window(Queue, #state{sink = Sink, queues = Queues, windows = Windows} = State) ->
+    case ?SINK:is_closing(Sink) andalso maps:find(Queue, Queues) of
+        {ok, #tapped{run = #{queue := Name, window := Saved}}} when Saved =/= none ->
+            State#state{windows = [{Name, Saved} | Windows]};
+        _ ->
+            State
+    end.
 
 -spec capacity() -> pos_integer().
 capacity() ->
@@ -204,7 +231,8 @@ end_run(Ending, Queue, #state{queues = Queues} = State) ->
 add_mark(RunState, #tapped{run = Run, inventory = Inventory}, State) ->
     #{id := Id, opened := Opened, queue := {VHost, Name}, fresh := IsFresh, first := First} = Run,
     Time = os:system_time(microsecond),
-    Header = <<?MARK, Time:64, Id:64, Opened:64, (bit(IsFresh)), RunState>>,
+    Flags = bit(IsFresh) + 2 * bit(maps:get(expires, Run, false)),
+    Header = <<?MARK, Time:64, Id:64, Opened:64, Flags, RunState>>,
     Strings = [[<<(byte_size(String)):32>>, String]
                || String <- [VHost, Name, First, maps:get(declaration, Run, <<>>)]],
     add_record([Header, Strings, Inventory], State).
