@@ -7,9 +7,11 @@
 namespace hot_backup {
 namespace {
 
-enum class UndoRecordType : char { mark = 1, start, damage };
+enum class UndoRecordType : char { mark = 1, start, damage, discard };
 
 constexpr std::uint64_t highest_sequence = (std::uint64_t{1} << lane_shift) - 1;
+// The tap numbers the messages that were discarded without entering the queue from here on.
+constexpr std::uint64_t first_unqueued = std::uint64_t{1} << (lane_shift - 1);
 
 std::uint64_t classic_key(std::size_t lane, std::uint64_t number) {
     return (std::uint64_t{lane} << lane_shift) + std::min(number, highest_sequence);
@@ -48,6 +50,15 @@ std::vector<KeyRange> without_holes(const std::vector<KeyRange>& ranges, const K
     return narrowed;
 }
 
+std::vector<KeyRange> in_key_order(const KeysByRun& keys) {
+    std::vector<KeyRange> all;
+    for (const auto& [run, ranges] : keys) {
+        all.insert(all.end(), ranges.begin(), ranges.end());
+    }
+    std::ranges::sort(all, {}, &KeyRange::first);
+    return all;
+}
+
 std::string timed_body(UndoRecordType type, Timestamp time) {
     std::string body(1, static_cast<char>(type));
     append_log_time(body, time);
@@ -56,7 +67,8 @@ std::string timed_body(UndoRecordType type, Timestamp time) {
 
 }  // namespace
 
-ClassicRuns::ClassicRuns(const UndoSpool& spool, Timestamp time) : cursor_(spool.cursor) {
+ClassicRuns::ClassicRuns(const UndoSpool& spool, Timestamp time)
+    : cursor_(spool.cursor), time_(time) {
     for (const auto& file : spool.marks) {
         std::uint64_t offset = 0;
         while (const auto body = read_spool_record(spool.files, file, offset)) {
@@ -84,16 +96,21 @@ void ClassicRuns::add_record(std::string_view body) {
         Mark mark{.body = std::string(body),
                   .time = time,
                   .run = reader.number(8),
-                  .opened = read_log_time(reader),
-                  .is_fresh = reader.number(1) != 0,
-                  .state = static_cast<Mark::State>(reader.number(1)),
-                  .queue = read_queue_name(reader)};
+                  .opened = read_log_time(reader)};
+        const auto flags = reader.number(1);
+        mark.is_fresh = (flags & 1U) != 0;
+        mark.is_expiry = (flags & 2U) != 0;
+        mark.state = static_cast<Mark::State>(reader.number(1));
+        mark.queue = read_queue_name(reader);
         for (FieldReader numbers(reader.long_string()); !numbers.at_end();) {
             mark.first.push_back(numbers.number(8));
         }
         mark.declaration = reader.long_string();
         mark.inventory = parse_inventory(reader.rest());
         add_mark(mark);
+    } else if (type == UndoRecordType::discard) {
+        const auto record = parse_tapped_discard(body);
+        discards_[record.run].try_emplace(record.removal.position, record);
     } else {
         damaged_until_ = std::max(damaged_until_, time);
     }
@@ -171,7 +188,7 @@ std::vector<KeyRange> ClassicRuns::may_hold(const Run& run, std::size_t lane) {
         keys = keys_of_lane(run.contents->inventory, lane);
         next = run.contents->inventory.lanes[lane].next;
     }
-    keys.push_back({classic_key(lane, next), classic_key(lane, highest_sequence)});
+    keys.push_back({classic_key(lane, next), classic_key(lane, first_unqueued)});
     return keys;
 }
 
@@ -229,10 +246,42 @@ LoggedRemoval ClassicRuns::describe_removal(const Mark& mark) {
             .time = mark.inventory.time,
             .log = std::to_string(mark.run),
             .position = mark.inventory.count,
-            .messages = mark.inventory.messages()};
+            .messages = mark.inventory.messages(),
+            .is_expiry = mark.is_expiry};
 }
 
-std::vector<ClassicRemoval> ClassicRuns::removals() const {
+// Whether the run ended during the record's window, and the next one has not resumed it.
+bool ClassicRuns::has_lost_window(const Run& run, const TappedDiscard& record) const {
+    if (run.is_deleted() || end_of(run).value_or(Timestamp::max()) >= record.closes) {
+        return false;
+    }
+    if (run.next == nullptr) {
+        return run.last.state != Mark::State::exited;
+    }
+    const auto later = discards_.find(run.next->last.run);
+    return later == discards_.end() ||
+           later->second.begin()->second.removal.discard->episode > run.next->last.opened;
+}
+
+ClassicRemoval ClassicRuns::describe_discards(const Run& run, const DiscardSeries& series,
+                                              Timestamp instant) const {
+    auto removal = series.removal();
+    auto& discard = *removal.discard;
+    removal.queue = run.last.queue;
+    // The last record may span the instant. An undo needs its first part from this backup.
+    removal.time = std::min(removal.time, instant);
+    discard.first = std::min(discard.first, removal.time);
+    if (discard.cut_off.empty() && has_lost_window(run, *series.records.back())) {
+        discard.cut_off = "the queue or the undo log was interrupted, which ended the recording";
+    }
+    KeysByRun keys;
+    for (const auto& [lane, ranges] : series.keys()) {
+        assign_keys(run, lane, ranges, keys);
+    }
+    return {{removal, proven_since(run), "", in_key_order(keys)}, keys, removal.time};
+}
+
+std::vector<ClassicRemoval> ClassicRuns::removals(Timestamp instant) const {
     std::vector<ClassicRemoval> all;
     for (const auto& [id, run] : runs_) {
         for (const auto* mark : removals_of(run)) {
@@ -241,12 +290,14 @@ std::vector<ClassicRemoval> ClassicRuns::removals() const {
             for (std::size_t lane = 0; lane < mark->inventory.lanes.size(); ++lane) {
                 assign_keys(run, lane, keys_of_lane(mark->inventory, lane), keys);
             }
-            for (const auto& [owner, ranges] : keys) {
-                head.keys.insert(head.keys.end(), ranges.begin(), ranges.end());
-            }
-            std::ranges::sort(head.keys, {}, &KeyRange::first);
+            head.keys = in_key_order(keys);
             const auto finished = head.removal.is_deletion ? end_of(run) : head.removal.time;
             all.push_back({std::move(head), std::move(keys), finished});
+        }
+        if (const auto records = discards_.find(id); records != discards_.end()) {
+            for (const auto& series : discard_series(records->second, cursor_, instant, time_)) {
+                all.push_back(describe_discards(run, series, instant));
+            }
         }
     }
     return all;
@@ -287,9 +338,40 @@ std::vector<UndoGap> ClassicRuns::gaps() const {
     return all;
 }
 
+// Adds the run's discard records that still matter. Returns whether a backup has yet to store some.
+bool ClassicRuns::keep_discards(std::uint64_t run, std::set<std::string>& bodies) const {
+    const auto& records = discards_.at(run);
+    // The first record of a resumed window may be empty, and precedes the run's first mark.
+    if (const auto& first = records.begin()->second; first.removal.time > cursor_.instant) {
+        bodies.insert(first.body);
+    }
+    if (!runs_.contains(run)) {
+        return false;
+    }
+    bool has_unstored = false;
+    for (const auto& series : discard_series(records, cursor_, time_, time_)) {
+        if (!series.is_stored) {
+            has_unstored = true;
+            for (const auto* record : series.records) {
+                bodies.insert(record->body);
+            }
+        } else if (series.records.size() > 1) {
+            // Only the last shows that the others are stored, and an interruption may leave them.
+            bodies.insert(series.records.back()->body);
+        }
+    }
+    return has_unstored;
+}
+
 std::string ClassicRuns::compacted() const {
     std::set<std::string> bodies;
     std::set<const Run*> kept;
+    std::set<std::uint64_t> with_discards;
+    for (const auto& [id, records] : discards_) {
+        if (keep_discards(id, bodies)) {
+            with_discards.insert(id);
+        }
+    }
     for (const auto& [id, run] : runs_) {
         auto unstored = removals_of(run);
         std::erase_if(unstored, [&](const Mark* mark) {
@@ -298,8 +380,9 @@ std::string ClassicRuns::compacted() const {
         for (const auto* mark : unstored) {
             bodies.insert(mark->body);
         }
+        const bool has_unstored = !unstored.empty() || with_discards.contains(id);
         // The keys of a removal may be inherited from any earlier run.
-        for (const auto* needed = &run; needed != nullptr && !unstored.empty();
+        for (const auto* needed = &run; needed != nullptr && has_unstored;
              needed = needed->previous) {
             kept.insert(needed);
         }

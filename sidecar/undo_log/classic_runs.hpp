@@ -6,7 +6,7 @@
 #pragma once
 
 #include "sidecar/message_log/inventory.hpp"
-#include "sidecar/undo_log/undo_spool.hpp"
+#include "sidecar/undo_log/classic_discards.hpp"
 
 namespace hot_backup {
 
@@ -26,8 +26,8 @@ public:
     ClassicRuns(const UndoSpool& spool, Timestamp time);
 
     // Also those that a backup has stored. Omitted are purges of empty queues, and deletions of
-    // empty queues that no backup has.
-    std::vector<ClassicRemoval> removals() const;
+    // empty queues that no backup has. Discards are summed up to `instant`.
+    std::vector<ClassicRemoval> removals(Timestamp instant) const;
     // The keys of the messages that may still be in their queues.
     KeysByRun waiting() const;
     // A gap without an end has the highest time.
@@ -44,8 +44,9 @@ private:
         std::uint64_t run = 0;
         Timestamp opened;
         bool is_fresh = false;  // the tap preceded the first delivery
+        bool is_expiry = false;
         State state = State::open;
-        QueueName queue;
+        QueueName queue = {};
         std::vector<std::uint64_t> first = {};  // the run's first number of each priority
         std::string declaration = {};
         Inventory inventory = {};
@@ -68,13 +69,19 @@ private:
     std::optional<Timestamp> end_of(const Run& run) const;
     Timestamp proven_since(const Run& run) const;
     std::vector<const Mark*> removals_of(const Run& run) const;
+    bool has_lost_window(const Run& run, const TappedDiscard& record) const;
+    ClassicRemoval describe_discards(const Run& run, const DiscardSeries& series,
+                                     Timestamp instant) const;
+    bool keep_discards(std::uint64_t run, std::set<std::string>& bodies) const;
     static LoggedRemoval describe_removal(const Mark& mark);
     static std::vector<KeyRange> may_hold(const Run& run, std::size_t lane);
     static void assign_keys(const Run& run, std::size_t lane, std::vector<KeyRange> ranges,
                             KeysByRun& keys);
 
     UndoCursor cursor_;
+    Timestamp time_;
     std::map<std::uint64_t, Run> runs_;
+    std::map<std::uint64_t, std::map<std::uint64_t, TappedDiscard>> discards_;  // by run and number
     std::map<Timestamp, bool> starts_;  // of the writer, and whether the node never ran without it
     Timestamp damaged_until_;
 };

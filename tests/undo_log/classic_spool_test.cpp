@@ -25,6 +25,8 @@ struct Tap : DiskSpool {
     Timestamp opened;
     std::string inventory;
     bool rotates = true;
+    std::uint64_t discards = 0;
+    std::uint64_t discard_room = 1000;
 
     Tap() { open(0); }
 
@@ -86,9 +88,21 @@ struct Tap : DiskSpool {
         }
     }
 
+    // It takes two seconds, in a window from second 2 to 100. With holes, it is from a recovery.
+    void discard(std::uint64_t from, std::uint64_t end, std::uint64_t holes = 0) {
+        std::string body = "\4";
+        append_log_time(body, second(time + 2));
+        body = with_time(body + to_big_endian(run, 8) + to_big_endian(++discards, 8));
+        append_log_time(body, second(2));
+        append_log_time(body, second(100));
+        body += std::string(5, '\0') + to_big_endian(end - from - holes, 8) + to_big_endian(0, 8);
+        body += to_big_endian(from, 8) + to_big_endian(end, 7) + static_cast<char>(holes == 0);
+        write(".marks", body);
+    }
+
     // Returns the bodies that remain.
     std::string compact() const {
-        compact_undo_spool(directory, LiveSpool(directory, second(1)).contents());
+        compact_undo_spool(directory, LiveSpool(directory, second(1)).contents(), discard_room);
         const LiveSpool live(directory, second(1));
         const auto& spool = live.contents();
         std::string bodies;
@@ -166,7 +180,7 @@ TEST_CASE_METHOD(Tap, "a deletion counts once the queue has exited") {
         CHECK(back_up(20).empty());
     }
     CHECK(compact().empty());
-    CHECK(compact_undo_spool(directory, LiveSpool(directory, second(1)).contents()) == 0);
+    CHECK(compact_undo_spool(directory, LiveSpool(directory, second(1)).contents(), 0) == 0);
 }
 
 TEST_CASE_METHOD(Tap, "a queue that is declared again does not get the old messages of its keys") {
@@ -200,6 +214,66 @@ TEST_CASE_METHOD(Tap, "the last inventory before a restart shows the holes in th
     CHECK(causes_of_gaps(false).empty() == is_continuous);
     CHECK(read_removal_head(stored, undo_removal_path(0)).proven_since ==
           (is_continuous ? declared : opened));
+}
+
+TEST_CASE_METHOD(Tap, "each backup stores the discards that began before it, as one removal") {
+    publish("abcde");
+    discard(0, 1);
+    time = 9;
+    discard(1, 2);
+    time = 11;
+    discard(3, 4);
+    list(backlog, {});
+    CHECK(compact() == "abd");
+    CHECK(back_up(10) == "[0-1 = ab]");
+    CHECK(table.removals.at(0).messages == 2);
+    CHECK(table.removals.at(0).time == second(10));
+    for (int compactions = GENERATE(0, 1, 2); compactions > 0; --compactions) {
+        CHECK(compact() == "d");
+    }
+    CHECK(back_up(20) == "[3-3 = d]");
+    CHECK(back_up(30).empty());
+    CHECK(compact().empty());
+}
+
+TEST_CASE_METHOD(Tap, "an interrupted compaction does not make stored discards new again") {
+    publish("ab");
+    const auto older = directory + '/' + std::to_string(file) + ".marks";
+    discard(0, 1);
+    discard(1, 2);
+    back_up(10);
+    std::filesystem::copy_file(older, root / "older");
+    compact();
+    std::filesystem::copy_file(root / "older", older);
+    CHECK(back_up(20).empty());
+}
+
+TEST_CASE_METHOD(Tap, "discards share their room fairly, and take none from a purge") {
+    publish("abcdefgh");
+    discard(0, 6);
+    list(deletion, {{6, 8}});
+    exit();
+    open(0);
+    publish("x");
+    discard(0, 1);
+    list(backlog, {});
+    discard_room = 200;  // three batches
+    CHECK(compact() == "abghx");
+}
+
+TEST_CASE_METHOD(Tap, "a restart cuts off a discard, unless the next run resumes its window") {
+    publish("abcd");
+    discard(0, 1);
+    list(backlog, {{2, 4}});
+    exit();
+    open(4, 1);
+    const bool resumes = GENERATE(true, false);
+    if (resumes) {
+        discard(0, 3, 2);
+    }
+    compact();
+    CHECK(back_up(20) == (resumes ? "[0-0 = a][(2-2) = c]" : "[0-0 = a]"));
+    CHECK(table.removals.at(0).discard->cut_off.empty() == resumes);
 }
 
 TEST_CASE_METHOD(Tap, "events beyond the limit of one backup wait for the next") {

@@ -6,6 +6,8 @@
 
 #include <catch2/catch.hpp>
 
+#include <set>
+
 namespace logged_node_cases {
 namespace {
 
@@ -87,7 +89,7 @@ struct Logged {
         const auto first = published;
         publish(5);
         purge();
-        CHECK_THAT(run("undo " + queue), Contains("from the undo log"));
+        CHECK_THAT(run("undo --verbose " + queue), Contains("from the undo log"));
         expect(first, published);
     }
 
@@ -111,6 +113,52 @@ struct Logged {
             const auto find = "find " + spool().string() + " -type f -links 1 -size +1000k";
             return node.shell(find, 1min).output.empty();
         });
+    }
+};
+
+// A classic queue with a wrong policy, and a ledger of what clients have received.
+struct Discarding : Logged {
+    harness::Policy policy;
+    std::multiset<std::size_t> received;
+
+    void set_limit(const std::string& definition) {
+        policy = {"/", "limit", '^' + queue + '$', definition};
+        harness::set_policy(node, policy);
+    }
+
+    void send(std::size_t messages, bool persistent = true) {
+        auto publisher = client();
+        for (std::size_t sent = 0; sent < messages; ++sent) {
+            const auto priority = static_cast<std::uint8_t>(published % 3);
+            publisher.send("", queue, std::to_string(published++),
+                           {.persistent = persistent, .priority = priority});
+            publisher.next_event(1min).value();
+        }
+    }
+
+    void drain() {
+        auto getter = client();
+        while (const auto body = getter.get(queue)) {
+            received.insert(std::strtoul(body->c_str(), nullptr, 10));
+        }
+    }
+
+    void await_depth_at_most(std::size_t depth) const {
+        wait_for("discards", [&] { return harness::depth_of(node, queue).value() <= depth; });
+    }
+
+    // Afterwards clients must have received each message exactly once.
+    void require_all_after_undo() {
+        harness::clear_policy(node, policy);
+        drain();
+        REQUIRE(received.size() < published);
+        run("undo " + queue);
+        drain();
+        std::multiset<std::size_t> all;
+        for (std::size_t number = 0; number < published; ++number) {
+            all.insert(number);
+        }
+        CHECK(received == all);
     }
 };
 
@@ -197,7 +245,7 @@ TEST_CASE_METHOD(Logged,
     client().declare_queue(queue, options);
     client().bind_queue(queue, "amq.direct", queue);
     client().publish("amq.direct", queue, "0");
-    node.eval("rabbit_hot_backup_undo_log:seal(fun(_) -> ok end).");
+    node.eval("rabbit_hot_backup_undo_log:seal(0, fun(_) -> ok end).");
     client().delete_queue(queue);
     CHECK_THAT(run("undo " + queue, 1), Contains("messages from exchange amq.direct"));
     expect(0, 1);
@@ -214,8 +262,107 @@ TEST_CASE_METHOD(Logged, "a queue that expires is undone") {
             .is_atom("false");
     });
     harness::clear_policy(node, policy);
-    run("undo " + queue);
+    CHECK_THAT(run("undo " + queue), Contains("expir"));
     expect(0, 7);
+}
+
+TEST_CASE_METHOD(Discarding, "what a new limit discards among busy clients is undone exactly") {
+    const std::string limit =
+        GENERATE(R"({"max-length": 5})", R"({"max-length-bytes": 20})", R"({"message-ttl": 0})",
+                 R"({"message-ttl": 50, "dead-letter-exchange": "missing"})");
+    CAPTURE(limit);
+    queue += ".priorities";
+    client().declare_queue(queue, {.arguments = {{"x-max-priority", {2}}}});
+    send(20);
+    run("create");
+    send(20, false);
+    {
+        auto consumer = client();
+        consumer.consume(queue, 8);
+        std::vector<harness::Delivery> held(8);
+        std::ranges::generate(held, [&] { return consumer.next_delivery(1min).value(); });
+        set_limit(limit);
+        send(30, false);
+        received.insert(std::stoul(held[1].body));
+        consumer.acknowledge(held[1].tag);
+        consumer.nack(held[3].tag, true);
+        send(10);
+    }
+    drain();
+    run("create");
+    send(30);
+    await_depth_at_most(10);
+    {
+        auto consumer = client();
+        drain();
+        consumer.consume(queue, 0, {.acknowledge = false});
+        send(10);
+        for (int count = 0; count < 10; ++count) {
+            received.insert(std::stoul(consumer.next_delivery(1min).value().body));
+        }
+    }
+    require_all_after_undo();
+}
+
+TEST_CASE_METHOD(Discarding, "a window outlasts a clean restart, and has what the recovery drops") {
+    send(20);
+    auto consumer = client();
+    SECTION("a length limit") {
+        consumer.consume(queue, 4);
+        consumer.next_delivery(1min).value();
+        set_limit(R"({"max-length": 5})");
+    }
+    SECTION("a TTL") {
+        drain();
+        set_limit(R"({"message-ttl": 2000})");
+    }
+    send(10);
+    consumer.abandon();
+    node.stop();
+    node.start();
+    send(10);
+    await_depth_at_most(5);
+    require_all_after_undo();
+}
+
+TEST_CASE_METHOD(Discarding, "an expiry amid deliveries that need no acknowledgement is inexact") {
+    set_limit(R"({"message-ttl": 600000})");
+    send(1);
+    client().send("", queue, "1", {.expiration = "0"});
+    harness::await_depth(node, queue, 2);
+    {
+        auto consumer = client();
+        consumer.consume(queue, 0, {.acknowledge = false});
+        harness::await_depth(node, queue, 0);
+    }
+    harness::clear_policy(node, policy);
+    CHECK_THAT(run("undo " + queue, 1), Contains("cannot tell which"));
+    CHECK(harness::depth_of(node, queue) == 2U);
+}
+
+TEST_CASE_METHOD(Discarding, "a queue that was declared with its limit has no event") {
+    queue += ".ring";
+    client().declare_queue(queue, {.arguments = {{"x-max-length", {5}}}});
+    set_limit(R"({"max-length": 50})");
+    send(20);
+    CHECK_THAT(run("undo --since '1 hour ago'"), !Contains(queue));
+}
+
+TEST_CASE_METHOD(Discarding, "a flood of discards is cut off, and costs a purge nothing") {
+    Logged other;
+    set_limit(R"({"max-length": 1})");
+    auto publisher = client();
+    for (int count = 0; count < 400; ++count) {
+        publisher.publish("", queue, std::string(large, ' '));
+    }
+    other.publish(60, large);
+    other.purge();
+    run("undo " + other.queue);
+    other.expect(0, 60);
+    harness::clear_policy(node, policy);
+    CHECK_THAT(run("undo " + queue, 1), Contains("more than the undo log had room for"));
+    CHECK(harness::depth_of(node, queue) > 50U);
+    drain();
 }
 
 TEST_CASE_METHOD(Logged, "transient messages that a backup has omitted are named") {

@@ -9,7 +9,9 @@
 
 namespace hot_backup {
 
-// Returns the size of the complete files that remain. Throws Error failed.
-std::uint64_t compact_undo_spool(const std::string& directory, const UndoSpool& spool);
+// Returns the size of the complete files that remain. Batches that only discards need keep at most
+// `discard_room` bytes: the oldest of each queue, in fair shares. Throws Error failed.
+std::uint64_t compact_undo_spool(const std::string& directory, const UndoSpool& spool,
+                                 std::uint64_t discard_room);
 
 }  // namespace hot_backup
