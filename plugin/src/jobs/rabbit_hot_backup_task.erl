@@ -11,8 +11,8 @@
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 -import(rabbit_hot_backup_time, [now_ms/0]).
 
-%% What of all that a program has to say is kept. A backup whose disk is failing has a finding for
-%% each of its files.
+%% How many findings of each type are kept. A backup whose disk is failing has one for each of its
+%% files. The lines about hundreds of queues must not displace those that name what was left out.
 -define(FINDINGS, 1000).
 %% How long a program that is to end may clean up: it stops its sandbox and removes it.
 -define(CLEAN_UP, 60000).
@@ -30,6 +30,7 @@
                 result = #{} :: map(),
                 %% The latest first.
                 findings = [] :: [map()],
+                counts = #{} :: #{Type :: binary() => pos_integer()},
                 error :: rabbit_hot_backup_protocol:error() | undefined}).
 
 -spec start(rabbit_hot_backup_jobs:order(), Arguments :: [iodata()]) ->
@@ -150,10 +151,20 @@ printed(<<"summary">>, Object, State) ->
     State#state{result = maps:remove(<<"message_type">>, Object)};
 printed(<<"error">>, Object, State) ->
     State#state{error = rabbit_hot_backup_program:error_of(Object)};
-printed(_, Object, #state{findings = Findings} = State) when length(Findings) < ?FINDINGS ->
-    State#state{findings = [Object | Findings]};
-printed(_, _, State) ->
-    State.
+printed(Type, Object, #state{findings = Findings, counts = Counts} = State) ->
+    Count = maps:get(Type, Counts, 0) + 1,
+    Counted = State#state{counts = Counts#{Type => Count}},
+    case Count =< ?FINDINGS of
+        true -> Counted#state{findings = [Object | Findings]};
+        false -> Counted
+    end.
+
+-spec result(#state{}) -> map().
+result(#state{result = Result, findings = Findings, counts = Counts}) ->
+    case lists:sum(maps:values(Counts)) - length(Findings) of
+        0 -> Result;
+        Omitted -> Result#{<<"findings_omitted">> => Omitted}
+    end.
 
 -spec silent() -> rabbit_hot_backup_protocol:error().
 silent() ->
@@ -168,8 +179,8 @@ exited(_, State) ->
     State.
 
 -spec finish(rabbit_hot_backup_jobs:state(), #state{}) -> {stop, normal, #state{}}.
-finish(Outcome, #state{job = Job, result = Result, findings = Findings, error = Error} = State) ->
-    Details = maps:from_list([{result, Result}, {findings, lists:reverse(Findings)}]
+finish(Outcome, #state{job = Job, findings = Findings, error = Error} = State) ->
+    Details = maps:from_list([{result, result(State)}, {findings, lists:reverse(Findings)}]
                              ++ [{error, Error} || Error =/= undefined]),
     ok = rabbit_hot_backup_jobs:end_job(self(), Job, Outcome, Details),
     {stop, normal, State}.
