@@ -89,25 +89,12 @@ run([Queue], #{vhost := VHost, backup := Backup, missing := Missing, append := A
     Selection = (maps:with([at, as, source, missing | Extra], Options))#{
                   queues => [queue_argument(VHost, Queue)],
                   if_empty => not (Missing orelse Append)},
-    case unknown_options(Extra, Options) of
-        [Unknown | _] ->
-            rabbit_hot_backup_cli:failure(rabbit_hot_backup_protocol:error(
-                unsupported, "the node does not support the option ~ts", [Unknown],
-                "Enable or upgrade the plugin rabbitmq_hot_backup there."));
-        [] ->
+    case rabbit_hot_backup_cli:check_support(Options, types, Extra) of
+        ok ->
             rabbit_hot_backup_cli:start(Options, start_restore,
-                                        [Backup, Selection, rabbit_hot_backup_cli:actor()])
-    end.
-
--spec unknown_options([atom()], rabbit_hot_backup_cli:options()) -> [atom()].
-unknown_options([], _) ->
-    [];
-unknown_options(Keys, Options) ->
-    case rabbit_hot_backup_cli:call(Options, rabbit_hot_backup_restore_options, types, []) of
-        {answer, Types} -> Keys -- maps:keys(Types);
-        {error, _, _} -> Keys;
-        %% The next call reports a node that is down.
-        {badrpc, _} -> []
+                                        [Backup, Selection, rabbit_hot_backup_cli:actor()]);
+        Failure ->
+            Failure
     end.
 
 -spec queue_argument(VHost :: binary(), Pattern :: binary()) -> binary().

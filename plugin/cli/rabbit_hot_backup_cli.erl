@@ -4,7 +4,7 @@
 %% Exit codes are those that rabbitmqctl uses, which are those of sysexits.h.
 -module(rabbit_hot_backup_cli).
 
--export([call/4, actor/0, start/3, change_backup/3]).
+-export([call/4, actor/0, check_support/3, start/3, run_job/3, outcome/1, change_backup/3]).
 -export([change_setting/3, setting_output/2]).
 -export([is_json/1, json/1, failure/1, size_text/1, time_text/1]).
 
@@ -71,11 +71,53 @@ change_backup(Options, Function, Arguments) ->
         Other -> Other
     end.
 
+-spec check_support(options(), types | undo_types, Keys :: [atom()]) -> ok | failure().
+%% An older node would ignore the options of a restore or an undo that it does not know.
+check_support(Options, Table, Keys) ->
+    case unknown_options(Options, Table, Keys) of
+        [] ->
+            ok;
+        [Unknown | _] ->
+            failure(rabbit_hot_backup_protocol:error(
+                      unsupported, "the node does not support the option ~ts", [Unknown],
+                      "Enable or upgrade the plugin rabbitmq_hot_backup there."))
+    end.
+
+-spec unknown_options(options(), types | undo_types, [atom()]) -> [atom()].
+unknown_options(_, _, []) ->
+    [];
+unknown_options(Options, Table, Keys) ->
+    case call(Options, rabbit_hot_backup_restore_options, Table, []) of
+        {answer, Types} -> Keys -- maps:keys(Types);
+        {error, _, _} -> Keys;
+        %% The next call reports a node that is down.
+        {badrpc, _} -> []
+    end.
+
 -spec start(options(), Function :: atom(), [term()]) ->
           {ok, job()} | {badrpc, term()} | failure().
 %% Starts a job with a function of rabbit_hot_backup and, unless the options say otherwise, waits
 %% for its end.
+start(#{wait := false} = Options, Function, Arguments) ->
+    run_job(Options, Function, Arguments);
 start(Options, Function, Arguments) ->
+    outcome(run_job(Options, Function, Arguments)).
+
+-spec outcome(Result) -> Result when Result :: {ok, job()} | {badrpc, term()} | failure().
+%% Turns a job that has failed or was cancelled into the command's failure.
+outcome({ok, #{state := done} = Job}) ->
+    {ok, Job};
+outcome({ok, #{error := #{code := _} = Error}}) ->
+    failure(Error);
+outcome({ok, #{state := cancelled, id := Id}}) ->
+    {error, ?SOFTWARE, text("job ~b was cancelled", [Id])};
+outcome(Other) ->
+    Other.
+
+-spec run_job(options(), Function :: atom(), [term()]) ->
+          {ok, job()} | {badrpc, term()} | failure().
+%% Like start/3, but returns the job however it has ended.
+run_job(Options, Function, Arguments) ->
     case call(Options, rabbit_hot_backup, Function, Arguments) of
         {answer, {ok, Id}} ->
             case Options of
@@ -94,7 +136,7 @@ wait(#{timeout := Timeout} = Options, Id) ->
                    infinity -> infinity;
                    _ -> now_milliseconds() + Timeout
                end,
-    wait(Options, Id, Deadline, {none, 0}).
+    wait(Options, Id, Deadline, {none, now_milliseconds()}).
 
 -spec wait(options(), rabbit_hot_backup:job_id(), integer() | infinity, Shown) ->
           {ok, job()} | {badrpc, term()} | failure()
@@ -112,12 +154,6 @@ wait(Options, Id, Deadline, Shown) ->
                     Next = show_progress(Options, Job, Shown),
                     receive after ?GLANCE -> wait(Options, Id, Deadline, Next) end
             end;
-        {ok, #{state := done} = Job} ->
-            {ok, Job};
-        {ok, #{error := #{code := _} = Error}} ->
-            failure(Error);
-        {ok, #{state := cancelled}} ->
-            {error, ?SOFTWARE, text("job ~b was cancelled", [Id])};
         Other ->
             Other
     end.
@@ -134,12 +170,13 @@ job(Options, Id) ->
 -spec show_progress(options(), job(), {binary() | none | null, integer()}) ->
           {binary() | none | null, integer()}.
 %% A line for each phase and every few seconds, beside the result: also a log file can hold that.
+%% With `brief`, a job that takes only a few seconds shows none.
 show_progress(Options, #{phase := Phase} = Job, {ShownPhase, At} = Shown) ->
     Now = now_milliseconds(),
     Quiet = is_json(Options) orelse maps:get(quiet, Options, false)
         orelse maps:get(silent, Options, false),
-    case not Quiet andalso Phase =/= null
-        andalso (Phase =/= ShownPhase orelse Now - At >= ?REPORT) of
+    ShowsPhase = Phase =/= ShownPhase andalso not maps:get(brief, Options, false),
+    case not Quiet andalso Phase =/= null andalso (ShowsPhase orelse Now - At >= ?REPORT) of
         true ->
             io:put_chars(standard_error, [Phase, progress(Job), "\n"]),
             {Phase, Now};

@@ -12,7 +12,7 @@
 -spec job(rabbit_hot_backup:job()) -> json().
 %% All fields are always there; what a job does not have is null.
 job(Job) ->
-    (job_in_list(Job))#{findings => maps:get(findings, Job, [])}.
+    separate_events((job_in_list(Job))#{findings => maps:get(findings, Job, [])}).
 
 -spec job_in_list(rabbit_hot_backup:job()) -> json().
 %% Without its findings, which may be a thousand.
@@ -100,11 +100,26 @@ items(Objects) ->
 %% What a run of the program printed: its summary, and everything else.
 report(Objects) ->
     {Summaries, Findings} = lists:partition(fun is_summary/1, Objects),
-    #{result => case Summaries of
-                    [Summary | _] -> plain(Summary);
-                    [] -> null
-                end,
-      findings => Findings}.
+    Result = case Summaries of
+                 [Summary | _] -> plain(Summary);
+                 [] -> null
+             end,
+    separate_events(#{result => Result, findings => Findings}).
+
+-spec separate_events(json()) -> json().
+%% Clients of 1.2.0 may take every finding in the list of `undo` for a purge, a deletion or a drop.
+separate_events(#{result := #{<<"definition_events">> := _} = Result, findings := Lines} = List) ->
+    {Others, Rest} = partition_by_type([<<"discard">>, <<"definition_event">>], Lines),
+    {Advice, Findings} = partition_by_type([<<"advice">>], Rest),
+    List#{result := Result#{<<"other_events">> => Others, <<"advice">> => Advice},
+          findings := Findings};
+separate_events(Report) ->
+    Report.
+
+-spec partition_by_type([binary()], Objects) -> {Objects, Objects}
+              when Objects :: [rabbit_hot_backup_program:object()].
+partition_by_type(Types, Objects) ->
+    lists:partition(fun(#{<<"message_type">> := Type}) -> lists:member(Type, Types) end, Objects).
 
 -spec is_summary(rabbit_hot_backup_program:object()) -> boolean().
 is_summary(#{<<"message_type">> := Type}) ->

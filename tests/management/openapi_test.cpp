@@ -312,7 +312,7 @@ TEST_CASE("every operation answers as the document says") {
     wait_until_idle(client);
     api.check({"POST", "/undo/plan", 200, "", {{"no_backup", true}}});
     api.check({"POST", "/undo/plan", 500, "", {{"no_backup", true}, {"queue", "none"}}});
-    api.check({"POST", "/undo", 400, "", {{"queues", {"orders"}}}});
+    api.check({"POST", "/undo", 400, "", {{"queues", "orders"}}});
     api.check({"POST", "/undo", 201, "", {{"no_backup", true}}});
     wait_until_idle(client);
     check_copies(api, broker, orders);

@@ -65,6 +65,7 @@ task_test_() ->
      [in_plugin(fun a_task_from_begin_to_end/1),
       in_plugin(fun a_task_that_finds_damage_has_failed/1),
       in_plugin(fun findings_are_bounded/1),
+      in_plugin(fun an_undo_passes_on_all_events_that_a_request_can_hold/1),
       in_plugin(fun a_second_check_is_refused/1),
       in_plugin(fun dry_runs_queue_and_delay_no_other_read/1),
       in_plugin(fun a_cancelled_program_may_clean_up/1),
@@ -364,11 +365,19 @@ a_task_that_finds_damage_has_failed(Directory) ->
                  rabbit_hot_backup_jobs:find(Job)).
 
 findings_are_bounded(Directory) ->
-    use(Directory, "for n in $(seq 1100); do echo \"{\\\"message_type\\\":\\\"damage\\\",\\\"n\\\":$n}\"; done"),
+    use(Directory, "for n in $(seq 1100); do echo \"{\\\"message_type\\\":\\\"damage\\\",\\\"n\\\":$n}\"; done; "
+        "echo '{\"message_type\":\"note\",\"n\":0}'"),
     {ok, Job} = rabbit_hot_backup:start_verification(<<"B">>, ?ACTOR),
     ended(Job),
-    {ok, #{findings := Findings}} = rabbit_hot_backup_jobs:find(Job),
-    ?assertEqual(lists:seq(1, 1000), [N || #{<<"n">> := N} <- Findings]).
+    {ok, #{findings := Findings, result := Result}} = rabbit_hot_backup_jobs:find(Job),
+    ?assertEqual(lists:seq(1, 1000) ++ [0], [N || #{<<"n">> := N} <- Findings]),
+    ?assertEqual(#{<<"findings_omitted">> => 100}, Result).
+
+an_undo_passes_on_all_events_that_a_request_can_hold(Directory) ->
+    use(Directory, "n=$(printf '%s\\n' \"$@\" | grep -c '^--event='); "
+        "echo \"{\\\"message_type\\\":\\\"summary\\\",\\\"n\\\":$n}\""),
+    Ids = [integer_to_binary(10000000 + N) || N <- lists:seq(1, 25000)],
+    ?assertMatch({ok, [#{<<"n">> := 25000}]}, rabbit_hot_backup:plan_undo(#{events => Ids})).
 
 a_second_check_is_refused(Directory) ->
     use(Directory, "exec sleep 100"),

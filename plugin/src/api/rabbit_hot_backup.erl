@@ -192,22 +192,28 @@ plan_restore(Backup, Selection) ->
     end.
 
 -spec start_undo(selection(), rabbit_hot_backup_jobs:actor()) -> {ok, job_id()} | {error, error()}.
-%% Undoes a purge or a deletion, as a job of the kind `restore`. Without a name, the job only lists
-%% them.
+%% Undoes the selected events, as a job of the kind `restore`. If none is selected, the job only
+%% lists them.
 start_undo(Selection, Actor) ->
     Order = #{kind => restore, backup => <<"latest">>, actor => Actor,
               repository => repository(#{})},
     Words = ["undo" | rabbit_hot_backup_restore_options:undo_arguments(Selection)],
     Subject = #{options => iolist_to_binary(lists:join(" ", Words))},
-    Started = rabbit_hot_backup_task:start(Order, undo_arguments(Selection)),
+    Started = case rabbit_hot_backup_restore_options:check_undo(Selection) of
+                  ok -> rabbit_hot_backup_task:start(Order, undo_arguments(Selection));
+                  {error, Error} -> {error, Error}
+              end,
     rabbit_hot_backup_audit:record(restore, Actor, Subject, Started).
 
 -spec plan_undo(selection()) -> {ok, [rabbit_hot_backup_program:object()]} | {error, error()}.
 %% What start_undo/2 would do. It includes a backup, so it may take longer than other plans.
 plan_undo(Selection) ->
     Arguments = undo_arguments(Selection) ++ ["--dry-run"],
-    rabbit_hot_backup_read_limiter:pass_plan(
-      fun() -> rabbit_hot_backup_program:run_to_summary(Arguments, 10 * ?PLAN) end).
+    Plan = fun() -> rabbit_hot_backup_program:run_to_summary(Arguments, 10 * ?PLAN) end,
+    case rabbit_hot_backup_restore_options:check_undo(Selection) of
+        ok -> rabbit_hot_backup_read_limiter:pass_plan(Plan);
+        {error, Error} -> {error, Error}
+    end.
 
 -spec undo_arguments(selection()) -> [iodata()].
 undo_arguments(Selection) ->

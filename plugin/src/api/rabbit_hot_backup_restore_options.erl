@@ -3,7 +3,7 @@
 -module(rabbit_hot_backup_restore_options).
 
 -export([types/0, filter_types/0, undo_types/0, undo_arguments/1, has_period/1, check_filter/1,
-         arguments/1, describe/1]).
+         check_undo/1, arguments/1, describe/1]).
 
 -export_type([selection/0]).
 
@@ -67,15 +67,33 @@ filter() ->
      {match_by, text, "--match-by"}].
 
 -spec undo() -> [row()].
+%% Access comes first and the lists last, because the audit log truncates the options.
 undo() ->
-    Shared = [lists:keyfind(Key, 1, scope()) || Key <- [as, since, allow_eviction, hold_links]],
-    [{queue, text, "--queue"},
+    Shared = [lists:keyfind(Key, 1, scope())
+              || Key <- [as, all, since, until, allow_eviction, hold_links, queues]],
+    [{restore_access, boolean, "--restore-access"},
+     {user, text, "--user"},
+     {queue, text, "--queue"},
      {vhost, text, "--vhost"},
      {exchange, text, "--exchange"},
      {event, text, "--event"},
      {again, boolean, "--again"},
-     {no_backup, boolean, "--no-backup"}
-     | Shared].
+     {no_backup, boolean, "--no-backup"}]
+        ++ Shared
+        ++ [{events, texts, "--event"}].
+
+-spec check_undo(selection()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
+%% Rejects what arguments cannot express: without any --queue or --event, --vhost undoes a vhost.
+check_undo(Selection) ->
+    case [Key || {Key, Items} <- maps:to_list(maps:with([queues, events], Selection)),
+                 Items =:= [] orelse lists:member(<<>>, Items)] of
+        [] ->
+            ok;
+        [Key | _] ->
+            {error, rabbit_hot_backup_protocol:error(
+                      usage, "\"~ts\" is empty, or has an empty item", [Key],
+                      "List at least one name or ID, or omit the list.")}
+    end.
 
 -spec undo_types() -> #{atom() => atom()}.
 undo_types() ->
