@@ -218,7 +218,7 @@ var actions = {
         return is_restoring(view) ? undefined : plan_undo(view);
     },
     list_events: function(button, view) {
-        return list_events(view, {});
+        return back_up_and_list_events(view);
     },
     choose_backup: function(column, view) {
         choose_backup(view, column.getAttribute('data-backup'));

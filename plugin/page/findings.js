@@ -58,7 +58,13 @@ function finding_text(finding) {
     case 'candidate':
         return 'possible match: ' + origin_text(finding);
     case 'event':
+    case 'discard':
+    case 'definition_event':
         return 'undoes ' + event_text(finding);
+    case 'addition':
+    case 'advice':
+    case 'not_undone':
+        return finding.line;
     case 'queue_result':
         return result_text(finding);
     case 'log_backup':
@@ -164,6 +170,7 @@ function other_warnings(report) {
     var listed = plan.left_out.concat(plan.changed, plan.short_lived);
     return ((report.result || {}).warnings || []).filter(function(warning) {
         return !listed.some(function(finding) { return warning.endsWith(': ' + finding.reason); }) &&
+            !plan.not_undone.some(function(finding) { return warning === finding.line; }) &&
             !plan.not_restored.some(function(finding) { return warning === finding.reason; });
     });
 }
@@ -182,7 +189,9 @@ function plan_of(lines) {
             short_lived: of_type('short_lived'), delayed: of_type('delayed'),
             missing: of_state('missing'), differing: of_state('differs'),
             withheld: of_state('withheld'), not_restored: of_type('not_restored'),
-            events: of_type('event'), results: of_type('queue_result'), backup_needed: of_type('log_backup_needed')[0]};
+            events: ['event', 'discard', 'definition_event'].flatMap(of_type),
+            additions: of_type('addition'), not_undone: of_type('not_undone'), advice: of_type('advice'),
+            results: of_type('queue_result'), backup_needed: of_type('log_backup_needed')[0]};
 }
 
 // The reasons for which retention keeps a backup.

@@ -53,9 +53,9 @@ function duration_of(job) {
     return (new Date(job.finished) - new Date(job.started || job.requested)) / 1000;
 }
 
-// It has restored messages, but cannot prove that they are all.
+// It has restored something, but cannot prove that this is all.
 function is_inexact_undo(job) {
-    return job.state === 'failed' && Boolean(job.result && job.result.event) && job.result.messages > 0;
+    return job.state === 'failed' && Boolean(job.result && job.result.event) && job.result.messages + job.result.declared > 0;
 }
 
 function status_colour(job) {
@@ -143,6 +143,7 @@ function outcome_text(job, backups) {
             (result.not_proven > 0 ? ', ' + fmt_count(result.not_proven) + ' not verified' : '') +
             '.' : '';
     case 'restore':
+        if (result.result) return result.result.join(' ');
         return is_number(result.messages) ?
             fmt_plural(result.messages, 'message', 'messages') + ' delivered' +
             (result.already_present > 0 ? ', ' + fmt_count(result.already_present) + ' already in the queue' : '') +

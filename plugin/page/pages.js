@@ -136,7 +136,7 @@ function redraw_regions(view, selector) {
     var after = scratch.content.querySelectorAll(selector);
     if (before.length !== after.length) return false;
     before.forEach(function(region, index) {
-        if (!region.querySelector('input:not([data-option]):focus, select:focus')) replace_markup(region, after[index]);
+        if (!region.querySelector('input:not([data-option], .hb-events *):focus, select:focus')) replace_markup(region, after[index]);
     });
     return true;
 }

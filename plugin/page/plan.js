@@ -149,9 +149,7 @@ function run_step(view, restore, index) {
             run_step(view, restore, index + 1);
     }
     restore.jobs[index] = pending;
-    // An undo keeps to the event that its dry run has shown.
-    var event = run.answer.body.result.event;
-    return request('POST', run.path, Object.assign({}, run.body, event && {event: event, no_backup: true}))
+    return request('POST', run.path, restore.steps[index].is_undo ? undo_body(run) : run.body)
         .then(function(answer) { return follow(answer, 100); });
 }
 

@@ -1,5 +1,5 @@
-// The page Undo: lists the recent purges and deletions, or plans and runs the undo of one. An undo is
-// a restore, so it shares the dry run and the job of plan.js.
+// The page Undo: lists the recent events, and plans and runs the undo of the checked ones, or of the
+// one that the address names. An undo is a restore, so it shares the dry run and the job of plan.js.
 
 // `subject` has fields of POST /undo.
 function undo_link(subject) {
@@ -16,48 +16,138 @@ function read_undo_subject(text) {
     return subject.vhost === undefined ? undefined : subject;
 }
 
+// `checked` has the user's own choices, by event ID.
 function open_undo(text) {
-    open_page('undo', {subject: read_undo_subject(text), events: pending}, need_status);
-    if (!user_administrator) return;
-    if (page.subject) {
-        plan_undo(page);
-    } else {
-        list_events(page, {no_backup: true});
-    }
+    open_page('undo', {subject: read_undo_subject(text), events: pending, checked: {}, changes: 0}, load_undo);
+    if (page.subject) plan_undo(page);
+}
+
+// The list is read again after each undo, to mark its events.
+function load_undo(view) {
+    need_status(view);
+    if (view.subject || view.listed_changes === view.changes) return;
+    view.listed_changes = view.changes;
+    list_events(view, {no_backup: true});
 }
 
 function list_events(view, body) {
-    var asked = view.events = Object.assign({}, pending);
-    update_page(view);
-    return request('POST', '/undo/plan', body, view.leaving.signal).then(function(answer) {
-        if (view.events === asked) view.events = answer;
+    var asked = view.listing = request('POST', '/undo/plan', body, view.leaving.signal);
+    return asked.then(function(answer) {
+        if (view.listing !== asked) return;
+        view.listing = undefined;
+        view.events = answer;
         update_page(view);
     });
 }
 
-function event_subject(event) {
-    var subject = {vhost: event.vhost, event: event.event};
-    if (event.object !== 'vhost') subject[event.object] = event.name;
-    return subject;
+function back_up_and_list_events(view) {
+    view.events = pending;
+    forget_plan(view);
+    update_page(view);
+    return list_events(view, {});
+}
+
+// Why an event is undone only if the user checks that very event, if there is a reason.
+function event_caution(event) {
+    return ['access', 'guess', 'repair'].find(function(flag) { return event[flag]; });
+}
+
+function follows_group(event) {
+    return !event_caution(event);
+}
+
+// The events by accident, newest first: [{id, events, checked, ordinary}]. A group's checkbox checks its
+// `ordinary` events. Only the last accident starts out checked: earlier events may have been deliberate.
+function event_groups(view) {
+    if (!view.events.ok) return [];
+    var list = view.events.body;
+    var events = plan_of(list.findings.concat(list.result.other_events || [])).events.sort(function(left, right) {
+        return Date.parse(right.to) - Date.parse(left.to);
+    });
+    var last = events.find(function(event) { return !event.repair; });
+    function is_checked(event) {
+        var choice = view.checked[event.event];
+        return choice === undefined ? follows_group(event) && event.group === last.group : choice;
+    }
+    return unique(events.map(function(event) { return event.group; })).map(function(id) {
+        var members = events.filter(function(event) { return event.group === id; });
+        var open = members.filter(function(event) { return !event.undone; });
+        return {id: id, events: members, checked: open.filter(is_checked), ordinary: open.filter(follows_group)};
+    });
+}
+
+function checked_ids(groups) {
+    return groups.flatMap(function(group) { return group.checked; }).map(function(event) { return event.event; });
+}
+
+function check_group(view, id, is_checked) {
+    var group = event_groups(view).find(function(one) { return one.id === id; });
+    (is_checked ? group.ordinary : group.events).forEach(function(event) { view.checked[event.event] = is_checked; });
 }
 
 function plan_undo(view) {
-    var selection = Object.assign({}, view.subject);
+    var selection = Object.assign({}, view.subject || {events: checked_ids(event_groups(view))});
     var name = $('#hb-undo-as').val();
     if (name) selection.as = name;
-    return plan_steps(view, [{path: '/undo', selection: selection, is_undo: true}]);
+    var planned = plan_steps(view, [{path: '/undo', selection: selection, is_undo: true}]);
+    // The dry run is below the list, which may be long.
+    if (!view.subject) $('#main .updatable').last()[0].scrollIntoView({block: 'nearest'});
+    return planned;
+}
+
+// An undo keeps to the events that its dry run has shown.
+function undo_body(run) {
+    if (run.body.events) return run.body;
+    var result = run.answer.body.result;
+    var is_several = (result.event_ids || []).length > 1;
+    var events = is_several ? {events: result.event_ids, queue: undefined, exchange: undefined, vhost: undefined} : {event: result.event};
+    return Object.assign({}, run.body, events, {no_backup: true});
 }
 
 function event_time_text(event) {
-    return event.recorded ? 'at ' + fmt_time(event.to) : 'between ' + fmt_time(event.from) + ' and ' + fmt_time(event.to);
+    return event.from === event.to ? 'at ' + fmt_time(event.to) : 'between ' + fmt_time(event.from) + ' and ' + fmt_time(event.to);
+}
+
+function event_object_text(event) {
+    return thing_text(event.object, event.name || event.vhost, event.vhost);
 }
 
 function event_text(event) {
-    return 'the ' + event.kind + (event.kind === 'drop' ? ' in ' : ' of ') +
-        thing_text(event.object, event.name || event.vhost, event.vhost) + ' ' + event_time_text(event);
+    var is_within = event.kind === 'drop' || event.kind === 'discard';
+    return 'the ' + event.kind + (is_within ? ' in ' : ' of ') + event_object_text(event) + ' ' + event_time_text(event);
+}
+
+function event_kind_text(event) {
+    var causes = {length: 'length limit', ttl: 'TTL'};
+    if (event.kind === 'discard') return 'discard: ' + (causes[event.cause] || fmt_label(event.cause));
+    return event.kind === 'drop' ? 'drop: purged or consumed' : event.kind;
+}
+
+// "40 purges, 10 deletions, 1 removed definition".
+function event_counts_text(events) {
+    var nouns = {removal: 'removed definition', change: 'changed definition'};
+    return unique(events.map(function(event) { return event.kind; })).map(function(kind) {
+        var noun = nouns[kind] || kind;
+        return fmt_plural(events.filter(function(event) { return event.kind === kind; }).length, noun, noun + 's');
+    }).join(', ');
+}
+
+function undo_plan_text(plan) {
+    var events = plan.events;
+    var selected = events.length === 1 ? event_text(events[0]) : event_counts_text(events) || 'nothing';
+    return (plan.runs[0].answer.body.result.result || []).concat('Selected: ' + selected + '.').join('\n');
 }
 
 function listen_to_undo() {
+    $(document).on('change', '#main .hb-events input', function() {
+        if (this.hasAttribute('data-group')) {
+            check_group(page, this.getAttribute('data-group'), this.checked);
+        } else {
+            page.checked[this.getAttribute('data-event')] = this.checked;
+        }
+        forget_plan(page);
+        update_page(page);
+    });
     $(document).on('input', '#hb-undo-as', function() {
         forget_plan(page);
         update_page(page);

@@ -113,9 +113,9 @@ test('a plain restore is not green, and the list of events undoes the rest', asy
     await admin.page.waitForSelector('[data-undo-hint] a');
     await admin.page.click('.hb-tabs a:text-is("Undo")');
     await admin.button('list_events').click();
-    await admin.page.click('.hb-events tr:has-text("queue late") button');
+    await admin.page.click('.hb-events tr:has-text("queue late") a');
     await admin.button('restore').click();
-    await admin.outcome('restore', 'done').getByText(/ 3 messages delivered/).waitFor();
+    await admin.outcome('restore', 'done').getByText(/Restored 3 messages/).waitFor();
     assert.equal(await broker.messagesIn('/', 'late'), 5);
     assert_no_complaints(admin);
 });
@@ -192,4 +192,146 @@ test('the button works without a backup: unchecked, for other users, and if our 
     assert.equal(await (await open_form('#/queues/%2F/late', 'Purge Messages', other)).locator('[type=checkbox]').count(), 0);
     await other.close();
     assert.equal((await broker.backups()).length, backups);
+});
+
+const tasks = Array.from({length: 50}, (_, index) => index === 0 ? odd : `task${index}`);
+
+function task_path(name, rest = '') {
+    return `/queues/work/${encodeURIComponent(name)}${rest}`;
+}
+
+async function publish(exchange, routing_key, payload) {
+    const {routed} = await broker.api('POST', `/exchanges/work/${exchange}/publish`,
+                                      {properties: {delivery_mode: 2}, routing_key, payload, payload_encoding: 'string'});
+    assert.ok(routed, routing_key);
+}
+
+async function drain(name) {
+    const messages = await broker.api('POST', task_path(name, '/get'), {count: 10, ackmode: 'ack_requeue_false', encoding: 'auto'});
+    return messages.map(message => message.payload);
+}
+
+async function open_events() {
+    await admin.visit('#/');
+    await admin.page.waitForSelector('#main h1:has-text("Overview")');
+    await admin.visit('#/hot-backup/undo');
+    await admin.see('in the backups from');
+}
+
+function event_box(name) {
+    return admin.page.getByRole('checkbox', {name});
+}
+
+function undo_with_ctl(...words) {
+    return broker.rabbitmqctl('--quiet', 'hot_backup_undo', ...words);
+}
+
+test('one button undoes the damage of a script to 50 queues', async () => {
+    // The last test has left the page of a queue open, and has broken its scripts.
+    await admin.visit('#/');
+    await admin.page.reload();
+    const has_log = !await broker.isBefore('3.13');
+    if (has_log) await broker.api('PUT', '/hot-backup/settings', {undo_log: true});
+    await broker.api('PUT', '/vhosts/work', {});
+    await broker.allow('guest', 'work');
+    for (const [index, name] of tasks.entries()) {
+        await broker.addQueue('work', name, 1, has_log && index % 10 !== 5 ? 'classic' : 'quorum');
+        await broker.api('POST', `/bindings/work/e/amq.direct/q/${encodeURIComponent(name)}`, {routing_key: name});
+    }
+    // Without the earlier backups and Raft logs, the list starts out empty.
+    for (const name of [odd, 'late']) await broker.api('DELETE', `/queues/%2F/${encodeURIComponent(name)}`);
+    await broker.backUp();
+    const earlier = await broker.backups();
+    await broker.backUp();
+    for (const {backup} of earlier) await broker.api('DELETE', `/hot-backup/backups/${backup}`);
+    await open_events();
+    await admin.see(/^0 events/);
+
+    for (const name of tasks) await publish('amq.direct', name, `late for ${name}`);
+    for (const name of tasks.slice(0, 40)) await broker.api('DELETE', task_path(name, '/contents'));
+    for (const name of tasks.slice(40)) await broker.api('DELETE', task_path(name));
+    await broker.api('DELETE', '/bindings/work/e/amq.direct/q/task1/task1');
+    await broker.api('DELETE', '/users/monitoring');
+    await broker.api('PUT', `/policies/work/${encodeURIComponent(odd)}`, {pattern: '^none$', definition: {'max-length': 1}});
+
+    await admin.button('list_events').click();
+    await admin.see('Undo 51 events...');
+    assert.equal(await admin.page.locator('.hb-events tbody').count(), 1);
+    assert.equal(await event_box(/removal of user monitoring/).isChecked(), false);
+    await event_box(/40 purges/).uncheck();
+    assert.ok(await admin.button('plan_undo').isDisabled());
+    await admin.page.keyboard.press('Space');
+    await admin.see('Undo 51 events...');
+
+    await admin.button('plan_undo').click();
+    assert.match(await admin.text('.hb-plan'), /40 purges/);
+    assert.match(await admin.text('[data-rest=additions] code'), /clear_policy.*<img/);
+    assert.equal(await admin.page.locator('#main img').count(), 0);
+    await admin.button('restore').click();
+    assert.match(await admin.text('.hb-outcome'), /^done.*Restored 100 messages/s);
+    await admin.see('Undo 0 events...');
+    assert.equal(await admin.page.locator('.hb-events').getByText('undone').count(), 51);
+    assert.equal(await admin.page.locator('#main img').count(), 0);
+
+    for (const name of tasks) {
+        await publish('amq.direct', name, 'routed');
+        assert.deepEqual(await drain(name), ['message 0', `late for ${name}`, 'routed']);
+    }
+    await assert.rejects(broker.api('GET', '/users/monitoring'), /: 404 /);
+    assert.equal((await broker.api('GET', '/policies/work')).length, 1);
+    assert_no_complaints(admin);
+});
+
+test('the lists of the API and rabbitmqctl keep the new kinds apart', async () => {
+    const job = await broker.finished((await broker.api('POST', '/hot-backup/undo', {no_backup: true})).id);
+    for (const {findings, result} of [job, await broker.api('POST', '/hot-backup/undo/plan', {no_backup: true})]) {
+        assert.deepEqual(findings.map(finding => finding.message_type), tasks.map(() => 'event'));
+        assert.equal(result.events, 50);
+        assert.ok(result.other_events.some(event => event.object === 'binding'));
+    }
+    const list = await undo_with_ctl('--no-backup');
+    assert.equal(list.match(/^[0-9a-f]{8} /gm).length, 50);
+    assert.match(list, /^also: [0-9a-f]{8} .*user monitoring/m);
+});
+
+test('invalid selections are rejected, and only administrators restore access', async () => {
+    for (const path of ['/hot-backup/undo', '/hot-backup/undo/plan']) {
+        await assert.rejects(broker.api('POST', path, {vhost: 'work', queues: []}), /: 400 .*queues.* is empty/);
+        await assert.rejects(broker.api('POST', path, {events: ['']}), /: 400 .*events.* empty item/);
+        await assert.rejects(broker.api('POST', path, {user: 'monitoring'}, 'management'), /: 401 /);
+    }
+    await assert.rejects(broker.api('POST', '/hot-backup/undo/plan', {all: true}), /: 400 .*since/);
+    await assert.rejects(undo_with_ctl('--event', '00000000', '--event', '11111111'), /separate the IDs with commas/);
+    await broker.finished((await broker.api('POST', '/hot-backup/undo', {user: 'monitoring', no_backup: true})).id);
+    assert.equal((await broker.api('GET', '/whoami', undefined, 'monitoring')).name, 'monitoring');
+});
+
+test('a limit that is still in force is named, and rabbitmqctl prints its result first', async () => {
+    await broker.addQueue('work', 'task5', 4, 'quorum');
+    await broker.addQueue('work', 'task15', 2, 'quorum');
+    await broker.backUp();
+    const since = new Date().toISOString();
+    await broker.api('PUT', '/policies/work/short', {pattern: '^task5$', definition: {'max-length': 1}});
+    const limit = 'Queue = rabbit_misc:r(<<"work">>, queue, <<"task5">>), {ok, Q} = rabbit_amqqueue:lookup(Queue), ' +
+        '{ok, #{machine := #{config := #{max_length := Limit}}}, _} = ra:member_overview(amqqueue:get_pid(Q)), Limit.';
+    await until('the limit', patience, async () => await broker.eval(limit) === '1');
+    await publish('amq.direct', 'task5', 'kept');
+    await broker.api('DELETE', task_path('task15', '/contents'));
+
+    await assert.rejects(undo_with_ctl('--all', '--since', since), /Error:\nRestored 2 messages.*\n {2}[^\n]*clear_policy/s);
+    await open_events();
+    await admin.button('plan_undo').click();
+    assert.match(await admin.text('.hb-plan'), /Left out.*policy short.*clear_policy/s);
+
+    await broker.api('DELETE', '/policies/work/short');
+    await until('no limit', patience, async () => await broker.eval(limit) === 'undefined');
+    await admin.button('list_events').click();
+    assert.equal(await event_box(/removal of policy short/).isChecked(), false);
+    assert.equal(await event_box(/discard in queue task5 /).isChecked(), true);
+    const result = await undo_with_ctl('--vhost', 'work', 'task[5]', 'task5');
+    assert.match(result, /^Restored 4 messages/);
+    assert.ok(result.split('\n').length <= 3, result);
+    assert.deepEqual(await drain('task5'), ['kept', 'message 0', 'message 1', 'message 2', 'message 3']);
+    assert.deepEqual(await drain('task15'), ['message 0', 'message 1']);
+    assert_no_complaints(admin);
 });
