@@ -32,7 +32,9 @@ Json api(const std::string& method, const std::string& path, const std::string& 
 Json exported() {
     auto all = api("GET", "definitions");
     // The export of RabbitMQ 3.10 lacks the metadata.
-    all["vhosts"] = api("GET", "vhosts?columns=name,metadata");
+    for (const auto& vhost : api("GET", "vhosts")) {
+        all["vhost_metadata"][vhost.at("name").get<std::string>()] = vhost.at("metadata");
+    }
     for (auto& section : all) {
         if (section.is_array()) {
             std::sort(section.begin(), section.end());
@@ -79,7 +81,8 @@ std::multiset<std::string> undo_one_by_one(const std::string& since, const std::
         CHECK(event.at("kind") == kind);
         CHECK(event.at("undone") == false);
         const auto before = exported();
-        undo(0, {"--event", event.at("event"), "--no-backup"});
+        const auto result = undo(0, {"--event", event.at("event"), "--no-backup"});
+        CHECK_THAT(result.output + result.error_output, !Contains(" is new"));
         CHECK(exported() != before);
         objects.insert(event.at("object").get<std::string>());
     }

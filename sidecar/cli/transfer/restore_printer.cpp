@@ -100,8 +100,10 @@ void RestorePrinter::declared(const TransferPlan& plan, std::uint64_t definition
         return finding.state == DefinitionFinding::State::missing && finding.kind == kind;
     };
     const auto& findings = plan.difference.findings;
-    for (const auto& vhost : findings) {
-        if (is_declared(vhost, "vhost") && std::ranges::none_of(findings, [&](const auto& other) {
+    for (const auto& missing : plan.difference.missing) {
+        const auto& vhost = findings[missing.finding];
+        const bool is_new = is_declared(vhost, "vhost") && !missing.overwrites;
+        if (is_new && std::ranges::none_of(findings, [&](const auto& other) {
                 return is_declared(other, "permission") && other.vhost == vhost.name;
             })) {
             output_.warning("vhost " + printable(vhost.name) +
@@ -131,7 +133,7 @@ void RestorePrinter::plugin_state(const std::vector<StateNotice>& notices) {
 void RestorePrinter::finished(const TransferPlan& plan) {
     if (request_.dry_run) {
         output_.line("nothing was changed");
-    } else if (!request_.definitions_only) {
+    } else if (!request_.definitions_only && (!is_undo_ || output_.json())) {
         print_lifetimes(plan, output_);
     }
 }
