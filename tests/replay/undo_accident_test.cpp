@@ -193,6 +193,17 @@ TEST_CASE("purge, undo and purge again restores no message twice", "[undo][accid
     CHECK(drain("log.q", "twice") == Texts{"same", "same", "second", "third"});
 }
 
+TEST_CASE("undo does not offer to remove the new vhost that it restores into", "[undo][accident]") {
+    site().back_up();
+    const auto since = moment();
+    Vhost vhost("new");
+    vhost.client.declare_queue("log.q");
+    vhost.lose("log.q", {"m"});
+    const auto result = undo({"--all", "--vhost", "new", "--since", since});
+    CHECK(drain("log.q", "new") == Texts{"m"});
+    CHECK_THAT(result.output, !Contains("rabbitmqctl"));
+}
+
 TEST_CASE("an interrupted undo of a relative period resumes", "[undo][accident]") {
     Vhost vhost("resumed");
     for (const auto* queue : {"log.a", "log.b", "log.c"}) {

@@ -7,6 +7,7 @@
 #include "sidecar/transfer/source/queue_argument.hpp"
 #include "sidecar/transfer/undo/accidents.hpp"
 #include "sidecar/transfer/undo/definition_search.hpp"
+#include "sidecar/transfer/undo/discard_cause.hpp"
 #include "sidecar/transfer/undo/live_check.hpp"
 #include "sidecar/transfer/undo/merged_definitions.hpp"
 #include "sidecar/transfer/undo/queue_event_choice.hpp"
@@ -99,17 +100,19 @@ private:
                                  [](const ListedEvent& event) { return event.time.to; });
     }
 
+    // Whether it removed or changed a policy whose limit had caused an earlier loss.
     static bool may_end_loss(const DefinitionEvent& event, const std::vector<Episode>& all) {
-        const auto began_before = [&](const Episode& episode) {
+        const auto was_caused = [&](const Episode& episode) {
             const auto& loss = episode.whole;
-            if (loss.name.vhost != event.vhost()) {
+            const auto start = loss.discard ? episode_start(loss) : loss.to;
+            if (!(loss.discard || loss.is_expiry) || start >= event.from) {
                 return false;
             }
-            const bool is_by_limit = loss.discard && !loss.is_at_delivery_limit();
-            return is_by_limit ? episode_start(loss) < event.from
-                               : loss.is_expiry && loss.messages != 0U && loss.to < event.from;
+            DefinitionSet earlier{{event.key, event.old_value.value()}};
+            earlier[queue_key(loss.name)].text = {{"type", loss.type.name()}};
+            return find_cause_in_force(loss, earlier).has_value();
         };
-        return event.key.is_policy() && std::ranges::any_of(all, began_before);
+        return event.key.is_policy() && std::ranges::any_of(all, was_caused);
     }
 
     void read_live(const std::vector<RemovalEvent>& removals,

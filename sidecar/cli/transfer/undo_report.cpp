@@ -71,13 +71,17 @@ void UndoReport::print_findings(const UndoResult& result, bool is_plan) {
             output_.line(event.at("line").get<std::string>());
         }
     }
-    for (const auto& finding : result.restore.plan.difference.findings) {
-        const bool is_notable =
-            finding.state == missing ? is_plan || !finding.detail.empty() : finding.state != same;
-        if (is_notable) {
-            const bool is_done = finding.state == missing && !is_plan;
-            output_.line(is_done ? "declared: " + describe_finding(finding)
-                                 : finding_line(finding, true));
+    const auto& difference = result.restore.plan.difference;
+    for (const auto& finding : difference.findings) {
+        if (finding.state != same && (is_plan || finding.state != missing)) {
+            output_.line(finding_line(finding, true));
+        }
+    }
+    for (const auto& definition : difference.missing) {
+        const auto& finding = difference.findings[definition.finding];
+        const bool is_adapted = !finding.detail.empty() && !definition.overwrites;
+        if (!is_plan && finding.state == missing && is_adapted) {
+            output_.line("declared: " + describe_finding(finding));
         }
     }
     for (const auto& finding : result.restore.differences) {

@@ -133,7 +133,7 @@ private:
                 plan_.not_undone.push_back(
                     {cause->text + ", so the queue will expire again", "", {}, false});
                 if (!cause->command.empty()) {
-                    plan_.not_undone.back().remedy = {lift(*cause)};
+                    plan_.not_undone.back().remedy = {lift(*cause), {UndoStep::Kind::repeat}};
                 }
             } else if (cause->command.empty()) {
                 const UndoStep by_name{UndoStep::Kind::undo, event_arguments(event)};

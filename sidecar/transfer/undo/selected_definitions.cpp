@@ -179,16 +179,33 @@ private:
         });
     }
 
+    // Whether it came with a new vhost, exchange or queue that the event is about, or is in.
+    bool is_home_of(const DefinitionEvent& addition, const RemovalEvent& event) {
+        const auto& vhost = event.name.vhost;
+        const auto is_new = [&](const DefinitionKey& key) {
+            return !had(addition.before, vhost, key);
+        };
+        if (addition.vhost() != vhost && !is_user_of(addition, addition.after, vhost)) {
+            return false;
+        }
+        if (is_new({Category::vhosts, {}, vhost})) {
+            return !addition.key.is_policy();
+        }
+        const auto subject = event.object == RemovalEvent::Object::queue ? queue_key(event.name)
+                                                                         : exchange_key(event.name);
+        const auto& declaration = addition.new_value.value().declaration;
+        const bool is_its_binding =
+            addition.key.category == Category::bindings &&
+            (binding_source(declaration) == subject || binding_destination(declaration) == subject);
+        return (addition.key == subject || is_its_binding) && is_new(subject);
+    }
+
     // Nobody must be told to remove what this undo, or an earlier attempt at it, restores.
     bool is_restored(const DefinitionEvent& addition) {
-        const auto owner = addition.key.category == Category::bindings
-                               ? binding_destination(addition.new_value.value().declaration)
-                               : addition.key;
-        const bool is_of_selected_queue = std::ranges::any_of(
-            selection_.removals,
-            [&](const ChosenEvent& chosen) { return owner == queue_key(chosen.event.name); });
-        return (is_of_selected_queue && !had(addition.before, owner.vhost, owner)) ||
-               follows_deletion(addition);
+        return follows_deletion(addition) ||
+               std::ranges::any_of(selection_.removals, [&](const ChosenEvent& chosen) {
+                   return is_home_of(addition, chosen.event);
+               });
     }
 
     void select_additions() {
