@@ -38,6 +38,7 @@ public:
                 report();
             }
             if (!state_) {
+                result_.last_unknown = index_;
                 attempt([&] { resume(); });
             }
         }

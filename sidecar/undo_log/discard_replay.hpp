@@ -47,6 +47,7 @@ struct DiscardReplayResult {
     // A window that had opened after this time might have covered a discard that none did.
     Timestamp routine_since = Timestamp::max();
     bool has_missed_change = false;  // a window would have opened in a hole of the log
+    std::uint64_t last_unknown = 0;  // the last entry that was not replayed
 };
 
 // `windows` are those before the first entry, and get the later ones. An entry that cannot be

@@ -115,7 +115,7 @@ public:
             }
         }
         const auto suspect = [&](const std::string& cause) {
-            found.unrecorded_discard = {interval_.from(), interval_.to(),
+            found.unrecorded_discard = {interval_.from(), time_after(result.last_unknown),
                                         "its limits were tightened, and " + cause};
         };
         if (result.has_missed_change && life_->before) {
@@ -143,6 +143,12 @@ private:
         records_.clear();
         return replay_discards(entries_of_interval(*life_), windows,
                                [&](const DiscardStep& step) { add(step); });
+    }
+
+    // A suspicion must not reach a later purge that was replayed.
+    Timestamp time_after(std::uint64_t index) const {
+        const auto next = life_->entries.index_after(index);
+        return next ? from_raft_time(fifo::time_of(life_->entry(*next))) : interval_.to();
     }
 
     Record& record_of(const Discard& discard) {
