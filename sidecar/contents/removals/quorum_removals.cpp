@@ -120,6 +120,7 @@ private:
         }
         auto removal = interval_.recorded(kind, QueueType::quorum, time, index);
         removal.messages = is_exact ? std::optional(count) : std::nullopt;
+        removal.is_expiry = is_exact && fifo::is_expiry(*state_, life_->entry(index));
         removal.locate = locate_entries(interval_, time, removed, count, std::move(gaps));
         found_.removals.push_back(std::move(removal));
     }

@@ -525,6 +525,12 @@ void apply_command(State& state, TermView command, TermView reply) {
     }
 }
 
+bool has_connected_consumer(const State& state) {
+    return std::ranges::any_of(state.consumers, [](const auto& one) {
+        return one.second.hold != Consumer::Hold::disconnected;
+    });
+}
+
 void require_version(std::int64_t version) {
     if (version > newest_version) {
         throw UnsupportedQueue("it has machine version " + std::to_string(version));
@@ -565,7 +571,9 @@ State initial_state(TermView config) {
     State state;
     state.version = optional_integer(config.find("initial_machine_version")).value_or(0);
     // Whichever version made the queue wrote only settings that it knew.
-    state.settings = decode_settings((*config.find("machine"))[2], newest_version);
+    const auto machine = (*config.find("machine"))[2];
+    state.settings = decode_settings(machine, newest_version);
+    state.last_used = optional_integer(machine.find("created")).value_or(0);
     require_version(state.version);
     return state;
 }
@@ -588,6 +596,9 @@ void apply_entry(State& state, std::uint64_t index, TermView entry) {
         throw UnsupportedQueue("it has machine version " + std::to_string(state.version));
     } else {
         const auto command = entry[2];
+        if (has_connected_consumer(state) || command.is_record("checkout")) {
+            state.last_used = state.now;
+        }
         apply_command(state, command, entry.after(command));
     }
 }
@@ -598,6 +609,12 @@ std::int64_t time_of(TermView entry) {
 
 bool is_deletion(TermView entry) {
     return entry.is_record("$ra_cluster") && entry[2].is_atom("delete");
+}
+
+bool is_expiry(const State& state, TermView entry) {
+    const auto& expires = state.settings.expires;
+    return is_deletion(entry) && expires && !has_connected_consumer(state) &&
+           time_of(entry) > state.last_used + *expires;
 }
 
 bool is_purge(TermView entry) {

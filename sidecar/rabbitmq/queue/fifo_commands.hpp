@@ -16,6 +16,8 @@ void apply_entry(State& state, std::uint64_t index, TermView entry);
 // The leader's clock, in milliseconds since 1970.
 std::int64_t time_of(TermView entry);
 bool is_deletion(TermView entry);
+// The log has no reason for a deletion. It is an expiry if the queue's `expires` had run out.
+bool is_expiry(const State& state, TermView entry);
 bool is_purge(TermView entry);
 // What an entry means for the queue's limits, as far as it shows without a replay. An entry returns
 // each message at most once. A failed message brings a delivery count from another queue.

@@ -109,6 +109,7 @@ struct Settings {
     // Only at most once: otherwise the state machine does not know them.
     std::optional<std::string> dead_letter_exchange = {};
     std::optional<std::string> dead_letter_key = {};
+    std::optional<std::int64_t> expires = {};
 };
 
 enum class Limit { length, ttl, deliveries };
@@ -152,6 +153,7 @@ struct State {
     std::deque<std::pair<std::int64_t, ConsumerKey>> service_queue;
     // The last message that a basic.get took without the need for an acknowledgement.
     std::optional<Entry> fetched;
+    std::int64_t last_used = 0;  // when it was created, or last had a consumer or a basic.get
 };
 
 }  // namespace hot_backup::fifo

@@ -112,6 +112,7 @@ Settings decode_saved_settings(TermView saved, std::int64_t version) {
                       saved[9].is_atom("single_active"),
                       saved[4].is_atom("at_least_once"),
                       version >= 8 ? decode_retry(saved[14]) : DelayedRetry{}};
+    settings.expires = optional_integer(saved[11]);
     decode_dead_letter_route(saved[4], settings);
     return settings;
 }
@@ -287,6 +288,7 @@ Settings decode_settings(TermView config, std::int64_t version) {
                       is_set_to(config.find("single_active_consumer_on"), "true"),
                       is_set_to(config.find("dead_letter_handler"), "at_least_once"),
                       version >= 8 ? decode_retry(config.find("delayed_retry")) : DelayedRetry{}};
+    settings.expires = optional_integer(config.find("expires"));
     decode_dead_letter_route(config.find("dead_letter_handler"), settings);
     if (version >= 4 && settings.delivery_limit < 0) {
         settings.delivery_limit.reset();
@@ -355,6 +357,7 @@ State decode_state(TermView saved, std::int64_t version, std::uint64_t index) {
     saved[14].for_each([&](TermView pair) {
         state.waiting.emplace_back(decode_consumer_key(pair[0]), decode_consumer(pair[1], state));
     });
+    state.last_used = optional_integer(saved[15]).value_or(0);
     decode_service_queue(saved[10], state);
     decode_dead_letters(saved[11], state);
     return state;

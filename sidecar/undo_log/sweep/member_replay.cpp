@@ -33,6 +33,7 @@ bool MemberReplay::write_removal(LoggedRemoval removal, Timestamp new_since, std
     const auto entry = erlang::TermView::of_message(log_.read(removal.position));
     const auto positions = backlog.removed_by(state, removal.position, entry);
     removal.is_deletion = fifo::is_deletion(entry);
+    removal.is_expiry = fifo::is_expiry(state, entry);
     removal.messages = positions.size();
     RemovalHead head{std::move(removal)};
     head.declaration = head.removal.is_deletion ? declaration_ : "";
