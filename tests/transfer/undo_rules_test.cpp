@@ -158,6 +158,7 @@ TEST_CASE("undo takes a later discard, unless it is routine or trifling") {
         {"beside an old purge", {evicted(0, 1, 0), purge(30, 500)}, 0, 0},
         {"it began before the purge", {evicted(0, 90, 2), purge(1), evicted(2, 90, 2)}, 1, 1},
         {"a poison message", {poisoned(0, 1), poisoned(1, 1), purge(2)}, 2, 1},
+        {"poison after an old purge", {poisoned(0, 1), purge(30)}, 30, 1},
         {"after a loss by policy", {poisoned(0, 1), evicted(1, 50, 1)}, 1, 1},
         {"after that purge's undo", {poisoned(0, 1), purge(2)}, 0, 0, {undo_of(purge(2))}},
         {"a crashing consumer", {poisoned(0, 300), purge(1, 500), poisoned(2, 1)}, 0, 0},

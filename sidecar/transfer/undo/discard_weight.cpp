@@ -26,6 +26,10 @@ bool is_loss_by_policy(const RemovalEvent& whole) {
     return whole.messages >= smallest_notable_loss || has_lost_more;
 }
 
+bool is_poison(const RemovalEvent& whole) {
+    return whole.is_at_delivery_limit() && whole.messages.value_or(0) < smallest_notable_loss;
+}
+
 bool yields_to(const Episode& discard, const RemovalEvent& earlier) {
     const auto& whole = discard.whole;
     const auto messages = whole.messages.value_or(0);
@@ -36,8 +40,7 @@ bool yields_to(const Episode& discard, const RemovalEvent& earlier) {
     if (is_loss_by_policy(whole)) {
         return !earlier.discard && earlier.is_proven() && was_routine_at(discard, earlier.to);
     }
-    const bool is_poison = whole.is_at_delivery_limit() && messages < smallest_notable_loss;
-    return is_trifling || is_poison || was_routine_at(discard, earlier.to);
+    return is_trifling || is_poison(whole) || was_routine_at(discard, earlier.to);
 }
 
 }  // namespace hot_backup

@@ -10,6 +10,9 @@ namespace hot_backup {
 // it, whatever its size.
 bool is_loss_by_policy(const RemovalEvent& whole);
 
+// A loss of fewer than ten messages at the delivery limit.
+bool is_poison(const RemovalEvent& whole);
+
 // Whether the discard is routine or trifling beside an earlier, recent event.
 bool yields_to(const Episode& discard, const RemovalEvent& earlier);
 

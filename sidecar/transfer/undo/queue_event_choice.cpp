@@ -155,7 +155,9 @@ private:
         if (discard.whole.is_at_delivery_limit() && discard.whole.messages == 0U) {
             return true;
         }
-        const auto recent = subject_.since.value_or(past_.now - recent_event_age);
+        // Any queue has a few poison messages, so they must not hide a purge of any age.
+        const auto recent = subject_.since.value_or(
+            is_poison(discard.whole) ? Timestamp() : past_.now - recent_event_age);
         const auto is_last_rival = [&](const RemovalEvent& event) {
             return !event.discard && !is_explained(event);
         };
