@@ -1,8 +1,11 @@
 #include "sidecar/cli/transfer/undo_arguments.hpp"
 
 #include "sidecar/base/checksum.hpp"
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/cli/suggested_command.hpp"
+
+#include <unistd.h>
 
 namespace hot_backup {
 namespace {
@@ -103,6 +106,11 @@ std::string UndoArguments::command_line(const std::vector<UndoStep>& steps) cons
         commands.push_back(kind == UndoStep::Kind::shell
                                ? with_ctl_options(text, node_options)
                                : "rabbitmq-hot-backup undo" + own + text + shared);
+    }
+    // A `sudo` that the user puts before the line would apply to its first command only.
+    const bool is_typed_with_sudo = environment_value("SUDO_USER") && ::isatty(STDOUT_FILENO) == 1;
+    if (is_typed_with_sudo && !commands.empty()) {
+        return "sudo " + joined(commands, " && sudo ");
     }
     return joined(commands, " && ");
 }

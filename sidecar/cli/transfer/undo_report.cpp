@@ -164,7 +164,10 @@ void UndoReport::print_additions() {
     const bool shows_all = output_.is_verbose() || output_.json();
     const auto shown = shows_all ? additions.size() : std::min(most_shown, additions.size());
     for (std::size_t n = 0; n < shown; ++n) {
-        const auto line = printable("Added meanwhile, and kept: " + subject_of(additions[n]) + '.');
+        auto line = printable("Added meanwhile, and kept: " + subject_of(additions[n]) + '.');
+        if (removal_deletes_messages(additions[n])) {
+            line += " Removing it deletes its messages.";
+        }
         const auto command = command_of({{UndoStep::Kind::shell, removal_command(additions[n])}});
         output_.paragraph(command.is_null() ? line : line + " To remove it:");
         print_command(command);

@@ -61,6 +61,14 @@ std::string policy_removal_command(const DefinitionKey& policy) {
     return rabbitmqctl_line("clear_operator_policy", policy.vhost, {name_in_component(policy)});
 }
 
+// Only classic queues accept --if-empty.
+bool removal_deletes_messages(const DefinitionEvent& addition) {
+    if (addition.key.category == Category::queues) {
+        return queue_type_of(addition.new_value.value()) != QueueType::classic;
+    }
+    return addition.key.category == Category::vhosts;
+}
+
 std::string removal_command(const DefinitionEvent& addition) {
     const auto& key = addition.key;
     const auto& added = addition.new_value.value();
@@ -88,12 +96,10 @@ std::string removal_command(const DefinitionEvent& addition) {
                                     {key.qualifier, name_in_component(key)});
         case Category::global_parameters:
             return rabbitmqctl_line("clear_global_parameter", "", {key.name});
-        case Category::queues: {
-            // Other queue types reject the condition.
-            const bool is_classic = queue_type_of(added) == QueueType::classic;
-            return rabbitmqctl_line(is_classic ? "delete_queue --if-empty" : "delete_queue",
-                                    key.vhost, {key.name});
-        }
+        case Category::queues:
+            return rabbitmqctl_line(
+                removal_deletes_messages(addition) ? "delete_queue" : "delete_queue --if-empty",
+                key.vhost, {key.name});
         case Category::exchanges:
             return rabbitmqctl_eval("rabbit_exchange:delete", resource_literal(key) + ",false");
         default:

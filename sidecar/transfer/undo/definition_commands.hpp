@@ -7,7 +7,9 @@ namespace hot_backup {
 
 // One line that is safe to paste, such as "rabbitmqctl clear_policy -p / ttl".
 std::string removal_command(const DefinitionEvent& addition);
-// The same for a policy or an operator policy.
+// Whether that command deletes the messages that the addition holds.
+bool removal_deletes_messages(const DefinitionEvent& addition);
+// The command for a policy or an operator policy.
 std::string policy_removal_command(const DefinitionKey& policy);
 
 }  // namespace hot_backup
