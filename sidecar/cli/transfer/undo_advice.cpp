@@ -277,7 +277,7 @@ private:
                 " Consumers may have taken them, or Get messages, Move messages or a limit." +
                 later_restore_text(before) +
                 " A restore also repeats those that consumers have processed, and lacks messages "
-                "that arrived after that backup.",
+                "that arrived after that backup. If they were moved, move them back instead.",
             "To restore them, run",
             restore_of(chain_.ids()[before.backup]) + " --queue " +
                 shell_word(queue_argument(before.queue)) +

@@ -1,7 +1,6 @@
 #include "sidecar/contents/removals/withdrawals.hpp"
 
-#include "sidecar/rabbitmq/message/stored_form.hpp"
-#include "sidecar/rabbitmq/queue/quorum_queue.hpp"
+#include "sidecar/contents/removals/queue_lives.hpp"
 
 #include <algorithm>
 
@@ -9,48 +8,6 @@ namespace hot_backup {
 namespace {
 
 constexpr std::chrono::minutes withdrawal_pause{1};
-
-// The Raft log of a queue that the later of two backups has.
-struct ContinuedLog {
-    std::shared_ptr<LoggedBackup> earlier;  // the other members refer to the files of both
-    std::shared_ptr<LoggedBackup> later;
-    std::shared_ptr<RaLog> before = {};  // null: the earlier backup lacks this log
-    std::shared_ptr<RaLog> after = {};
-    MergedLog entries = {};
-};
-
-std::shared_ptr<ContinuedLog> open_continued_log(BackupChain& chain, std::size_t backup,
-                                                 const QueueName& queue) {
-    auto log = std::make_shared<ContinuedLog>(ContinuedLog{
-        backup > 0 ? open_if_readable(chain, backup - 1) : nullptr, chain.open(backup)});
-    auto& files = log->later->files();
-    auto after = files.has_members(queue) ? files.open_newest_log(queue) : std::nullopt;
-    if (!after) {
-        return nullptr;
-    }
-    log->after = std::make_shared<RaLog>(std::move(*after));
-    const auto uids = files.member_uids(queue);
-    for (auto& member : files.open_logs(uids)) {
-        log->entries.add(std::make_shared<RaLog>(std::move(member)));
-    }
-    for (const auto& member : log->later->logs_of(queue, true)) {
-        const auto& sliced = member.entries->log();
-        if (uids.contains(sliced.id) && !sliced.blocks.empty()) {
-            log->entries.add(member.entries);
-        }
-    }
-    const auto timeline = [](const LoggedBackup& one) {
-        return one.set().with_metadata().summary.identity.timeline;
-    };
-    if (log->earlier && timeline(*log->earlier) == timeline(*log->later)) {
-        auto before = log->earlier->files().open_newest_log(queue);
-        if (before && uids.contains(Path(before->directory()).filename())) {
-            log->before = std::make_shared<RaLog>(std::move(*before));
-            log->entries.add(log->before);
-        }
-    }
-    return log;
-}
 
 struct TakenEntries {
     Withdrawal::Way way = Withdrawal::Way::get;
@@ -64,20 +21,19 @@ struct TakenEntries {
 // Replays the log, and follows the consumers that are a basic.get or a shovel.
 class WithdrawalScan {
 public:
-    explicit WithdrawalScan(const ContinuedLog& log)
-        : log_(log),
-          old_entries_(log.before ? log.before->last().second : 0),
-          state_(first_state(log.before ? *log.before : *log.after)) {}
+    // The later backup, whose time is `end`, has this life.
+    WithdrawalScan(const QueueLife& life, Timestamp end)
+        : life_(life), end_(end), state_(life.oldest_state()) {}
 
     std::vector<TakenEntries> run() {
-        replay(state_.index > old_entries_);
-        const auto& snapshot = log_.after->snapshot();
+        replay(false);
+        const auto& snapshot = life_.after->snapshot();
         if (snapshot && snapshot->index > state_.index) {
-            state_ = first_state(*log_.after);
+            state_ = first_state(*life_.after);
             replay(true);
         }
         if (auto* moved = last_of(Withdrawal::Way::shovel); moved != nullptr && has_shovel()) {
-            moved->gaps.push_back({moved->last, std::max(moved->last, log_.later->set().instant),
+            moved->gaps.push_back({moved->last, std::max(moved->last, end_),
                                    "the shovel was still consuming, and may have taken more"});
         }
         return std::move(taken_);
@@ -87,14 +43,14 @@ private:
     // Continues up to the next hole.
     void replay(bool follows_hole) {
         std::optional<Timestamp> start;
-        while (log_.entries.has(state_.index + 1)) {
-            apply(erlang::TermView::of_message(log_.entries.read(state_.index + 1)));
+        while (life_.entries.has(state_.index + 1)) {
+            apply(life_.entry(state_.index + 1));
             start = start.value_or(from_raft_time(state_.now));
         }
         if (follows_hole && start) {
             note_hole(*start);
         }
-        if (state_.index < log_.entries.last_index()) {
+        if (state_.index < life_.entries.last_index()) {
             note_hole(from_raft_time(state_.now));
         }
     }
@@ -162,7 +118,7 @@ private:
 
     void add(Withdrawal::Way way, const fifo::Entry& message, std::uint64_t index,
              erlang::TermView entry) {
-        if (index <= old_entries_) {
+        if (index <= life_.last_index_before()) {
             return;
         }
         const auto time = from_raft_time(fifo::time_of(entry));
@@ -187,62 +143,28 @@ private:
         });
     }
 
-    const ContinuedLog& log_;
-    std::uint64_t old_entries_;  // the last index in the earlier backup
+    const QueueLife& life_;
+    Timestamp end_;
     fifo::State state_;
     std::map<fifo::ConsumerId, Withdrawal::Way> takers_;
     std::vector<TakenEntries> taken_;
 };
 
-class WithdrawnMessages final : public MessageSource {
-public:
-    WithdrawnMessages(std::shared_ptr<ContinuedLog> log, QuorumMessages messages)
-        : log_(std::move(log)),
-          messages_(std::move(messages)),
-          version_(log_->later->files().version()) {}
-
-    std::optional<Message> next() override {
-        if (next_ == messages_.indexes().size()) {
-            return std::nullopt;
-        }
-        const auto entry = log_->entries.read(messages_.indexes()[next_]);
-        const auto stored = messages_.message(next_++, entry);
-        auto message = message_of_term(stored.bytes, version_);
-        message.expires = stored.expires;
-        return message;
-    }
-    WorkDone work_done() const override {
-        return WorkDone::messages(next_, messages_.indexes().size());
-    }
-
-private:
-    std::shared_ptr<ContinuedLog> log_;
-    QuorumMessages messages_;
-    RabbitmqVersion version_;
-    std::size_t next_ = 0;
-};
-
 RemovalEvent withdrawal_event(const BackupInterval& interval,
-                              const std::shared_ptr<ContinuedLog>& log, TakenEntries taken) {
+                              const std::shared_ptr<QueueLife>& life, const TakenEntries& taken) {
+    fifo::State only_taken;
+    only_taken.returned = taken.entries;
+    const auto removed = std::make_shared<RemovedEntries>(
+        RemovedEntries{life, QuorumMessages(only_taken), interval.later->files().version()});
+    for (std::size_t position = 0; position < taken.entries.size(); ++position) {
+        if (life->entries.has(taken.entries[position].index)) {
+            removed->positions.push_back(position);
+        }
+    }
     auto event = interval.recorded(RemovalEvent::Kind::withdrawal, QueueType::quorum, taken.first,
                                    taken.position);
     event.messages = taken.entries.size();
-    QueueResult result{interval.queue, QueueResult::Source::raft_log, taken.first, taken.first};
-    result.gaps = std::move(taken.gaps);
-    const auto lost = std::erase_if(
-        taken.entries, [&](const fifo::Entry& one) { return !log->entries.has(one.index); });
-    if (lost > 0) {
-        result.gaps.push_back(
-            {taken.first, taken.last,
-             "no backup has the log entries of " + plural(lost, "message", "messages")});
-    }
-    fifo::State only_taken;
-    only_taken.returned = std::move(taken.entries);
-    const auto open = [log, messages = QuorumMessages(only_taken)] {
-        return std::make_unique<WithdrawnMessages>(log, messages);
-    };
-    const RemovedMessages removed{result, only_taken.returned.size(), interval.before, open};
-    event.locate = [removed] { return removed; };
+    event.locate = locate_entries(interval, taken.first, removed, taken.entries.size(), taken.gaps);
     return event;
 }
 
@@ -250,16 +172,21 @@ RemovalEvent withdrawal_event(const BackupInterval& interval,
 
 std::vector<Withdrawal> find_withdrawals(BackupChain& chain, std::size_t backup,
                                          const QueueName& queue) {
-    const auto log = open_continued_log(chain, backup, queue);
-    if (!log) {
+    const auto later = chain.open(backup);
+    if (!later->files().has_type(queue, QueueType::quorum) || !later->files().has_members(queue)) {
         return {};
     }
-    const auto before = log->earlier ? backup - 1 : backup;
-    const BackupInterval interval{chain, queue, before, backup, log->earlier, log->later};
+    const auto earlier = backup > 0 ? open_if_readable(chain, backup - 1) : nullptr;
+    const BackupInterval interval{chain,  queue,   earlier ? backup - 1 : backup,
+                                  backup, earlier, later};
     std::vector<Withdrawal> withdrawals;
-    for (auto& taken : WithdrawalScan(*log).run()) {
-        const auto way = taken.way;
-        withdrawals.push_back({way, withdrawal_event(interval, log, std::move(taken))});
+    for (const auto& life : assemble_lives(interval)) {
+        if (!life->after) {
+            continue;
+        }
+        for (const auto& taken : WithdrawalScan(*life, interval.to()).run()) {
+            withdrawals.push_back({taken.way, withdrawal_event(interval, life, taken)});
+        }
     }
     std::ranges::reverse(withdrawals);
     return withdrawals;
