@@ -8,7 +8,7 @@ add_hot_backup_test(ordinary.ledger LABEL unit SOURCES ledger_test.cpp ledger.cp
 add_hot_backup_test(ordinary.undo
     LABEL integration
     TIMEOUT 3600
-    SOURCES healthy_test.cpp undo_test.cpp
+    SOURCES incident.cpp healthy_test.cpp undo_test.cpp accident_table_test.cpp
     LIBRARIES ordinary_site)
 repeat_suite(ordinary.undo ordinary.undo_cluster)
 set_property(TEST ordinary.undo_cluster APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_CLUSTER=1)

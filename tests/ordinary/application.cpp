@@ -93,6 +93,32 @@ void Application::surge(std::size_t messages) {
     note("surge of " + std::to_string(messages) + ", all consumed");
 }
 
+void Application::publish_confirmed(std::size_t messages) {
+    const std::lock_guard lock(mutex_);
+    harness::AmqpClient client(node_->amqp_port(), profile_.vhost);
+    for (std::size_t sent = 0; sent < messages; ++sent) {
+        client.publish(profile_.exchange, profile_.queue, ledger_.publish(false, 100));
+    }
+    note(std::to_string(messages) + " confirmed");
+}
+
+void Application::consume(std::size_t deliveries) {
+    const std::lock_guard lock(mutex_);
+    for (std::size_t taken = 0; taken < deliveries; ++taken) {
+        await("a delivery", [&] { return take_delivery(100ms); });
+    }
+    note("took " + std::to_string(deliveries));
+}
+
+void Application::pause() {
+    const std::lock_guard lock(mutex_);
+    drain();
+    close();
+    pace_ = Pace::idle;
+    open();
+    note("paused");
+}
+
 void Application::declare(const harness::Broker& node) {
     const std::lock_guard lock(mutex_);
     harness::AmqpClient client(node.amqp_port(), profile_.vhost);

@@ -54,6 +54,13 @@ public:
     // Publishes and consumes that many messages at full speed, which also clears the backlog.
     void surge(std::size_t messages);
 
+    // A second publisher, which returns when the queue has confirmed all.
+    void publish_confirmed(std::size_t messages);
+    // Lets the consumer take that many deliveries now.
+    void consume(std::size_t deliveries);
+    // Processes all that the queue has, and ends its traffic.
+    void pause();
+
     // Declares the queue and its binding, as applications do when they start.
     void declare(const harness::Broker& node);
     // Does nothing if it is connected, or if the queue does not exist.

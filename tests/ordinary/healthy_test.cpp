@@ -50,9 +50,11 @@ TEST_CASE("healthy traffic causes no event and no extra backup") {
     CHECK(backups <= expected_backups + hourly_backups_since(site.started_at()));
 
     // With --since, the search has no time limit.
-    for (const auto& event :
-         lines_of_command(site.any_node(), "undo --since '1 day ago'", "event")) {
-        FAIL_CHECK("undo lists " << event.at("line").get<std::string>());
+    const auto list = type_command(site.any_node(), "undo --since '1 day ago' --json");
+    CAPTURE(list.output);
+    REQUIRE(list.exit_code == 0);
+    for (const std::string type : {"event", "discard", "definition_event"}) {
+        CHECK_THAT(list.output, Catch::Contains('"' + type + "s\":0"));
     }
 }
 

@@ -11,11 +11,6 @@ namespace {
 using hot_backup::Error;
 using hot_backup::ErrorCode;
 
-// Machines do not share their temporary directories, where restores keep journals.
-harness::Result run_in_shell(const harness::Broker& node, const std::string& line) {
-    return node.shell("export TMPDIR=$HOME; " + line, std::chrono::minutes(20));
-}
-
 void require_success(const std::string& command, const harness::Result& result) {
     if (result.exit_code != 0) {
         throw Error(ErrorCode::failed, command + " exited with status " +
@@ -25,6 +20,11 @@ void require_success(const std::string& command, const harness::Result& result) 
 }
 
 }  // namespace
+
+// Machines do not share their temporary directories, where restores keep journals.
+harness::Result run_in_shell(const harness::Broker& node, const std::string& line) {
+    return node.shell("export TMPDIR=$HOME; " + line, std::chrono::minutes(20));
+}
 
 harness::Result type_command(const harness::Broker& node, const std::string& arguments) {
     return run_in_shell(node, "rabbitmq-hot-backup " + arguments);

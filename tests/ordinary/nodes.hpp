@@ -11,7 +11,9 @@
 
 namespace ordinary {
 
-// Runs `rabbitmq-hot-backup ARGUMENTS` in a shell on the node's machine.
+// Runs a line in a shell on the node's machine.
+harness::Result run_in_shell(const harness::Broker& node, const std::string& line);
+// The same for `rabbitmq-hot-backup ARGUMENTS`.
 harness::Result type_command(const harness::Broker& node, const std::string& arguments);
 // The same with --json, for a command that must succeed. Returns its lines of one type.
 std::vector<nlohmann::json> lines_of_command(const harness::Broker& node,
@@ -20,7 +22,8 @@ std::vector<nlohmann::json> lines_of_command(const harness::Broker& node,
 
 class Nodes {
 public:
-    explicit Nodes(std::size_t count) : cluster_(count) {}
+    // Move messages needs the shovel plugin.
+    explicit Nodes(std::size_t count) : cluster_(count, {.plugins = {"rabbitmq_shovel"}}) {}
 
     std::size_t size() const { return cluster_.size(); }
     harness::Broker& at(std::size_t number) { return cluster_.at(number); }

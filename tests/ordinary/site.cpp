@@ -151,6 +151,12 @@ void Site::perform(Routine step) {
     }
 }
 
+void Site::restart_all() {
+    for (std::size_t number = 0; number < nodes_.size(); ++number) {
+        restart(nodes_.at(number));
+    }
+}
+
 void Site::surge_one(bool is_quorum) {
     for (auto* application : dice_.shuffled(applications())) {
         const auto& profile = application->profile();

@@ -45,6 +45,9 @@ public:
     // Ends its clients, and leaves its queue.
     void retire(const Application& application);
 
+    void perform(Routine step);
+    // One node after the other.
+    void restart_all();
     // Lets backlogs come and go before, between and after these steps.
     void live_through(const std::vector<Routine>& steps);
     // Gives the application a random pace, and perhaps a backlog.
@@ -56,7 +59,6 @@ private:
     void run_traffic();
     void rethrow_traffic_failure() const;
     void vary_some();
-    void perform(Routine step);
     void surge_one(bool is_quorum);
     void restart(harness::Broker& node);
 
