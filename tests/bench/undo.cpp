@@ -1,7 +1,10 @@
-// Measures `undo` of a purge, including its own backup, in a repository of many real backups.
+// Measures `undo`, including its own backup: of a purge in a repository of many real backups, and
+// with --all of a script that has purged or deleted many queues.
 //
-// Exits with status 1 if a median is above three seconds.
+// Exits with status 1 if a median is above three seconds, or with --all above ten.
+#include "sidecar/base/timestamp.hpp"
 #include "tests/bench/load.hpp"
+#include "tests/bench/publisher.hpp"
 #include "tests/bench/statistics.hpp"
 #include "tests/bench/steps.hpp"
 #include "tests/harness/amqp_client.hpp"
@@ -15,11 +18,15 @@ namespace undo_bench {
 namespace {
 
 constexpr double allowed_seconds = 3;
+constexpr double allowed_seconds_for_all = 10;
 
 struct Options {
     std::size_t backups = 1000;
     std::size_t messages = 10'000;
     std::size_t rounds = 5;
+    bool all = false;
+    std::size_t queues = 50;
+    std::size_t messages_per_queue = 1000;
 };
 
 harness::CliResult undo(const harness::Broker& broker, std::vector<std::string> arguments) {
@@ -73,6 +80,74 @@ int run(const Options& options) {
     return is_fast ? 0 : 1;
 }
 
+struct Accident {
+    std::string type;
+    bool deletes = false;
+    std::vector<double> times = {};
+};
+
+// The queues take turns, so that their messages are interleaved in the files that they share.
+void fill_in_turns(const harness::Broker& broker, const std::vector<std::string>& queues,
+                   std::size_t messages_per_queue) {
+    bench::Publisher publisher(broker.amqp_port(), 1000);
+    for (std::size_t sent = 0; sent < messages_per_queue * queues.size(); ++sent) {
+        while (publisher.is_full()) {
+            publisher.take_confirms(std::chrono::milliseconds(100), nullptr);
+        }
+        publisher.randomize_body();
+        publisher.send("", queues[sent % queues.size()]);
+    }
+    publisher.wait();
+}
+
+// Half of the messages arrive after the last backup.
+double time_undo_all(const Accident& accident, const Options& options) {
+    const harness::Broker broker({.configuration = "hot_backup.undo_log = true\n"});
+    harness::AmqpClient client(broker.amqp_port());
+    std::vector<std::string> queues;
+    while (queues.size() < options.queues) {
+        queues.push_back("task." + std::to_string(queues.size()));
+        client.declare_queue(queues.back(), {.arguments = {{"x-queue-type", {accident.type}}}});
+    }
+    const auto late = options.messages_per_queue / 2;
+    fill_in_turns(broker, queues, options.messages_per_queue - late);
+    bench::check(harness::create_backup(broker, broker.repository()), "the backup");
+    fill_in_turns(broker, queues, late);
+    const auto since = hot_backup::to_text(hot_backup::now() - std::chrono::milliseconds(1));
+    for (const auto& queue : queues) {
+        if (accident.deletes) {
+            client.delete_queue(queue);
+        } else {
+            client.purge_queue(queue);
+        }
+    }
+    const auto result = undo(broker, {"--all", "--since", since});
+    bench::check(result, "the undo");
+    for (const auto& queue : queues) {
+        if (client.queue_length(queue) != options.messages_per_queue) {
+            throw std::runtime_error(queue + " has another length: " + result.output);
+        }
+    }
+    return result.wall.count();
+}
+
+int run_all(const Options& options) {
+    std::vector<Accident> accidents{
+        {"classic", false}, {"quorum", false}, {"classic", true}, {"quorum", true}};
+    for (std::size_t round = 0; round < options.rounds; ++round) {
+        for (auto& accident : accidents) {
+            accident.times.push_back(time_undo_all(accident, options));
+        }
+    }
+    bool is_fast = true;
+    for (const auto& [type, deletes, times] : accidents) {
+        std::printf("%-7s %-7s median %.2f s, longest %.2f s\n", deletes ? "deleted" : "purged",
+                    type.c_str(), bench::median(times), bench::percentile(times, 1));
+        is_fast = is_fast && bench::median(times) <= allowed_seconds_for_all;
+    }
+    return is_fast ? 0 : 1;
+}
+
 }  // namespace
 
 int command(int argc, char** argv) {
@@ -81,8 +156,13 @@ int command(int argc, char** argv) {
     app.add_option("--backups", options.backups)->capture_default_str();
     app.add_option("--messages", options.messages)->capture_default_str();
     app.add_option("--rounds", options.rounds)->capture_default_str();
+    auto* all = app.add_flag("--all", options.all, "Undo an accident of many queues instead");
+    app.add_option("--queues", options.queues)->capture_default_str()->needs(all);
+    app.add_option("--messages-per-queue", options.messages_per_queue)
+        ->capture_default_str()
+        ->needs(all);
     CLI11_PARSE(app, argc, argv);
-    return run(options);
+    return options.all ? run_all(options) : run(options);
 }
 
 }  // namespace undo_bench
