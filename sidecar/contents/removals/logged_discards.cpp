@@ -145,7 +145,8 @@ std::vector<RemovalEvent> find_logged_discards(const BackupInterval& interval, L
     }
     auto past = read_discard_past(interval, index, first);
     std::vector<RemovalEvent> events;
-    for (auto& group : group_discard_records(std::move(records))) {
+    auto groups = group_discard_records(std::move(records));
+    for (auto& group : groups) {
         auto joined = join_discard_records(std::move(group), past.records);
         if (!joined.empty()) {
             events.push_back(event_of_records(interval, joined));
