@@ -1,6 +1,7 @@
 #include "sidecar/transfer/undo/event_choice.hpp"
 
 #include "sidecar/base/moment.hpp"
+#include "sidecar/contents/removals/episodes.hpp"
 #include "sidecar/contents/removals/removal_rules.hpp"
 #include "sidecar/contents/removals/removal_search.hpp"
 #include "sidecar/contents/removals/withdrawals.hpp"
@@ -196,9 +197,21 @@ ChosenEvent choose_deleted_definition(BackupChain& chain, UndoSubject subject) {
 }  // namespace
 
 ChosenEvent choose_event(BackupChain& chain, const UndoSubject& subject, const Receipts& receipts) {
-    return subject.object == RemovalEvent::Object::queue
-               ? search_queue_event(chain, subject, receipts)
-               : choose_deleted_definition(chain, subject);
+    if (subject.object != RemovalEvent::Object::queue) {
+        return choose_deleted_definition(chain, subject);
+    }
+    auto chosen = search_queue_event(chain, subject, receipts);
+    const auto& event = chosen.event;
+    // --since selects the loss to a changed limit, but must not cut off its beginning.
+    const bool is_of_window = event.discard && !event.is_at_delivery_limit();
+    if (is_of_window && subject.since && episode_start(event) < *subject.since) {
+        auto whole = search_queue_event(chain, {event.object, {event.name}, event.id()}, receipts);
+        std::ranges::move(chosen.doubts, std::back_inserter(whole.doubts));
+        whole.earlier = std::move(chosen.earlier);
+        whole.passed_over = std::move(chosen.passed_over);
+        return whole;
+    }
+    return chosen;
 }
 
 NoSuchEvent no_such_event(const UndoSubject& subject, const QueueName& name,
