@@ -191,9 +191,10 @@ TEST_CASE("a vhost and its user are deleted", "[table]") {
     const auto& node = incident.node();
     harness::add_vhost(node, "crm");
     add_account(node, "crm", "crm");
-    auto& leads =
-        incident.deploy({.vhost = "crm", .queue = "leads", .is_quorum = true}, Pace::slow);
-    auto& calls = incident.deploy_busy({.vhost = "crm", .queue = "calls", .transient_every = 3});
+    const Profile leads_profile{.vhost = "crm", .queue = "leads", .is_quorum = true};
+    auto& leads = incident.deploy(leads_profile, Pace::slow);
+    const Profile calls_profile{.vhost = "crm", .queue = "calls", .transient_every = 3};
+    auto& calls = incident.deploy_busy(calls_profile);
     leads.publish_confirmed(20);
     leads.lose_queue([&] {
         calls.lose_queue([&] { node.eval(R"(ok = rabbit_vhost:delete(<<"crm">>, <<"test">>).)"); });
@@ -217,6 +218,30 @@ TEST_CASE("a policy sets a wrong length limit", "[table]") {
     victim.publish_confirmed(20);
     incident.paste(answer);
     CHECK(incident.audit() == "");
+}
+
+TEST_CASE("--since does not cut off the beginning of a loss by policy", "[table]") {
+    Incident incident;
+    auto& victim = incident.deploy_busy(profile_of("straddling", "quorum"));
+    const auto policy = policy_for(victim.profile().queue, R"({"max-length": 9})");
+    harness::set_policy(incident.node(), policy);
+    victim.publish_confirmed(20);
+    incident.back_up();
+    victim.publish_confirmed(40);
+    harness::clear_policy(incident.node(), policy);
+    incident.type("undo " + victim.address() + incident.since());
+    CHECK(incident.audit() == "");
+}
+
+TEST_CASE("the list does not offer to restore a limit that was withdrawn in time", "[table]") {
+    Incident incident;
+    incident.back_up();
+    const auto policy = policy_for("withdrawn", R"({"max-length": 9})");
+    harness::set_policy(incident.node(), policy);
+    incident.type("undo" + incident.since());
+    harness::clear_policy(incident.node(), policy);
+    const auto list = incident.type("undo" + incident.since());
+    CHECK_THAT(list, Catch::Contains("policy withdrawn") && !Catch::Contains("To undo"));
 }
 
 TEST_CASE("a policy sets a wrong TTL", "[table]") {
@@ -338,7 +363,8 @@ TEST_CASE("a binding, a user and a permission are deleted", "[table]") {
 
 TEST_CASE("a policy is deleted", "[table]") {
     Incident incident;
-    auto& victim = incident.deploy({.queue = "reminders"}, Pace::slow);
+    const Profile victim_profile{.queue = "reminders"};
+    auto& victim = incident.deploy(victim_profile, Pace::slow);
     const auto policy = add_delay_queue(incident.node(), victim);
     incident.back_up();
     harness::clear_policy(incident.node(), policy);
@@ -352,7 +378,8 @@ TEST_CASE("the wrong definitions are imported", "[table]") {
     const auto& node = incident.node();
     add_account(node, "portal", "/");
     harness::set_policy(node, policy_for("signups", R"({"max-length": 100000})"));
-    auto& victim = incident.deploy({.queue = "signups"}, Pace::slow);
+    const Profile victim_profile{.queue = "signups"};
+    auto& victim = incident.deploy(victim_profile, Pace::slow);
     add_delay_queue(node, victim);
     incident.back_up();
     harness::import_definitions(node, R"({

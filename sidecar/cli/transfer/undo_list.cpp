@@ -36,7 +36,7 @@ public:
 
     void print(const UndoAdviceContext& advice) {
         search();
-        const auto accidents = group();
+        group();
         print_rows();
         const bool has_drop = count("kind", "drop") > 0;
         const auto total = plural(rows_.size(), "event", "events") + " in the backups from " +
@@ -46,9 +46,7 @@ public:
         if (rows_.empty()) {
             advise_on_empty_list(advice, output_);
         }
-        for (std::size_t n = 0; n < accidents.size() && command_.empty(); ++n) {
-            suggest(accidents[n], n == 0);
-        }
+        suggest();
         output_.summary({{"events", count("message_type", "event")},
                          {"discards", count("message_type", "discard")},
                          {"definition_events", count("message_type", "definition_event")},
@@ -82,7 +80,8 @@ private:
         std::ranges::for_each(found.warnings, warn);
         from_ = std::max(list.from, std::min(found.from, list.to));
         to_ = list.to;
-        const auto changes_back = find_changes_back(found.events);
+        auto repairs = find_changes_back(found.events);
+        repairs.merge(find_withdrawn_limits(found.events));
         std::erase_if(found.events, [](const DefinitionEvent& event) {
             return event.kind == DefinitionEvent::Kind::addition;
         });
@@ -93,8 +92,7 @@ private:
         }
         for (const auto& event : found.events) {
             add(event);
-            rows_.back().is_repair =
-                changes_back.contains(event.id()) || may_end_loss(event, episodes);
+            rows_.back().is_repair = repairs.contains(event.id()) || may_end_loss(event, episodes);
         }
         std::ranges::stable_sort(rows_, std::greater(),
                                  [](const ListedEvent& event) { return event.time.to; });
@@ -159,14 +157,16 @@ private:
             (event.name.name.empty() ? event.name.vhost : queue_argument(event.name)) +
             (event.discard ? ", by " + describe(*event.discard) : "") +
             (event.is_expiry ? ", expired" : "") + (undone ? " (undone)" : "");
+        // A discard stands at its beginning, so that this time works with --since.
+        EventTime time{event.from, event.to};
+        if (const auto& discard = episode.parts.front().discard) {
+            time = {discard->first, discard->first};
+        }
         const auto line =
-            row(event.id(), (event.is_recorded() ? "at " : "by ") + moment_text(event.to),
+            row(event.id(), (event.is_recorded() ? "at " : "by ") + moment_text(time.to),
                 name_of(event.kind), messages, subject);
-        rows_.push_back({event.id(),
-                         {event.from, event.to},
-                         event_json(event, line),
-                         undone,
-                         is_queue && is_guess(event, {})});
+        rows_.push_back(
+            {event.id(), time, event_json(event, line), undone, is_queue && is_guess(event, {})});
     }
 
     void add(const DefinitionEvent& event) {
@@ -180,17 +180,19 @@ private:
                          .is_access = event.is_access()});
     }
 
-    std::vector<Accident> group() {
+    static std::vector<Accident> accidents_of(const std::vector<ListedEvent>& events) {
         std::vector<EventTime> times;
-        std::ranges::transform(rows_, std::back_inserter(times), &ListedEvent::time);
-        auto accidents = group_into_accidents(times);
-        for (const auto& accident : accidents) {
+        std::ranges::transform(events, std::back_inserter(times), &ListedEvent::time);
+        return group_into_accidents(times);
+    }
+
+    void group() {
+        for (const auto& accident : accidents_of(rows_)) {
             const auto oldest = std::ranges::max(accident.events);
             for (const auto place : accident.events) {
                 rows_[place].group = rows_[oldest].id;
             }
         }
-        return accidents;
     }
 
     void print_rows() {
@@ -218,36 +220,49 @@ private:
         output_.line("  " + printable(command_));
     }
 
-    // Prints nothing if nothing is left to undo.
-    void suggest(const Accident& accident, bool is_last) {
-        std::size_t plain = 0;
-        std::size_t access = 0;
-        std::string guesses;
+    // Only open events count, so that an undone one does not connect two accidents.
+    void suggest() {
+        auto open = rows_;
+        std::erase_if(open, [](const auto& event) { return event.is_undone || event.is_repair; });
+        if (open.empty()) {
+            return;
+        }
+        const auto accident = accidents_of(open).front();
+        std::vector<std::string> plain;
+        std::vector<std::string> with_access;
+        std::vector<std::string> guesses;
         for (const auto place : accident.events) {
-            const auto& event = rows_[place];
-            if (event.is_undone || event.is_repair) {
-                continue;
-            }
-            if (event.is_guess) {
-                guesses += " --event " + event.id;
-            } else {
-                ++(event.is_access ? access : plain);
+            const auto& event = open[place];
+            (event.is_guess ? guesses : with_access).push_back(event.id);
+            if (!event.is_guess && !event.is_access) {
+                plain.push_back(event.id);
             }
         }
-        const auto period = " --all --since " + to_text(accident.since) +
-                            (is_last ? "" : " --until " + to_text(accident.until));
-        const auto of_events = [](std::size_t number) {
-            return "To undo the last accident (" + plural(number, "event", "events") + ')';
+        const bool is_earlier = std::ranges::any_of(rows_, [&](const ListedEvent& event) {
+            return event.is_undone && event.time.from > accident.until;
+        });
+        // A period would also select these.
+        const bool has_repair = std::ranges::any_of(rows_, [&](const ListedEvent& event) {
+            return event.is_repair && event.time.to >= accident.since;
+        });
+        const bool needs_ids = is_earlier || has_repair;
+        const auto period = " --all --since " + to_text(accident.since);
+        const auto by_id = [](const auto& ids) { return " --event " + joined(ids, " --event "); };
+        const auto heading = [&](const auto& ids) {
+            const auto events = plural(ids.size(), "event", "events");
+            return is_earlier ? "To undo " + events +
+                                    " from before the last undone one, unless that was deliberate"
+                              : "To undo the last accident (" + events + ')';
         };
-        if (plain > 0) {
-            print_command(of_events(plain) + ':', period);
+        if (!plain.empty()) {
+            print_command(heading(plain) + ':', needs_ids ? by_id(plain) : period);
         }
-        if (access > 0) {
-            print_command(of_events(plain + access) + ", including the access that was revoked:",
-                          period + " --restore-access");
+        if (with_access.size() > plain.size()) {
+            print_command(heading(with_access) + ", including the access that was revoked:",
+                          needs_ids ? by_id(with_access) : period + " --restore-access");
         }
-        if (plain + access == 0 && !guesses.empty()) {
-            print_command("To undo the last accident, which is a guess:", guesses);
+        if (with_access.empty()) {
+            print_command(heading(guesses) + ", as a guess:", by_id(guesses));
         }
     }
 

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/moment.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/contents/removals/episodes.hpp"
 
 #include <algorithm>
 
@@ -41,14 +42,15 @@ std::string events_in_prose(const UndoSelection& selection, const UndoResult& re
         return event_in_prose(selection.removals.front().event);
     }
     const auto& events = result.events;
-    if (events.size() == 1) {
+    const auto episodes = fold_episodes(events).size();
+    if (episodes == 1) {
         return event_in_prose(events.front());
     }
     const auto kind = events.front().kind;
     const bool is_uniform =
         std::ranges::all_of(events, [&](const RemovalEvent& event) { return event.kind == kind; });
-    return std::to_string(events.size()) + ' ' + (is_uniform ? name_of(kind) : "event") +
-           "s since " + time_in_prose(std::ranges::min(events, {}, &RemovalEvent::from).from);
+    return std::to_string(episodes) + ' ' + (is_uniform ? name_of(kind) : "event") + "s since " +
+           time_in_prose(std::ranges::min(events, {}, &RemovalEvent::from).from);
 }
 
 std::string delivery_in_prose(const UndoSelection& selection, const UndoResult& result) {
@@ -99,11 +101,12 @@ std::string declarations_in_prose(const std::vector<DefinitionFinding>& findings
                : plural(total, "definition", "definitions") + ": " + joined(parts, ", ") + '.';
 }
 
-std::string nothing_in_prose(const UndoSelection& selection, const UndoResult& result) {
+std::string nothing_in_prose(const UndoSelection& selection, const UndoResult& result,
+                             bool is_plan) {
     const auto events = selection.event_ids().size();
     const bool is_left_out = std::ranges::any_of(result.not_undone, &NotUndone::is_failure);
     if (events == 0 || is_left_out || !result.restore.failures.empty()) {
-        return "Nothing was restored.";
+        return is_plan ? "Nothing would be restored." : "Nothing was restored.";
     }
     if (events == 1 && !selection.removals.empty()) {
         return "Nothing to restore: " + event_in_prose(selection.removals.front().event) +
@@ -129,7 +132,7 @@ std::vector<std::string> undo_sentences(const UndoSelection& selection, const Un
         sentences.push_back(verb + text);
     }
     if (sentences.empty()) {
-        return {nothing_in_prose(selection, result)};
+        return {nothing_in_prose(selection, result, is_plan)};
     }
     if (restore.earlier > 0) {
         sentences.push_back("That includes " + messages_in_prose(restore.earlier) +

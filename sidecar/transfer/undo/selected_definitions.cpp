@@ -262,6 +262,16 @@ private:
     std::map<std::pair<std::size_t, std::string>, DefinitionSet> stored_;  // by backup and vhost
 };
 
+// An operator policy is the value of a parameter.
+bool is_discarding_policy(const Json& text) {
+    const auto settings = text.value("value", text).value("definition", Json::object());
+    const bool has_limit = settings.contains("max-length") ||
+                           settings.contains("max-length-bytes") ||
+                           settings.contains("message-ttl");
+    return settings.contains("expires") ||
+           (has_limit && !settings.contains("dead-letter-exchange"));
+}
+
 }  // namespace
 
 void select_definitions(const BrokerPast& past, const UndoQuery& query, UndoSelection& selection) {
@@ -288,6 +298,23 @@ std::set<std::string> find_changes_back(const std::vector<DefinitionEvent>& even
             ids.insert(event->id());
         } else {
             last_changes[event->key] = &*event;
+        }
+    }
+    return ids;
+}
+
+std::set<std::string> find_withdrawn_limits(const std::vector<DefinitionEvent>& events) {
+    std::set<std::string> ids;
+    std::map<DefinitionKey, DefinitionEvent::Kind> first_kinds;
+    for (const auto& event : events) {
+        first_kinds[event.key] = event.kind;
+    }
+    for (const auto& event : events) {
+        const bool was_new = first_kinds.at(event.key) == DefinitionEvent::Kind::addition;
+        const bool removes_policy =
+            event.kind == DefinitionEvent::Kind::removal && event.key.is_policy();
+        if (was_new && removes_policy && is_discarding_policy(event.old_value.value().text)) {
+            ids.insert(event.id());
         }
     }
     return ids;

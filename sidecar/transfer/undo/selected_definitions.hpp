@@ -16,5 +16,8 @@ std::set<std::string> vhosts_of_event(const DefinitionEvent& event);
 // The IDs of the changes that only took back the change before them, as an undo does. `events` has
 // the last first.
 std::set<std::string> find_changes_back(const std::vector<DefinitionEvent>& events);
+// The IDs of the removals that withdrew a policy which was added among the same events, and which
+// discards messages without dead lettering.
+std::set<std::string> find_withdrawn_limits(const std::vector<DefinitionEvent>& events);
 
 }  // namespace hot_backup
