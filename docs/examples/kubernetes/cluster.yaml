@@ -1,17 +1,6 @@
 # A cluster that backs itself up every night, for RabbitMQ's cluster operator. An init container copies the plugin into the
 # official image. Replace registry.example.com with the registry that has your image: see containers.md.
-
-# All nodes share one repository. The PVC is separate, because the operator deletes its own PVCs with the cluster.
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: hot-backups
-spec:
-  accessModes: [ReadWriteMany]
-  resources:
-    requests:
-      storage: 50Gi
----
+# The PVC hot-backups is defined in backups.yaml.
 apiVersion: rabbitmq.com/v1beta1
 kind: RabbitmqCluster
 metadata:
@@ -24,7 +13,7 @@ spec:
   # A drill boots 192 MiB for each node of the backup inside this limit, beside the broker.
   resources:
     requests: {cpu: "1", memory: 4Gi}
-    limits: {memory: 4Gi}
+    limits: {cpu: "2", memory: 4Gi}
   rabbitmq:
     additionalPlugins: [rabbitmq_hot_backup]
     additionalConfig: |
@@ -39,7 +28,9 @@ spec:
             initContainers:
               - name: hot-backup-plugin
                 image: registry.example.com/rabbitmq-hot-backup:1.2.0
-                command: [cp, -R, /opt/hot-backup/., /plugin/]
+                command: [cp, -Rf, /opt/hot-backup/., /plugin/]
+                resources:
+                  limits: {cpu: 500m, memory: 128Mi}
                 securityContext:
                   allowPrivilegeEscalation: false
                   runAsNonRoot: true

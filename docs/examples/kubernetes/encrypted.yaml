@@ -1,5 +1,5 @@
 # Like cluster.yaml, with encrypted backups. The Secret holds the output of `rabbitmq-hot-backup key generate`. The PVC hot-backups is
-# defined in cluster.yaml.
+# defined in backups.yaml.
 apiVersion: rabbitmq.com/v1beta1
 kind: RabbitmqCluster
 metadata:
@@ -11,7 +11,7 @@ spec:
     storage: 10Gi
   resources:
     requests: {cpu: "1", memory: 4Gi}
-    limits: {memory: 4Gi}
+    limits: {cpu: "2", memory: 4Gi}
   rabbitmq:
     additionalPlugins: [rabbitmq_hot_backup]
     additionalConfig: |
@@ -27,7 +27,9 @@ spec:
             initContainers:
               - name: hot-backup-plugin
                 image: registry.example.com/rabbitmq-hot-backup:1.2.0
-                command: [cp, -R, /opt/hot-backup/., /plugin/]
+                command: [cp, -Rf, /opt/hot-backup/., /plugin/]
+                resources:
+                  limits: {cpu: 500m, memory: 128Mi}
                 securityContext:
                   allowPrivilegeEscalation: false
                   runAsNonRoot: true

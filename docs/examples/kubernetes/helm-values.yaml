@@ -4,7 +4,7 @@ image:
   tag: 4.2-management
 resources:
   requests: {cpu: "1", memory: 4Gi}
-  limits: {memory: 4Gi}
+  limits: {cpu: "2", memory: 4Gi}
 additionalPlugins: [rabbitmq_hot_backup]
 config:
   extraConfiguration: |
@@ -25,7 +25,9 @@ customScripts:
   initContainers:
     - name: hot-backup-plugin
       image: registry.example.com/rabbitmq-hot-backup:1.2.0
-      command: [cp, -R, /opt/hot-backup/., /plugin/]
+      command: [cp, -Rf, /opt/hot-backup/., /plugin/]
+      resources:
+        limits: {cpu: 500m, memory: 128Mi}
       securityContext:
         allowPrivilegeEscalation: false
         runAsNonRoot: true

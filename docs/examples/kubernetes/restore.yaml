@@ -11,7 +11,7 @@ spec:
     storage: 10Gi
   resources:
     requests: {cpu: "1", memory: 4Gi}
-    limits: {memory: 4Gi}
+    limits: {cpu: "2", memory: 4Gi}
   rabbitmq:
     additionalPlugins: [rabbitmq_hot_backup]
   override:
@@ -22,7 +22,9 @@ spec:
             initContainers:
               - name: hot-backup-plugin
                 image: registry.example.com/rabbitmq-hot-backup:1.2.0
-                command: [cp, -R, /opt/hot-backup/., /plugin/]
+                command: [cp, -Rf, /opt/hot-backup/., /plugin/]
+                resources:
+                  limits: {cpu: 500m, memory: 128Mi}
                 securityContext:
                   allowPrivilegeEscalation: false
                   runAsNonRoot: true
@@ -61,6 +63,8 @@ spec:
                     node=rabbit@$POD.hot-nodes.$NAMESPACE
                     data=/var/lib/rabbitmq/mnesia/$node
                     [ -e "$data" ] || rabbitmq-hot-backup restore "$BACKUP" --part "$node" --target-dir "$data"
+                resources:
+                  limits: {cpu: "1", memory: 1Gi}
                 securityContext:
                   allowPrivilegeEscalation: false
                   runAsNonRoot: true

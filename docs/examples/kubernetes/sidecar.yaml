@@ -1,5 +1,5 @@
 # A single-node broker with a sidecar container that creates, verifies and prunes backups every hour, within its own resource limits.
-# The plugin still runs in the broker, where it pauses the node and exports the metrics. The PVC hot-backups is defined in cluster.yaml.
+# The plugin still runs in the broker, where it pauses the node and exports the metrics. The PVC hot-backups is defined in backups.yaml.
 apiVersion: rabbitmq.com/v1beta1
 kind: RabbitmqCluster
 metadata:
@@ -19,7 +19,9 @@ spec:
             initContainers:
               - name: hot-backup-plugin
                 image: registry.example.com/rabbitmq-hot-backup:1.2.0
-                command: [cp, -R, /opt/hot-backup/., /plugin/]
+                command: [cp, -Rf, /opt/hot-backup/., /plugin/]
+                resources:
+                  limits: {cpu: 500m, memory: 128Mi}
                 securityContext:
                   allowPrivilegeEscalation: false
                   runAsNonRoot: true
@@ -54,6 +56,8 @@ spec:
                   - -c
                   - |
                     node=rabbit@$POD.hot-nodes.$NAMESPACE
+                    # As process 1, the shell ignores SIGTERM unless it has a trap, which can interrupt only `wait`.
+                    trap 'exit 0' TERM
                     while true; do
                         # The broker starts at the same time as this container.
                         until rabbitmq-hot-backup create --node "$node" \
@@ -62,7 +66,8 @@ spec:
                         rabbitmq-hot-backup verify latest --new &&
                             rabbitmq-hot-backup prune --source "$node" --keep-hourly 48 --keep-daily 7
                         sleep 3600
-                    done
+                    done &
+                    wait
                 resources:
                   limits:
                     cpu: 500m
