@@ -57,7 +57,8 @@ private:
 LiveSpool seal_undo_spool(Broker& broker, UndoSeal& seal, const std::function<void()>& on_wait) {
     std::string directory;
     Timestamp started;
-    const auto instant = erlang::integer(seal.instant.time_since_epoch().count());
+    const auto instant =
+        erlang::integer(static_cast<std::uint64_t>(seal.instant.time_since_epoch().count()));
     broker.stream_maps("undo_log_seal", {{"instant", instant}}, [&](const erlang::Map& map) {
         const MapFields item("undo_log_seal", map);
         if (item.find("directory")) {

@@ -217,7 +217,7 @@ private:
         slice_.cursor.stored.merge(settled_discards_);
         std::ranges::stable_sort(discards_, {}, [](const SpooledDiscard& one) {
             const auto& removal = one.head.removal;
-            return std::pair(removal.discard->cause == Discard::Cause::delivery_limit,
+            return std::pair(removal.discard.value().cause == Discard::Cause::delivery_limit,
                              removal.time);
         });
         std::set<QueueName> postponed;

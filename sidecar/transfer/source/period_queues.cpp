@@ -16,10 +16,10 @@ bool names_one_queue(const Selection& selection) {
            selection.queues.front().find_first_of("*?[") == std::string::npos;
 }
 
-class DefinitionSearch {
+class PeriodQueueSearch {
 public:
-    DefinitionSearch(const std::vector<Repository>& repositories, const Selection& selection,
-                     const Exclusion& exclusion, const Period& period)
+    PeriodQueueSearch(const std::vector<Repository>& repositories, const Selection& selection,
+                      const Exclusion& exclusion, const Period& period)
         : repositories_(repositories),
           period_(period),
           selection_(selection),
@@ -172,7 +172,7 @@ void PeriodSelection::throw_if_unmatched() const {
 
 std::string find_definitions(const std::vector<Repository>& repositories, const Period& period,
                              const Selection& selection, const Exclusion& exclusion) {
-    DefinitionSearch search(repositories, selection, exclusion, period);
+    PeriodQueueSearch search(repositories, selection, exclusion, period);
     if (period.as_of && !period.earlier.empty()) {
         search.look_at(period.earlier.back(), true);
     }
