@@ -87,6 +87,8 @@ has_message() { api "$1" POST "queues/%2f/$2-$1/get" '{"count": 1, "ackmode": "a
 back_up() { sh /tmp/pod.sh "hot-server-$1" rabbitmq rabbitmqctl hot_backup || fail "rabbitmqctl hot_backup"; }
 
 define cluster
+# After a reboot, init containers run again on the same volumes.
+initialize hot-server-0
 create_cluster
 for n in 0 1 2; do fill "$n" classic; fill "$n" quorum; done
 back_up 1
@@ -123,6 +125,10 @@ define sidecar
 create_cluster
 # The node's health check and metrics count only backups that it can see, and that were verified.
 await "the node sees no verified backup of its sidecar" api 0 GET hot-backup/health/checks/last-verified/within/1/days
+sidecar=${running##* } running=${running% *}
+process_one=$(pgrep --parent "$sidecar")
+kill -TERM "$process_one"
+await "the sidecar ignores SIGTERM" test ! -e "/proc/$process_one"
 delete_cluster
 
 # The kubelet mounts a Secret as links to files of root.
