@@ -10,5 +10,10 @@ add_hot_backup_test(ordinary.undo
     TIMEOUT 3600
     SOURCES incident.cpp healthy_test.cpp undo_test.cpp accident_table_test.cpp
     LIBRARIES ordinary_site)
-repeat_suite(ordinary.undo ordinary.undo_cluster)
+# On three nodes, the table of accidents runs only with `tests/run.sh --soak`, which configures the build.
+set(cluster_sources healthy_test.cpp undo_test.cpp)
+if("$ENV{HOT_BACKUP_SOAK}")
+    list(APPEND cluster_sources accident_table_test.cpp)
+endif()
+add_hot_backup_test(ordinary.undo_cluster LABEL integration TIMEOUT 3600 SOURCES ${cluster_sources})
 set_property(TEST ordinary.undo_cluster APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_CLUSTER=1)

@@ -2,8 +2,6 @@
 
 #include "sidecar/base/timestamp.hpp"
 #include "tests/harness/administration.hpp"
-#include "tests/harness/skip.hpp"
-#include "tests/harness/soak.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -12,11 +10,7 @@
 
 namespace ordinary {
 
-Incident::Incident() : site_(shared_site()), node_(site_.any_node()), terminal_(site_.any_node()) {
-    if (site_.nodes().size() > 1 && !harness::is_soak()) {
-        harness::skip("on three nodes, the table of accidents runs only in the soak");
-    }
-}
+Incident::Incident() : site_(shared_site()), node_(site_.any_node()), terminal_(site_.any_node()) {}
 
 Incident::~Incident() {
     for (const auto* victim : victims_) {

@@ -8,7 +8,6 @@ namespace ordinary {
 
 class Incident {
 public:
-    // Skips the case on three nodes, except in the soak.
     Incident();
     Incident(const Incident&) = delete;
     Incident& operator=(const Incident&) = delete;
