@@ -366,6 +366,8 @@ TEST_CASE_METHOD(Discarding, "a flood of discards is cut off, and costs a purge 
 }
 
 TEST_CASE_METHOD(Logged, "transient messages that a backup has omitted are named") {
+    // Records of earlier cases must not be mistaken for this message.
+    await_status("#{spool_bytes := B} when B < 1000000");
     publish(1, 1'000'000, false);
     await_status("#{spool_bytes := B} when B > 1000000");
     run("create");
