@@ -365,7 +365,8 @@ a_task_that_finds_damage_has_failed(Directory) ->
                  rabbit_hot_backup_jobs:find(Job)).
 
 findings_are_bounded(Directory) ->
-    use(Directory, "for n in $(seq 1100); do echo \"{\\\"message_type\\\":\\\"damage\\\",\\\"n\\\":$n}\"; done; "
+    use(Directory, "for n in $(seq 1100); "
+                   "do echo \"{\\\"message_type\\\":\\\"damage\\\",\\\"n\\\":$n}\"; done; "
         "echo '{\"message_type\":\"note\",\"n\":0}'"),
     {ok, Job} = rabbit_hot_backup:start_verification(<<"B">>, ?ACTOR),
     ended(Job),

@@ -5,6 +5,7 @@
 #include "sidecar/transfer/definitions/type_conflicts.hpp"
 #include "sidecar/transfer/undo/definition_search.hpp"
 #include "sidecar/transfer/undo/discard_cause.hpp"
+#include "sidecar/transfer/undo/discard_weight.hpp"
 #include "sidecar/transfer/undo/selected_definitions.hpp"
 
 #include <algorithm>
@@ -20,7 +21,7 @@ public:
     void run() {
         for (const auto& chosen : input_.selection.removals) {
             const auto& event = chosen.event;
-            if ((event.discard && !event.is_at_delivery_limit()) || event.is_expiry) {
+            if (is_of_window(event) || event.is_expiry) {
                 with_causes_.push_back(&chosen);
             }
         }
@@ -93,8 +94,8 @@ private:
         return definitions;
     }
 
-    // The backup before an expiry has the policy that caused it. And an operator who has corrected
-    // a policy has thereby added an event to the period.
+    // The backup before an expiry has the policy that caused it. Correcting a policy also adds an
+    // event to the period.
     void withhold_removed_causes() {
         const auto later = after_declarations();
         auto current = live_;

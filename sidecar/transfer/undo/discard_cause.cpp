@@ -2,6 +2,7 @@
 
 #include "sidecar/contents/dead_letter_routes.hpp"
 #include "sidecar/transfer/undo/definition_commands.hpp"
+#include "sidecar/transfer/undo/discard_weight.hpp"
 
 namespace hot_backup {
 namespace {
@@ -145,7 +146,7 @@ DiscardLimits discard_limits_of(const QueueSettings& settings) {
 
 std::optional<CauseInForce> find_cause_in_force(const RemovalEvent& event,
                                                 const DefinitionSet& live) {
-    const bool has_cause = event.is_expiry || (event.discard && !event.is_at_delivery_limit());
+    const bool has_cause = event.is_expiry || is_of_window(event);
     const auto key = as_exported(queue_key(event.name));
     if (!has_cause || !live.contains(key)) {
         return std::nullopt;

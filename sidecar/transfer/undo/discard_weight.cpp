@@ -18,8 +18,12 @@ bool was_routine_at(const Episode& discard, Timestamp time) {
 
 }  // namespace
 
+bool is_of_window(const RemovalEvent& event) {
+    return event.discard && !event.is_at_delivery_limit();
+}
+
 bool is_loss_by_policy(const RemovalEvent& whole) {
-    if (!whole.discard || whole.is_at_delivery_limit()) {
+    if (!is_of_window(whole)) {
         return false;
     }
     const bool has_lost_more = whole.messages > 0U && !whole.discard->cut_off.empty();

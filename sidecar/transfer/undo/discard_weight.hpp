@@ -6,6 +6,9 @@
 
 namespace hot_backup {
 
+// A discard by a length limit or a TTL, which is recorded only during a window.
+bool is_of_window(const RemovalEvent& event);
+
 // A loss of ten or more messages to a changed limit. No purge before that change outweighs
 // it, whatever its size.
 bool is_loss_by_policy(const RemovalEvent& whole);

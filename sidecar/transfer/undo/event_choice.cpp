@@ -7,6 +7,7 @@
 #include "sidecar/contents/removals/withdrawals.hpp"
 #include "sidecar/definitions/records.hpp"
 #include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/transfer/undo/discard_weight.hpp"
 #include "sidecar/transfer/undo/queue_event_choice.hpp"
 #include "sidecar/transfer/undo/unrecorded_discard.hpp"
 
@@ -203,8 +204,7 @@ ChosenEvent choose_event(BackupChain& chain, const UndoSubject& subject, const R
     auto chosen = search_queue_event(chain, subject, receipts);
     const auto& event = chosen.event;
     // --since selects the loss to a changed limit, but must not cut off its beginning.
-    const bool is_of_window = event.discard && !event.is_at_delivery_limit();
-    if (is_of_window && subject.since && episode_start(event) < *subject.since) {
+    if (is_of_window(event) && subject.since && episode_start(event) < *subject.since) {
         auto whole = search_queue_event(chain, {event.object, {event.name}, event.id()}, receipts);
         std::ranges::move(chosen.doubts, std::back_inserter(whole.doubts));
         whole.earlier = std::move(chosen.earlier);

@@ -64,7 +64,7 @@ public:
                               [&](const auto& one) { return !is_same_episode(one, *event); });
                 return named_choice(take_episode(*event, std::move(later)));
             }
-            if (event->discard && !event->is_at_delivery_limit()) {
+            if (is_of_window(*event)) {
                 later.push_back(std::move(*event));
             }
         }

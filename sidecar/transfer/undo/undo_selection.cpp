@@ -9,6 +9,7 @@
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
 #include "sidecar/transfer/undo/definition_search.hpp"
+#include "sidecar/transfer/undo/discard_weight.hpp"
 #include "sidecar/transfer/undo/queue_event_choice.hpp"
 #include "sidecar/transfer/undo/receipt_rules.hpp"
 #include "sidecar/transfer/undo/selected_definitions.hpp"
@@ -169,9 +170,8 @@ private:
             if (!is_in_scope(event.name)) {
                 continue;
             }
-            const bool is_of_window = event.discard && !event.is_at_delivery_limit();
             const bool may_be_partial =
-                is_of_window && (query_.until || episode_start(event) < *query_.since);
+                is_of_window(event) && (query_.until || episode_start(event) < *query_.since);
             if (event.object == RemovalEvent::Object::exchange) {
                 add({event});
             } else if (event.object == RemovalEvent::Object::queue && !may_be_partial) {
