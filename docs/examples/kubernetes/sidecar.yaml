@@ -30,6 +30,36 @@ spec:
                 volumeMounts:
                   - name: hot-backup-plugin
                     mountPath: /plugin
+              # Restores the latest backup if the data volume is lost. To start empty on purpose, remove it for one start.
+              - name: hot-backup-if-lost
+                image: registry.example.com/rabbitmq-hot-backup:1.2.0
+                env:
+                  - name: POD
+                    valueFrom:
+                      fieldRef:
+                        fieldPath: metadata.name
+                  - name: NAMESPACE
+                    valueFrom:
+                      fieldRef:
+                        fieldPath: metadata.namespace
+                command:
+                  - sh
+                  - -c
+                  - |
+                    node=rabbit@$POD.hot-nodes.$NAMESPACE
+                    exec rabbitmq-hot-backup restore latest --target-dir "/var/lib/rabbitmq/mnesia/$node" --if-lost
+                resources:
+                  limits: {cpu: "1", memory: 1Gi}
+                securityContext:
+                  allowPrivilegeEscalation: false
+                  runAsNonRoot: true
+                  capabilities:
+                    drop: [ALL]
+                volumeMounts:
+                  - name: persistence
+                    mountPath: /var/lib/rabbitmq/mnesia
+                  - name: hot-backups
+                    mountPath: /var/backups/rabbitmq
             containers:
               - name: rabbitmq
                 volumeMounts:
