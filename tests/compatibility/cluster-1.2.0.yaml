@@ -1,0 +1,63 @@
+# A cluster that backs itself up every night, for RabbitMQ's cluster operator. An init container copies the plugin into the
+# official image. Replace registry.example.com with the registry that has your image: see containers.md.
+
+# All nodes share one repository. The PVC is separate, because the operator deletes its own PVCs with the cluster.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: hot-backups
+spec:
+  accessModes: [ReadWriteMany]
+  resources:
+    requests:
+      storage: 50Gi
+---
+apiVersion: rabbitmq.com/v1beta1
+kind: RabbitmqCluster
+metadata:
+  name: hot
+spec:
+  image: rabbitmq:4.2-management
+  replicas: 3
+  persistence:
+    storage: 10Gi
+  # A drill boots 192 MiB for each node of the backup inside this limit, beside the broker.
+  resources:
+    requests: {cpu: "1", memory: 4Gi}
+    limits: {memory: 4Gi}
+  rabbitmq:
+    additionalPlugins: [rabbitmq_hot_backup]
+    additionalConfig: |
+      hot_backup.schedule = 30 2 * * *
+      hot_backup.schedule.allow_missing = true
+      hot_backup.retention.keep_daily = 7
+  override:
+    statefulSet:
+      spec:
+        template:
+          spec:
+            initContainers:
+              - name: hot-backup-plugin
+                image: registry.example.com/rabbitmq-hot-backup:1.2.0
+                command: [cp, -R, /opt/hot-backup/., /plugin/]
+                securityContext:
+                  allowPrivilegeEscalation: false
+                  runAsNonRoot: true
+                  capabilities:
+                    drop: [ALL]
+                volumeMounts:
+                  - name: hot-backup-plugin
+                    mountPath: /plugin
+            containers:
+              - name: rabbitmq
+                volumeMounts:
+                  - name: hot-backup-plugin
+                    mountPath: /opt/rabbitmq/plugins/rabbitmq_hot_backup
+                  - name: hot-backups
+                    mountPath: /var/backups/rabbitmq
+            volumes:
+              - name: hot-backup-plugin
+                emptyDir: {}
+              - name: hot-backups
+                persistentVolumeClaim:
+                  claimName: hot-backups
