@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs packages on Debian 12 or 13, or Ubuntu 24.04: as root, or with sudo. Does nothing when all are there. Where there is
-# micromamba, testing also gets RabbitMQ, Erlang, SeaweedFS, MinIO, rclone and Celery from conda-forge.
+# micromamba, testing also gets RabbitMQ, Erlang, SeaweedFS, MinIO, rclone, Celery, Podman and kube-apiserver from conda-forge.
 #
 #   sh tests/packages.sh build         what `cmake --build` and `cpack` need
 #   sh tests/packages.sh release       these, and what plugin/release.sh needs
@@ -13,6 +13,8 @@
 #   sh tests/packages.sh busybox       only Debian's static BusyBox, unpacked into the cache; prints its directory
 #   sh tests/packages.sh actionlint    only actionlint, from conda-forge; prints its directory
 #   sh tests/packages.sh azurite       only Azurite, from npm
+#   sh tests/packages.sh platforms     only the tools of tests/install/platform: Podman, Compose, kube-apiserver, kubectl, etcd
+#   sh tests/packages.sh root NAME     as root: only the Debian 12 file system slim, systemd or builder; prints its directory
 #   sh tests/packages.sh missing build    only prints those that are not installed; likewise for the others
 #   sh tests/packages.sh libraries        only prints what the program is linked with
 #
@@ -67,6 +69,28 @@ unpack_busybox() (
     { download || { [ "$(id -u)" -eq 0 ] && apt-get update -q && download; }; } && dpkg-deb -x ./*.deb . && touch .complete
 )
 
+install_platform_tools() {
+    install_rabbitmq "$default_rabbitmq" &&
+        from_conda_forge podman podman=5.8 docker-compose &&
+        from_conda_forge kubernetes kubernetes-server=1.34 kubernetes-client=1.34 etcd
+}
+
+# make_root NAME VARIANT PACKAGES: a root file system in the cache. It is replaced when its list of packages changes.
+make_root() (
+    root=$cache/roots/$1
+    mkdir -p "$cache/roots"
+    # They have setuid programs, and get no security updates.
+    chmod 700 "$cache/roots"
+    exec 9> "$root.lock"
+    flock 9
+    [ "$(cat "$root.complete" 2> /dev/null)" != "$*" ] || exit 0
+    mirror=$(sh "$(dirname "$0")/matrix/mirror.sh")
+    rm -rf --one-file-system "$root.complete" "$root"
+    unshare --mount mmdebstrap --quiet --dpkgopt=force-unsafe-io --variant="$2" --include="$3" \
+        bookworm "$root" "$mirror" < /dev/null
+    echo "$*" > "$root.complete"
+)
+
 only_print=no
 if [ "${1:-}" = missing ]; then
     only_print=yes
@@ -78,6 +102,7 @@ packages="g++ cmake ninja-build $libraries"
 for_release="ca-certificates rpm"
 # With ccache from the start, the tests reuse the quick start's build.
 for_quickstart="ccache rabbitmq-server amqp-tools curl"
+for_platforms="aardvark-dns catatonit conmon netavark iptables iproute2 mmdebstrap python3-yaml curl jq"
 tier=
 case ${1:-} in
     build) ;;
@@ -102,6 +127,20 @@ case ${1:-} in
         echo "$cache/busybox"
         exit
         ;;
+    platforms)
+        tier=platforms
+        packages=$for_platforms
+        ;;
+    root)
+        case $2 in
+            slim) make_root slim essential "gosu procps tzdata" ;;
+            systemd) make_root systemd apt "systemd-sysv dbus sudo procps iproute2 rabbitmq-server curl jq cmake dnf" ;;
+            builder) make_root builder apt "$packages $for_release ccache" ;;
+            *) echo "packages.sh: unknown root $2; expected slim, systemd or builder"; exit 2 ;;
+        esac >&2
+        echo "$cache/roots/$2"
+        exit
+        ;;
     libraries) echo "$libraries"; exit ;;
     arm64) packages="$packages g++-aarch64-linux-gnu mmdebstrap" ;;
     rabbitmq)
@@ -121,7 +160,7 @@ case ${1:-} in
     *)
         tier=default
         # Other versions of clang-format lay out code differently. Ubuntu has Chromium only as a snap.
-        packages="$packages $for_quickstart erlang-eunit erlang-tools lld catch2 xxhash openssl ca-certificates procps iproute2 jq
+        packages="$packages $for_quickstart erlang-eunit erlang-tools lld catch2 xxhash openssl ca-certificates procps iproute2 jq e2fsprogs mount
             zsh fish tzdata xz-utils python3-paho-mqtt python3-qpid-proton python3-stomp shellcheck clang-format-14| chromium-headless-shell|"
         # Node.js often comes from elsewhere, with npm in it, and the two packages would conflict.
         command -v npm > /dev/null || packages="$packages nodejs npm"
@@ -130,7 +169,7 @@ case ${1:-} in
             shift
             # clang-tidy 22 skips the libraries' headers, which makes it several times faster.
             packages="$packages erlang-dialyzer clang-19 libclang-rt-19-dev clang-tidy-22|clang-tidy-19 cppcheck git yq
-                python3-celery php-cli php-amqp php-symfony-amqp-messenger php-symfony-messenger lintian skopeo umoci $for_release"
+                python3-celery php-cli php-amqp php-symfony-amqp-messenger php-symfony-messenger lintian skopeo umoci $for_release $for_platforms"
             # For the test of the alerting rules. Before Debian 13, promtool is in the package of the server.
             command -v promtool > /dev/null || packages="$packages promtool|prometheus"
         fi
@@ -173,6 +212,7 @@ install_test_programs() {
     # With Debian 12's own, these compile a release.
     try from_conda_forge erlang-23 erlang=23
     try from_conda_forge erlang-27 erlang=27
+    try install_platform_tools
 }
 
 explain_manual_build() {
@@ -247,4 +287,7 @@ if [ -n "$missing" ]; then
         exit 1
     fi
 fi
-[ -z "$tier" ] || install_test_programs
+case $tier in
+    default | extended) install_test_programs ;;
+    platforms) install_platform_tools ;;
+esac

@@ -18,7 +18,7 @@ mkdir -m 1777 "$root/tmp" "$root/var/tmp"
 
 tar -C "$root/opt/hot-backup" --strip-components=1 -xf "$archive"
 # Every pod copies this directory when it starts.
-rm -r "$root/opt/hot-backup/README.md" "$root/opt/hot-backup/docs" "$root/opt/hot-backup/share"
+rm -rf "$root/opt/hot-backup/README.md" "$root/opt/hot-backup/docs" "$root/opt/hot-backup/share"
 ln -s ../../../opt/hot-backup/priv/rabbitmq-hot-backup "$root/usr/local/bin/"
 
 # Debian 13 moved it to /usr.

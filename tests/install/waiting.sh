@@ -1,5 +1,5 @@
 #!/bin/sh
-# Sourced within own_system.sh, whose /tmp has it: how its scripts fail, wait, and ask their node.
+# Sourced within own_system.sh, whose /tmp has it, and platform/isolate.sh: how their scripts fail, wait, and ask their node.
 fail() { echo "FAILED: $*" >&2; exit 1; }
 
 await() {  # DESCRIPTION COMMAND...
@@ -16,7 +16,7 @@ await() {  # DESCRIPTION COMMAND...
 # in_node EXPRESSIONS: fails if they raise an exception in this system's node. Unlike rabbitmqctl, erl_call starts no VM.
 in_node() {
     answer=$(printf '%s, ok.\n' "$1" |
-        erl_call -address localhost:25672 -c "$(cat /var/lib/rabbitmq/.erlang.cookie)" -h "test$(date +%N)" -timeout 120 -e) || true
+        erl_call -address localhost:25672 -c "$(cat "${node_root:-}/var/lib/rabbitmq/.erlang.cookie")" -h "test$(date +%N)" -timeout 120 -e) || true
     case $answer in
         "{ok,"*) ;;
         *) echo "$1: $answer" >&2; return 1 ;;
