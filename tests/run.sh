@@ -12,7 +12,7 @@ Without options: the default tier, which has the unit tests and the main suite o
   --extended  all other suites, the unit tests with sanitizers, and the slow linters
   --changed   the linters on your changed files, and the suites that depend on them most directly
   --fast      only the unit tests, with sanitizers
-  --soak      both tiers with many more rounds, new seeds and all game days, for hours
+  --soak      both tiers with many more rounds, new seeds, all game days and the long platform tests, for hours
   --matrix    what needs a broker, on the other RabbitMQ releases of conda-forge and Debian; and ARM64
   --strict    fail if the default RabbitMQ is missing, or a case runs on no broker; by itself, runs both tiers
   --record    write the times of the suites that pass into tests/suites.txt
@@ -107,6 +107,7 @@ run_suites() {
     shift 2
     [ "$preset" = release ] || prefix=sanitized/
     set -- --test-dir "$build" "$@" ${filter:+-R "$filter"} ${repetitions:+-E "$repetitions"}
+    [ -n "${HOT_BACKUP_SOAK:-}" ] || set -- "$@" -LE '^soak$'
     cmake --preset "$preset" > /dev/null || { log_failure "${prefix}build"; return; }
     suites=$(list_suites "$@")
     [ -n "$suites" ] || return 0

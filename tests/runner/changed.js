@@ -19,7 +19,7 @@ function readSuites(build) {
     const inputs = fs.readFileSync(path.join(build, 'suite_inputs.txt'), 'utf8').split('\n').map(line => line.split('\t'));
     const inputsOf = (row, kind) => inputs.filter(input => input[0] === row.name && input[1] === kind).map(input => input[2]);
     // tests/run.sh runs the linters itself, on the changed files only.
-    return table.parse().filter(row => !row.name.startsWith('lint.'))
+    return table.parse().filter(row => row.tier !== 'soak' && !row.name.startsWith('lint.'))
         .map(row => ({...row, sources: inputsOf(row, 'source'), covers: inputsOf(row, 'covers').map(text => new RegExp(text))}))
         .filter(suite => suite.sources.length > 0);
 }

@@ -17,8 +17,8 @@ const BUDGETS = [
 /** @returns {Row[]} */
 function parse(text = fs.readFileSync(FILE, 'utf8')) {
     return text.split('\n').filter(line => !/^(#|$)/.test(line)).map(line => {
-        const fields = line.match(/^(\S+) +(default|extended) +([1-6]) +(\d+) +(\d+)$/);
-        if (!fields) throw new Error(`invalid line in ${FILE}: "${line}"; expected NAME default|extended SLOTS CPU WALL`);
+        const fields = line.match(/^(\S+) +(default|extended|soak) +([1-6]) +(\d+) +(\d+)$/);
+        if (!fields) throw new Error(`invalid line in ${FILE}: "${line}"; expected NAME default|extended|soak SLOTS CPU WALL`);
         const [slots, cpu, wall] = fields.slice(3).map(Number);
         return {name: fields[1], tier: fields[2], slots, cpu, wall};
     });
