@@ -3,5 +3,5 @@ FROM rabbitmq:4.2-management
 COPY --from=rabbitmq-hot-backup:1.2.0 /opt/hot-backup /opt/rabbitmq/plugins/rabbitmq_hot_backup
 RUN ln -s /opt/rabbitmq/plugins/rabbitmq_hot_backup/priv/rabbitmq-hot-backup /usr/local/bin/
 RUN rabbitmq-plugins enable --offline rabbitmq_hot_backup
-# A new volume inherits the owner of this directory.
-RUN mkdir -p /var/backups/rabbitmq && chown rabbitmq:rabbitmq /var/backups/rabbitmq
+# A new volume inherits the owner of its directory.
+RUN install -d -o rabbitmq -g rabbitmq /var/backups/rabbitmq /mnt/offsite

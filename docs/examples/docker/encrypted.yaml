@@ -1,4 +1,4 @@
-# Encrypts the backups of compose.yaml. Rename it to compose.override.yaml, which every `docker compose` command reads.
+# Encrypts the backups of compose.yaml. Copy it to compose.override.yaml, which every `docker compose` command reads.
 services:
   rabbitmq:
     secrets:
