@@ -12,12 +12,20 @@ suites_cover("^sidecar/debian/" install.package)
 
 # What README.md and docs/*.md say to type, typed: in the build directory that they name.
 if(CMAKE_BINARY_DIR STREQUAL "${PROJECT_SOURCE_DIR}/build/release")
+    set(isolate sh ${CMAKE_CURRENT_SOURCE_DIR}/platform/isolate.sh)
     add_watched_test(install.documents integration 1500
-        sh ${CMAKE_CURRENT_SOURCE_DIR}/documents.sh ${PROJECT_SOURCE_DIR})
-    add_watched_test(install.container integration 600
-        sh ${CMAKE_CURRENT_SOURCE_DIR}/container.sh ${PROJECT_SOURCE_DIR} docker)
-    add_watched_test(install.kubernetes integration 900
-        sh ${CMAKE_CURRENT_SOURCE_DIR}/container.sh ${PROJECT_SOURCE_DIR} kubernetes)
+        env HOT_BACKUP_TEST_ROOTS=systemd ${isolate} sh ${CMAKE_CURRENT_SOURCE_DIR}/documents.sh)
+    # In the soak, the first of these two builds the last release.
+    add_watched_test(install.container integration 3000
+        ${isolate} sh ${CMAKE_CURRENT_SOURCE_DIR}/compose.sh)
+    add_watched_test(install.systemd integration 3000
+        env HOT_BACKUP_TEST_ROOTS=systemd ${isolate} sh ${CMAKE_CURRENT_SOURCE_DIR}/systemd.sh)
+    add_watched_test(install.dockerfile integration 3600
+        env HOT_BACKUP_TEST_ROOTS=builder ${isolate} sh ${CMAKE_CURRENT_SOURCE_DIR}/dockerfile.sh)
+    only_on_debian(install.systemd install.dockerfile)
+    suites_need(sudo install.systemd install.dockerfile)
+    add_watched_test(install.kubernetes integration 3600
+        ${isolate} sh ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/examples.sh)
     add_watched_test(install.quickstart integration 900
         sh ${CMAKE_CURRENT_SOURCE_DIR}/quickstart.sh ${PROJECT_SOURCE_DIR})
     # It compiles a clone, which takes seconds with ccache and ten minutes without.
@@ -27,7 +35,7 @@ if(CMAKE_BINARY_DIR STREQUAL "${PROJECT_SOURCE_DIR}/build/release")
     also_on_debian(install.quickstart)
     suites_need(sudo install.documents install.container install.kubernetes install.quickstart install.quickstart.debian install.release)
     suites_cover("^(README|docs/[^/]*)[.]md$" install.documents)
-    suites_cover("^(docs/examples/docker/|plugin/Dockerfile|tests/install/docker_)" install.container)
-    suites_cover("^(docs/examples/kubernetes/|tests/install/kubernetes_)" install.kubernetes)
+    suites_cover("^(docs/examples/docker/|docs/containers[.]md|tests/install/platform/)" install.container)
+    suites_cover("^(docs/examples/kubernetes/|docs/containers[.]md|tests/install/kubernetes/)" install.kubernetes)
     suites_cover("^sidecar/debian/rpm" install.release)
 endif()

@@ -1,17 +1,14 @@
 #!/bin/sh
-# What documents.sh does within its own system.
-# shellcheck disable=SC1091
-. /tmp/debian_node.sh
-project=$1
-export XDG_CACHE_HOME="$2"
-export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+# What documents.sh does on its machine, in the project's directory.
+set -eu
+# shellcheck source=tests/install/waiting.sh
+. tests/install/waiting.sh
+# What follows would take a real node away.
+[ "$(hostname) ${container:-}" = "mq1 podman" ] || fail "this is not the machine of documents.sh"
+project=$PWD
 repository=/var/backups/rabbitmq
 host=$(hostname -s)
 failures=0
-. /tmp/quick_boot.sh
-boot_quickly "$project/build/release/plugins"
-remove_unused_plugins /usr/lib/rabbitmq/lib/rabbitmq_server-*/plugins
-cd "$project" || exit
 
 # Says why a command is not run here; nothing for all others.
 why_not() {
@@ -19,8 +16,8 @@ why_not() {
         "the tar,"* | "an empty frame"* | "then extents"* | "role ::="* | "engine "*) echo "no command" ;;
         "sh tests/"*) echo "it builds, and runs this test" ;;
         "sh plugin/release.sh"* | "sh plugin/archive.sh"*) echo "it ran before, for this Erlang; for all releases: install.release" ;;
-        *" dnf "*) echo "wants an RPM system: install.release" ;;
-        "docker "* | "kubectl "* | "skopeo "*) echo "wants an engine: install.container" ;;
+        *" dnf "*) echo "needs an RPM database: install.systemd" ;;
+        "docker "* | "kubectl "* | "skopeo "*) echo "needs an engine: install.dockerfile" ;;
         *message_log.* | *--as-of*) echo "needs RabbitMQ 3.13: replay.node" ;;
         *amqps://*) echo "wants a broker with TLS: transfer.amqp" ;;
         *s3://* | aws_* | "rclone "*) echo "wants a store: storage.s3" ;;
@@ -52,7 +49,8 @@ fill_in() {
 run_commands() {
     for file in /tmp/commands/*; do
         where=$(sed -n '1s/^# //p' "$file") command=$(sed 1d "$file")
-        case $where in "$1"*) ;; *) continue ;; esac
+        # install.container and install.kubernetes run those of containers.md.
+        case $where in docs/containers.md:*) continue ;; "$1"*) ;; *) continue ;; esac
         reason=$(why_not "$command")
         # A restart around a command that is not run proves nothing.
         [ "$command" != "systemctl stop rabbitmq-server" ] || reason=$(why_not "$(command_after "$file")")
@@ -77,19 +75,12 @@ run_commands() {
 }
 is_idle() { curl -u admin:admin http://localhost:15672/api/hot-backup/status | grep '"running":\[\]'; }
 
-for program in sudo ssh systemctl; do
-    install -m 755 /tmp/stand_in.sh "/usr/local/bin/$program"
-done
-rm -rf "$project"/build/release/*.deb "$project/build/dist"
+# The other machine is this one.
+printf '#!/bin/sh\nshift\nexec sh -c "$*"\n' | install /dev/stdin /usr/local/bin/ssh
 mkdir /tmp/commands
-awk -v directory=/tmp/commands -f /tmp/commands.awk README.md docs/*.md
-
-sh plugin/release.sh "$(erl -noshell -eval 'io:put_chars(erlang:system_info(otp_release)), halt().')" > /tmp/output 2>&1 ||
-    { cat /tmp/output >&2; fail "plugin/release.sh"; }
+awk -v directory=/tmp/commands -f tests/install/commands.awk README.md docs/*.md
 
 # A node that is used.
-echo '[rabbitmq_management].' | install -m 644 /dev/stdin /etc/rabbitmq/enabled_plugins
-systemctl start rabbitmq-server
 printf 'silent\nshow-error\nfail\n' > "$HOME/.curlrc"
 curl -u guest:guest -X PUT http://localhost:15672/api/users/admin -d '{"password": "admin", "tags": "administrator"}'
 curl -u guest:guest -X PUT http://localhost:15672/api/permissions/%2f/admin -d '{"configure": ".*", "write": ".*", "read": ".*"}'

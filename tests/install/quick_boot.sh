@@ -1,5 +1,5 @@
 #!/bin/sh
-# Sourced within own_system.sh by the suites that boot many nodes. install.package, install.quickstart and install.container boot
+# Sourced by the suites that boot many nodes. install.package, install.quickstart and install.container boot
 # RabbitMQ as it comes.
 
 # boot_quickly DIRECTORY: nodes load RabbitMQ's own modules together, by a module of the plugin that is found below DIRECTORY. They

@@ -13,5 +13,5 @@ trap 'rm -rf "$work"' EXIT
 mkdir "$work/given"
 cmake --install "$build" --prefix "$work/given/usr" > "$work/install.log"
 cp "$here/other_host_in_root.sh" "$work/given/in_root.sh"
-cp "$here/../install/debian_node.sh" "$here/../install/stand_in.sh" "$work/given/"
+cp "$here/../install/debian_node.sh" "$work/given/"
 sh "$here/../install/own_system.sh" "$work"

@@ -26,7 +26,14 @@ install -d -o rabbitmq -g rabbitmq /var/backups/rabbitmq
 echo "PLUGINS_DIR=/usr/lib/rabbitmq/plugins:$home/plugins" > /etc/rabbitmq/rabbitmq-env.conf
 echo '[rabbitmq_hot_backup].' > /etc/rabbitmq/enabled_plugins
 cp /etc/rabbitmq/rabbitmq-env.conf /tmp/first-env.conf
-install -m 755 /tmp/stand_in.sh /usr/local/bin/systemctl
+# The matrix also runs this test in roots of other Debian releases, which have no systemd.
+install /dev/stdin /usr/local/bin/systemctl << 'END'
+#!/bin/sh
+. /tmp/waiting.sh
+[ "$*" = "start rabbitmq-server" ] || fail "unexpected: systemctl $*"
+rabbitmq-server > /tmp/node.log 2>&1 < /dev/null &
+await_node
+END
 
 name_machine oldbox
 systemctl start rabbitmq-server
