@@ -53,10 +53,8 @@ for erlang in "$@"; do
     esac
 done
 
-# A sandbox broker gets priv/plugins as its plugins directory, so the link lets it see this plugin and no other.
+# The archive must have no symbolic link: BusyBox's `cp -R` fails on one when an init container runs again.
 cp "$installed"/lib/rabbitmq-hot-backup/* "$plugin/priv/"
-mkdir "$plugin/priv/plugins"
-ln -s ../.. "$plugin/priv/plugins/$name"
 sed -i 's|{executable, "[^"]*"}|{executable, "rabbitmq-hot-backup"}|' "$plugin/ebin/rabbitmq_hot_backup.app"
 
 # share/ is laid out for /usr/local, where zsh does not look into Debian's vendor-completions.

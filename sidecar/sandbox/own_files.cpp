@@ -1,6 +1,7 @@
 #include "sidecar/sandbox/own_files.hpp"
 
 #include "sidecar/base/version.hpp"
+#include "sidecar/storage/target_file.hpp"
 
 #include <string>
 #include <system_error>
@@ -25,20 +26,41 @@ Path own_directory() {
         installation_hint);
 }
 
+std::string versioned_plugin_name() {
+    return "rabbitmq_hot_backup-" + std::string(program_version);
+}
+
+bool is_plugin_itself(const Path& directory) {
+    return is_there(directory / "ebin/rabbitmq_hot_backup.app");
+}
+
 }  // namespace
 
 Path own_plugins_directory() {
-    const auto plugin = "rabbitmq_hot_backup-" + std::string(program_version);
+    if (auto unpacked = own_directory().parent_path(); is_plugin_itself(unpacked)) {
+        return unpacked;
+    }
+    const auto plugin = versioned_plugin_name();
     std::error_code error;
-    // In the plugin itself, where that came out of an archive: a link to it alone, for beside it
-    // lie the plugins of a RabbitMQ that need not be the one that is booted.
-    for (const char* place : {"plugins", "../rabbitmq/plugins", "../plugins"}) {
+    for (const char* place : {"../rabbitmq/plugins", "../plugins"}) {
         const auto directory = own_directory() / place;
         if (fs::is_directory(directory / plugin, error)) {
             return fs::canonical(directory);
         }
     }
     fail("the plugin " + plugin);
+}
+
+Path loadable_plugins_directory(const Path& plugins, const Path& scratch) {
+    if (!is_plugin_itself(plugins)) {
+        return plugins;
+    }
+    auto directory = scratch / "own-plugin";
+    if (!is_there(directory)) {
+        make_directory(directory);
+        make_link(directory / versioned_plugin_name(), plugins);
+    }
+    return directory;
 }
 
 Path own_preloaded_library() {

@@ -1,5 +1,6 @@
 #include "sidecar/sandbox/renaming.hpp"
 
+#include "sidecar/sandbox/own_files.hpp"
 #include "sidecar/storage/target_file.hpp"
 
 #include <thread>
@@ -13,7 +14,9 @@ Renaming renaming(const std::string& from, const std::string& to, const SandboxO
         const Path output = scratch.path() / "output";
         auto environment = inherited_environment();
         environment.insert(
-            {{"HOME", scratch.path()}, {"LANG", "C.UTF-8"}, {"ERL_LIBS", options.plugins}});
+            {{"HOME", scratch.path()},
+             {"LANG", "C.UTF-8"},
+             {"ERL_LIBS", loadable_plugins_directory(options.plugins, scratch.path())}});
         ChildProcess vm({options.rabbitmq.erl,
                          {"-noinput", "-s", "rabbit_hot_backup_loader", "open", "-s",
                           "rabbit_hot_backup_rename", "main", "-extra", directory, from, to},

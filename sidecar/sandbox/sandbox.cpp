@@ -4,6 +4,7 @@
 #include "sidecar/base/random_uuid.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/rabbitmq/node_name.hpp"
+#include "sidecar/sandbox/own_files.hpp"
 
 #include <algorithm>
 #include <set>
@@ -157,7 +158,7 @@ void Sandbox::plan(const std::vector<RestoredNode>& restored, const SandboxStart
     for (std::size_t number = 0; number < restored.size(); ++number) {
         SandboxPlan plan;
         plan.rabbitmq = options.rabbitmq;
-        plan.plugins = options.plugins;
+        plan.plugins = loadable_plugins_directory(options.plugins, scratch.path());
         plan.preloaded = options.preloaded;
         plan.instant = start.instant;
         plan.directory = directory_of(scratch, number);

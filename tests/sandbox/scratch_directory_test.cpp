@@ -2,6 +2,7 @@
 
 #include "sidecar/base/claimed_port.hpp"
 #include "sidecar/sandbox/child_process.hpp"
+#include "sidecar/sandbox/own_files.hpp"
 #include "tests/harness/port.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
@@ -27,6 +28,20 @@ std::size_t count_in(const fs::path& directory) {
 }
 
 }  // namespace
+
+TEST_CASE("an unpacked plugin is linked into the scratch directory, and outlives it") {
+    const harness::TempDir files;
+    const auto plugin = files / "rabbitmq_hot_backup";
+    std::filesystem::create_directories(plugin / "ebin");
+    harness::write_file(plugin / "ebin/rabbitmq_hot_backup.app", "");
+    {
+        const hot_backup::ScratchDirectory scratch(files.path(), 0);
+        const auto directory = hot_backup::loadable_plugins_directory(plugin, scratch.path());
+        CHECK(std::filesystem::equivalent(*std::filesystem::directory_iterator(directory), plugin));
+        CHECK(hot_backup::loadable_plugins_directory(plugin, scratch.path()) == directory);
+    }
+    CHECK(std::filesystem::exists(plugin / "ebin/rabbitmq_hot_backup.app"));
+}
 
 TEST_CASE("a scratch directory is private and gone with its owner") {
     const TempDir parent;
