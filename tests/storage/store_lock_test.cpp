@@ -7,6 +7,11 @@
 
 #include <catch2/catch.hpp>
 
+#include <sched.h>
+#include <sys/mount.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
 #include <condition_variable>
 #include <random>
 
@@ -105,6 +110,26 @@ TEST_CASE("a lock is taken over when its claim was not renewed for long, and not
     CHECK(contents->keys().size() == 1);
     contents->pass(2min);
     CHECK(StoreLock::make(other, place, {}));
+}
+
+TEST_CASE("a holder that /proc hides keeps its lock") {
+    const auto contents = std::make_shared<Contents>();
+    MemoryStore store(contents);
+    const auto held = StoreLock::make(store, place, {});
+    REQUIRE(held);
+    contents->pass(5s);
+    const auto holder = "/proc/" + std::to_string(::getpid()) + "/stat";
+    const pid_t child = ::fork();
+    if (child == 0) {
+        if (::unshare(CLONE_NEWUSER | CLONE_NEWNS) != 0 ||
+            ::mount("/dev/null", holder.c_str(), "", MS_BIND, "") != 0) {
+            ::_exit(2);
+        }
+        ::_exit(StoreLock::make(store, place, {}) ? 1 : 0);
+    }
+    int status = 0;
+    REQUIRE(::waitpid(child, &status, 0) == child);
+    CHECK(status == 0);
 }
 
 TEST_CASE("a claim is renewed while its holder works") {

@@ -1,6 +1,7 @@
 #include "sidecar/storage/object/store_lock.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/file_text.hpp"
 #include "sidecar/base/json_fields.hpp"
 #include "sidecar/base/process_identity.hpp"
 #include "sidecar/base/random_uuid.hpp"
@@ -8,6 +9,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <csignal>
 #include <filesystem>
 #include <random>
 #include <system_error>
@@ -52,14 +55,23 @@ std::string holder_in(const std::string& content) {
     }
 }
 
+// With `hidepid`, /proc omits the processes of other users, but kill() still finds them.
+bool has_process_ended(pid_t pid, std::uint64_t start) {
+    if (const auto found = process_start_of(pid)) {
+        return *found != start;
+    }
+    const bool is_zombie = !text_of_file("/proc/" + std::to_string(pid) + "/stat").empty();
+    return is_zombie || (::kill(pid, 0) != 0 && errno == ESRCH);
+}
+
 // Whether a process of this machine made the claim, and has ended.
 bool has_owner_ended(const std::string& content) {
     try {
         const Fields fields = parse_object(content);
         const auto space = fields.text("process_space");
         return !space.empty() && space == process_space(this_process()) &&
-               process_start_of(static_cast<std::int64_t>(fields.number("pid"))) !=
-                   fields.number("process_start");
+               has_process_ended(static_cast<pid_t>(fields.number("pid")),
+                                 fields.number("process_start"));
     } catch (const BadField&) {
         return false;
     }
