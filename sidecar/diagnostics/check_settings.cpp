@@ -2,6 +2,7 @@
 
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/file_text.hpp"
+#include "sidecar/base/name_services.hpp"
 #include "sidecar/base/sleep.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/conf_file.hpp"
@@ -12,6 +13,7 @@
 #include "sidecar/sandbox/scratch_directory.hpp"
 
 #include <glob.h>
+#include <pwd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -39,6 +41,7 @@ Schemas = [filename:join(Dir, Name)
               {ok, Names} <- [erl_prim_loader:list_dir(Dir)],
               Name <- Names, filename:extension(Name) =:= ".schema"],
 try
+    lists:foreach(fun(Path) -> {ok, _} = file:read_file(Path) end, Conf ++ Terms),
     [case cuttlefish_conf:files(Conf) of
          {errorlist, Errors} -> ReportAll(Errors);
          Values ->
@@ -85,17 +88,52 @@ bool may_exist(const Path& path) {
     return type == std::filesystem::file_type::regular || type == std::filesystem::file_type::none;
 }
 
-// Schemas are code. Root must not run what a less privileged user can replace.
-std::optional<std::string> directory_unsafe_for_root(const std::string& plugins_path) {
+struct PluginOwnership {
+    std::optional<ChildUser> owner;  // none: the parser runs as this user
+    std::string unsafe_directory;    // yet another user can change it
+};
+
+ChildUser with_primary_group(uid_t user) {
+    constexpr gid_t no_group = 65534;
+    use_own_name_services();
+    const passwd* account = ::getpwuid(user);
+    return {user, account != nullptr ? account->pw_gid : no_group};
+}
+
+// Schemas are code. Root must not run what a less privileged user can replace, so that user does.
+PluginOwnership plugin_ownership(const std::string& plugins_path) {
+    PluginOwnership found;
     std::istringstream directories(plugins_path);
     for (std::string directory; ::geteuid() == 0 && std::getline(directories, directory, ':');) {
         struct stat status {};
-        if (::stat(directory.c_str(), &status) == 0 &&
-            (status.st_uid != 0 || (status.st_mode & S_IWOTH) != 0)) {
-            return directory;
+        if (::stat(directory.c_str(), &status) != 0) {
+            continue;
+        }
+        if (status.st_uid != 0 && !found.owner) {
+            found.owner = with_primary_group(status.st_uid);
+        }
+        const bool has_other_owner = status.st_uid != 0 && status.st_uid != found.owner->user;
+        if (has_other_owner || (status.st_mode & S_IWOTH) != 0) {
+            found.unsafe_directory = directory;
         }
     }
-    return std::nullopt;
+    return found;
+}
+
+// Root's environment may have secrets, which another user could read from the parser's process.
+void remove_unused_variables(Environment& environment, const SettingsFiles& files) {
+    std::string used = "PATH LD_LIBRARY_PATH LANG LC_ALL ERL_LIBS ERL_CRASH_DUMP_SECONDS HOME\n";
+    for (const auto& file : files.conf) {
+        used += concatenated(read_conf_sections(file));
+    }
+    std::erase_if(environment, [&](const auto& variable) {
+        return used.find(variable.first) == std::string::npos;
+    });
+}
+
+bool is_permission_problem(const std::string& problem) {
+    return problem.find("permission denied") != std::string::npos ||
+           problem.find("eacces") != std::string::npos;
 }
 
 // The whole environment, because a setting may refer to any variable as $(NAME).
@@ -120,19 +158,32 @@ struct SettingsProblems {
 
 // Nothing if it neither finished nor found a fatal problem.
 std::optional<SettingsProblems> run_settings_parser(const Path& erl, const SettingsFiles& files,
-                                                    const std::string& plugins_path) {
+                                                    const std::string& plugins_path,
+                                                    const std::optional<ChildUser>& user) {
     const ScratchDirectory scratch(default_scratch_parent(), 0);
     ChildOptions options{.program = erl,
                          .arguments = {"+S", "1", "+fnu", "-boot", "no_dot_erlang", "-noinput",
                                        "-eval", settings_parser, "-extra"},
                          .environment = parser_environment(plugins_path),
-                         .output = scratch.path() / "output"};
+                         .output = scratch.path() / "output",
+                         .run_as = user};
+    if (user) {
+        remove_unused_variables(options.environment, files);
+    }
     options.arguments.insert(options.arguments.end(), files.conf.begin(), files.conf.end());
     options.arguments.emplace_back("terms");
     options.arguments.insert(options.arguments.end(), files.terms.begin(), files.terms.end());
-    ChildProcess parser(options);
+    std::optional<ChildProcess> parser;
+    try {
+        parser.emplace(options);
+    } catch (const Error&) {
+        if (!user) {
+            throw;
+        }
+        return std::nullopt;  // only root may run this Erlang
+    }
     const auto deadline = std::chrono::steady_clock::now() + settings_parser_timeout;
-    while (parser.running() && std::chrono::steady_clock::now() < deadline) {
+    while (parser->running() && std::chrono::steady_clock::now() < deadline) {
         sleep_interruptibly(std::chrono::milliseconds(20));
     }
     SettingsProblems problems;
@@ -237,11 +288,19 @@ CheckResult check_settings_files(const SettingsFiles& files,
         (":" + plugins_path + ":").find(own + ":") == std::string::npos) {
         plugins_path += own;
     }
-    if (const auto directory = directory_unsafe_for_root(plugins_path)) {
-        return unchecked("users other than root can change the plugins in " + *directory,
+    const auto plugins = plugin_ownership(plugins_path);
+    if (!plugins.unsafe_directory.empty()) {
+        return unchecked(
+            "users other than root can change the plugins in " + plugins.unsafe_directory,
+            as_rabbitmq);
+    }
+    const auto problems = run_settings_parser(rabbitmq.erl, files, plugins_path, plugins.owner);
+    if (plugins.owner &&
+        (!problems || std::ranges::any_of(problems->fatal, is_permission_problem))) {
+        return unchecked("the owner of the plugins, user " + std::to_string(plugins.owner->user) +
+                             ", cannot read the configuration or run " + rabbitmq.erl.string(),
                          as_rabbitmq);
     }
-    const auto problems = run_settings_parser(rabbitmq.erl, files, plugins_path);
     if (!problems) {
         return unchecked("RabbitMQ's configuration parser in " + plugins_path +
                              " did not run with " + rabbitmq.erl.string(),

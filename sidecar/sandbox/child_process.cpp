@@ -4,6 +4,7 @@
 #include "sidecar/base/oom_score.hpp"
 
 #include <fcntl.h>
+#include <grp.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
@@ -18,15 +19,25 @@ namespace {
 constexpr int io_priority_of_process = 1;
 constexpr int lowest_io_priority = 2 << 13 | 7;
 
+// The new session denies that user root's terminal.
+bool become_user(const ChildUser& account) {
+    return ::setsid() >= 0 && ::setgroups(0, nullptr) == 0 && ::setgid(account.group) == 0 &&
+           ::setuid(account.user) == 0;
+}
+
 // Runs in the child between fork and exec: system calls only.
 bool confine_child(const ChildOptions& options, pid_t parent, bool is_expendable) {
-    ::setpgid(0, 0);
-    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     ::setpriority(PRIO_PROCESS, 0, 10);
     ::syscall(SYS_ioprio_set, io_priority_of_process, 0, lowest_io_priority);
     if (is_expendable) {
         offer_to_oom_killer();
     }
+    if (!options.run_as) {
+        ::setpgid(0, 0);
+    } else if (!become_user(*options.run_as)) {
+        return false;
+    }
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);  // a change of user clears it
     // Not closed yet: a failed exec is reported through a pipe.
     ::close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
     if (options.inherited >= 0) {

@@ -19,13 +19,19 @@ namespace hot_backup {
 // All of a program's environment: nothing of ours is passed on.
 using Environment = std::map<std::string, std::string>;
 
+struct ChildUser {
+    uid_t user = 0;
+    gid_t group = 0;
+};
+
 struct ChildOptions {
     Path program;
     std::vector<std::string> arguments = {};
     Environment environment = {};
-    Path directory = "/";  // to start in
-    Path output;           // takes what it prints; standard input is empty
-    int inherited = -1;    // a descriptor that it keeps open; all others are closed
+    Path directory = "/";                  // to start in
+    Path output;                           // takes what it prints; standard input is empty
+    int inherited = -1;                    // a descriptor that it keeps open; all others are closed
+    std::optional<ChildUser> run_as = {};  // only for root
 };
 
 class ChildProcess : public Subprocess {

@@ -2,9 +2,12 @@
 #include "tests/cli/check_items.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/s3_server.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 
 #include <catch2/catch.hpp>
+
+#include <unistd.h>
 
 #include <fstream>
 
@@ -98,6 +101,37 @@ TEST_CASE("check follows a broker from its first backup to a restart that would 
     CHECK_THAT(check_item(down, "node"), StartsWith("failed"));
     CHECK_THAT(check_item(down, "settings"), StartsWith("failed") && Contains("advanced.config"));
     CHECK_THAT(check_item(down, "backup"), StartsWith("ok"));
+}
+
+TEST_CASE("root checks the settings as the owner of the plugins") {
+    const auto is_readable = [](const std::string& path) {
+        return run("setpriv", {"--reuid=999", "--regid=999", "--clear-groups", "test", "-r", path})
+                   .exit_code == 0;
+    };
+    if (::geteuid() != 0 || !is_readable(rabbitmq_home())) {
+        skip("needs root, and a RabbitMQ that other users can read");
+    }
+    const Port unused_epmd;
+    const TempDir plugins;
+    REQUIRE(::chown(plugins.path().c_str(), 999, 999) == 0);
+    const auto file = plugins / "rabbitmq.conf";
+    const auto check = [&] {
+        const Environment environment{{"RABBITMQ_NODENAME", "absent@localhost"},
+                                      {"SYS_PREFIX", plugins.path()},
+                                      {"ERL_EPMD_PORT", std::to_string(unused_epmd.number())},
+                                      {"RABBITMQ_CONFIG_FILE", file},
+                                      {"RABBITMQ_PLUGINS_DIR", plugins.path()}};
+        return check_item(run_cli({"check", "--json", "--rabbitmq-home", rabbitmq_home(), "-r",
+                                   plugins / "backups"},
+                                  {environment}),
+                          "settings");
+    };
+    write_file(file, "heartbeat = 10\n");
+    CHECK_THAT(check(), StartsWith("ok"));
+    write_file(file, "heartbeat = often\n");
+    CHECK_THAT(check(), StartsWith("failed"));
+    std::filesystem::permissions(file, std::filesystem::perms::owner_read);
+    CHECK_THAT(check(), StartsWith("warning") && Contains("user 999"));
 }
 
 TEST_CASE("check probes object storage, which stays empty", "[any_release]") {
