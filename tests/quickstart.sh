@@ -21,8 +21,7 @@ mkdir -p build
 : > "$log"
 # shellcheck source=tests/tools/shop.sh
 . tests/tools/shop.sh
-offsite=
-trap 'end_broker; rm -rf "$work" ${offsite:+"$offsite"}' EXIT
+trap 'end_broker; rm -rf "$work"' EXIT
 trap 'exit 130' INT
 trap 'exit 143' HUP TERM
 
@@ -121,9 +120,9 @@ typed rabbitmqctl --quiet list_queues name messages
 
 if [ "$has_undo_log" = yes ]; then
     say "Protect the running broker: a schedule, the undo log, a first backup, its copy, and a test restore in a sandbox"
-    # Another file system stands in for another machine's storage.
-    offsite=$(mktemp -d /dev/shm/hot-backup-quickstart.XXXXXX)
-    typed rabbitmq-hot-backup setup --copy-to "$offsite/copies" --transient
+    echo "This demonstration has only one disk, so it accepts the warning that the copy is not off-site."
+    api PUT hot-backup/settings '{"accepted_warnings": "copy_on_same_disk"}' > /dev/null
+    typed rabbitmq-hot-backup setup --copy-to "$work/copies" --transient
 else
     say "Back up the running broker"
     typed rabbitmq-hot-backup create

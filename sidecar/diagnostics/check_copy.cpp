@@ -3,6 +3,7 @@
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/diagnostics/check_cluster.hpp"
+#include "sidecar/storage/node_limits.hpp"
 
 #include <sys/stat.h>
 
@@ -11,7 +12,8 @@
 namespace hot_backup {
 namespace {
 
-std::optional<dev_t> local_device_of(Path path) {
+// The path or its nearest visible ancestor. Nothing for remote storage.
+std::optional<Path> local_place_of(Path path) {
     struct stat status {};
     if (!path.is_absolute()) {
         return std::nullopt;
@@ -19,7 +21,7 @@ std::optional<dev_t> local_device_of(Path path) {
     while (::stat(path.c_str(), &status) != 0 && path.has_relative_path()) {
         path = path.parent_path();
     }
-    return is_remote_storage(path) ? std::nullopt : std::optional(status.st_dev);
+    return is_remote_storage(path) ? std::nullopt : std::optional(path);
 }
 
 }  // namespace
@@ -49,9 +51,21 @@ CheckResult check_copy(const std::string& destination, const JudgedRepository& c
     return result;
 }
 
-bool shares_file_system(const Path& destination, const std::vector<Path>& directories) {
-    const auto device = local_device_of(destination);
-    return device && std::ranges::count(directories, device, local_device_of) > 0;
+std::optional<std::string> why_not_off_site(const Path& destination,
+                                            const std::vector<Path>& directories) {
+    const auto place = local_place_of(destination);
+    if (!place) {
+        return std::nullopt;
+    }
+    for (const Path& directory : directories) {
+        if (const auto own = local_place_of(directory); own && shares_space(*own, *place)) {
+            return "the copy is on the same file system as the repository or the node's data";
+        }
+    }
+    if (is_ephemeral(*place)) {
+        return "the copy is in memory or in a container's writable layer";
+    }
+    return std::nullopt;
 }
 
 }  // namespace hot_backup

@@ -13,7 +13,8 @@ namespace hot_backup {
 CheckResult check_copy(const std::string& destination, const JudgedRepository& copy,
                        const AgeLimit& limit, const std::string& fix);
 
-// Whether the destination is on the local file system of one of these directories.
-bool shares_file_system(const Path& destination, const std::vector<Path>& directories);
+// Nothing if the destination is persistent, and shares no local disk with these directories.
+std::optional<std::string> why_not_off_site(const Path& destination,
+                                            const std::vector<Path>& directories);
 
 }  // namespace hot_backup

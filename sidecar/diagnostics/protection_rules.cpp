@@ -114,9 +114,11 @@ CheckResult ProtectionRules::place_copy(const Path& destination, const JudgedRep
     auto own = plugin_ && plugin_->limits && has_own_files_ ? plugin_->limits->directories
                                                             : std::vector<Path>();
     own.push_back(*location);
-    if (!is_remote && shares_file_system(destination, own)) {
-        return {CheckResult::warning,
-                "the copy is on the same file system as the repository or the node's data",
+    if (is_remote) {
+        own.clear();  // the repository survives the loss of this disk
+    }
+    if (const auto reason = why_not_off_site(destination, own)) {
+        return {CheckResult::warning, *reason,
                 "Set hot_backup.copy_to to another machine's storage, or s3://BUCKET/PREFIX.",
                 "copy_on_same_disk"};
     }

@@ -1,7 +1,9 @@
 #include "sidecar/storage/node_limits.hpp"
+#include "sidecar/base/environment.hpp"
 
 #include <linux/magic.h>
 #include <sys/vfs.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <sstream>
@@ -18,20 +20,9 @@ bool owns_its_space(const Path& path) {
             status.f_type == TMPFS_MAGIC);
 }
 
-// Free space changes all the time, so one path is measured before and after the other.
-bool shares_space(const Path& directory, const Path& path) {
-    constexpr std::uint64_t tolerance = std::uint64_t{4} << 20U;
-    try {
-        const auto before = posix_file_system().space(directory);
-        const auto space = posix_file_system().space(path);
-        const auto after = posix_file_system().space(directory);
-        const auto [least, most] = std::minmax(before.available, after.available);
-        return space.device == before.device ||
-               (least <= space.available + tolerance && space.available <= most + tolerance &&
-                !(owns_its_space(directory) && owns_its_space(path)));
-    } catch (const Error&) {
-        return false;  // in another container, or in object storage
-    }
+bool is_in_container() {
+    return ::access("/.dockerenv", F_OK) == 0 || ::access("/run/.containerenv", F_OK) == 0 ||
+           environment_value("KUBERNETES_SERVICE_HOST");
 }
 
 // The size of the write-ahead logs; 0 if this user cannot see them, which maximizes the reserve.
@@ -51,6 +42,36 @@ std::uint64_t size_of_logs(const Path& directory) {
 }
 
 }  // namespace
+
+// Free space changes all the time, so one path is measured before and after the other.
+bool shares_space(const Path& directory, const Path& path) {
+    constexpr std::uint64_t tolerance = std::uint64_t{4} << 20U;
+    try {
+        const auto before = posix_file_system().space(directory);
+        const auto space = posix_file_system().space(path);
+        const auto after = posix_file_system().space(directory);
+        const auto [least, most] = std::minmax(before.available, after.available);
+        return space.device == before.device ||
+               (least <= space.available + tolerance && space.available <= most + tolerance &&
+                !(owns_its_space(directory) && owns_its_space(path)));
+    } catch (const Error&) {
+        return false;  // in another container, or in object storage
+    }
+}
+
+bool is_ephemeral(const Path& path) {
+    struct statfs status {};
+    if (::statfs(path.c_str(), &status) != 0) {
+        return false;
+    }
+    if (status.f_type == TMPFS_MAGIC || status.f_type == RAMFS_MAGIC ||
+        status.f_type == OVERLAYFS_SUPER_MAGIC) {
+        return true;
+    }
+    // Other storage drivers give the layer a FUSE mount, a subvolume or a dataset.
+    return is_in_container() && !owns_its_space(path) &&
+           posix_file_system().space(path).device == posix_file_system().space("/").device;
+}
 
 std::optional<NodeLimits> parse_node_limits(std::string_view text) {
     std::istringstream lines{std::string(text)};

@@ -17,6 +17,12 @@ struct NodeLimits {
     std::optional<WriteAheadLog> log = {};  // none: the node has no quorum queue
 };
 
+// Whether two existing local paths are on the same disk, even through an overlay or a subvolume.
+bool shares_space(const Path& directory, const Path& path);
+
+// Whether an existing path is in memory or in a container's writable layer.
+bool is_ephemeral(const Path& path);
+
 // Parses what rabbit_hot_backup_compat:limits/0 returns. Nothing for any other text.
 std::optional<NodeLimits> parse_node_limits(std::string_view text);
 

@@ -28,6 +28,8 @@ struct Machine {
     harness::Port unused_epmd;
     Path repository = files / "r";
 
+    std::vector<std::string> launcher;
+
     Machine() { configure(""); }
 
     void configure(const std::string& lines) const {
@@ -49,7 +51,8 @@ struct Machine {
             arguments, {.environment = {{"SYS_PREFIX", files.path()},
                                         {"RABBITMQ_NODENAME", "rabbit@localhost"},
                                         {"RABBITMQ_ERLANG_COOKIE", "cookie"},
-                                        {"ERL_EPMD_PORT", std::to_string(unused_epmd.number())}}});
+                                        {"ERL_EPMD_PORT", std::to_string(unused_epmd.number())}},
+                        .launcher = launcher});
     }
 
     // Without a RabbitMQ to parse the files: cli.check_broker has one.
@@ -176,6 +179,23 @@ TEST_CASE("check looks at copies and free space") {
     REQUIRE(machine.run({"copy", "--to", copies}).exit_code == 0);
     CHECK_THAT(check_item(machine.check(), "copies"),
                StartsWith("warning") && Contains("1 h old") && Contains("the same file system"));
+}
+
+TEST_CASE("a copy in memory or in a container's layer is not off-site") {
+    Machine machine;
+    machine.back_up(1h);
+    const harness::TempDir disk;
+    machine.configure("hot_backup.copy_to = " + (disk / "layer/copies").string());
+    const std::string overlay =
+        "mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work none layer";
+    const std::string mount_layer = GENERATE_COPY(std::string("true"), overlay);
+    const auto script =
+        R"(mount -t tmpfs none "$0" && cd "$0" && mkdir lower upper work layer && )" + mount_layer +
+        R"( && "$1" copy --quiet --to layer/copies && exec "$@")";
+    machine.launcher = {"unshare", "--map-root-user", "--mount", "sh", "-c", script, disk.path()};
+    const auto result = machine.check();
+    INFO(result.error_output);
+    CHECK_THAT(check_item(result, "copies"), StartsWith("warning") && Contains("writable layer"));
 }
 
 TEST_CASE("status works with the node down") {

@@ -5,8 +5,6 @@ export LC_ALL=C.UTF-8 HOME=/root
 cd "$1"
 fail() { cat /tmp/output >&2; echo "FAILED: $*" >&2; exit 1; }
 
-mount -t tmpfs tmpfs /dev/shm
-
 # It says by itself when the orders do not come back as they were.
 mkfifo /tmp/enter
 sh tests/quickstart.sh --keep < /tmp/enter > /tmp/output 2>&1 &
@@ -30,6 +28,6 @@ curl --silent --fail --user guest:guest "${page}api/hot-backup/backups" | grep -
 # Enter.
 echo >&3
 wait "$quickstart" || fail "it does not end well"
-[ -z "$(find /tmp /dev/shm -name 'hot-backup-*')" ] || fail "left behind: $(find /tmp /dev/shm -name 'hot-backup-*')"
+[ -z "$(find /tmp -name 'hot-backup-*')" ] || fail "left behind: $(find /tmp -name 'hot-backup-*')"
 ! pgrep -l 'beam|epmd' || fail "the broker runs on"
 cat /tmp/output

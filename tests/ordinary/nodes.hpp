@@ -38,7 +38,7 @@ public:
     void move_leaders();
 
 private:
-    schedule_tests::OtherDisk offsite_;
+    schedule_tests::OtherDiskIfPossible offsite_;
     harness::Cluster cluster_;
 };
 

@@ -216,8 +216,11 @@ TEST_CASE_METHOD(NewBroker, "setup protects a node, and keeps its settings and b
 }
 
 TEST_CASE("setup on one node protects a cluster, which is restored from the copy alone") {
-    const OtherDisk disk;
+    const OtherDiskIfPossible disk;
     Cluster cluster(3, {.configuration = base_configuration});
+    if (!disk.is_mounted) {
+        set_hot_backup(cluster.at(0), "accepted_warnings", "copy_on_same_disk");
+    }
     {
         AmqpClient client(cluster.at(2).amqp_port());
         for (const auto& type : queue_types()) {

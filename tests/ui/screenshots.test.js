@@ -16,7 +16,7 @@ const directory = wanted || fs.mkdtempSync(path.join(os.tmpdir(), 'hot-backup-ui
 const queues = {orders: 'quorum', 'orders.retry': 'quorum', invoices: 'classic', mails: 'classic',
                 'audit-log': 'classic'};
 
-const offsite = fs.mkdtempSync('/dev/shm/offsite-');
+const offsite = path.join(process.env.HOT_BACKUP_OFFSITE_DISK, 'offsite');
 let broker, browser, admin;
 
 before(async () => {
@@ -42,7 +42,6 @@ before(async () => {
 after(async () => {
     await browser?.close();
     await broker?.stop();
-    fs.rmSync(offsite, {recursive: true, force: true});
     if (!wanted) fs.rmSync(directory, {recursive: true, force: true});
 });
 
