@@ -1,4 +1,5 @@
 #include "sidecar/cli/maintenance/check_report.hpp"
+#include "sidecar/base/program_path.hpp"
 
 #include <algorithm>
 #include <set>
@@ -32,7 +33,7 @@ void CheckReport::add(const char* name, const CheckResult& result) {
     output_.line(pad(is_accepted ? "accepted" : labels.at(status), 9) + pad(name, 12) +
                  printable(result.message));
     if (!result.fix.empty() && !is_accepted) {
-        output_.line(pad("", 21) + "Fix: " + printable(result.fix));
+        output_.line(pad("", 21) + "Fix: " + printable(with_program_path(result.fix)));
     }
     output_.message({{"message_type", "check"},
                      {"check", name},
@@ -80,7 +81,8 @@ ExitCode CheckReport::finish(const OrderedJson& outcome, bool is_strict) {
 
 void print_protection(const Json& report, Output& output) {
     const auto print = [&](const char* label, const Json& text, const std::string& suffix = {}) {
-        output.line(pad(label, 13) + printable(text.get<std::string>() + suffix));
+        output.line(pad(label, 13) +
+                    printable(with_program_path(text.get<std::string>() + suffix)));
     };
     for (const auto& problem : report.at("problems")) {
         print(problem.at("severity") == "failed" ? "FAILED" : "WARNING", problem.at("message"),

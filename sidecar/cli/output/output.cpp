@@ -1,5 +1,6 @@
 #include "sidecar/cli/output/output.hpp"
 
+#include "sidecar/base/program_path.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/output/exit_code.hpp"
 #include "sidecar/cli/output/terminal_layout.hpp"
@@ -185,7 +186,7 @@ void Output::print_diagnostic(std::string_view text) {
     if (!json_) {
         clear_progress();
         std::cout << std::flush;
-        std::cerr << printable(text) << '\n';
+        std::cerr << printable(with_program_path(text)) << '\n';
     }
 }
 
@@ -201,7 +202,7 @@ std::string error_line(const Error& error) {
     OrderedJson json{{"message_type", "error"},
                      {"exit_code", int{exit_code(error.code())}},
                      {"message", error.what()},
-                     {"hint", error.hint()}};
+                     {"hint", with_program_path(error.hint())}};
     if (error.cause() != ErrorCause::none) {
         json["cause"] = error.cause_name();
     }
@@ -218,7 +219,7 @@ void Output::error(const Error& error) {
     std::cout << std::flush;
     std::cerr << "ERROR: " << printable(error.what()) << '\n';
     if (!error.hint().empty()) {
-        std::cerr << "HINT: " << printable(error.hint()) << '\n';
+        std::cerr << "HINT: " << printable(with_program_path(error.hint())) << '\n';
     }
 }
 
