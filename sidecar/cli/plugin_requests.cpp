@@ -2,10 +2,12 @@
 // secrets out of the process list, and print a summary. rabbit_hot_backup_program:request/4.
 #include "erlang_port/stdio_channel.hpp"
 #include "sidecar/backup/port_program.hpp"
+#include "sidecar/base/environment.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/diagnostics/cached_check.hpp"
 #include "sidecar/diagnostics/check_storage.hpp"
 #include "sidecar/diagnostics/notification.hpp"
+#include "sidecar/restore/running_node.hpp"
 #include "sidecar/undo_log/sweep/sweep.hpp"
 
 #include <iostream>
@@ -65,6 +67,9 @@ ExitCode sweep_command(Output& output) {
 }
 
 ExitCode port_command(const NoArguments&, Output&) {
+    const auto data_directory = environment_value("HOT_BACKUP_DATA_DIR");
+    [[maybe_unused]] const auto mark =
+        data_directory ? mark_as_used(*data_directory) : Descriptor();
     configure_object_storage(RepositoryArguments());
     run_port_program(std::make_unique<erlang::StdioChannel>());
     return exit_done;

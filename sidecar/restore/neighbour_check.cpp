@@ -1,8 +1,8 @@
 #include "sidecar/restore/neighbour_check.hpp"
 
-#include "erlang_port/cookie.hpp"
 #include "sidecar/base/file_text.hpp"
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/broker/cookie_candidates.hpp"
 #include "sidecar/rabbitmq/khepri_members.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/file_reader.hpp"
@@ -38,6 +38,7 @@ void add_from_backup(Names& names, const Repository& repository, const std::stri
     const auto list = "data/" + std::string(cluster_file);
     const auto khepri = "data/" + std::string(khepri_directory) + "/";
     auto manifest = repository.read_manifest(backup);
+    names.insert(manifest.summary().node);
     while (const auto entry = manifest.next_file()) {
         if (entry->path == list) {
             FileReader content(repository, *entry, backup);
@@ -96,16 +97,18 @@ void add_from_later_backups(Names& names, const Repository& repository, const st
 }
 
 Names other_nodes(const Repository& repository, const std::string& cluster_backup,
-                  const std::vector<NodeToRestore>& nodes) {
+                  const std::vector<NodeToRestore>& nodes, std::string& unread) {
     Names names;
     if (!cluster_backup.empty()) {
         add_members(names, repository.read_cluster(cluster_backup));
     }
     for (const auto& node : nodes) {
         try {
-            add_from_backup(names, repository, node.backup);
-        } catch (const Error&) {
-            // What is damaged the restore itself will name.
+            if (!node.backup.empty()) {
+                add_from_backup(names, repository, node.backup);
+            }
+        } catch (const Error& error) {
+            unread = error.what();
         }
         add_from_directory(names, node.target);
         add_from_later_backups(names, repository, node.node);
@@ -136,9 +139,10 @@ void add_logged_restores(NeighbourQuestion& question, const Repository& reposito
 NeighbourCheck check_neighbours(const Repository& repository, const std::string& cluster_backup,
                                 const std::vector<NodeToRestore>& nodes,
                                 const NodeCredentials& credentials, const NeighbourRules& rules) {
-    const auto others = other_nodes(repository, cluster_backup, nodes);
+    std::string unread;
+    const auto others = other_nodes(repository, cluster_backup, nodes, unread);
     if (others.empty()) {
-        return {};
+        return {{}, {}, unread};
     }
     NeighbourQuestion question;
     for (const auto& node : nodes) {
@@ -150,9 +154,11 @@ NeighbourCheck check_neighbours(const Repository& repository, const std::string&
     }
     question.lookup = host_lookup();
     question.interrupt = throw_if_interrupted;
+    std::vector<std::string> cookies;
     try {
         question.tls = tls_options(credentials);
-        question.cookie = erlang::find_cookie(credentials.cookie_file);
+        cookies = cookie_candidates(credentials.cookie_file);
+        question.cookie = cookies.front();
     } catch (const Error& error) {
         if (credentials.cookie_file || credentials.tls_file) {
             throw;
@@ -160,8 +166,15 @@ NeighbourCheck check_neighbours(const Repository& repository, const std::string&
         question.no_cookie = error.what();
     }
     auto neighbours = ask_neighbours({others.begin(), others.end()}, question);
+    const auto unanswered = std::ranges::find_if(neighbours, [](const Neighbour& neighbour) {
+        return neighbour.state == Neighbour::State::unknown && neighbour.is_running;
+    });
+    if (cookies.size() > 1 && unanswered != neighbours.end()) {
+        question.cookie = node_access(credentials, unanswered->node).cookie;
+        neighbours = ask_neighbours({others.begin(), others.end()}, question);
+    }
     auto blocking = blocking_neighbours(neighbours, rules);
-    return {std::move(neighbours), std::move(blocking)};
+    return {std::move(neighbours), std::move(blocking), unread};
 }
 
 LogEvent restore_event(const std::string& node, const std::string& target) {

@@ -14,13 +14,14 @@ namespace hot_backup {
 
 struct NodeToRestore {
     std::string node;
-    std::string backup;  // the ID of the node's backup or part
+    std::string backup;  // the ID of the node's backup or part; empty if it has none
     Path target;
 };
 
 struct NeighbourCheck {
     std::vector<Neighbour> neighbours;
     std::vector<Neighbour> blocking;  // those that prevent the restore; none with `beside_cluster`
+    std::string unread = {};          // why the backup's own list of members is unknown
 };
 
 // Queries the other members of the cluster that `nodes` belonged to at backup time, or joined later

@@ -31,6 +31,12 @@ public:
 
     bool serves() { return ask("rabbit", "is_running", {}).is_atom("true"); }
 
+    std::string served_identity() {
+        const auto answer = ask("rabbit_hot_backup_identity", "id", {});
+        const auto* identity = answer.as<erlang::Binary>();
+        return identity != nullptr && serves() ? identity->bytes : std::string();
+    }
+
     // With itself. Not even that when it does not say.
     std::vector<std::string> members() {
         auto answer = ask("rabbit_nodes", "list_members", {});
@@ -118,12 +124,11 @@ bool is_of_the_same_restore(RunningNode& node, const NeighbourQuestion& question
     return !node.serves() || is_ongoing_restore(origin->restored, question);
 }
 
-State state_of(const std::string& name, const NeighbourQuestion& question) {
-    RunningNode node(name, question);
+State state_of(RunningNode& node, const std::vector<std::string>& members,
+               const NeighbourQuestion& question) {
     if (is_of_the_same_restore(node, question)) {
         return State::restored;
     }
-    const auto members = node.members();
     const auto is_restored = [&](const std::string& member) {
         return std::ranges::find(question.restored, member) != question.restored.end();
     };
@@ -145,7 +150,13 @@ Neighbour ask_itself(const std::string& node, const NeighbourQuestion& question)
                 "a node with that name is running, and " + question.no_cookie};
     }
     try {
-        return {node, state_of(node, question), {}};
+        RunningNode running(node, question);
+        const auto members = running.members();
+        return {.node = node,
+                .state = state_of(running, members, question),
+                .reason = {},
+                .members = members,
+                .served_identity = running.served_identity()};
     } catch (const Error& error) {
         return unknown_because(node, error);
     }

@@ -26,6 +26,8 @@ struct Neighbour {
     State state = State::unknown;
     std::string reason;       // why the state is `unknown`
     bool is_running = false;  // for `unknown`: epmd lists the node, but it cannot be queried
+    std::vector<std::string> members = {};  // of its cluster, including itself
+    std::string served_identity = {};       // of its data; empty until RabbitMQ and the plugin run
 };
 
 // "down", "unknown", "apart", "restored", "member".

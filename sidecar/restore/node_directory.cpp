@@ -172,11 +172,9 @@ NodeDirectory find_node_directory(const Path& place, const std::optional<std::st
 }
 
 void throw_if_in_use(const NodeDirectory& directory) {
-    if (const auto process = node_that_uses(directory.path)) {
+    if (const auto evidence = node_that_uses(directory.path)) {
         throw Error(
-            ErrorCode::failed,
-            "a running node uses " + directory.path.string() + ": process " +
-                std::to_string(*process),
+            ErrorCode::failed, "a running node uses " + directory.path.string() + ": " + *evidence,
             "Back it up online: run `rabbitmq-hot-backup create` without --from-directory.");
     }
 }

@@ -1,8 +1,10 @@
 #include "sidecar/restore/restore.hpp"
 
+#include "sidecar/restore/configuration_copies.hpp"
 #include "sidecar/restore/content_writer.hpp"
 #include "sidecar/restore/layout.hpp"
 #include "sidecar/restore/node_repairs.hpp"
+#include "sidecar/restore/running_node.hpp"
 #include "sidecar/restore/salvage.hpp"
 #include "sidecar/restore/staging.hpp"
 #include "sidecar/restore/startup_check.hpp"
@@ -12,6 +14,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 
 namespace hot_backup {
@@ -54,6 +57,7 @@ public:
         // It took a while.
         target_.throw_if_in_use();
         refuse_if_occupied();
+        warn_of_uninspectable_machines();
         result_.moved_aside = staging_.publish(options_.durable, disks_, ownership_);
         note_inner_directories();
         return std::move(result_);
@@ -79,6 +83,19 @@ private:
         disks_.throw_unless_available(options_.force);
     }
 
+    // Not an error: they may well be other nodes.
+    void warn_of_uninspectable_machines() {
+        if (!has_marks_of_a_node(target_.data_directory())) {
+            return;
+        }
+        for (const pid_t pid : uninspectable_machines(target_.data_directory())) {
+            result_.warnings.push_back(
+                "cannot determine whether the Erlang VM with process ID " + std::to_string(pid) +
+                " uses the replaced directory. If it is this node, stop it now and restore again: "
+                "it loses the messages that it accepts");
+        }
+    }
+
     void check_interrupt() const {
         if (callbacks_.interrupt) {
             callbacks_.interrupt();
@@ -87,7 +104,7 @@ private:
 
     void show_progress(std::uint64_t done) const {
         if (callbacks_.progress) {
-            callbacks_.progress(done, layout_.bytes());
+            callbacks_.progress(std::min(done, layout_.bytes()), layout_.bytes());
         }
     }
 
@@ -100,13 +117,40 @@ private:
                                  show_progress(done);
                              });
         ManifestReader manifest = repository_.read_manifest(backup_id_);
+        std::vector<FileEntry> configuration;
         while (const auto entry = manifest.next_file()) {
             if (const auto place = staged(layout_.place_of(entry->path))) {
                 write(*entry, *place, writer);
             }
+            if (entry->kind == "configuration") {
+                configuration.push_back(*entry);
+            }
+        }
+        const auto copies = configuration_copies(configuration);
+        for (const auto& [relative, entry] : copies) {
+            const Path place = staging_.configuration() / relative;
+            add_directories_of_configuration(place.parent_path());
+            writer.add(entry, place);
         }
         writer.finish();
+        for (const auto& entry : configuration) {
+            restore_modification_time(entry,
+                                      staging_.configuration() / layout_.place_of(entry.path).path);
+        }
+        for (const auto& [relative, entry] : copies) {
+            restore_modification_time(entry, staging_.configuration() / relative);
+        }
         result_.lost = give_up(writer.damaged());
+    }
+
+    // The plugin may need it to recognize outdated definitions. Not every file system allows it.
+    static void restore_modification_time(const FileEntry& entry, const Path& place) {
+        if (entry.origin && entry.origin->mtime != Timestamp()) {
+            const auto seconds = std::chrono::floor<std::chrono::seconds>(entry.origin->mtime);
+            const timespec modified{seconds.time_since_epoch().count(), 0};
+            const std::array times{modified, modified};
+            ::utimensat(AT_FDCWD, place.c_str(), times.data(), AT_SYMLINK_NOFOLLOW);
+        }
     }
 
     // Where a part of the node is until it gets its name; nothing when it gets none.

@@ -1,6 +1,7 @@
 // Whether a node works in a directory.
 #pragma once
 
+#include "sidecar/base/descriptor.hpp"
 #include "sidecar/storage/file_system.hpp"
 
 #include <sys/types.h>
@@ -9,10 +10,18 @@
 
 namespace hot_backup {
 
-// The Erlang VM that has files open below `directory` (without symbolic links), as every node has
-// from early in its boot on: by their names, also of files deleted since, and by the files
-// themselves, also where another container knows them by another name. Nothing when there is none
-// among the processes that this user may look at.
-std::optional<pid_t> node_that_uses(const Path& directory);
+// Marks a directory as used by a node until the descriptor is closed. Unlike a process, the lock is
+// visible from every container of the machine. Empty if the directory cannot be locked.
+Descriptor mark_as_used(const Path& directory);
+
+// The evidence that a node uses `directory` (without symbolic links), such as "process 4242":
+//
+// - an Erlang VM has files open below it, even deleted ones or under another path;
+// - RabbitMQ's pid file beside it names a VM whose open files this user may not inspect;
+// - it is marked as used.
+std::optional<std::string> node_that_uses(const Path& directory);
+
+// The Erlang VMs of the directory's owner whose open files this user may not inspect.
+std::vector<pid_t> uninspectable_machines(const Path& directory);
 
 }  // namespace hot_backup

@@ -116,10 +116,9 @@ void SeparateDisks::throw_unless_available(bool force) const {
                 "cannot restore to " + describe_disk(part) + ": it contains the data directory",
                 std::string("Instead, ") + single_directory_hint);
         }
-        if (const auto process = is_flags_part(part) ? std::nullopt : node_that_uses(directory)) {
+        if (const auto evidence = is_flags_part(part) ? std::nullopt : node_that_uses(directory)) {
             throw Error(ErrorCode::failed,
-                        "a running node uses " + describe_disk(part) + ": process " +
-                            std::to_string(*process),
+                        "a running node uses " + describe_disk(part) + ": " + *evidence,
                         "Stop that node first, or choose another target.");
         }
         if (!force && !owned_entries(part, directory).empty()) {

@@ -31,7 +31,8 @@ std::string compact(Timestamp time) {
 
 }  // namespace
 
-Staging::Staging(const Target& target) : target_(target), directory_(target.beside(".restoring~")) {
+Staging::Staging(const Target& target)
+    : target_(target), directory_(target.beside(staging_suffix)) {
     const bool leftover = is_there(directory_);
     if (leftover && !is_there(directory_ / marker_name) && !is_unused_directory(directory_)) {
         throw Error(ErrorCode::failed,

@@ -2,6 +2,7 @@
 
 #include "erlang_port/tcp.hpp"
 #include "sidecar/base/name_services.hpp"
+#include "sidecar/base/program_path.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/broker/conf_file.hpp"
 #include "sidecar/broker/node_access.hpp"
@@ -181,7 +182,9 @@ StartSteps start_steps(const RestoredNode& node) {
         (node.data_directory == node.original_data_directory ||
          node.data_directory == service.data_directory(node.node))) {
         configure(node, service, steps.before);
-        steps.command = {"systemctl start rabbitmq-server"};
+        steps.has_unknown_service = !is_in_path("systemctl");
+        steps.command = {steps.has_unknown_service ? "rabbitmq-server"
+                                                   : "systemctl start rabbitmq-server"};
         return steps;
     }
     for (const auto& [name, value] : environment_of(node)) {

@@ -15,6 +15,7 @@ struct StartSteps {
     std::vector<std::string> before;   // commands, to be run once, as root
     std::vector<std::string> command;  // a single command, split into lines
     std::string environment;           // prefix that lets rabbitmqctl find the node
+    bool has_unknown_service = false;  // it is in its usual place, but systemd does not start it
 };
 
 // The environment that points a node at the restored directory, overriding its configuration.

@@ -54,12 +54,6 @@ bool is_empty_directory(const Path& path) {
     return fs::is_directory(fs::symlink_status(path, error)) && fs::is_empty(path, error) && !error;
 }
 
-bool is_mount_point(const Path& path) {
-    struct statx status {};
-    return ::statx(AT_FDCWD, path.c_str(), AT_SYMLINK_NOFOLLOW, STATX_TYPE, &status) == 0 &&
-           (status.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
-}
-
 // The kernel writes blanks, line feeds and backslashes as \ooo.
 std::string unescaped_mount_point(std::string_view text) {
     std::string path;
@@ -74,14 +68,21 @@ std::string unescaped_mount_point(std::string_view text) {
     return path;
 }
 
-// A file system that is mounted at `place` or below it. A file server's snapshots do not count.
-std::optional<Path> mount_within(const Path& place) {
+std::vector<Path> mount_points() {
+    std::vector<Path> points;
     std::ifstream mounts("/proc/self/mounts");
     for (std::string line; std::getline(mounts, line);) {
         std::istringstream fields(line.substr(line.find(' ') + 1));
         std::string escaped;
         fields >> escaped;
-        const Path point = unescaped_mount_point(escaped);
+        points.emplace_back(unescaped_mount_point(escaped));
+    }
+    return points;
+}
+
+// A file system that is mounted at `place` or below it. A file server's snapshots do not count.
+std::optional<Path> mount_within(const Path& place) {
+    for (const Path& point : mount_points()) {
         // The table also has mounts that a later one hides.
         if (is_within(point.native(), place.native()) && is_there(point) &&
             std::ranges::none_of(point.lexically_relative(place), [](const Path& name) {
@@ -94,6 +95,28 @@ std::optional<Path> mount_within(const Path& place) {
 }
 
 }  // namespace
+
+bool is_mount_point(const Path& path) {
+    struct statx status {};
+    if (::statx(AT_FDCWD, path.c_str(), AT_SYMLINK_NOFOLLOW, STATX_TYPE, &status) != 0) {
+        return false;
+    }
+    if ((status.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT) == 0) {  // before Linux 5.8
+        return std::ranges::count(mount_points(), path) > 0;
+    }
+    return (status.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
+bool has_marks_of_a_node(const Path& directory) {
+    return std::ranges::any_of(marks_of_a_node,
+                               [&](const char* name) { return is_there(directory / name); });
+}
+
+std::optional<Path> missing_parent(const Path& target) {
+    const Path parent = absolute_name(target).parent_path();
+    const bool is_only_missing_level = !is_there(parent) && is_there(parent.parent_path());
+    return is_only_missing_level ? std::optional(parent) : std::nullopt;
+}
 
 bool is_unused_directory(const Path& path) {
     std::error_code error;
@@ -158,12 +181,9 @@ Path Target::beside(std::string_view suffix) const {
 }
 
 void Target::throw_if_in_use() const {
-    if (const auto process = node_that_uses(data_directory_)) {
-        throw Error(
-            ErrorCode::failed,
-            "a running node uses " + name_.string() + ": process " + std::to_string(*process),
-            "Stop that node first (systemctl stop rabbitmq-server), or choose another "
-            "target.");
+    if (const auto evidence = node_that_uses(data_directory_)) {
+        throw Error(ErrorCode::failed, "a running node uses " + name_.string() + ": " + *evidence,
+                    "Stop that node's service or container first, or choose another target.");
     }
 }
 
@@ -193,9 +213,8 @@ void Target::throw_if_occupied() const {
 }
 
 void Target::throw_unless_replaceable() const {
-    const auto has = [&](const char* name) { return is_there(data_directory_ / name); };
     if (is_there(data_directory_) && !is_unused_directory(data_directory_) &&
-        std::ranges::none_of(marks_of_a_node, has)) {
+        !has_marks_of_a_node(data_directory_)) {
         throw Error(ErrorCode::usage,
                     name_.string() + " is not empty, and not the data directory of a node",
                     "Specify the data directory itself, such as "

@@ -45,9 +45,19 @@ void throw_unless_space(const Path& directory, std::uint64_t bytes, const Path& 
 // An unused name for what a restore replaces, such as "rabbit@a.before-restore-20261122T073241Z".
 Path name_aside(const Path& path, const std::string& time);
 
+// `path` has no symbolic links.
+bool is_mount_point(const Path& path);
+
+// Whether it contains something that RabbitMQ creates in a data directory.
+bool has_marks_of_a_node(const Path& directory);
+
+// The directory around the target, if only that level is missing, as `mnesia` is on a new volume.
+std::optional<Path> missing_parent(const Path& target);
+
 // Whether it is a directory that has nothing but what a file server added.
 bool is_unused_directory(const Path& path);
 
+inline constexpr std::string_view staging_suffix = ".restoring~";
 inline constexpr std::string_view feature_flags_suffix = "-feature_flags";
 inline constexpr std::string_view configuration_suffix = "-configuration";
 

@@ -10,6 +10,7 @@ add_hot_backup_test(restore.restore
     LABEL unit
     SOURCES
         cut_off_test.cpp
+        container_test.cpp
         message_store_holes_test.cpp
         message_store_repair_test.cpp
         new_host_test.cpp
@@ -45,7 +46,7 @@ also_on_debian(restore.broker)
 add_hot_backup_test(restore.beside_cluster
     LABEL integration
     TIMEOUT 900
-    SOURCES beside_cluster_test.cpp lost_nodes_test.cpp needed_files_test.cpp
+    SOURCES beside_cluster_test.cpp lost_nodes_test.cpp needed_files_test.cpp odd_configuration_test.cpp
     LIBRARIES integration_support)
 add_hot_backup_test(restore.fence
     LABEL integration

@@ -36,6 +36,18 @@ CliResult restore(const Broker& node, const fs::path& repository, const Argument
     return run_cli(arguments, {.environment = environment});
 }
 
+// What the node's init container finds on a new volume: the outcome, or the error with its hint.
+std::string start_if_lost(const Broker& member, const std::string& node,
+                          const fs::path& repository) {
+    const TempDir volume;
+    const auto result = run_cli({"restore", "latest", "--if-lost", "--target-dir", volume / node,
+                                 "-r", repository, "--json"},
+                                member.client_options());
+    CHECK(fs::is_empty(volume.path()));
+    return result.exit_code == 0 ? result.line("summary").at("outcome").get<std::string>()
+                                 : result.line("error").dump();
+}
+
 // What each of the other nodes was found to do, in the order of their names.
 Arguments states(const CliResult& restored) {
     INFO(restored.output << restored.error_output);
@@ -79,6 +91,9 @@ TEST_CASE("one node is not restored beside its cluster, and an empty one takes i
     const Arguments part{"--part", lost.node()};
     check_refused(restore(lost, repository, part), first, lost);
     CHECK(fs::exists(lost.data_directory() / "msg_stores"));
+
+    CHECK(start_if_lost(lost, lost.node(), repository) == "join_cluster");
+    CHECK(start_if_lost(lost, "added@localhost", repository) == "join_cluster");
 
     // Without the cookie nobody can tell what the others are.
     const auto blind = restore(lost, repository, part, {{"HOME", files / "absent"}});
@@ -146,10 +161,12 @@ TEST_CASE("a whole cluster is restored node by node, also where some have starte
     declare(cluster.at(0), "quorum", "quorum");
     const TempDir files;
     const auto repository = files / "repository";
-    back_up(cluster.at(0), repository);
+    const auto complete = back_up(cluster.at(0), repository);
+    const auto names_explicit_step = Catch::Contains("restore " + complete + " --part");
     cluster.kill9();
     for (std::size_t number = 0; number < cluster.size(); ++number) {
         Broker& node = cluster.at(number);
+        CHECK_THAT(start_if_lost(node, node.node(), repository), names_explicit_step);
         const auto restored = restore(node, repository, {"--part", node.node()});
         INFO(restored.output);
         const auto found = states(restored);
@@ -175,6 +192,11 @@ TEST_CASE("a whole cluster is restored node by node, also where some have starte
     Broker& lost = cluster.at(2);
     lost.kill9();
     check_refused(restore(lost, repository, {"--part", lost.node()}), cluster.at(0), lost);
+
+    // A minority is not joined, and a backup without one node is not recommended.
+    back_up(cluster.at(0), repository, {"--allow-missing"});
+    cluster.at(1).kill9();
+    CHECK_THAT(start_if_lost(lost, lost.node(), repository), names_explicit_step);
 }
 
 TEST_CASE("a node that has joined a cluster since its backup is not restored beside it") {

@@ -1,4 +1,5 @@
 // Real nodes, restored by the program as an operator runs it, and booted.
+#include "sidecar/base/program_path.hpp"
 #include "sidecar/repository/repository.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/skip.hpp"
@@ -284,7 +285,9 @@ TEST_CASE("restored over the old place by force, the node is what it was", "[any
     const auto restored = restore(backup, backup.broker.data_directory(), {"--force"});
     INFO(restored.output << restored.error_output);
     REQUIRE(restored.exit_code == 0);
-    CHECK(restored.line("summary").at("start") == "systemctl start rabbitmq-server");
+    CHECK(restored.line("summary").at("start") == (hot_backup::is_in_path("systemctl")
+                                                       ? "systemctl start rabbitmq-server"
+                                                       : "rabbitmq-server"));
     CHECK(restored.line("summary").at("moved_aside").size() == 2);
     backup.broker.start();
     check_serves_all(backup.broker);
@@ -319,6 +322,14 @@ TEST_CASE("a directory that a node works in is found out by another path") {
         {{{"NODES", backup.broker.data_base().string()}, {"MOUNTED", scratch.path().string()}}});
     CHECK_THAT(check_one_error(refused, 1), Catch::Contains("a running node uses"));
     CHECK(fs::exists(backup.broker.data_directory()));
+}
+
+TEST_CASE("a node in another container is found by its plugin's lock", "[any_release]") {
+    const Backup& backup = shared_backup();
+    const auto refused =
+        run_cli(restore_arguments(backup, backup.broker.data_directory(), {"--force"}),
+                {.launcher = {"unshare", "--map-root-user", "--pid", "--fork", "--mount-proc"}});
+    CHECK_THAT(check_one_error(refused, 1), Catch::Contains("its plugin has locked the directory"));
 }
 
 TEST_CASE("for people it says what to do next, and needs no Erlang", "[any_release]") {

@@ -21,7 +21,7 @@
 
 -export([log/3, notify/2, has/3, backup_level/0, set_backup_level/1]).
 -export([rabbitmq_version/0, cluster_name/0, data_dir/0, data_dir_inode/0, plugins/0, plugin_version/0]).
--export([variables/0]).
+-export([variables/0, data_dir_variable/0]).
 -export([is_booted/0, disk_free_limit/0, limits/0, memory_headroom/0, write_ahead_logs/0]).
 -export([metadata_store/0, store_fingerprint/0, is_first_boot/0, boot_count/0, imports_definitions_at_boot/0]).
 -export([members/0, running/0, is_disc_node/0]).
@@ -198,6 +198,19 @@ variables() ->
                       {"HOT_BACKUP_NODE_LIMITS", limits()}],
             [{Name, Text} || {Name, Place} <- Places,
                              Text <- [unicode:characters_to_list(Place)], is_list(Text)]
+    end.
+
+-spec data_dir_variable() -> [{Name :: string(), Value :: string()}].
+%% Tells the background process which directory to lock against restores.
+data_dir_variable() ->
+    case application:get_key(rabbit, vsn) of
+        undefined ->
+            [];
+        {ok, _} ->
+            case unicode:characters_to_list(data_dir(), file:native_name_encoding()) of
+                Path when is_list(Path) -> [{"HOT_BACKUP_DATA_DIR", Path}];
+                _ -> []
+            end
     end.
 
 -spec home(Plugins :: file:filename()) -> file:filename().

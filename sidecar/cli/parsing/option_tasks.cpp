@@ -28,7 +28,7 @@ constexpr std::array<OptionTask, 12> option_tasks{{
      "restore-access"},
     {"a data directory",
      "target-dir from-directory part force owner as-node node-name rabbitmq-version salvage "
-     "no-boot single-directory crash-recovery assume-down beside-cluster require-down"},
+     "if-lost no-boot single-directory crash-recovery assume-down beside-cluster require-down"},
     {"retention",
      "keep-within keep-last keep-hourly keep-daily keep-weekly keep-monthly keep-yearly keep-tag "
      "time-zone configured"},

@@ -15,9 +15,8 @@ namespace {
 // Returns what would be moved aside.
 std::vector<Path> check_target(const Repository& repository, const Layout& layout, const Path& path,
                                const RestoreArguments& arguments, bool renames) {
-    // A cluster restore creates --target-dir, which then holds nothing.
-    const bool creates_parent = path != arguments.target_dir && !is_there(arguments.target_dir);
-    const Target target(creates_parent ? Path(arguments.target_dir) : path, repository.directory());
+    // The restore creates a missing parent, which then holds nothing.
+    const Target target(missing_parent(path).value_or(path), repository.directory());
     target.throw_if_in_use();
     [[maybe_unused]] const Ownership valid_owner(arguments.owner, target);
     if (arguments.force) {

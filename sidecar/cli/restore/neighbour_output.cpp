@@ -89,6 +89,10 @@ void report_neighbours(const NeighbourCheck& check, const std::vector<NodeToRest
     if (!check.blocking.empty()) {
         refuse_unknown_nodes(check.blocking);
     }
+    if (!check.unread.empty()) {
+        output.warning("cannot read the cluster members in the backup: " + check.unread +
+                       ". Make sure that none is running");
+    }
     warn(check.neighbours, output);
 }
 

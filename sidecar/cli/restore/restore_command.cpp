@@ -8,6 +8,7 @@
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/restore/dry_run.hpp"
+#include "sidecar/cli/restore/lost_node.hpp"
 #include "sidecar/cli/restore/neighbour_output.hpp"
 #include "sidecar/cli/restore/proven_renaming.hpp"
 #include "sidecar/cli/restore/remaining_steps.hpp"
@@ -17,6 +18,7 @@
 #include "sidecar/repository/maintenance/bootable.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/repository.hpp"
+#include "sidecar/restore/ownership.hpp"
 #include "sidecar/restore/start_steps.hpp"
 #include "sidecar/restore/startup_check.hpp"
 
@@ -33,10 +35,24 @@ std::string restore_missing_command(const Repository& repository, const std::str
            " --repository " + shell_word(absolute_directory(repository.directory()).string());
 }
 
+void create_missing_parent(const Repository& repository, const Path& target,
+                           const RestoreArguments& arguments) {
+    const auto path = missing_parent(target);
+    if (!path) {
+        return;
+    }
+    const Target parent(*path, repository.directory());
+    const Ownership ownership(arguments.owner ? arguments.owner : service_owner(*path), parent);
+    make_directory(parent.data_directory());
+    ownership.give(parent.data_directory());
+    sync_target(parent.parent());
+}
+
 // `cluster`: the backup that it is a part of, or empty.
 Restored restore(const Repository& repository, const std::string& id, const std::string& cluster,
                  const Path& target, const RestoreArguments& arguments, ReaderPins& pins,
                  Output& output) {
+    create_missing_parent(repository, target, arguments);
     RestoreOptions options;
     options.target = target;
     options.force = arguments.force;
@@ -143,9 +159,13 @@ ExitCode restore_one(const Repository& repository, const std::string& id,
     if (!arguments.as_node.empty() && !neighbours.empty()) {
         throw no_renaming_in_cluster();
     }
+    OrderedJson choice{{"source", to_json(origin)}};
+    if (arguments.if_lost) {
+        choice["outcome"] = "restored";
+    }
     if (arguments.dry_run) {
         auto json = dry_run_restore(repository, id, arguments.target_dir, arguments, output);
-        json["source"] = to_json(origin);
+        json.update(choice);
         return finish_dry_run(std::move(json), neighbours, output);
     }
     const auto restored =
@@ -153,7 +173,7 @@ ExitCode restore_one(const Repository& repository, const std::string& id,
     pins.complete();
     print(restored, output);
     auto json = to_json(restored);
-    json["source"] = to_json(origin);
+    json.update(choice);
     add_others(repository, cluster, restored, neighbours, json, output);
     print_overdue_step(repository, origin, restored.node.node, arguments, json, output);
     output.summary(std::move(json));
@@ -309,9 +329,7 @@ void warn_of_other_repository(const RestoreArguments& arguments, Output& output)
     }
 }
 
-}  // namespace
-
-ExitCode restore_command(const RestoreArguments& arguments, Output& output) {
+ExitCode restore_selected_backup(const RestoreArguments& arguments, Output& output) {
     warn_of_other_repository(arguments, output);
     const auto repository = open_repository(arguments.repository.path);
     const auto origin = choose_backup_to_restore(
@@ -344,6 +362,30 @@ ExitCode restore_command(const RestoreArguments& arguments, Output& output) {
                            pins, output);
     }
     return restore_cluster(repository, origin, arguments, pins, output);
+}
+
+}  // namespace
+
+ExitCode restore_command(const RestoreArguments& arguments, Output& output) {
+    if (!arguments.if_lost) {
+        return restore_selected_backup(arguments, output);
+    }
+    const auto decision = decide_on_lost_node(arguments, output);
+    if (const auto* start = std::get_if<StartWithoutRestore>(&decision)) {
+        output.line("Nothing was restored: " + printable(start->reason) + ".");
+        if (start->outcome == "join_cluster") {
+            output.warning(
+                "if it replaces a member, restore that member's classic queues and replicas: see "
+                "docs/restore.md, \"One node of a cluster is lost\"");
+        }
+        output.summary({{"outcome", start->outcome}, {"reason", start->reason}});
+        return exit_done;
+    }
+    const auto& lost = std::get<RestoreLostNode>(decision);
+    auto decided = arguments;
+    decided.backup = {.ids = {lost.backup}};
+    decided.part = lost.node;
+    return restore_selected_backup(decided, output);
 }
 
 }  // namespace hot_backup

@@ -35,6 +35,7 @@ struct RestoreArguments {
     bool beside_cluster = false;
     std::vector<std::string> assumed_down = {};
     bool require_down = false;
+    bool if_lost = false;
 };
 ExitCode restore_command(const RestoreArguments& arguments, Output& output);
 ExitCode restore_into_command(const RestoreArguments& arguments, Output& output);

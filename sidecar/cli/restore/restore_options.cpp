@@ -1,5 +1,6 @@
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/restore/lost_node.hpp"
 #include "sidecar/cli/restore/restore_command.hpp"
 
 namespace hot_backup {
@@ -316,6 +317,12 @@ void bind_restore(CLI::App& command, RestoreArguments& arguments) {
     add_restore_period(command, arguments.period);
     as_node->type_name("NODE")->excludes("--into", "--salvage", "--part", "--beside-cluster",
                                          "--assume-down");
+    command
+        .add_flag("--if-lost", arguments.if_lost,
+                  "For an entrypoint or init container: restore only a single node that has lost "
+                  "its data. Exit status 0 means that the node may start.")
+        ->needs("--target-dir")
+        ->excludes("--force", "--salvage", "--as-node", "--beside-cluster", "--assume-down");
 }
 
 void validate_restore(const CLI::App& command, RestoreArguments& arguments) {
@@ -375,7 +382,10 @@ void define_restore(Commands& commands) {
         .bind = bind_restore,
         .validate = validate_restore,
         .traits = [](const auto& arguments) -> CommandTraits {
+            const bool needs_repository =
+                !arguments.if_lost || !has_node_data(arguments.target_dir);
             return {.prints_data = arguments.dry_run,
+                    .setup = needs_repository ? RepositorySetup::locate : RepositorySetup::none,
                     .node = arguments.target.node(),
                     .password_in_url = arguments.target.password_in_url};
         },

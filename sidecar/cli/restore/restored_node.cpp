@@ -1,14 +1,19 @@
 #include "sidecar/cli/restore/restored_node.hpp"
 
 #include "sidecar/backup/sealed_spool.hpp"
+#include "sidecar/base/program_path.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/coverage_output.hpp"
 #include "sidecar/cli/output/stray_bindings_output.hpp"
 
+#include <sys/stat.h>
+
 #include <cmath>
 #include <filesystem>
+#include <set>
+#include <sstream>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -27,7 +32,7 @@ void print_lost(const std::string& id, const LostFile& lost, Output& output) {
 
 void print_commands(const std::vector<std::string>& lines, Output& output) {
     for (const std::string& line : lines) {
-        output.line("  " + printable(line));
+        output.line("  " + printable(with_program_path(line)));
     }
 }
 
@@ -74,11 +79,35 @@ std::optional<Path> named_files_of(const RestoredNode& node) {
                                                                        : std::nullopt;
 }
 
+// A command for each file below `named` that this machine lacks.
+std::set<std::string> install_commands(const Path& named) {
+    std::set<std::string> commands;
+    std::error_code error;
+    for (std::filesystem::recursive_directory_iterator file(named, error), end; file != end;
+         file.increment(error)) {
+        const Path original = "/" / file->path().lexically_relative(named);
+        struct stat status {};
+        const bool is_regular =
+            ::stat(file->path().c_str(), &status) == 0 && S_ISREG(status.st_mode);
+        if (is_regular && !std::filesystem::exists(original, error)) {
+            std::ostringstream command;
+            command << "install -Dp -o " << status.st_uid << " -g " << status.st_gid << " -m "
+                    << std::oct << (status.st_mode & 0777U) << ' ' << shell_word(file->path())
+                    << ' ' << shell_word(original);
+            commands.insert(command.str());
+        }
+    }
+    return commands;
+}
+
 void print_named_files(const Restored& restored, Output& output) {
     if (const auto named = named_files_of(restored.node)) {
         output.line("  named files     " + printable(named->string()) +
                     " (files that the configuration refers to, under their absolute paths; copy "
                     "any that are missing)");
+        for (const auto& command : install_commands(*named)) {
+            output.line("    " + printable(command));
+        }
     }
     print_absent_files(restored.absent, output);
     if (!restored.absent.empty()) {
@@ -106,6 +135,27 @@ void print_transient_step(const Restored& restored, Output& output) {
         "before consumers connect, run:");
     output.line("");
     print_commands({restored.transient_command}, output);
+}
+
+void print_start(const Restored& restored, Output& output) {
+    const auto& steps = restored.start;
+    if (steps.has_unknown_service) {
+        output.line("Start the node's container or service, under the name " +
+                    printable(restored.node.node) + ".");
+        // An init container has no RabbitMQ to configure.
+        if (!steps.before.empty() && is_in_path("rabbitmq-server")) {
+            output.line("Outside a container, first run this once, as root:");
+            output.line("");
+            print_commands(steps.before, output);
+        }
+        return;
+    }
+    output.line(steps.before.empty()
+                    ? "Start it with:"
+                    : "Start it as follows (the setup commands are needed only once, as root):");
+    output.line("");
+    print_commands(steps.before, output);
+    print_commands(steps.command, output);
 }
 
 void add_start(const Restored& restored, OrderedJson& json) {
@@ -141,13 +191,7 @@ void print(const Restored& restored, Output& output) {
         (node.data_directory != node.original_data_directory || !node.moved_parts.empty())) {
         output.line("Make sure that the original node is not running: it has the same name.");
     }
-    const auto& steps = restored.start;
-    output.line(steps.before.empty()
-                    ? "Start it with:"
-                    : "Start it as follows (the setup commands are needed only once, as root):");
-    output.line("");
-    print_commands(steps.before, output);
-    print_commands(steps.command, output);
+    print_start(restored, output);
     if (restored.recovery) {
         output.line("");
         print_recovery(*restored.recovery, output);
@@ -220,7 +264,9 @@ void print_start_alone(const Restored& first, const OtherNodes& others, Output& 
     output.line("The cluster also had " + printable(joined(others.names, ", ")) +
                 ". Restore every node whose part you have, and start them at the same time: each "
                 "waits for the others. If some are permanently lost, start the rest in the "
-                "background (systemctl start --no-block). Then run this once, keeping --lost only "
+                "background" +
+                (is_in_path("systemctl") ? " (systemctl start --no-block)" : "") +
+                ". Then run this once, keeping --lost only "
                 "for the lost nodes:");
     output.line("");
     print_commands({recovery_command(first.node, others.names)}, output);
