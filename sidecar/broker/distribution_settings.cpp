@@ -103,7 +103,8 @@ DistributionSettings distribution_settings(std::string_view script) {
             .tls_flags = tls_source.pairs("-ssl_dist_opt"),
             .inetrc = inetrc.empty()
                           ? environment_value("ERL_INETRC").value_or(in_script["ERL_INETRC"])
-                          : inetrc};
+                          : inetrc,
+            .cookie = combined.value("-setcookie")};
 }
 
 }  // namespace hot_backup

@@ -14,6 +14,7 @@ struct DistributionSettings {
     std::string tls_file = {};                          // -ssl_dist_optfile
     std::map<std::string, std::string> tls_flags = {};  // -ssl_dist_opt, such as client_certfile
     std::string inetrc = {};
+    std::string cookie = {};  // -setcookie
 };
 
 // `script` is the text of rabbitmq-env.conf.

@@ -1,18 +1,19 @@
 #include "sidecar/broker/node_access.hpp"
 
-#include "erlang_port/cookie.hpp"
 #include "erlang_port/epmd.hpp"
 #include "erlang_port/shared_port.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/file_text.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/conf_file.hpp"
+#include "sidecar/broker/configured_node.hpp"
 #include "sidecar/broker/configured_repository.hpp"
+#include "sidecar/broker/cookie_candidates.hpp"
 #include "sidecar/broker/distribution_settings.hpp"
 #include "sidecar/broker/inetrc.hpp"
 #include "sidecar/rabbitmq/erlang_text.hpp"
 
-#include <array>
+#include <algorithm>
 #include <map>
 
 #include <unistd.h>
@@ -23,13 +24,8 @@ namespace {
 // Keyed as for -ssl_dist_opt, such as client_certfile.
 using TlsFlags = std::map<std::string, std::string>;
 
-bool is_this_host(const std::string& host) {
-    std::array<char, 256> own{};
-    ::gethostname(own.data(), own.size() - 1);
-    const std::string name(own.data());
-    const auto short_name = name.substr(0, name.find('.'));
-    return host == "localhost" || host == name || host.substr(0, host.find('.')) == short_name;
-}
+// A command is not to hang because a node does.
+constexpr std::chrono::milliseconds local_node_timeout{2000};
 
 // The text has {client, [{certfile, "..."}, ...]}, and the same for `server`.
 void add_tls_file(std::string_view erlang_text, TlsFlags& flags) {
@@ -65,6 +61,64 @@ erlang::TlsOptions client_tls_options(TlsFlags flags) {
         .key = flags[side + "keyfile"],
         .password = flags[side + "password"],
         .authorities = flags["client_verify"] == "verify_peer" ? flags["client_cacertfile"] : ""};
+}
+
+// Everything but the cookie.
+erlang::NodeOptions distribution_options(const NodeCredentials& credentials,
+                                         const std::string& node) {
+    return {.node = node,
+            .cookie = {},
+            .long_names = credentials.long_names,
+            .tls = tls_options(credentials),
+            .interrupt = throw_if_interrupted,
+            .lookup = host_lookup(),
+            .through_port = true};
+}
+
+// Any other failure is left to the caller's own connection to report.
+bool rejects_cookie(erlang::NodeOptions access) {
+    access.timeout = local_node_timeout;
+    try {
+        const erlang::NodeConnection connection(access);
+        return false;
+    } catch (const Error& error) {
+        throw_if_interrupted();
+        return error.cause() == ErrorCause::cookie;
+    }
+}
+
+// Connects only if there is a choice.
+erlang::NodeOptions with_accepted_cookie(erlang::NodeOptions access,
+                                         const std::vector<std::string>& cookies) {
+    for (const auto& cookie : cookies) {
+        access.cookie = cookie;
+        if (cookie == cookies.back() || !rejects_cookie(access)) {
+            break;
+        }
+    }
+    return access;
+}
+
+// Whether the configured node runs here under another host name, or under an address. Other nodes
+// are not considered, so that the hosts in a backup cause no query to a name server.
+bool runs_under_alias(const std::string& name, const std::string& host) {
+    try {
+        return name + '@' + host == configured_node(environment_script()) &&
+               erlang::is_registered(name, "localhost", erlang::loopback_addresses(),
+                                     erlang::Clock::now() + local_node_timeout,
+                                     throw_if_interrupted) &&
+               std::ranges::any_of(erlang::resolve_host(host, host_lookup()),
+                                   erlang::is_local_address);
+    } catch (const Error&) {
+        throw_if_interrupted();
+        return false;
+    }
+}
+
+bool listens_on_loopback(std::uint16_t port, const erlang::NodeOptions& access) {
+    const erlang::Patience patience{erlang::Clock::now() + access.timeout, access.interrupt};
+    return erlang::TcpSocket().connect({erlang::loopback_addresses(access.lookup), port},
+                                       patience) == 0;
 }
 
 }  // namespace
@@ -103,13 +157,8 @@ erlang::NodeOptions node_access(const NodeCredentials& credentials, const std::s
         return {
             .node = node, .cookie = {}, .interrupt = throw_if_interrupted, .through_port = true};
     }
-    return {.node = node,
-            .cookie = erlang::find_cookie(credentials.cookie_file),
-            .long_names = credentials.long_names,
-            .tls = tls_options(credentials),
-            .interrupt = throw_if_interrupted,
-            .lookup = host_lookup(),
-            .through_port = true};
+    const auto cookies = cookie_candidates(credentials.cookie_file);
+    return with_accepted_cookie(distribution_options(credentials, node), cookies);
 }
 
 std::optional<erlang::NodeOptions> local_node_access(const NodeCredentials& credentials,
@@ -117,20 +166,22 @@ std::optional<erlang::NodeOptions> local_node_access(const NodeCredentials& cred
     if (erlang::is_port_owner(node)) {
         return node_access(credentials, node);
     }
-    // A command is not to hang because a node does.
-    constexpr std::chrono::milliseconds patience{2000};
     const auto at = std::min(node.find('@'), node.size());
+    const auto name = node.substr(0, at);
     const auto host = node.substr(std::min(at + 1, node.size()));
-    if (!host.empty() && !is_this_host(host)) {
+    if (!host.empty() && !is_this_host(host) && !runs_under_alias(name, host)) {
         return std::nullopt;
     }
+    // epmd always listens on loopback, but inet_dist_use_interface may keep the node from it.
     const auto port =
-        erlang::epmd_port_of(node.substr(0, at), "localhost", erlang::loopback_addresses(),
-                             erlang::Clock::now() + patience, throw_if_interrupted);
-    auto access = node_access(credentials, node);
-    access.loopback_port = port;
-    access.timeout = patience;
-    return access;
+        erlang::epmd_port_of(name, "localhost", erlang::loopback_addresses(),
+                             erlang::Clock::now() + local_node_timeout, throw_if_interrupted);
+    auto access = distribution_options(credentials, node);
+    access.timeout = local_node_timeout;
+    if (listens_on_loopback(port, access)) {
+        access.loopback_port = port;
+    }
+    return with_accepted_cookie(std::move(access), cookie_candidates(credentials.cookie_file));
 }
 
 }  // namespace hot_backup

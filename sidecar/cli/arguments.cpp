@@ -1,22 +1,13 @@
 #include "sidecar/cli/arguments.hpp"
 
 #include "sidecar/base/environment.hpp"
-
-#include <unistd.h>
-#include <array>
+#include "sidecar/broker/configured_node.hpp"
+#include "sidecar/broker/configured_repository.hpp"
 
 namespace hot_backup {
 
 std::string default_node() {
-    if (const auto node = environment_value("RABBITMQ_NODENAME")) {
-        return *node;
-    }
-    std::array<char, 256> name{};
-    if (::gethostname(name.data(), name.size() - 1) != 0) {
-        return "rabbit@localhost";
-    }
-    const std::string host(name.data());
-    return "rabbit@" + host.substr(0, host.find('.'));
+    return configured_node(environment_script());
 }
 
 std::string repository_from_environment() {

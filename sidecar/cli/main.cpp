@@ -3,6 +3,7 @@
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/spare_cores.hpp"
+#include "sidecar/broker/configured_node.hpp"
 #include "sidecar/cli/command_line.hpp"
 #include "sidecar/cli/output/advice.hpp"
 
@@ -94,6 +95,7 @@ int main(int argc, char** argv) {
     if (hot_backup::environment_value(erlang::port_offer_variable)) {
         hot_backup::leave_spare_cores();
     }
+    hot_backup::adopt_epmd_port();
     hot_backup::catch_signals();
     hot_backup::interrupt_storage_by(hot_backup::throw_if_interrupted);
     try {

@@ -1,4 +1,5 @@
 // Connects to nodes with the distribution settings of rabbitmqctl: IPv6, TLS flags and inetrc.
+#include "sidecar/broker/configured_node.hpp"
 #include "sidecar/broker/distribution_settings.hpp"
 #include "sidecar/broker/inetrc.hpp"
 #include "sidecar/broker/node_access.hpp"
@@ -110,6 +111,23 @@ TEST_CASE("distribution over IPv6 and with TLS flags reaches a node") {
         access.tls.reset();
         CHECK_THROWS_WITH(erlang::NodeConnection(access), Catch::Contains("it requires TLS"));
     }
+}
+
+TEST_CASE("the default node comes from rabbitmq-env.conf") {
+    const auto usual = configured_node("");
+    const auto at_host = usual.substr(usual.find('@'));
+    CHECK(usual == "rabbit" + at_host);
+    CHECK(configured_node("#NODENAME=old@gone\n") == usual);
+    CHECK(configured_node("NODENAME=chat@localhost") == "chat@localhost");
+    CHECK(configured_node("RABBITMQ_NODENAME=a@b\n\nNODENAME=c@d\n") == "a@b");
+    CHECK(configured_node("NODENAME=chat") == "chat" + at_host);
+    CHECK(configured_node("NODENAME=chat@$(hostname -s).lan") == "chat" + at_host + ".lan");
+    CHECK(configured_node("H=`hostname -s`\nNODENAME=chat@$H-mq") == "chat" + at_host + "-mq");
+    CHECK(configured_node("NODENAME=chat@$(cat /etc/host)") == "chat" + at_host);
+
+    ::setenv("RABBITMQ_NODENAME", "given@here", 1);
+    CHECK(configured_node("NODENAME=chat@localhost") == "given@here");
+    ::unsetenv("RABBITMQ_NODENAME");
 }
 
 TEST_CASE("a node of unknown state blocks a restore, unless it is absent or assumed to be down") {
