@@ -1,6 +1,7 @@
 #include "sidecar/backup/configuration_files.hpp"
 
 #include "sidecar/backup/named_files.hpp"
+#include "sidecar/backup/path_variables.hpp"
 #include "sidecar/base/pattern.hpp"
 #include "sidecar/broker/conf_file.hpp"
 #include "sidecar/restore/startup_paths.hpp"
@@ -70,6 +71,16 @@ std::vector<NamedFile> includes_of(const ConfigurationFile& file, bool is_local)
     return files;
 }
 
+// The node reports the paths of flags, and of any setting with a variable, such as log.dir.
+std::vector<NamedFile> input_files_of(const NodePath& reported) {
+    const auto& path = reported.path;
+    // The other flags are named like settings.
+    if (reported.role == "config" || reported.role == "ERL_INETRC") {
+        return {flag_file(reported.role, path)};
+    }
+    return named_files("rabbitmq.conf", reported.role + " = " + path);
+}
+
 // Collects the files that a configuration names, directly or through other files.
 class ReferencedFiles {
 public:
@@ -117,7 +128,13 @@ private:
 
     void collect_from_node(const NodeDescription& node) {
         for (const auto& file : node.flag_files) {
-            collect({flag_file(file.role, file.path)}, Evidence::to_record);
+            for (const auto& named : input_files_of(file)) {
+                // Each setting with a variable needs a record, also if two share a file.
+                if (with_variable_.contains(named.setting)) {
+                    seen_.erase(named.path);
+                }
+                collect({named}, Evidence::to_record);
+            }
         }
         // The manifest has these only with their symbolic links resolved.
         for (const auto& directory : node.directories) {
@@ -130,6 +147,10 @@ private:
 
     void collect(const std::vector<NamedFile>& files, Evidence evidence) {
         for (const auto& named : files) {
+            if (has_path_variable(named.path.native())) {
+                with_variable_.insert(named.setting);
+                continue;
+            }
             if (!seen_.insert(named.path).second) {
                 continue;
             }
@@ -164,6 +185,7 @@ private:
     NamedFiles wanted_;
     Path main_directory_ = "/etc/rabbitmq";
     std::set<Path> seen_;
+    std::set<std::string> with_variable_;  // settings
     std::set<std::string> roles_{std::string(startup_paths_file)};
     std::map<std::string, Path> stored_;  // by their path in the backup
     std::vector<StartupPath> recorded_;

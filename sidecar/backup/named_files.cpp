@@ -1,5 +1,6 @@
 #include "sidecar/backup/named_files.hpp"
 
+#include "sidecar/backup/path_variables.hpp"
 #include "sidecar/base/pattern.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/conf_file.hpp"
@@ -33,7 +34,12 @@ bool names_file(const std::string& setting) {
 
 void add(std::vector<NamedFile>& files, const std::string& setting, const std::string& path) {
     const bool definitions = names_definitions(setting);
-    if (path.starts_with('/') && !path.ends_with(".log") && (definitions || names_file(setting))) {
+    if (path.ends_with(".log") || !(definitions || names_file(setting))) {
+        return;
+    }
+    if (has_path_variable(path)) {
+        files.push_back({path, setting, definitions});
+    } else if (path.starts_with('/')) {
         files.push_back({fs::path(path).lexically_normal(), setting, definitions});
     }
 }

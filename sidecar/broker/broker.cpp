@@ -342,8 +342,11 @@ NodeDescription Broker::describe(const std::string& repository) {
     for (const auto& file : fields.maps("node_files")) {
         description.files.push_back({file.text("role"), file.text("path")});
     }
-    if (fields.find("flag_files")) {
-        for (const auto& file : fields.maps("flag_files")) {
+    for (const char* key : {"flag_files", "setting_files"}) {
+        if (!fields.find(key)) {
+            continue;
+        }
+        for (const auto& file : fields.maps(key)) {
             description.flag_files.push_back({file.text("role"), file.text("path")});
         }
     }

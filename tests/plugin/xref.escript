@@ -22,6 +22,7 @@ knows_releases(Module) ->
     lists:member(Module, [rabbit_hot_backup_compat, rabbit_hot_backup_declaration,
                           rabbit_hot_backup_delivery_compat, rabbit_hot_backup_stored_form,
                           rabbit_hot_backup_quick_boot, rabbit_hot_backup_osiris,
+                          rabbit_hot_backup_conf_compat,
                           rabbit_hot_backup_khepri, rabbit_hot_backup_queue_type,
                           rabbit_hot_backup_queue_compat, rabbit_hot_backup_sandbox,
                           rabbit_hot_backup_revival, rabbit_hot_backup_last_member, rabbit_hot_backup_salvage,
@@ -35,7 +36,7 @@ knows_releases(Module) ->
 
 is_rabbitmq(Module) ->
     lists:member(Module, [rabbit, rabbit_core_ff, rabbit_stream_coordinator, vhost, osiris_util,
-                          osiris, osiris_bloom, gen_batch_server,
+                          osiris, osiris_bloom, gen_batch_server, cuttlefish_conf,
                           rabbit_db_queue, rabbit_db_vhost, rabbit_access_control, vm_memory_monitor,
                           rabbit_auth_backend_internal, rabbit_binding, rabbit_exchange, rabbit_vhost, rabbit_event, rabbit_nodes, rabbit_khepri, khepri_machine, rabbit_prelaunch,
                           rabbit_prelaunch_conf, rabbit_feature_flags, rabbit_disk_monitor,

@@ -39,6 +39,8 @@ info() ->
 %% A port program lives for months: what it heard in the hello may be wrong by now.
 describe() ->
     ok = rabbit_hot_backup_identity:refresh(),
+    Configuration = [file(Role, Path)
+                     || {Role, Path} <- rabbit_hot_backup_compat:configuration_files()],
     #{identity => info(),
       disc_node => rabbit_hot_backup_compat:is_disc_node(),
       plugins => rabbit_hot_backup_compat:plugins(),
@@ -51,8 +53,8 @@ describe() ->
       node_files => rabbit_hot_backup_compat:node_files(),
       flag_files => flag_files(),
       warnings => rabbit_hot_backup_late_writes:warnings() ++ rabbit_hot_backup_features:warnings(),
-      configuration => [file(Role, Path)
-                        || {Role, Path} <- rabbit_hot_backup_compat:configuration_files()]}.
+      setting_files => rabbit_hot_backup_conf_compat:setting_files(Configuration),
+      configuration => Configuration}.
 
 -spec flag_files() -> [rabbit_hot_backup_compat:place()].
 %% The files that the VM's flags and environment name. `erl` removes -args_file from the arguments.

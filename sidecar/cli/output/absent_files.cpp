@@ -1,8 +1,10 @@
 #include "sidecar/cli/output/absent_files.hpp"
 
+#include "sidecar/backup/path_variables.hpp"
 #include "sidecar/repository/file_reader.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 
 namespace hot_backup {
@@ -36,6 +38,14 @@ bool has(const std::set<std::string>& stored, const NamedFile& file) {
     return next != stored.end() && (*next == path || next->starts_with(path + "/"));
 }
 
+// Whether the path has a variable, and another entry gives the setting's real path.
+bool is_resolved_in(const std::vector<NamedFile>& named, const NamedFile& file) {
+    return has_path_variable(file.path.native()) &&
+           std::ranges::any_of(named, [&](const NamedFile& other) {
+               return other.setting == file.setting && !has_path_variable(other.path.native());
+           });
+}
+
 }  // namespace
 
 std::vector<NamedFile> absent_files(const Repository& repository, const std::string& backup_id) {
@@ -52,13 +62,18 @@ std::vector<NamedFile> absent_files(const Repository& repository, const std::str
         if (file->path.starts_with(named_files_root)) {
             stored.insert(file->path);
         } else if (file->size <= longest_configuration) {
-            add_new(named_files(file->path.substr(configuration_root.size()),
-                                read(repository, backup_id, *file)),
-                    named);
+            std::ranges::move(named_files(file->path.substr(configuration_root.size()),
+                                          read(repository, backup_id, *file)),
+                              std::back_inserter(named));
         }
     }
-    std::erase_if(named, [&](const NamedFile& file) { return has(stored, file); });
-    return named;
+    std::vector<NamedFile> absent;
+    for (const auto& file : named) {
+        if (!has(stored, file) && !is_resolved_in(named, file)) {
+            add_new({file}, absent);
+        }
+    }
+    return absent;
 }
 
 void add_new(std::vector<NamedFile> more, std::vector<NamedFile>& files) {
