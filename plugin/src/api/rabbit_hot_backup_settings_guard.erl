@@ -5,6 +5,9 @@
 %% process sees each write on its node: it approves an administrator's for the whole cluster, and
 %% reverts anybody else's. A write that no node saw, because the plugin did not run there, is
 %% neither applied nor reverted: it is reported until an administrator writes the parameter again.
+%%
+%% Exported definitions contain the parameter. An import at boot is therefore reverted if it brings
+%% back a value that was replaced at run time.
 -module(rabbit_hot_backup_settings_guard).
 
 -behaviour(gen_server).
@@ -14,11 +17,19 @@
 
 -type parameter() :: rabbit_hot_backup_parameter:parameter().
 
--type state() :: parameter() | none.
+-type phase() :: booting | running.
+
+-type state() :: #{phase := phase(), differing := differing()}.
+
+-type differing() :: parameter() | none.
 %% The stored value, if it differed from the approved one at the last check.
 
 %% How often the stored value is compared with the approved one, in milliseconds.
 -define(CHECK, 5000).
+%% How often the end of the boot is polled, in milliseconds.
+-define(BOOT_POLL, 100).
+%% The acting user of an import at boot, and also of `rabbitmqctl import_definitions`.
+-define(IMPORTER, <<"rmq-internal">>).
 %% The acting user in RabbitMQ's event for a reverted change.
 -define(ACTOR, <<"rabbitmq_hot_backup">>).
 
@@ -46,21 +57,36 @@ init([]) ->
     ok = rabbit_hot_backup_parameter_compat:subscribe(rabbit_hot_backup_parameter:name()),
     Stored = rabbit_hot_backup_parameter:stored(),
     Known = rabbit_hot_backup_approval:load() ++ rabbit_hot_backup_approval:of_peers(),
-    ok = rabbit_hot_backup_approval:set(case Known of
-                                            [] -> {0, Stored};
-                                            _ -> lists:max(Known)
-                                        end),
+    Approval = case Known of
+                   [] -> {0, Stored};
+                   _ -> lists:max(Known)
+               end,
+    ok = case rabbit_hot_backup_approval:load_superseded() of
+             ok -> ok;
+             none -> supersede_older_files(Approval)
+         end,
+    ok = rabbit_hot_backup_approval:merge_superseded(),
+    ok = rabbit_hot_backup_approval:set(Approval),
     case is_approved(Stored) orelse not rabbit_hot_backup_parameter:is_imported_at_boot(Stored) of
         true -> ok;
-        false -> judge(<<"rmq-internal">>, Stored)
+        false -> judge(?IMPORTER, Stored, booting)
     end,
-    {ok, check(Stored)}.
+    self() ! poll_boot,
+    {ok, #{phase => booting, differing => check(Stored)}}.
+
+-spec supersede_older_files(rabbit_hot_backup_approval:approval()) -> ok.
+%% Without a record of the replaced values, as after an upgrade, the age of the files decides.
+supersede_older_files({Microseconds, Approved}) ->
+    Values = rabbit_hot_backup_parameter_compat:in_boot_files_before(
+               rabbit_hot_backup_parameter:name(), Microseconds div 1000000),
+    Older = lists:usort([rabbit_hot_backup_parameter:from_value(Value) || Value <- Values]),
+    rabbit_hot_backup_approval:supersede(Older -- [Approved]).
 
 -spec handle_call({write, parameter(), binary()}, gen_server:from(), state()) ->
           {reply, ok | error, state()}.
 handle_call({write, Parameter, User}, _, State) ->
     case store(Parameter, User) of
-        ok -> {reply, approve(Parameter), State};
+        ok -> {reply, approve_change(Parameter), State};
         error -> {reply, error, State}
     end.
 
@@ -70,11 +96,23 @@ handle_cast({approved, Approval}, State) ->
     {noreply, State}.
 
 -spec handle_info(term(), state()) -> {noreply, state()} | {stop, term(), state()}.
-handle_info({parameter_written, User, Value}, State) ->
-    ok = judge(User, rabbit_hot_backup_parameter:from_value(Value)),
+handle_info({parameter_written, User, Value}, #{phase := Phase} = State) ->
+    ok = judge(User, rabbit_hot_backup_parameter:from_value(Value), Phase),
     {noreply, State};
-handle_info(check, State) ->
-    {noreply, check(State)};
+handle_info(poll_boot, State) ->
+    _ = case rabbit_hot_backup_parameter_compat:has_booted() of
+            true ->
+                %% The events of the boot's imports must come first.
+                ok = rabbit_hot_backup_parameter_compat:flush(),
+                self() ! booted;
+            false ->
+                erlang:send_after(?BOOT_POLL, self(), poll_boot)
+        end,
+    {noreply, State};
+handle_info(booted, State) ->
+    {noreply, State#{phase := running}};
+handle_info(check, #{differing := Before} = State) ->
+    {noreply, State#{differing := check(Before)}};
 handle_info({gen_event_EXIT, _, Reason}, State) ->
     {stop, {events_lost, Reason}, State};
 handle_info(_, State) ->
@@ -84,24 +122,45 @@ handle_info(_, State) ->
 terminate(_, _) ->
     rabbit_hot_backup_parameter_compat:unsubscribe().
 
--spec judge(User :: binary(), parameter()) -> ok.
-judge(User, Written) ->
+-spec judge(User :: binary(), parameter(), phase()) -> ok.
+judge(User, Written, Phase) ->
     ok = adopt_newest(rabbit_hot_backup_approval:of_peers()),
     case is_approved(Written) of
         true -> ok;
-        false -> judge(User, Written, rabbit_hot_backup_parameter:read())
+        false -> judge(User, Written, rabbit_hot_backup_parameter:read(), Phase)
     end.
 
--spec judge(User :: binary(), Written :: parameter(), Approved :: parameter()) -> ok.
-judge(User, Written, Approved) ->
+-spec judge(User :: binary(), Written :: parameter(), Approved :: parameter(), phase()) -> ok.
+judge(User, Written, Approved, Phase) ->
     Result = case rabbit_hot_backup_parameter_compat:is_administrator(User) of
-                 true -> approve(Written);
-                 false -> revert(Written, Approved)
+                 true when User =:= ?IMPORTER, Phase =:= booting -> judge_import(Written, Approved);
+                 true -> approve_change(Written);
+                 false -> refuse(Written, Approved)
              end,
     Changes = rabbit_hot_backup_parameter:describe(
                 rabbit_hot_backup_parameter:difference(Approved, Written)),
     _ = rabbit_hot_backup_audit:record(configure, #{user => User}, #{settings => Changes}, Result),
     ok.
+
+-spec judge_import(Written :: parameter(), Approved :: parameter()) ->
+          ok | {error, rabbit_hot_backup_protocol:error()}.
+%% An import supersedes nothing, so an edit of the file can be taken back in the file.
+judge_import(Written, Approved) ->
+    case rabbit_hot_backup_approval:is_superseded(Written) of
+        false ->
+            approve(Written);
+        true ->
+            ok = revert(Written, Approved),
+            {error, rabbit_hot_backup_protocol:error(
+                      usage, "the definitions that are loaded at boot have an outdated value of "
+                      "the global parameter hot_backup, so the newer settings are kept", [],
+                      "Remove the parameter from the definitions, or export them again.")}
+    end.
+
+-spec approve_change(parameter()) -> ok.
+approve_change(Parameter) ->
+    ok = rabbit_hot_backup_approval:supersede([rabbit_hot_backup_parameter:read()] -- [Parameter]),
+    approve(Parameter).
 
 -spec approve(parameter()) -> ok.
 approve(Parameter) ->
@@ -114,11 +173,16 @@ adopt(Approval) ->
     ok = rabbit_hot_backup_approval:set(Approval),
     rabbit_hot_backup_log_control:refresh().
 
--spec revert(Written :: parameter(), Approved :: parameter()) ->
-          {error, rabbit_hot_backup_protocol:error()}.
+-spec revert(Written :: parameter(), Approved :: parameter()) -> ok.
 %% A later write is left to be judged by its own event.
 revert(Written, Approved) ->
     _ = rabbit_hot_backup_parameter:stored() =:= Written andalso store(Approved, ?ACTOR),
+    ok.
+
+-spec refuse(Written :: parameter(), Approved :: parameter()) ->
+          {error, rabbit_hot_backup_protocol:error()}.
+refuse(Written, Approved) ->
+    ok = revert(Written, Approved),
     {error, rabbit_hot_backup_protocol:error(
               usage, "only an administrator may change the global parameter hot_backup, so the "
               "change is reverted", [],
@@ -136,7 +200,7 @@ store(Parameter, User) ->
             Result
     end.
 
--spec check(state()) -> state().
+-spec check(differing()) -> differing().
 %% A difference is reported when it is seen twice: the first time, its event may be on the way.
 check(Before) ->
     _ = erlang:send_after(?CHECK, self(), check),
@@ -157,8 +221,12 @@ check(Before) ->
 adopt_newest(Approvals) ->
     Current = rabbit_hot_backup_approval:current(),
     case lists:max([Current | Approvals]) of
-        Current -> ok;
-        Newer -> adopt(Newer)
+        Current ->
+            ok;
+        Newer ->
+            ok = adopt(Newer),
+            ok = rabbit_hot_backup_approval:merge_superseded(),
+            rabbit_hot_backup_approval:save_if_missing()
     end.
 
 -spec is_approved(parameter()) -> boolean().

@@ -6,8 +6,10 @@
 -behaviour(gen_event).
 
 -export([has_events/0, subscribe/1, unsubscribe/0, flush/0]).
--export([is_administrator/1, imported_at_boot/1]).
+-export([is_administrator/1, has_booted/0, imported_at_boot/1, in_boot_files_before/2]).
 -export([init/1, handle_event/2, handle_call/2, handle_info/2]).
+
+-include_lib("kernel/include/file.hrl").
 
 %% Copied from rabbit.hrl.
 -record(event, {type, props, reference, timestamp}).
@@ -99,18 +101,43 @@ is_external_administrator(User) ->
         _:_ -> false
     end.
 
+-spec has_booted() -> boolean().
+%% RabbitMQ imports `load_definitions` after it has started the plugins, and before this is true.
+has_booted() ->
+    rabbit:is_running().
+
 -spec imported_at_boot(Name :: atom()) -> [Value :: term()].
 %% The parameter's values in the file of `management.load_definitions`. RabbitMQ imports that file
 %% before it starts any plugin, so nobody receives the event.
 imported_at_boot(Name) ->
+    [Value || File <- files_in(application:get_env(rabbitmq_management, load_definitions, none)),
+              Value <- values_in(File, Name)].
+
+-spec in_boot_files_before(Name :: atom(), Seconds :: integer()) -> [Value :: term()].
+%% The parameter's values in all local boot definitions that were last modified before that time.
+in_boot_files_before(Name, Seconds) ->
+    Paths = [application:get_env(Application, load_definitions, none)
+             || Application <- [rabbit, rabbitmq_management]]
+        ++ [Path || {ok, [_ | _] = Source} <- [application:get_env(rabbit, definitions)],
+                    {local_path, Path} <- Source],
+    [Value || File <- lists:flatmap(fun files_in/1, Paths),
+              {ok, #file_info{mtime = Modified}} <- [file:read_file_info(File, [{time, posix}])],
+              Modified < Seconds, Value <- values_in(File, Name)].
+
+-spec files_in(Setting :: term()) -> [file:filename_all()].
+files_in(Path) when is_list(Path); is_binary(Path) ->
+    case file:list_dir(Path) of
+        {ok, Names} -> [filename:join(Path, Name) || Name <- Names];
+        {error, _} -> [Path]
+    end;
+files_in(_) ->
+    [].
+
+-spec values_in(file:filename_all(), Name :: atom()) -> [Value :: term()].
+values_in(File, Name) ->
     try
-        {ok, Path} = application:get_env(rabbitmq_management, load_definitions),
-        Files = case filelib:is_dir(Path) of
-                    true -> [filename:join(Path, File) || File <- filelib:wildcard("*", Path)];
-                    false -> [Path]
-                end,
-        [Value || File <- Files, {ok, Json} <- [file:read_file(File)],
-                  #{<<"name">> := Found, <<"value">> := Value}
+        {ok, Json} = file:read_file(File),
+        [Value || #{<<"name">> := Found, <<"value">> := Value}
                       <- maps:get(<<"global_parameters">>, rabbit_json:decode(Json), []),
                   Found =:= atom_to_binary(Name)]
     catch

@@ -5,15 +5,21 @@
 %% node has it in memory and in a file of its data directory, so that it is backed up and restored
 %% with the metadata. The file has the fingerprint of the metadata store, and does not count after a
 %% reset. Of two approvals the one with the higher version counts.
+%%
+%% The values that were replaced at run time are remembered as hashes, to recognize an outdated
+%% export. They are a second term in the file, which versions up to 1.2.0 ignore.
 -module(rabbit_hot_backup_approval).
 
 -export([start/0, applies/0, current/0, next/1, of_peers/0, peers/0]).
 -export([load/0, set/1, save_if_missing/0]).
 -export([unconfirmed/0, set_unconfirmed/1]).
+-export([superseded/0, is_superseded/1, supersede/1, load_superseded/0, merge_superseded/0]).
 
 -export_type([approval/0]).
 
 -type approval() :: {Version :: non_neg_integer(), rabbit_hot_backup_parameter:parameter()}.
+
+-type hashes() :: ordsets:ordset(non_neg_integer()).
 
 %% How long other nodes may take to answer, in milliseconds.
 -define(ANSWER, 2000).
@@ -47,7 +53,47 @@ set_unconfirmed(Parameter) ->
     true = ets:insert(?MODULE, {unconfirmed, Parameter}),
     ok.
 
--spec lookup(approval | unconfirmed) -> term().
+-spec superseded() -> hashes().
+%% Also called by other nodes.
+superseded() ->
+    case lookup(superseded) of
+        none -> [];
+        Hashes -> Hashes
+    end.
+
+-spec is_superseded(rabbit_hot_backup_parameter:parameter()) -> boolean().
+is_superseded(Parameter) ->
+    lists:member(hash(Parameter), superseded()).
+
+-spec supersede([rabbit_hot_backup_parameter:parameter()]) -> ok.
+%% The next set/1 saves them.
+supersede(Parameters) ->
+    add_superseded([hash(Parameter) || Parameter <- Parameters]).
+
+-spec load_superseded() -> ok | none.
+load_superseded() ->
+    case read() of
+        {_, Hashes} when is_list(Hashes) -> add_superseded(Hashes);
+        _ -> none
+    end.
+
+-spec merge_superseded() -> ok.
+%% Adds those of the other nodes.
+merge_superseded() ->
+    {Answers, _} = rpc:multicall(peers(), ?MODULE, superseded, [], ?ANSWER),
+    add_superseded(lists:append([Hashes || Hashes <- Answers, is_list(Hashes)])).
+
+-spec add_superseded([non_neg_integer()]) -> ok.
+add_superseded(Hashes) ->
+    true = ets:insert(?MODULE, {superseded, lists:usort(Hashes ++ superseded())}),
+    ok.
+
+-spec hash(rabbit_hot_backup_parameter:parameter()) -> non_neg_integer().
+%% The same in every Erlang release.
+hash(Parameter) ->
+    erlang:phash2(Parameter, 1 bsl 32).
+
+-spec lookup(approval | unconfirmed | superseded) -> term().
 lookup(Key) ->
     try
         ets:lookup_element(?MODULE, Key, 2)
@@ -74,19 +120,31 @@ of_peers() ->
 -spec load() -> [approval()].
 %% Loads the approval from the file, if it is readable and belongs to this metadata store.
 load() ->
+    [Approval || {Approval, _} <- [read()]].
+
+-spec read() -> {approval(), hashes() | none} | none.
+read() ->
     try
         {ok, Bytes} = file:read_file(file()),
-        {Store, {_, _} = Approval} = binary_to_term(Bytes),
-        [Approval || lists:member(rabbit_hot_backup_compat:store_fingerprint(), [Store, none])]
+        {{Store, {_, _} = Approval}, Used} = binary_to_term(Bytes, [used]),
+        true = lists:member(rabbit_hot_backup_compat:store_fingerprint(), [Store, none]),
+        case Bytes of
+            <<_:Used/binary>> -> {Approval, none};
+            <<_:Used/binary, Hashes/binary>> -> {Approval, binary_to_term(Hashes)}
+        end
     catch
-        error:_ -> []
+        error:_ -> none
     end.
+
+-spec is_saved() -> boolean().
+is_saved() ->
+    read() =:= {current(), superseded()}.
 
 -spec set(approval()) -> ok.
 %% Sets and saves the approval. It applies even if the file cannot be written.
 set(Approval) ->
     true = ets:insert(?MODULE, {approval, Approval}),
-    case load() =:= [Approval] orelse save(Approval) of
+    case is_saved() orelse save(Approval) of
         {error, Reason} ->
             rabbit_hot_backup_compat:log(
               warning,
@@ -99,13 +157,14 @@ set(Approval) ->
 -spec save_if_missing() -> ok.
 %% The migration to Khepri changes the fingerprint, and may remove the file.
 save_if_missing() ->
-    _ = load() =:= [current()] orelse save(current()),
+    _ = is_saved() orelse save(current()),
     ok.
 
 -spec save(approval()) -> ok | {error, file:posix() | badarg | terminated | system_limit}.
 save(Approval) ->
     Temporary = <<(file())/binary, "~">>,
-    Bytes = term_to_binary({rabbit_hot_backup_compat:store_fingerprint(), Approval}),
+    Bytes = [term_to_binary({rabbit_hot_backup_compat:store_fingerprint(), Approval}),
+             term_to_binary(superseded())],
     case file:write_file(Temporary, Bytes, [raw, sync]) of
         ok -> file:rename(Temporary, file());
         {error, Reason} -> {error, Reason}
