@@ -138,6 +138,17 @@ OrderedJson report_setup_plan(const SetupPlan& plan, std::uint64_t bytes, Output
             {"retention", effects}};
 }
 
+void print_configuration_lines(const SetupPlan& plan, Output& output) {
+    output.paragraph(
+        "A broker that loses its data also loses its runtime settings. To keep these, add to "
+        "rabbitmq.conf:");
+    for (const auto* values : {&plan.kept, &plan.changes}) {
+        for (const auto& [name, value] : *values) {
+            output.line("  hot_backup." + name + " = " + printable(value));
+        }
+    }
+}
+
 // Returns the summary's `round`.
 OrderedJson run_reported_round(NodeControl& node, const NodeControl::Waiting& waiting,
                                Output& output) {
@@ -194,6 +205,7 @@ ExitCode setup_command(const SetupArguments& arguments, Output& output) {
     if (!plan.changes.empty()) {
         node.change_settings(plan.changes, arguments.user);
     }
+    print_configuration_lines(plan, output);
     const char* phase = "backup and copy";
     const auto waiting = [&] {
         if (arguments.is_job) {
