@@ -2,7 +2,6 @@
 
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/moment.hpp"
-#include "sidecar/base/program_path.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/cli/inspect/message_log_output.hpp"
@@ -67,7 +66,7 @@ std::string print_undo_advice(const QueueName& queue, const BackupOrigin& newest
     output.paragraph(
         "To undo its last purge or deletion, with the messages that arrived after the backup if a "
         "log has them:");
-    output.line("  " + printable(with_program_path(command)));
+    output.command(command);
     return command;
 }
 
@@ -160,7 +159,7 @@ void print_fall(const QueueHistory& history, const QueueFall& fall, bool with_te
         " between " + moment_text(before.backup->instant) + " and " +
         moment_text(after.backup->instant) + ". To restore its messages (" +
         depth_text(*source.queue) + ')' + (source.damaged ? " from a corrupt backup:" : ":"));
-    output.line("  " + printable(with_program_path(command)));
+    output.command(command);
 }
 
 void explain_last_unknown_count(const QueueHistory& history, Output& output) {
@@ -218,8 +217,8 @@ void print_history(const QueueHistory& history, const std::optional<LoggedPeriod
                          [](const QueueDepth& depth) { return depth.queue.has_value(); });
         output.line("");
         output.line("No drop in these backups. If the queue lost messages since the last one:");
-        output.line("  " + printable(with_program_path(restore_command_line(
-                               *last->backup, *newest.backup, *last->queue, arguments))));
+        output.command(
+            restore_command_line(*last->backup, *newest.backup, *last->queue, arguments));
     }
     const auto estimated =
         static_cast<std::size_t>(std::ranges::count_if(history.depths, [](const QueueDepth& depth) {
@@ -264,8 +263,7 @@ void print_deleted_queues(const DeletedQueues& deleted, const BackupOrigin& newe
         const auto& first = deleted.queues.front();
         output.line("");
         output.line("To restore the first of them:");
-        output.line("  " + printable(with_program_path(restore_command_line(
-                               *first.backup, newest, first.queue, arguments))));
+        output.command(restore_command_line(*first.backup, newest, first.queue, arguments));
         print_undo_advice({first.queue.statistics.vhost, first.queue.statistics.name}, newest,
                           arguments, output);
     }

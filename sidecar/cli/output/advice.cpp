@@ -1,5 +1,7 @@
 #include "sidecar/cli/output/advice.hpp"
 
+#include "sidecar/base/program_path.hpp"
+
 namespace hot_backup {
 namespace {
 
@@ -26,7 +28,7 @@ void print_advice(const Advice& advice, Output& output) {
     OrderedJson json{{"message_type", "advice"}, {"line", printable(advice.text)}};
     output.paragraph(printable(advice.text));
     if (has_pasteable_command(advice)) {
-        output.line("  " + advice.command);
+        output.command(advice.command);
         json["command"] = advice.command;
     }
     output.message(json);
@@ -35,13 +37,13 @@ void print_advice(const Advice& advice, Output& output) {
 AdvisedError::AdvisedError(const Error& error, const std::vector<Advice>& advice)
     : Error(error, error.what(), hint_with_advice(error, advice)) {
     for (const auto& one : advice) {
-        lines_.push_back("HINT: " + printable(one.text));
+        lines_.push_back("HINT: " + printable(with_program_path(one.text)));
         if (has_pasteable_command(one)) {
-            lines_.push_back("  " + one.command);
+            lines_.push_back("  " + with_program_path(one.command));
         }
     }
     if (!error.hint().empty()) {
-        lines_.push_back("HINT: " + printable(error.hint()));
+        lines_.push_back("HINT: " + printable(with_program_path(error.hint())));
     }
 }
 

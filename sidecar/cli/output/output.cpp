@@ -131,6 +131,10 @@ void Output::line(std::string_view text) {
     std::cout << escape_controls(text) << '\n';
 }
 
+void Output::command(std::string_view text) {
+    line("  " + printable(with_program_path(text)));
+}
+
 void Output::print_held_lines() {
     for (const auto& text : held_lines_) {
         std::cout << escape_controls(text) << '\n';

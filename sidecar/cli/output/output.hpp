@@ -56,6 +56,8 @@ public:
     void line(std::string_view text);
     // The same, wrapped on a terminal. Not for a command that is meant to be copied.
     void paragraph(std::string_view text);
+    // An indented command to copy, in a form that works where it is printed.
+    void command(std::string_view text);
     // A line for programs; nothing without --json. Adds "message_type":"summary".
     void summary(OrderedJson object);
     // The same in two steps, for thousands of them: the first is safe in any thread.

@@ -1,6 +1,5 @@
 // `recover-cluster`: continues a cluster without its lost nodes. docs/restore.md.
 #include "sidecar/backup/delegated_backup.hpp"
-#include "sidecar/base/program_path.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/broker/node_access.hpp"
@@ -95,7 +94,7 @@ OrderedJson report_lost_queues(const std::vector<QueueName>& queues, const std::
     for (const auto& queue : queues) {
         const auto command = "rabbitmq-hot-backup restore latest --into " + shell_word(node) +
                              " --queue " + shell_word(queue_argument(queue));
-        output.line("  " + printable(with_program_path(command)));
+        output.command(command);
         entries.push_back({{"vhost", queue.vhost}, {"name", queue.name}, {"restore", command}});
     }
     return entries;

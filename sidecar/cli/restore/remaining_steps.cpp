@@ -2,7 +2,6 @@
 
 #include "erlang_port/tcp.hpp"
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/base/program_path.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/conf_file.hpp"
@@ -134,7 +133,7 @@ void print_overdue_step(const Repository& repository, const BackupOrigin& origin
         "To recover exactly those, run this once all nodes are running, and before clients "
         "connect:");
     output.line("");
-    output.line("  " + printable(with_program_path(command)));
+    output.command(command);
 }
 
 }  // namespace hot_backup

@@ -32,7 +32,7 @@ void print_lost(const std::string& id, const LostFile& lost, Output& output) {
 
 void print_commands(const std::vector<std::string>& lines, Output& output) {
     for (const std::string& line : lines) {
-        output.line("  " + printable(with_program_path(line)));
+        output.command(line);
     }
 }
 

@@ -1,4 +1,3 @@
-#include "sidecar/base/program_path.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/confirmation.hpp"
@@ -52,7 +51,7 @@ void suggest_undo(const RestoreArguments& arguments, const RestoreResult& result
                      (!has_log    ? "finds the best source:"
                       : is_logged ? "adds them from the message log:"
                                   : "adds them from its Raft log:"));
-    output.line("  " + printable(with_program_path(command)));
+    output.command(command);
     summary["undo"] = {{"vhost", queue.vhost}, {"queue", queue.name}, {"has_log", has_log}};
 }
 

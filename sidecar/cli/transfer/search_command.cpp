@@ -1,7 +1,6 @@
 #include "sidecar/cli/transfer/search_command.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/moment.hpp"
-#include "sidecar/base/program_path.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
@@ -105,7 +104,7 @@ std::vector<std::string> print_restore_commands(const SearchResult& result, cons
         command += (arguments.node.given ? into_options(arguments.node.name) : "") +
                    (arguments.source.empty() ? "" : " --source " + shell_word(arguments.source)) +
                    repository_options(arguments.repository);
-        output.line("  " + printable(with_program_path(command)));
+        output.command(command);
         command = replace_invalid_utf8(command);
     }
     return commands;

@@ -217,7 +217,7 @@ private:
         const bool is_first = command_.empty();
         command_ = arguments_.command_line({{UndoStep::Kind::undo, options}});
         output_.paragraph((is_first ? "--event ID undoes a single event. " : "") + text);
-        output_.line("  " + printable(command_));
+        output_.command(command_);
     }
 
     // Only open events count, so that an undone one does not connect two accidents.

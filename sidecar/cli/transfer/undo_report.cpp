@@ -132,7 +132,7 @@ OrderedJson UndoReport::command_of(const std::vector<UndoStep>& steps) const {
 
 void UndoReport::print_command(const OrderedJson& command) {
     if (!command.is_null()) {
-        output_.line("  " + command.get<std::string>());
+        output_.command(command.get<std::string>());
     }
 }
 
