@@ -13,7 +13,8 @@ namespace {
 
 bool introduces_command(std::string_view text) {
     return text.empty() || text.ends_with('`') || text.ends_with("  ") || text.ends_with(": ") ||
-           text.ends_with("see ") || text.ends_with("&& ") || text.ends_with("sudo ");
+           text.ends_with("see ") || text.ends_with("See ") || text.ends_with("&& ") ||
+           text.ends_with("sudo ");
 }
 
 }  // namespace

@@ -109,9 +109,8 @@ void add_connection(CLI::App& command, NodeCredentials& credentials) {
     command.add_flag("-l,--longnames", credentials.long_names,
                      "The node uses long (fully qualified) names.");
     add_value(command, "--cookie-file", "FILE", credentials.cookie_file,
-              "File with the Erlang cookie. Default: $RABBITMQ_ERLANG_COOKIE, then "
-              "~/.erlang.cookie, then RabbitMQ's "
-              "own.");
+              "File with the Erlang cookie. Default: $RABBITMQ_ERLANG_COOKIE, or whichever the "
+              "node accepts of ~/.erlang.cookie and RabbitMQ's own.");
     add_value(command, "--tls", "FILE", credentials.tls_file,
               "The nodes' -ssl_dist_optfile, if they use inter-node TLS. Default: the one in "
               "rabbitmq-env.conf.");
