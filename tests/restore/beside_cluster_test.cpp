@@ -194,7 +194,7 @@ TEST_CASE("a whole cluster is restored node by node, also where some have starte
     check_refused(restore(lost, repository, {"--part", lost.node()}), cluster.at(0), lost);
 
     // A minority is not joined, and a backup without one node is not recommended.
-    back_up(cluster.at(0), repository, {"--allow-missing"});
+    back_up(cluster.at(0), repository, {"--allow-missing", lost.node()});
     cluster.at(1).kill9();
     CHECK_THAT(start_if_lost(lost, lost.node(), repository), names_explicit_step);
 }
