@@ -65,7 +65,7 @@ copy_in_container_layer() {
         inside install -d -o rabbitmq $directory
         quietly api hot-backup/settings --request PUT --data "{\"copy_to\": \"$directory\"}"
         quietly hot_backup run-now
-        must_fail '^warn[a-z]* +copies .*(same file system|writable layer)' hot_backup check --strict
+        must_fail '^WARNING +copies .*(same file system|writable layer)' hot_backup check --strict
     done
     quietly api hot-backup/settings --request PUT --data '{"copy_to": null}'
 }
