@@ -34,6 +34,7 @@ make_debian_image() {
     # ccache recognizes a compiler by its size and time.
     touch --no-dereference --reference "$root/usr/bin/g++-12" "$root/usr/local/bin/c++"
     import_image "$root" $debian --change 'ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin' \
+        --change 'ENV CXX=/usr/local/bin/c++' \
         --change 'ENV CCACHE_DIR=/ccache' --change 'ENV CCACHE_MAXSIZE=500M'
     mkdir -p "$CACHE/roots/ccache"
     sed -i "/^\[containers\]/a volumes = [\"$CACHE/roots/ccache:/ccache\"]" "$CONTAINERS_CONF"
