@@ -102,7 +102,8 @@ packages="g++ cmake ninja-build $libraries"
 for_release="ca-certificates rpm"
 # With ccache from the start, the tests reuse the quick start's build.
 for_quickstart="ccache rabbitmq-server amqp-tools curl"
-for_platforms="aardvark-dns catatonit conmon netavark iptables iproute2 mmdebstrap python3-yaml curl jq"
+for_platforms="aardvark-dns catatonit conmon netavark iptables iproute2 mmdebstrap python3-yaml curl jq
+    ca-certificates e2fsprogs erlang-base git"
 tier=
 case ${1:-} in
     build) ;;
