@@ -102,9 +102,11 @@ encrypted_recovery() {
     grep -q AES-256-GCM "$(claim_directory hot-backups)/repository.json" ||
         fail "encrypted.yaml does not encrypt"
 
-    must_fail '`.*rabbitmq-hot-backup list.*`' in_pod 0 $program show 20200101T000000.000Z
-    quietly in_pod 0 sh -c "$(sed -n 's/.*`\(.* list[^`]*\)`.*/\1/p' "$STATE/output")"
-    output_has "$BACKUP"
+    # The hint's command must work, although the program is not in PATH.
+    quietly in_pod 0 $program protect "$BACKUP"
+    must_fail '`.* unprotect .*`' in_pod 0 $program delete "$BACKUP"
+    quietly in_pod 0 sh -c "$(sed -n 's/.*`\(.*\)`.*/\1/p' "$STATE/output")"
+    output_has "no longer protected: $BACKUP"
 
     quietly kubectl delete secrets --all
     follow "$encryption" 'create secret'
@@ -114,6 +116,43 @@ encrypted_recovery() {
     begin_recovery "$STATE/own.json"
     initialize_twice
     output_has 'has data, so nothing is restored'
+    expect_restored_files
+}
+
+# apply_released EXAMPLE [SED_SCRIPT]: by default with the new image.
+apply_released() {
+    sed -e "${2-s/:previous$/:$version/}" -e 's/replicas: 3/replicas: 1/' "$STATE/released/$1" \
+        > "$STATE/released.yaml"
+    quietly kubectl apply -f "$STATE/released.yaml"
+    reconcile
+    await_admission
+    quietly kubectl delete pod hot-server-0
+}
+
+# The changelog's notice: the fault, and each of its two remedies.
+released_manifests() {
+    enter_namespace released
+    load_previous_release
+    create_key_secret
+    create_s3_secret
+    apply_released cluster.yaml ''
+    create_containers 0
+    quietly run_init_containers
+    must_fail 'File exists' run_init_containers
+    apply_released cluster.yaml 's/cp, -R,/cp, -Rf,/'
+    initialize_twice
+
+    for example in encrypted.yaml s3.yaml sidecar.yaml cluster.yaml; do
+        apply_released $example
+        initialize_twice
+    done
+    start_cluster
+    log_in
+    add_queue 0 orders classic
+    back_up 0
+    delete_cluster "$STATE/released/restore.yaml"
+    apply_released restore.yaml
+    initialize_twice
     expect_restored_files
 }
 
@@ -251,7 +290,7 @@ can_limit_resources || echo "This cgroup delegates no controllers: the pods run 
 enter_project
 follow Kubernetes '^docker tag|^cd '
 quietly podman tag "$image:$version" $image:1.0.0 $image:1.2.0
-use_one_node .
+adapt_examples .
 
 if [ $# -gt 0 ]; then
     for selected in "$@"; do run_case "$selected"; done
@@ -262,6 +301,7 @@ run_case copied_manifest_with_new_image
 run_case sidecar_stops_and_restores
 run_case encrypted_recovery
 is_soak || exit 0
+run_case released_manifests
 run_case sidecar_life_cycle
 run_case encrypted_life_cycle
 if [ -x "$weed" ]; then

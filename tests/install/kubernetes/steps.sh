@@ -25,7 +25,7 @@ log_in() {
 }
 request() {  # POD METHOD PATH [BODY]
     curl --silent --show-error --fail-with-body --noproxy '*' --user "$credentials" \
-        --request "$2" "http://$(address_of "$1"):15672/api/$3" ${4:+--data "$4"}
+        --max-time 60 --request "$2" "http://$(address_of "$1"):15672/api/$3" ${4:+--data "$4"}
 }
 
 # add_queue POD NAME TYPE: with one confirmed message.
@@ -69,13 +69,19 @@ load_previous_release() {
     tar -C "$STATE/released" --strip-components=4 --wildcards -xf "$previous"/*.tar.gz \
         '*/docs/examples/kubernetes'
     sed -i "s|$image:.*|$image:previous|" "$STATE/released"/*.yaml
-    use_one_node "$STATE/released"
+    adapt_examples "$STATE/released"
     quietly podman load --input "$previous"/*.oci.tar
     quietly podman tag "$(sed -n 's/^Loaded image: //p' "$STATE/output")" $image:previous
     # Until the next release, both have the same version.
     quietly podman load --input "$STATE/plugin.oci.tar"
 }
-use_one_node() { sed -i 's/replicas: 3/replicas: 1/' "$1/encrypted.yaml" "$1/s3.yaml"; }
+
+# adapt_examples DIRECTORY: only cluster.yaml keeps three nodes. No scheduled round may start
+# during the test, because it would prune the test's backups.
+adapt_examples() {
+    sed -i 's/replicas: 3/replicas: 1/' "$1/encrypted.yaml" "$1/s3.yaml"
+    sed -i "s/schedule = 30 2 /schedule = 30 $(date --utc --date '12 hours' +%-H) /" "$1"/*.yaml
+}
 
 start_previous_release() {  # EXAMPLE
     load_previous_release
@@ -96,6 +102,10 @@ expect_upgrade() {
 # The new queue is in no backup, so a needless restore would lose it.
 survive_reboot() {
     add_queue 0 before-reboot quorum
+    # Ra saves a new queue's name with a delay, and loses the queue if it is killed before that.
+    for pod in $pods; do
+        quietly in_pod "$pod" rabbitmqctl eval 'ok = dets:sync(ra_directory_reverse).'
+    done
     kill_pods
     start_cluster
     expect_messages
