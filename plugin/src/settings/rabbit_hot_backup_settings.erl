@@ -155,7 +155,10 @@ next_runs(Job, Parameter) ->
 %% The program that does the work. A relative path is one within the plugin: there it is where the
 %% plugin was unpacked from an archive.
 executable() ->
-    Executable = value(executable),
+    program_path(value(executable)).
+
+-spec program_path(file:filename()) -> file:filename().
+program_path(Executable) ->
     case filename:pathtype(Executable) of
         absolute -> Executable;
         _ -> filename:join(code:priv_dir(rabbitmq_hot_backup), Executable)
@@ -576,7 +579,14 @@ take_back() ->
            end,
     lists:foreach(fun({Name, Value}) -> application:set_env(rabbitmq_hot_backup, Name, Value) end,
                   case rabbit_hot_backup_compat:is_booted() of
-                      true -> Kept;
+                      true -> [Setting || Setting <- Kept, not is_replaced_program(Setting)];
                       false -> []
                   end),
     application:set_env(rabbitmq_hot_backup, is_known, true).
+
+-spec is_replaced_program({atom(), term()}) -> boolean().
+%% A package and the archive have the program in different places, and one can replace the other.
+is_replaced_program({executable, Kept}) ->
+    not filelib:is_regular(program_path(Kept)) andalso filelib:is_regular(executable());
+is_replaced_program(_) ->
+    false.
