@@ -14,9 +14,11 @@ compiling='^(docker build|sh tests/packages.sh build|cmake --preset)'
 
 # run_commands HEADING LINES [SHELL]: LINES selects among the heading's commands, as in sed.
 run_commands() {
-    files=$(commands_of $page "$1" | sed -n "$2p" | xargs grep -LE "$compiling")
+    files=$(commands_of $page "$1" | sed -n "$2p")
     shift 2
-    for file in $files; do run_command "$file" "$@"; done
+    for file in $files; do
+        grep -Eq "$compiling" "$file" || run_command "$file" "$@"
+    done
 }
 service() { quietly on_machine "systemctl $1 rabbitmq-server"; }
 property() { on_machine "systemctl show --value --property $1 rabbitmq-server"; }

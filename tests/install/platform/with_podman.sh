@@ -35,7 +35,8 @@ http_proxy = false
 # Otherwise Podman loads a profile into the host's kernel.
 apparmor_profile = "unconfined"
 env = ["ERL_AFLAGS=+sbwt none +sbwtdcpu none +sbwtdio none", "RABBITMQ_SCHEDULER_BIND_TYPE=u",
-       "HOT_BACKUP_NO_METADATA_SERVICE=true", "AWS_EC2_METADATA_DISABLED=true"]
+       "HOT_BACKUP_NO_METADATA_SERVICE=true", "AWS_EC2_METADATA_DISABLED=true",
+       "container=podman"]
 [engine]
 cgroup_manager = "cgroupfs"
 events_logger = "file"
