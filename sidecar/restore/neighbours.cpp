@@ -124,11 +124,7 @@ bool is_of_the_same_restore(RunningNode& node, const NeighbourQuestion& question
     return !node.serves() || is_ongoing_restore(origin->restored, question);
 }
 
-State state_of(RunningNode& node, const std::vector<std::string>& members,
-               const NeighbourQuestion& question) {
-    if (is_of_the_same_restore(node, question)) {
-        return State::restored;
-    }
+State membership_of(const std::vector<std::string>& members, const NeighbourQuestion& question) {
     const auto is_restored = [&](const std::string& member) {
         return std::ranges::find(question.restored, member) != question.restored.end();
     };
@@ -151,9 +147,14 @@ Neighbour ask_itself(const std::string& node, const NeighbourQuestion& question)
     }
     try {
         RunningNode running(node, question);
+        const bool is_restored = is_of_the_same_restore(running, question);
+        // While it waits for a majority, a query of its members may block.
+        if (is_restored && !running.serves()) {
+            return {node, State::restored, {}};
+        }
         const auto members = running.members();
         return {.node = node,
-                .state = state_of(running, members, question),
+                .state = is_restored ? State::restored : membership_of(members, question),
                 .reason = {},
                 .members = members,
                 .served_identity = running.served_identity()};
