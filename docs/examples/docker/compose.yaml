@@ -39,7 +39,9 @@ configs:
     content: |
       hot_backup.schedule = 30 2 * * *
       hot_backup.drill.schedule = 0 4 * * sun
+      hot_backup.retention.keep_within = 1d
       hot_backup.retention.keep_daily = 7
       hot_backup.retention.keep_weekly = 5
       hot_backup.copy_to = /mnt/offsite/copies
+      hot_backup.copy_to.retention.keep_within = 1d
       hot_backup.copy_to.retention.keep_daily = 30

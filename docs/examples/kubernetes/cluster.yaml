@@ -19,6 +19,7 @@ spec:
     additionalConfig: |
       hot_backup.schedule = 30 2 * * *
       hot_backup.schedule.allow_missing = true
+      hot_backup.retention.keep_within = 1d
       hot_backup.retention.keep_daily = 7
   override:
     statefulSet:

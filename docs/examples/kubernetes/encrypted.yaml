@@ -18,6 +18,7 @@ spec:
       hot_backup.encryption.key_file = /etc/hot-backup/key
       hot_backup.schedule = 30 2 * * *
       hot_backup.schedule.allow_missing = true
+      hot_backup.retention.keep_within = 1d
       hot_backup.retention.keep_daily = 7
   override:
     statefulSet:

@@ -11,6 +11,7 @@ config:
     hot_backup.repository = s3://backups/hot
     hot_backup.schedule = 30 2 * * *
     hot_backup.schedule.allow_missing = true
+    hot_backup.retention.keep_within = 1d
     hot_backup.retention.keep_daily = 7
 extraEnvVars:
   - name: AWS_ACCESS_KEY_ID

@@ -86,6 +86,11 @@ std::vector<std::string> setup_notes(const SetupPlan& plan, std::uint64_t bytes)
                 format_bytes(31 * bytes) + '.';
     }
     std::vector<std::string> notes{disk, plan.undo_note};
+    if (!has("retention.keep_within")) {
+        notes.emplace_back(
+            "The existing retention may delete the backup that an undo needs. To keep it, run "
+            "`rabbitmqctl set_hot_backup retention.keep_within 1d`.");
+    }
     if (has("message_log.queues")) {
         notes.emplace_back(
             "The message log adds the size of every logged message; twice that for a quorum "
