@@ -145,7 +145,8 @@ private:
         configure_object_storage(arguments_.repository, copy_to);
         if (const auto copy = open_if_initialized(copy_to); copy && has_ever_had_backups(*copy)) {
             throw doubt("only the off-site copy has backups",
-                        "Restore from it with --repository " + shell_word(copy_to) + ".");
+                        "Run `rabbitmq-hot-backup restore latest --repository " +
+                            shell_word(copy_to) + " --target-dir " + shell_word(directory_) + "`.");
         }
     }
 
@@ -220,7 +221,7 @@ private:
         if (complete == nullptr || !complete->nodes.contains(node_)) {
             return "No backup of all members was found: see docs/restore.md.";
         }
-        return "If all have lost it, restore the complete backup " + complete->id +
+        return "If all have lost it, stop them, and restore the complete backup " + complete->id +
                " on every member, here with " + restore_step(*complete) + ".";
     }
 

@@ -375,8 +375,9 @@ ExitCode restore_command(const RestoreArguments& arguments, Output& output) {
         output.line("Nothing was restored: " + printable(start->reason) + ".");
         if (start->outcome == "join_cluster") {
             output.warning(
-                "if it replaces a member, restore that member's classic queues and replicas: see "
-                "docs/restore.md, \"One node of a cluster is lost\"");
+                "if it replaces a member, that member's classic queues are now empty. Restore each "
+                "with the command that `rabbitmq-hot-backup history --queue QUEUE` prints, and "
+                "check the replicas: see docs/restore-node.md, \"Restore automatically\"");
         }
         output.summary({{"outcome", start->outcome}, {"reason", start->reason}});
         return exit_done;
