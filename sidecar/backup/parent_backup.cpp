@@ -56,20 +56,9 @@ void record_shared_damage(const Repository& repository, const std::set<std::stri
     }
 }
 
-// The backup's missing or recorded packs, found without its file lists.
-std::set<std::string> packs_behind_damage(const Repository& repository, const std::string& id,
-                                          bool lists_are_corrupt) try {
-    auto manifest = repository.read_manifest(id);
-    std::set<std::string> packs;
-    for (const auto& list : lists_are_corrupt ? manifest.lists() : std::vector<FileList>()) {
-        packs.insert({list.extents.front().pack.text(), list.copy.front().pack.text()});
-    }
-    UsablePacks usable(repository);
-    for (const PackUse& use : manifest.uses()) {
-        if (!usable.is_usable(use.pack, 0) && !usable.is_archived(use.pack)) {
-            packs.insert(use.pack);
-        }
-    }
+std::set<std::string> record_suspects(const Repository& repository, const std::string& id,
+                                      bool lists_are_corrupt) try {
+    auto packs = packs_behind_damage(repository, id, lists_are_corrupt);
     record_shared_damage(repository, packs);
     return packs;
 } catch (const Error&) {
@@ -87,7 +76,7 @@ std::shared_ptr<const ParentFiles> read_what_is_of_use(const Repository& reposit
         backup = std::make_shared<ParentFiles>(std::move(manifest));
     } catch (const Error& error) {
         if (is_damage(error)) {
-            damaged_packs = packs_behind_damage(repository, id, true);
+            damaged_packs = record_suspects(repository, id, true);
         }
         return nullptr;
     }
@@ -128,7 +117,7 @@ ParentBackup::ParentBackup(const Repository& repository, const GcResult& collect
         identity_ = {*newest, manifest->digest().hex()};
         if (full ||
             was_found_damaged(repository, repository.cluster_of(*newest).value_or(*newest))) {
-            *damaged_packs_ = packs_behind_damage(repository, *newest, false);
+            *damaged_packs_ = record_suspects(repository, *newest, false);
             return;
         }
         scrub_ = ScrubSchedule(manifest->summary().started, started);

@@ -103,6 +103,27 @@ void adopt_old_findings(const Repository& repository, const std::vector<std::str
     }
 }
 
+std::set<std::string> packs_behind_damage(const Repository& repository, const std::string& id,
+                                          bool lists_are_corrupt) try {
+    auto manifest = repository.read_manifest(id);
+    std::set<std::string> packs;
+    for (const auto& list : lists_are_corrupt ? manifest.lists() : std::vector<FileList>()) {
+        packs.insert({list.extents.front().pack.text(), list.copy.front().pack.text()});
+    }
+    UsablePacks usable(repository);
+    for (const PackUse& use : manifest.uses()) {
+        if (!usable.is_usable(use.pack, 0) && !usable.is_archived(use.pack)) {
+            packs.insert(use.pack);
+        }
+    }
+    return packs;
+} catch (const Error& error) {
+    if (!is_damage(error) && error.code() != ErrorCode::not_found) {
+        throw;
+    }
+    return {};
+}
+
 UsablePacks::Known& UsablePacks::look_up(const std::string& pack) {
     if (const auto found = packs_.find(pack); found != packs_.end()) {
         return found->second;

@@ -10,6 +10,7 @@
 #include "sidecar/repository/repository.hpp"
 
 #include <map>
+#include <set>
 
 namespace hot_backup {
 
@@ -30,6 +31,11 @@ void report_damage(const Repository& repository, const Extent& extent);
 // Older versions recorded damage per backup only. Gives each pack of such a backup a record, so
 // that nothing builds on it before it is checked. `backup_ids`: AnnotationIndex::once_damaged().
 void adopt_old_findings(const Repository& repository, const std::vector<std::string>& backup_ids);
+
+// A manifest's missing or recorded packs, found without its file lists, and the packs of those
+// lists if they are corrupt. Empty if the manifest itself is corrupt or missing.
+std::set<std::string> packs_behind_damage(const Repository& repository, const std::string& id,
+                                          bool lists_are_corrupt);
 
 // Determines which packs are reliable, without reading their contents. Checks each pack once.
 class UsablePacks {

@@ -56,6 +56,13 @@ TEST_CASE("no sequence of commands and faults breaks a part that shares replicas
                });
 }
 
+TEST_CASE("damage in a common copy is repaired, whichever member meets it") {
+    play_seeds(8, {}, [](unsigned seed, Storage storage, bool encrypted, Situations& coverage) {
+        // These seeds give each member its own repository.
+        SharingModel(16 * seed + 8, storage, encrypted, coverage).play_unnoticed_damage();
+    });
+}
+
 TEST_CASE("a pack that is corrupt in both repositories neither stops nor corrupts a copy") {
     Situations coverage;
     Model(36, Storage::disk, true, coverage).play(50);

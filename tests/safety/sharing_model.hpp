@@ -5,6 +5,7 @@
 #include "sidecar/backup/parent_repair.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/pack_damage.hpp"
 #include "sidecar/repository/write/shared_extents.hpp"
 #include "tests/repository/cluster_sample.hpp"
 #include "tests/safety/model.hpp"
@@ -38,6 +39,29 @@ public:
         for (; steps > 0; --steps) {
             time_ += std::chrono::minutes(pick(30) == 0 ? 50'000 : 1 + pick(90));
             (this->*actions.at(pick(actions.size())))();
+        }
+    }
+
+    // A shared pack in the destination is lost or truncated unnoticed. The next round of copies
+    // repairs it, whichever member begins.
+    void play_unnoticed_damage() {
+        REQUIRE(!is_shared_);
+        has_faults_ = false;
+        auto& copies = stores_.back();
+        create_and_copy(0);
+        for (std::size_t first = 0; first < 3; ++first) {
+            const auto pack = any_shared_pack(copies.site.open());
+            const auto name = "packs/" + pack + ".pack";
+            if (pick(2) == 0) {
+                copies.site.remove(name);
+            } else {
+                copies.site.write(name, copies.site.read(name).substr(0, 100));
+            }
+            CAPTURE(first, pack);
+            REQUIRE(!broken_parts(copies).empty());
+            create_and_copy(first);
+            REQUIRE(broken_parts(copies).empty());
+            REQUIRE(!has_damage_record(copies.site.open(), pack));
         }
     }
 
@@ -79,6 +103,7 @@ private:
 
     static std::string name_of(std::size_t node) { return "rabbit@" + std::to_string(node); }
     std::size_t pick(std::size_t count) { return random_() % count; }
+    bool is_faulty(std::size_t one_in) { return has_faults_ && pick(one_in) == 0; }
     Store& home(std::size_t node) { return stores_.at(is_shared_ ? 0 : node); }
     Store& any_store() { return pick(2) == 0 ? stores_.back() : home(pick(3)); }
     std::string chunk() {
@@ -92,7 +117,7 @@ private:
     bool run(Store& store, const std::string& name,
              const std::function<void(const Repository&)>& command) {
         const auto dies_at =
-            static_cast<unsigned>(pick(5) == 0 ? 10 + pick(pick(2) == 0 ? 90 : 500) : 0);
+            static_cast<unsigned>(is_faulty(5) ? 10 + pick(pick(2) == 0 ? 90 : 500) : 0);
         history_ += name + (&store == &stores_.back() ? " (copies)" : "") + ", dying at " +
                     std::to_string(dies_at) + '\n';
         try {
@@ -179,7 +204,7 @@ private:
     void back_up(const Repository& first, const std::string& id) {
         std::list<Member> members;
         std::set<std::uint64_t> claims;
-        const std::size_t count = pick(6) == 0 ? 2 : 3;
+        const std::size_t count = is_faulty(6) ? 2 : 3;
         const auto coordinator = pick(3);
         const bool full = pick(8) == 0;
         for (std::size_t rank = 0; rank < count; ++rank) {
@@ -208,7 +233,7 @@ private:
     void publish(std::list<Member>& members, const std::string& id) {
         std::vector<ClusterPart> parts;
         for (auto& member : members) {
-            if (!parts.empty() && pick(12) == 0) {
+            if (!parts.empty() && is_faulty(12)) {
                 ++coverage_["member failed"];
                 return;
             }
@@ -263,6 +288,26 @@ private:
                 }
             }
         }
+    }
+
+    // Like the schedule, each member copies only the new backup.
+    void create_and_copy(std::size_t first_node) {
+        time_ += std::chrono::hours(1);
+        create();
+        for (std::size_t turn = 0; turn < 3; ++turn) {
+            const auto& source = home((first_node + turn) % 3).site.open();
+            const auto& target = stores_.back().site.open();
+            REQUIRE(copy_backups(source, target, {source.clusters().back()}).empty());
+        }
+    }
+
+    // One that the newest backup needs.
+    std::string any_shared_pack(const Repository& repository) {
+        const auto parts = repository.parts_here(repository.clusters().back());
+        auto uses = repository.read_manifest(parts.at(pick(parts.size()))).uses();
+        std::erase_if(uses, [](const PackUse& use) { return !is_shared_pack(use.pack); });
+        REQUIRE(!uses.empty());
+        return uses[pick(uses.size())].pack;
     }
 
     // A cluster backup, or one part of a failed one.
@@ -330,6 +375,7 @@ private:
     std::deque<std::string> log_;
     std::size_t first_ = 0;
     std::map<std::string, Files> expected_;  // by part
+    bool has_faults_ = true;
     bool has_damaged_ = false;
     Timestamp time_ = repository_test::sample_time();
     std::string history_;

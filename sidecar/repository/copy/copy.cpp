@@ -191,6 +191,22 @@ void BackupCopy::repair_missing(const std::string& backup_id) {
     repair_revealed();
 }
 
+// What this source cannot repair stays recorded, for the repair() of the other members. Returns
+// whether anything was repaired.
+bool BackupCopy::repair_unrecorded(const std::set<std::string>& packs) {
+    bool has_repaired_any = false;
+    for (const std::string& pack : packs) {
+        if (!has_damage_record(target_, pack)) {
+            housekeeping_.attempt([&] { repair_from_source(pack); });
+            const auto result = repairs_.find(pack);
+            has_repaired_any =
+                has_repaired_any || (result != repairs_.end() && result->second.repaired > 0);
+        }
+    }
+    repair_revealed();
+    return has_repaired_any;
+}
+
 void BackupCopy::repair_from_source(const std::string& pack) {
     std::optional<SourcePack> from;
     const auto read = [&](const Piece& piece) -> std::optional<std::string> {
@@ -408,7 +424,7 @@ void BackupCopy::raise_version_for(ManifestReader& manifest) const {
 }
 
 std::optional<RelocatedPart> BackupCopy::relocate(const ClusterManifest& cluster,
-                                                  const std::string& part_id) const {
+                                                  const std::string& part_id) {
     const auto is_copied_by_another = [&](const ClusterPart& part) {
         return known_.contains(part.node) && !source_.has_part(part);
     };
@@ -420,7 +436,9 @@ std::optional<RelocatedPart> BackupCopy::relocate(const ClusterManifest& cluster
         return RelocatedPart(source_.read_manifest(part_id),
                              *std::ranges::find(cluster.parts, part_id, &ClusterPart::backup));
     });
-    return part.relocate(target_, known_, cluster) ? std::optional(std::move(part)) : std::nullopt;
+    const auto repair_packs = std::bind_front(&BackupCopy::repair_unrecorded, this);
+    return part.relocate(target_, known_, cluster, repair_packs) ? std::optional(std::move(part))
+                                                                 : std::nullopt;
 }
 
 PiecesByPack BackupCopy::read_pieces(ManifestReader& manifest) const {
@@ -487,7 +505,7 @@ std::uint64_t BackupCopy::copy_packs(const std::vector<std::string>& manifests,
 // were built on each other. Histories diverge if the node created backups in both repositories, or
 // created them after a copied backup was deleted here.
 bool BackupCopy::mark_what_is_there(const std::string& manifest_id, const std::string& node,
-                                    PiecesByPack& packs) const {
+                                    PiecesByPack& packs) {
     const auto known = known_.find(node);
     if (known == known_.end()) {
         return true;
@@ -507,6 +525,7 @@ bool BackupCopy::mark_what_is_there(const std::string& manifest_id, const std::s
             for (auto& [name, pieces] : packs) {
                 forget(pieces);
             }
+            repair_unrecorded(packs_behind_damage(target_, id, true));
             return std::nullopt;
         }
     };

@@ -77,11 +77,12 @@ private:
                                           const ClusterManifest& cluster) const;
     void raise_version_for(ManifestReader& manifest) const;
     std::optional<RelocatedPart> relocate(const ClusterManifest& cluster,
-                                          const std::string& part_id) const;
+                                          const std::string& part_id);
     PiecesByPack read_pieces(ManifestReader& manifest) const;
     std::uint64_t copy_packs(const std::vector<std::string>& manifests, PiecesByPack packs);
     bool mark_what_is_there(const std::string& manifest_id, const std::string& node,
-                            PiecesByPack& packs) const;
+                            PiecesByPack& packs);
+    bool repair_unrecorded(const std::set<std::string>& packs);
     void repair_from_source(const std::string& pack);
     void repair_revealed();
     // Clears `done` on pieces that the target references but does not have intact.

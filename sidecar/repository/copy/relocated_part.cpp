@@ -9,17 +9,30 @@
 namespace hot_backup {
 namespace {
 
-// Nothing if they are corrupt.
-std::optional<ParentFiles> read_usable_files(const Repository& repository,
-                                             const std::string& id) try {
-    std::optional<ParentFiles> files(repository.read_manifest(id));
-    files->leave_unusable(repository);
-    return files;
+struct UsableFiles {
+    std::optional<ParentFiles> files;  // nothing if the manifest or its lists are corrupt
+    std::set<std::string> damaged_packs;
+};
+
+UsableFiles read_usable_files(const Repository& repository, const std::string& id) try {
+    ParentFiles files(repository.read_manifest(id));
+    auto damaged_packs = files.leave_unusable(repository);
+    return {std::move(files), std::move(damaged_packs)};
 } catch (const Error& error) {
     if (!is_damage(error) && error.code() != ErrorCode::not_found) {
         throw;
     }
-    return std::nullopt;
+    return {std::nullopt, packs_behind_damage(repository, id, true)};
+}
+
+// No later copy would meet a damaged pack that this one has merely avoided.
+std::optional<ParentFiles> read_repaired_files(const Repository& target, const std::string& id,
+                                               const RepairPacks& repair) {
+    auto usable = read_usable_files(target, id);
+    if (repair(usable.damaged_packs)) {
+        usable = read_usable_files(target, id);
+    }
+    return std::move(usable.files);
 }
 
 // Random, because another relocation of the part may have left packs that are needed, or missing.
@@ -50,7 +63,7 @@ RelocatedPart::RelocatedPart(ManifestReader original, const ClusterPart& part)
 }
 
 bool RelocatedPart::relocate(const Repository& target, const ManifestsByNode& known,
-                             const ClusterManifest& cluster) {
+                             const ClusterManifest& cluster, const RepairPacks& repair) {
     // The copy depends on nothing older than its original does, so a full backup stays one.
     const auto accepts = [&](const std::string& pack) {
         return pack >= oldest_pack_ && backup_of_pack(pack) <= id_;
@@ -59,7 +72,8 @@ bool RelocatedPart::relocate(const Repository& target, const ManifestsByNode& kn
         const auto ids = known.find(node);
         return ids == known.end() || ids->second.lower_bound(below) == ids->second.begin()
                    ? std::nullopt
-                   : read_usable_files(target, *std::prev(ids->second.lower_bound(below)));
+                   : read_repaired_files(target, *std::prev(ids->second.lower_bound(below)),
+                                         repair);
     };
     ExtentIndex index;
     parent_ = read_newest(summary_.node, id_);
@@ -121,7 +135,8 @@ bool is_broken_relocation(const Repository& target, const std::string& manifest_
 ExtentIndex index_newest_backup(const Repository& source) {
     ExtentIndex index;
     const auto ids = source.list_manifests();
-    if (const auto files = ids.empty() ? std::nullopt : read_usable_files(source, ids.back())) {
+    if (const auto files =
+            ids.empty() ? std::nullopt : read_usable_files(source, ids.back()).files) {
         index.add(*files, [](const std::string&) { return true; });
     }
     return index;

@@ -12,6 +12,10 @@ namespace hot_backup {
 // The manifests of a repository, by node.
 using ManifestsByNode = std::map<std::string, std::set<std::string>>;
 
+// Records the damage of these packs in the target, and repairs what it can. Returns whether it has
+// repaired anything.
+using RepairPacks = std::function<bool(const std::set<std::string>& packs)>;
+
 class RelocatedPart {
 public:
     // Reads the source. Throws like ManifestReader.
@@ -19,7 +23,7 @@ public:
 
     // Returns whether any extent has moved. The caller holds the lock of `target`.
     bool relocate(const Repository& target, const ManifestsByNode& known,
-                  const ClusterManifest& cluster);
+                  const ClusterManifest& cluster, const RepairPacks& repair);
 
     // What it still needs from the source.
     const PiecesByPack& pieces() const noexcept { return pieces_; }
