@@ -90,6 +90,20 @@ a_wider_window_follows_what_was_apart_test() ->
     {ok, #{a := #{window := Third}}} = appoint(?ID, a, armed(), Slow),
     ?assertEqual(60000, Third).
 
+a_backup_starts_from_the_window_that_last_succeeded_test() ->
+    try
+        ?assertEqual(100000, succeed(miss(2, apart, new(plain)), heard)),
+        ?assertEqual([100000, 87500], [succeed(new(plain), heard) || _ <- [1, 2]]),
+        %% Over TLS, each pause lasts for the whole window.
+        ?assertEqual([76563, 38281, 19140, 9570, 8000, 8000],
+                     [succeed(new(tls), unheard) || _ <- lists:seq(1, 6)]),
+        %% A window never exceeds max_pause.
+        ?assertEqual(250000, succeed(miss(8, apart, new(plain)), heard)),
+        ?assertEqual([250000, 218750], [succeed(new(plain), heard) || _ <- [1, 2]])
+    after
+        persistent_term:erase(rabbit_hot_backup_attempts)
+    end.
+
 it_is_given_up_test_() ->
     [?_test(begin
                 {Count, Error} = until_given_up(Miss, new(plain), 1),
@@ -111,6 +125,18 @@ attempts_are_counted_test() ->
     ?assertEqual(2, number(next(next(new(plain))))).
 
 %% ------------------------------------------------------------------
+
+%% Returns the window of the pause.
+succeed(Attempts, Peers) ->
+    {ByA, ByB} = case Peers of
+                     heard -> {[b], [a]};
+                     unheard -> {[], []}
+                 end,
+    Reports = #{a => {held(2000, 9000, ByA), bounds_of(b, ?AHEAD)},
+                b => {held(?AHEAD + 3000, ?AHEAD + 8000, ByB), bounds_of(a, -?AHEAD)}},
+    {held, #{window_us := Window} = Stop} = judge(a, armed(), Reports, next(Attempts)),
+    ok = rabbit_hot_backup_attempts:remember(Stop, Attempts),
+    Window.
 
 until_given_up(Miss, Attempts, Count) ->
     case missed(Miss, {b, 1000}, Attempts) of

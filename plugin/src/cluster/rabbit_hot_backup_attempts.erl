@@ -5,8 +5,8 @@
 %% goes on when its time is over, whatever the others do.
 -module(rabbit_hot_backup_attempts).
 
--export([new/1, next/1, number/1, is_polite/1, unanswered/1, appoint/4, judge/4, missed/3,
-         verdict/1]).
+-export([new/1, remember/2, next/1, number/1, is_polite/1, unanswered/1, appoint/4, judge/4,
+         missed/3, verdict/1]).
 
 -export_type([attempts/0, armed/0, stop/0, miss/0]).
 
@@ -37,7 +37,7 @@
 
 -opaque attempts() :: #attempts{}.
 
-%% How long nodes wait for each other, in microseconds, at first. Over TLS nothing passes while they
+%% How long nodes wait for each other, in microseconds, at least. Over TLS nothing passes while they
 %% stand still, so each waits for all of that time, and the clocks have to prove it.
 -define(WINDOW, 25 * 1000).
 -define(TLS_WINDOW, 8 * 1000).
@@ -52,8 +52,25 @@
 -define(SLOW_RETRY, 5000).
 
 -spec new(plain | tls) -> attempts().
-new(plain) -> #attempts{window = ?WINDOW, lead = ?LEAD};
-new(tls) -> #attempts{window = ?TLS_WINDOW, lead = ?LEAD, send_time = 1}.
+new(plain) -> #attempts{window = first_window(?WINDOW), lead = ?LEAD};
+new(tls) -> #attempts{window = first_window(?TLS_WINDOW), lead = ?LEAD, send_time = 1}.
+
+-spec first_window(Least :: pos_integer()) -> pos_integer().
+first_window(Least) ->
+    max(Least, persistent_term:get(?MODULE, 0)).
+
+-spec remember(stop(), attempts()) -> ok.
+%% The next backup starts from the window that has succeeded, because each miss costs a pause.
+%% Replacing a small integer starts no garbage collection.
+remember(Stop, Attempts) ->
+    persistent_term:put(?MODULE, next_window(Stop, Attempts)).
+
+-spec next_window(stop(), attempts()) -> non_neg_integer().
+%% A window that was wide enough from the start shrinks. It does so quickly if a node did not hear
+%% the others, because its pause has then lasted for the whole window.
+next_window(#{window_us := Window}, #attempts{misses = #{apart := _}}) -> Window;
+next_window(#{window_us := Window, proof := <<"clocks">>}, _) -> Window div 2;
+next_window(#{window_us := Window}, _) -> Window - Window div 8.
 
 -spec next(attempts()) -> attempts().
 next(#attempts{number = Number} = Attempts) ->

@@ -481,6 +481,7 @@ judge(Reports, #cluster{armed = Armed, attempts = Attempts} = Data) ->
                     "overlap ~.1f ms, proven by ~ts",
               [number(Data), Pause / 1000, Overlap / 1000, Proof]),
             ok = tell_all({verdict, number(Data), held}, Data),
+            ok = rabbit_hot_backup_attempts:remember(Stop, Attempts),
             {next_state, storing, Data#cluster{stop = Stop}};
         {miss, Miss} ->
             {Time, Node} = lists:max([{Acquisition, Node}
