@@ -2,7 +2,8 @@
 %%
 %% Requests are asynchronous, so that a hung network cannot block the next backup. One copy runs at
 %% a time. Requests that arrive meanwhile are coalesced into one further run, because a run copies
-%% every backup that has not been copied yet.
+%% every backup that has not been copied yet. With a frequent schedule, the copy and its retention
+%% each have a rest (rabbit_hot_backup_upkeep).
 -module(rabbit_hot_backup_copies).
 
 -behaviour(gen_server).
@@ -15,8 +16,11 @@
 
 -type result() :: ok | {error, rabbit_hot_backup_protocol:error()}.
 
+-record(run, {directory :: binary(), backup :: binary(), prunes :: boolean()}).
+
 -record(state, {copying = none :: pid() | resting | none,
                 began = 0 :: integer(),  % in milliseconds of the monotonic clock
+                prune_at = rabbit_hot_backup_time:now_ms() :: integer(),
                 again = none :: binary() | none,  % the newest backup that is waiting
                 stuck = none :: stuck(),
                 %% The callers of await/0 that wait for the current run, and for the next one.
@@ -86,9 +90,10 @@ handle_cast({copy, Backup}, #state{copying = none, stuck = Stuck} = State) ->
         Directory ->
             ok = rabbit_hot_backup_last_copy:take_over(Directory),
             ok = rabbit_hot_backup_monitor:copy_recorded(),
-            Run = fun() -> exit({shutdown, run(Directory, Backup, Stuck)}) end,
-            {noreply, State#state{copying = proc_lib:spawn_link(Run), again = none,
-                                  began = rabbit_hot_backup_time:now_ms()}}
+            Started = State#state{again = none, began = rabbit_hot_backup_time:now_ms()},
+            Run = #run{directory = Directory, backup = Backup, prunes = is_prune_due(Started)},
+            Copying = proc_lib:spawn_link(fun() -> exit({shutdown, run(Run, Stuck)}) end),
+            {noreply, Started#state{copying = Copying}}
     end;
 handle_cast({copy, Backup}, State) ->
     {noreply, State#state{again = Backup}}.
@@ -96,9 +101,15 @@ handle_cast({copy, Backup}, State) ->
 -spec handle_info(term(), #state{}) -> {noreply, #state{}}.
 handle_info({'EXIT', Copying, Reason}, #state{copying = Copying, began = Began} = State) ->
     {Result, Stuck} = run_ended(Reason),
-    Rest = rabbit_hot_backup_upkeep:rest(rabbit_hot_backup_time:now_ms() - Began),
-    _ = erlang:send_after(Rest, self(), rested),
-    {noreply, answer(Result, State#state{copying = resting, stuck = Stuck})};
+    Worked = rabbit_hot_backup_time:now_ms() - Began,
+    HasPeers = nodes() =/= [] andalso rabbit_hot_backup_settings:schedule_scope() =:= cluster,
+    _ = erlang:send_after(rabbit_hot_backup_upkeep:copy_rest(Worked, HasPeers), self(), rested),
+    %% A retention that has failed stays due, or the next copy would clear its failure.
+    PruneAt = case Result =:= ok andalso is_prune_due(State) of
+                  true -> Began + Worked + rabbit_hot_backup_upkeep:rest(Worked);
+                  false -> State#state.prune_at
+              end,
+    {noreply, answer(Result, State#state{copying = resting, stuck = Stuck, prune_at = PruneAt})};
 handle_info(rested, #state{copying = resting, again = Again} = State) ->
     Idle = State#state{copying = none, again = none,
                        waiting = State#state.waiting_next, waiting_next = []},
@@ -108,6 +119,10 @@ handle_info(rested, #state{copying = resting, again = Again} = State) ->
     end;
 handle_info(_, State) ->
     {noreply, State}.
+
+-spec is_prune_due(#state{}) -> boolean().
+is_prune_due(#state{began = Began, prune_at = PruneAt}) ->
+    Began >= PruneAt orelse not rabbit_hot_backup_settings:is_frequent().
 
 -spec run_ended(ExitReason :: term()) -> {result(), stuck()}.
 run_ended({shutdown, {Result, Stuck}}) ->
@@ -124,12 +139,12 @@ answer(Result, #state{waiting = Waiting} = State) ->
 
 %% ------------------------------------------------------------------
 
--spec run(Directory :: binary(), Backup :: binary(), stuck()) -> {result(), stuck()}.
-run(Directory, Backup, Stuck) ->
+-spec run(#run{}, stuck()) -> {result(), stuck()}.
+run(#run{directory = Directory} = Run, Stuck) ->
     case glance(Directory, Stuck) of
         none ->
             ok = rabbit_hot_backup_jobs:subscribe(),
-            case copy_making_room(Directory, Backup) of
+            case copy_making_room(Run) of
                 ok -> {ok, none};
                 {error, Error, Job} -> {failed(Error, Job), none}
             end;
@@ -166,23 +181,23 @@ glance(Directory, Stuck) ->
         running -> Stuck
     end.
 
--spec copy_making_room(Directory :: binary(), Backup :: binary()) ->
+-spec copy_making_room(#run{}) ->
           ok | {error, rabbit_hot_backup_protocol:error(), rabbit_hot_backup_jobs:id() | none}.
 %% Where space is lacking, the retention comes first, and the copy gets a second try.
-copy_making_room(Directory, Backup) ->
-    case copy(Directory, Backup) of
+copy_making_room(#run{directory = Directory} = Run) ->
+    case run_job(Run) of
         {error, Error, _} = Failed ->
             case rabbit_hot_backup_disk_full:is_cause_of(Error) andalso prune(Directory) of
-                {ok, [_ | _]} -> copy(Directory, Backup);
+                {ok, [_ | _]} -> run_job(Run);
                 _ -> Failed
             end;
         ok ->
             ok
     end.
 
--spec copy(Directory :: binary(), Backup :: binary()) ->
+-spec run_job(#run{}) ->
           ok | {error, rabbit_hot_backup_protocol:error(), rabbit_hot_backup_jobs:id() | none}.
-copy(Directory, Backup) ->
+run_job(#run{directory = Directory} = Run) ->
     %% Where there was a repository, an empty directory is a disk that is not mounted.
     Known = rabbit_hot_backup_repositories:known(Directory),
     Arguments = ["copy", "--newer", "--to", Directory,
@@ -193,25 +208,24 @@ copy(Directory, Backup) ->
     case rabbit_hot_backup_task:start(Order, Arguments) of
         {ok, Id} ->
             receive
-                {job_ended, #{id := Id} = Job} -> job_ended(Job, Directory, Backup, Known)
+                {job_ended, #{id := Id} = Job} -> job_ended(Job, Run, Known)
             end;
         {error, Error} ->
             {error, Error, none}
     end.
 
--spec job_ended(rabbit_hot_backup_jobs:job(), Directory :: binary(), Backup :: binary(),
-                Known :: {ok, binary()} | none) ->
+-spec job_ended(rabbit_hot_backup_jobs:job(), #run{}, Known :: {ok, binary()} | none) ->
           ok | {error, rabbit_hot_backup_protocol:error(), rabbit_hot_backup_jobs:id() | none}.
-job_ended(#{id := Id} = Job, Directory, Backup, Known) ->
+job_ended(#{id := Id} = Job, #run{directory = Directory, backup = Backup} = Run, Known) ->
     case Job of
         #{state := done, result := #{<<"to_id">> := There, <<"copied">> := Copied}} ->
             ok = remember(Directory, There, Known),
-            verify_and_prune(Directory, to_verify(Copied, Backup), Backup);
+            verify_and_prune(to_verify(Copied, Backup), Run);
         #{error := Error, result := #{<<"to_id">> := There, <<"copied">> := [_ | _] = Copied}} ->
             %% An old backup that fails in every run must not stop the retention of the copies.
             ok = remember(Directory, There, Known),
             case lists:member(Backup, Copied)
-                andalso verify_and_prune(Directory, to_verify(Copied, Backup), Backup) of
+                andalso verify_and_prune(to_verify(Copied, Backup), Run) of
                 {error, _, _} = Failed -> Failed;
                 _ -> {error, Error, Id}
             end;
@@ -244,17 +258,17 @@ to_verify(Copied, _) ->
         false -> []
     end.
 
--spec verify_and_prune(Directory :: binary(), Copied :: [binary()], Newest :: binary()) ->
+-spec verify_and_prune(Copied :: [binary()], #run{}) ->
           ok | {error, rabbit_hot_backup_protocol:error(), none}.
 %% As in the repository, nothing is removed unless the new copies are intact. The verification is no
 %% job, because a scheduled backup would wait for that.
-verify_and_prune(Directory, [Backup | Others], Newest) ->
+verify_and_prune([Backup | Others], #run{directory = Directory} = Run) ->
     Arguments = ["verify", Backup, "--repository", Directory
                  | rabbit_hot_backup_settings:verify_new_options(Directory)],
     case rabbit_hot_backup_program:run(Arguments, ?VERIFY) of
         {ok, _} ->
             ok = rabbit_hot_backup_monitor:copy_checked(true),
-            verify_and_prune(Directory, Others, Newest);
+            verify_and_prune(Others, Run);
         {error, #{code := damaged}} ->
             ok = rabbit_hot_backup_monitor:copy_checked(false),
             Error = rabbit_hot_backup_protocol:error(
@@ -265,12 +279,13 @@ verify_and_prune(Directory, [Backup | Others], Newest) ->
         {error, Error} ->
             {error, Error, none}
     end;
-verify_and_prune(Directory, [], Newest) ->
+verify_and_prune([], #run{directory = Directory, backup = Newest, prunes = Prunes}) ->
     Assessment = rabbit_hot_backup_catalogue:assess(Directory, ?GLANCE),
     ok = rabbit_hot_backup_last_copy:assessed(Assessment),
     ok = rabbit_hot_backup_last_copy:copied(Directory, Newest),
     ok = rabbit_hot_backup_monitor:copy_recorded(),
-    case prune(Directory) of
+    case Prunes andalso prune(Directory) of
+        false -> ok;
         {ok, _} -> ok;
         {error, Error} -> {error, Error, none}
     end.

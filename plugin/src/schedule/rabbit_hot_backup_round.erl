@@ -30,8 +30,9 @@
 -type sharing() :: {Coordinator :: node(), IsShared :: boolean()} | unknown.
 
 -type context() :: #{now := integer(), frequent := boolean(), verify := boolean(),
-                     retention := Options :: [iodata()]}.
+                     retention := Options :: [iodata()], drilling := boolean()}.
 %% The monotonic clock and the settings, which may change between steps. Times are in milliseconds.
+%% `drilling`: a drill is running on this node, and a verification has to wait for it.
 
 %% Each step with its result, unless that is always `ok`.
 -type step() :: {elect, backup | drill}                           % boolean()
@@ -43,7 +44,7 @@
               | find_verified                                     % Backup | none
               | {verify, binary(), timeout()}                     % ok | later | failure()
               | {defer, next_round | background, [binary()]}
-              | {copy, binary()}
+              | {copy | copy_ahead, binary()}
               | {copy_shared, binary(), node()}
               | {await_parts, binary(), timeout()}                % ok | {Node, later | damaged}
               | {postpone, rabbit_hot_backup_protocol:error()}
@@ -155,6 +156,8 @@ next({verify, _, Timeout}, Result, Context, #round{unverified = [_ | Newer] = Wa
     end;
 next({defer, _, _}, ok, _, #round{backup = Backup} = Round) ->
     {{copy, Backup}, Round};
+next({copy_ahead, _}, ok, Context, #round{unverified = Waiting} = Round) ->
+    verify(Waiting, Context, Round);
 next({copy, _}, ok, Context, Round) ->
     upkeep(Context, Round);
 
@@ -194,6 +197,10 @@ start({part, Backup, Node}, #{now := Now}, Round) ->
     {{check_sharing, Backup, Node}, Round#round{upkeep_began = Now}}.
 
 -spec verify_new(Backup :: binary(), context(), round()) -> next().
+verify_new(Backup, #{verify := true, drilling := true, frequent := false},
+           #round{has_parts = true, unverified = Backlog} = Round) ->
+    %% The other members copy their parts now. A copy checks all that it reads.
+    {{copy_ahead, Backup}, Round#round{backup = Backup, unverified = Backlog ++ [Backup]}};
 verify_new(Backup, #{verify := true} = Context, #round{unverified = Backlog} = Round) ->
     verify(Backlog ++ [Backup], Context, Round#round{backup = Backup});
 verify_new(Backup, Context, Round) ->

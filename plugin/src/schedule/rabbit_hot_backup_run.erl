@@ -54,10 +54,18 @@ run(Result, Round, Schedule) ->
     Context = #{now => now_ms(),
                 frequent => rabbit_hot_backup_settings:is_frequent(),
                 verify => rabbit_hot_backup_settings:verify_after_backup(),
+                drilling => is_drilling(),
                 retention => rabbit_hot_backup_settings:retention_options(Retention)},
     case rabbit_hot_backup_round:next(Result, Context, Round) of
         {stop, Summary} -> {Summary, rabbit_hot_backup_round:backup(Round)};
         {Step, Next} -> run(perform(Step, Schedule), Next, Schedule)
+    end.
+
+-spec is_drilling() -> boolean().
+is_drilling() ->
+    case rabbit_hot_backup_jobs:running_in(check) of
+        {ok, #{kind := drill}} -> true;
+        _ -> false
     end.
 
 -spec report(ended()) -> rabbit_hot_backup_rounds:result() | nothing.
@@ -117,7 +125,7 @@ perform({defer, next_round, Backups}, Schedule) ->
     ok;
 perform({defer, background, Backups}, Schedule) ->
     lists:foreach(fun(Backup) -> Schedule ! {unverified, Backup} end, Backups);
-perform({copy, Backup}, _) ->
+perform({Copy, Backup}, _) when Copy =:= copy; Copy =:= copy_ahead ->
     rabbit_hot_backup_copies:copy(Backup);
 perform({copy_shared, Backup, Coordinator}, _) ->
     %% The coordinator copies a backup in a shared repository, unless it has no destination.
