@@ -105,6 +105,9 @@ part_test_() ->
     Shared = {{copy_shared, ?NEW, peer}, ok},
     table([{"own repository", ?PART, #{sharing => {peer, true}},
             [{Check, false}, verified(?LONG), parts(?LONG, ok), pruned()], {[], 2}},
+           {"a drill does not delay the copy", ?PART, #{drilling => true},
+            [{Check, false}, {{copy_ahead, ?NEW}, ok}, verified(?LONG), parts(?LONG, ok), pruned()],
+            {[], 2}},
            {"corrupt", ?PART, #{},
             [{Check, false}, {{verify, ?NEW, ?LONG}, failure(verify)}, kept()],
             {[failure(verify)], 0}},
@@ -150,7 +153,8 @@ bad_part() ->
                       hint => <<"See that node's log, and verify the backup there.">>}, none}.
 
 table(Rows) ->
-    Defaults = #{now => ?NOW, frequent => false, verify => true, retention => ?RULES},
+    Defaults = #{now => ?NOW, frequent => false, verify => true, retention => ?RULES,
+                 drilling => false},
     [{Name,
       ?_assertEqual({stop, Summary}, play(lists:flatten(Script), ok, maps:merge(Defaults, Given),
                                           rabbit_hot_backup_round:new(Order, Given)))}
@@ -188,3 +192,69 @@ overlapping_rounds_have_their_own_results_test() ->
     ?assertMatch(#{failures := [#{step := round}]}, receive {first, Result} -> Result end),
     ?assertMatch(#{failures := []}, rabbit_hot_backup_rounds:result(Second, BothEnded)),
     ?assertEqual(unknown, rabbit_hot_backup_rounds:result(<<"other">>, BothEnded)).
+
+%% ------------------------------------------------------------------
+%% Retries
+
+failed_on(Node, Step, Code) ->
+    #{node => Node, step => Step, error => #{code => Code, message => <<>>}}.
+
+result(Backup, Failures) ->
+    #{backup => Backup, failures => Failures}.
+
+retries_are_few_and_leave_room_for_the_next_round_test() ->
+    Failed = result(none, [failed_on(a, backup, stalled), failed_on(a, hook, failed)]),
+    ?assertEqual([{backup, 60}, {backup, 180}, {backup, 600}, none],
+                 [rabbit_hot_backup_retry:plan(Failed, Retries, 3600) || Retries <- [0, 1, 2, 3]]),
+    ?assertEqual(none, rabbit_hot_backup_retry:plan(Failed, 0, 119)).
+
+what_will_not_pass_is_not_retried_test_() ->
+    Full = #{node => a, step => backup, error => #{code => failed, cause => <<"no_space">>}},
+    [?_assertEqual(none, rabbit_hot_backup_retry:plan(Result, 0, 3600))
+     || Result <- [result(?NEW, []),
+                   result(none, [Full]),
+                   result(none, [failed_on(a, hook, failed)]),
+                   result(none, [failed_on(a, backup, cancelled)]),
+                   result(none, [failed_on(a, backup, mismatch)]),
+                   result(?NEW, [failed_on(a, prune, failed)]),
+                   result(?NEW, [failed_on(b, copy, damaged)])]].
+
+only_the_failed_copies_are_repeated_test() ->
+    Corrupt = failed_on(d, verify, damaged),
+    Failed = result(?NEW, [failed_on(c, round, failed), Corrupt, failed_on(b, copy, not_found)]),
+    ?assertEqual({{copy, [b, c], result(?NEW, [Corrupt])}, 60},
+                 rabbit_hot_backup_retry:plan(Failed, 0, 3600)).
+
+%% ------------------------------------------------------------------
+%% Notifications
+
+%% A row has the ends of steps and of rounds, each with the decision that is expected.
+notification_test_() ->
+    Good = result(?NEW, []),
+    NoCopy = result(?NEW, [failed_on(b, copy, failed)]),
+    NoBackup = result(none, [failed_on(a, backup, failed)]),
+    Awaited = fun(Id) -> [{steps, Id, Good, quiet}, {round, Id, Good, notify}] end,
+    Rows = [{"follows the result", false, [Awaited(1), Awaited(2)]},
+            {"does not hide a newer failure", false,
+             [{steps, 1, Good, quiet}, {steps, 2, NoBackup, notify}, {round, 2, NoBackup, quiet},
+              {round, 1, Good, quiet}]},
+            {"frequent: waits for the first copy, and after a failed one", true,
+             [Awaited(1), {steps, 2, Good, notify}, {round, 2, NoCopy, quiet}, Awaited(3),
+              {steps, 4, Good, notify}]},
+            {"frequent: does not wait after a failed backup", true,
+             [Awaited(1), {steps, 2, NoBackup, notify}, {round, 2, NoBackup, quiet},
+              {steps, 3, Good, notify}]},
+            {"frequent: waits after another node's round", true,
+             [Awaited(1), {round, {part, ?OLD}, Good, quiet}, Awaited(2)]}],
+    [{Name, ?_test(lists:foldl(fun(Event, Notices) -> decide(Event, IsFrequent, Notices) end,
+                               rabbit_hot_backup_round_notices:new(), lists:flatten(Events)))}
+     || {Name, IsFrequent, Events} <- Rows].
+
+decide({Ended, Id, Result, Expected}, IsFrequent, Notices) ->
+    {Decision, Next} =
+        case Ended of
+            steps -> rabbit_hot_backup_round_notices:steps_ended(Id, Result, IsFrequent, Notices);
+            round -> rabbit_hot_backup_round_notices:round_ended(Id, Result, Notices)
+        end,
+    ?assertEqual({Ended, Id, Expected}, {Ended, Id, Decision}),
+    Next.

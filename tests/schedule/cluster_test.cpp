@@ -2,6 +2,7 @@
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/plugin_settings.hpp"
+#include "tests/harness/soak.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/schedule/runs.hpp"
@@ -59,6 +60,98 @@ int count(const std::string& text, const std::string& part) {
     }
     return found;
 }
+
+// Two members with one destination, which each reaches through a mount point of its own.
+struct CommonCopy {
+    TempDir files;
+    Webhook webhook;
+    Cluster cluster{2,
+                    {.configuration = "hot_backup.min_free_space = 0\nhot_backup.notify.url = " +
+                                      webhook.origin() + "\n"}};
+    const Broker& conducts = cluster.at(0);
+    const Broker& follows = cluster.at(1);
+
+    CommonCopy() {
+        std::filesystem::create_directory(files / "share");
+        for (const Broker* node : {&conducts, &follows}) {
+            set(*node, "copy_to", '"' + (files / node->node() / "copies").string() + '"');
+        }
+    }
+
+    void mount(const Broker& node) const {
+        std::filesystem::create_directory_symlink(files / "share", files / node.node());
+    }
+
+    std::size_t complete_copies() const {
+        auto copies = backups(files / "share/copies");
+        std::erase_if(copies, [](const nlohmann::json& copy) {
+            return copy["parts"][0]["state"] != "here" || copy["parts"][1]["state"] != "here";
+        });
+        return copies.size();
+    }
+
+    // The outcome that the next round reports.
+    std::string next_outcome() {
+        auto event = nlohmann::json::parse(webhook.next().body);
+        while (event["kind"] != "backup") {
+            event = nlohmann::json::parse(webhook.next().body);
+        }
+        UNSCOPED_INFO(event);
+        return event["outcome"];
+    }
+
+    // Only the soak waits for the timer.
+    void await_retry() const {
+        const std::string timers =
+            " || {at, T, _, _} <- tuple_to_list(sys:get_state(rabbit_hot_backup_schedule))]";
+        const auto is_planned = [&] {
+            return conducts.eval("[T" + timers + " =/= [].").is_atom("true");
+        };
+        wait_for("a retry to be planned", is_planned);
+        if (is_soak()) {
+            wait_for("the retry", 5min, [&] { return !is_planned(); });
+        } else {
+            conducts.eval("[rabbit_hot_backup_schedule ! {timeout, T, retry}" + timers + ", ok.");
+        }
+    }
+
+    void retry_the_backup_and_then_a_copy() {
+        mount(conducts);
+        const std::string part = "(rabbit_hot_backup_sup, rabbit_hot_backup_part), ok.";
+        follows.eval("ok = supervisor:terminate_child" + part);
+        const auto due = std::time(nullptr) + 5;
+        set(conducts, "schedule", '"' + schedule_due_at(due) + '"');
+        REQUIRE(is_idle(conducts));  // the request also makes the node plan
+        REQUIRE(std::time(nullptr) < due);
+        REQUIRE(next_outcome() == "failed");
+        CHECK(ids(conducts).empty());
+
+        follows.eval("{ok, _} = supervisor:restart_child" + part);
+        await_retry();
+        REQUIRE(next_outcome() == "failed");
+        CHECK(ids(conducts).size() == 1);
+        CHECK(complete_copies() == 0);
+
+        mount(follows);
+        await_retry();
+        CHECK(next_outcome() == "done");
+        CHECK(ids(conducts).size() == 1);
+        CHECK(complete_copies() == 1);
+    }
+
+    // No round reports a failure because of an earlier copy, or of one that is still running.
+    void recover_with_a_frequent_schedule() {
+        std::filesystem::remove(files / follows.node());
+        REQUIRE(run_now(conducts) == "done");
+        REQUIRE(next_outcome() == "failed");
+        mount(follows);
+        set_hot_backup(conducts, "schedule", "@every 5s");
+        for (int round = 0; round < 3; ++round) {
+            CHECK(next_outcome() == "done");
+        }
+        wait_sparingly("the copies of these rounds", [&] { return complete_copies() >= 5; });
+    }
+};
 
 }  // namespace
 
@@ -191,6 +284,11 @@ TEST_CASE("a shared repository is copied although the coordinator has no destina
     wait_for_record(conducts, "{copied, _, _}");
     wait_for_record(follows, "{left_to, _}");
     CHECK(backups(files / "copies").size() == 2);
+}
+
+TEST_CASE_METHOD(CommonCopy, "a failed round is retried, and reports its success") {
+    retry_the_backup_and_then_a_copy();
+    recover_with_a_frequent_schedule();
 }
 
 }  // namespace cluster_cases

@@ -1,7 +1,7 @@
 %% The end of a round: waits for the work that outlasts its steps, and reports the result.
 -module(rabbit_hot_backup_round_end).
 
--export([await/3, await_job/1, no_result/1, notify/1]).
+-export([await/3, repeat_copies/3, await_job/1, no_result/1, notify/1]).
 
 -type failure() :: rabbit_hot_backup_rounds:failure().
 
@@ -23,6 +23,14 @@ await(#{failures := [], backup := Backup}, Members, Schedule) ->
 await(#{failures := Failures}, _, _) ->
     ok = rabbit_hot_backup_monitor:sync(),
     Failures.
+
+-spec repeat_copies(Backup :: binary(), [node()], Schedule :: module()) -> [failure()].
+%% `Schedule` answers on these nodes, with copy_again/1. Up to 1.2.0, a member lacks that function.
+repeat_copies(Backup, Nodes, Schedule) ->
+    Answers = erpc:multicall(Nodes, Schedule, copy_again, [Backup]),
+    lists:flatmap(fun({_, {ok, Failures}}) -> Failures;
+                     ({Node, _}) -> [no_result(Node)]
+                  end, lists:zip(Nodes, Answers)).
 
 -spec notify(rabbit_hot_backup_rounds:result()) -> ok.
 notify(#{backup := Backup, failures := Failures}) ->

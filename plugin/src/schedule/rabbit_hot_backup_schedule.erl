@@ -9,6 +9,8 @@
 %% A frequent schedule, one below a minute, differs: a backup that is due begins as soon as the one
 %% before it has ended, and only each whole minute of that wait counts as a failure.
 %%
+%% A round that was due and has failed may be retried (rabbit_hot_backup_retry).
+%%
 %% A backup also starts when the spool of the message log or the undo log is half full, with or
 %% without a schedule.
 %%
@@ -21,7 +23,7 @@
 
 -export([start_link/0, status/0, run_now/0]).
 %% Called by the coordinator of a round, which may run another version of the plugin.
--export([await_part/1]).
+-export([await_part/1, copy_again/1]).
 %% Called by the program.
 -export([start_round/0, round_result/1, is_busy/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
@@ -56,8 +58,9 @@
                 %% The rounds that `runs` execute, and the other members in this node's.
                 round_ids = #{} :: #{backup | part => rabbit_hot_backup_rounds:id()},
                 members = [] :: [node()],
-                %% The rounds that are notified when they have their result, the newest first.
-                to_notify = [] :: [rabbit_hot_backup_rounds:id()],
+                notices = rabbit_hot_backup_round_notices:new() ::
+                    rabbit_hot_backup_round_notices:notices(),
+                retry = none :: retry(),
                 %% The newest that nothing has been done for yet; none or one.
                 parts = [] :: [{Backup :: binary(), Coordinator :: node()}],
                 %% Backups that are to be verified; the oldest first.
@@ -72,6 +75,12 @@
                 too_slow_at = now_ms() :: integer(),
                 %% When a half-full spool starts a backup.
                 spool_due_at = none :: integer() | none}).
+
+-type retry() :: {if_failed, rabbit_hot_backup_rounds:id(), Retries :: non_neg_integer()}
+               | {at, Timer :: reference(), rabbit_hot_backup_retry:task(),
+                  Retries :: pos_integer()}
+               | none.
+%% The round that is retried if it fails, or the retry that waits for its time.
 
 -type schedule() :: {Text :: binary(), TimeZone :: rabbit_hot_backup_cron:zone()}.
 
@@ -122,6 +131,12 @@ await_part(Backup) ->
         #{failures := Failures} -> Failures;
         unknown -> [rabbit_hot_backup_round_end:no_result(node())]
     end.
+
+-spec copy_again(Backup :: binary()) -> [rabbit_hot_backup_rounds:failure()].
+%% Repeats this node's copy of a round, and waits for it.
+copy_again(Backup) ->
+    ok = rabbit_hot_backup_copies:copy(Backup),
+    rabbit_hot_backup_round_end:await(#{backup => Backup, failures => []}, [], ?MODULE).
 
 -spec is_busy() -> boolean().
 %% Whether any step of a round is running here. It asks in the order in which they hand over.
@@ -186,6 +201,8 @@ handle_info({'EXIT', Pid, Reason}, #state{runs = Runs} = State) ->
         {Kind, _} -> {noreply, follow(ended(Kind, Reason, State))};
         false -> {noreply, waiter_ended(Pid, Reason, State)}
     end;
+handle_info({timeout, Timer, retry}, #state{retry = {at, Timer, Task, _}} = State) ->
+    {noreply, retry(Task, plan(State))};
 handle_info({members, Nodes}, State) ->
     {noreply, State#state{members = Nodes}};
 handle_info({unverified, Backup}, #state{unverified = Unverified} = State) ->
@@ -352,11 +369,13 @@ start(Kind, Order, #state{runs = Runs, backlog = Backlog, sharing = Sharing} = S
             Id = rabbit_hot_backup_rounds:new_id(),
             Started#state{too_slow_at = now_ms() + ?TOO_SLOW,
                           members = [],
+                          retry = watch(Order, Id, State#state.retry),
                           round_ids = maps:put(backup, Id, State#state.round_ids),
                           rounds = rabbit_hot_backup_rounds:open(Id, State#state.rounds)};
         part ->
             {part, Backup, _} = Order,
-            Started#state{round_ids = maps:put(part, {part, Backup}, State#state.round_ids)}
+            Started#state{round_ids = maps:put(part, {part, Backup}, State#state.round_ids),
+                          retry = none}
     end.
 
 -spec ended(run(), Reason :: term(), #state{}) -> #state{}.
@@ -388,9 +407,12 @@ steps_ended(part, nothing, State) ->
 steps_ended(part, Steps, #state{round_ids = #{part := Id}} = State) ->
     conclude(Id, Steps, [], State);
 steps_ended(backup, nothing, #state{round_ids = #{backup := Id}, rounds = Rounds} = State) ->
-    State#state{rounds = rabbit_hot_backup_rounds:discard(Id, Rounds)};
+    State#state{rounds = rabbit_hot_backup_rounds:discard(Id, Rounds), retry = none};
 steps_ended(backup, Steps, #state{round_ids = #{backup := Id}, members = Members} = State) ->
-    conclude(Id, Steps, Members, plan_notification(Id, Steps, State)).
+    IsFrequent = rabbit_hot_backup_settings:is_frequent(),
+    Decision = rabbit_hot_backup_round_notices:steps_ended(Id, Steps, IsFrequent,
+                                                           State#state.notices),
+    conclude(Id, Steps, Members, notify(Decision, Steps, State)).
 
 -spec conclude(rabbit_hot_backup_rounds:id(), rabbit_hot_backup_rounds:result(), [node()],
                #state{}) -> #state{}.
@@ -398,37 +420,23 @@ conclude(Id, #{backup := Backup} = Steps, Members, #state{rounds = Rounds} = Sta
     Wait = fun() -> rabbit_hot_backup_round_end:await(Steps, Members, ?MODULE) end,
     State#state{rounds = rabbit_hot_backup_rounds:conclude(Id, Backup, Wait, Rounds)}.
 
--spec plan_notification(rabbit_hot_backup_rounds:id(), rabbit_hot_backup_rounds:result(),
-                        #state{}) -> #state{}.
-%% A failure is final. A frequent schedule copies only now and then, which its heartbeat cannot
-%% wait for.
-plan_notification(Id, #{failures := Failures} = Steps, #state{to_notify = Earlier} = State) ->
-    case Failures =/= [] orelse rabbit_hot_backup_settings:is_frequent() of
-        true ->
-            ok = rabbit_hot_backup_round_end:notify(Steps),
-            State#state{to_notify = []};
-        false ->
-            State#state{to_notify = [Id | Earlier]}
-    end.
-
 -spec waiter_ended(pid(), Reason :: term(), #state{}) -> #state{}.
-waiter_ended(Pid, Reason, #state{rounds = Rounds} = State) ->
+waiter_ended(Pid, Reason, #state{rounds = Rounds, notices = Notices} = State) ->
     case rabbit_hot_backup_rounds:waiter_ended(Pid, Reason, Rounds) of
-        {Id, Result, Closed} -> notify(Id, Result, State#state{rounds = Closed});
-        unknown -> State
-    end.
-
--spec notify(rabbit_hot_backup_rounds:id(), rabbit_hot_backup_rounds:result(), #state{}) ->
-          #state{}.
-%% No round is notified after a newer one, whose outcome it would hide.
-notify(Id, Result, #state{to_notify = Ids} = State) ->
-    case lists:splitwith(fun(Other) -> Other =/= Id end, Ids) of
-        {Newer, [Id | _]} ->
-            ok = rabbit_hot_backup_round_end:notify(Result),
-            State#state{to_notify = Newer};
-        {_, []} ->
+        {Id, Result, Closed} ->
+            Decision = rabbit_hot_backup_round_notices:round_ended(Id, Result, Notices),
+            plan_retry(Id, Result, notify(Decision, Result, State#state{rounds = Closed}));
+        unknown ->
             State
     end.
+
+-spec notify({notify | quiet, rabbit_hot_backup_round_notices:notices()},
+             rabbit_hot_backup_rounds:result(), #state{}) -> #state{}.
+notify({notify, Notices}, Result, State) ->
+    ok = rabbit_hot_backup_round_end:notify(Result),
+    State#state{notices = Notices};
+notify({quiet, Notices}, _, State) ->
+    State#state{notices = Notices}.
 
 -spec step(run()) -> rabbit_hot_backup_monitor:step().
 step(part) -> verify;
@@ -450,6 +458,47 @@ tell(#state{plans = Plans}) ->
 -spec now_s() -> rabbit_hot_backup_cron:seconds().
 now_s() ->
     os:system_time(second).
+
+%% ------------------------------------------------------------------
+%% Retries
+
+-spec watch(rabbit_hot_backup_round:order(), rabbit_hot_backup_rounds:id(), retry()) -> retry().
+%% A round that was not due is retried only if it has taken the place of one that was.
+watch(backup, _, none) -> none;
+watch(backup, Id, {if_failed, _, Retries}) -> {if_failed, Id, Retries};
+watch(backup, Id, {at, _, _, Retries}) -> {if_failed, Id, Retries};
+watch(_DueOrMissed, Id, _) -> {if_failed, Id, 0}.
+
+-spec plan_retry(rabbit_hot_backup_rounds:id(), rabbit_hot_backup_rounds:result(), #state{}) ->
+          #state{}.
+plan_retry(Id, Result, #state{retry = {if_failed, Id, Retries}, plans = Plans} = State) ->
+    UntilNextRound = case Plans of
+                         #{backup := {_, Plan}} -> rabbit_hot_backup_plan:next(Plan) - now_s();
+                         #{} -> 0
+                     end,
+    case rabbit_hot_backup_retry:plan(Result, Retries, UntilNextRound) of
+        {Task, Seconds} ->
+            rabbit_hot_backup_compat:log(info, "the scheduled round is retried in ~b s", [Seconds]),
+            Timer = erlang:start_timer(timer:seconds(Seconds), self(), retry),
+            State#state{retry = {at, Timer, Task, Retries + 1}};
+        none ->
+            State#state{retry = none}
+    end;
+plan_retry(_, _, State) ->
+    State.
+
+-spec retry(rabbit_hot_backup_retry:task(), #state{}) -> #state{}.
+%% No round is running here, because its start would have replaced the retry.
+retry(_, #state{plans = Plans} = State) when not is_map_key(backup, Plans) ->
+    State#state{retry = none};
+retry(backup, State) ->
+    start(backup, backup, State);
+retry({copy, Nodes, #{backup := Backup, failures := Others}}, #state{rounds = Rounds} = State) ->
+    Id = rabbit_hot_backup_rounds:new_id(),
+    Wait = fun() -> rabbit_hot_backup_round_end:repeat_copies(Backup, Nodes, ?MODULE) ++ Others end,
+    State#state{rounds = rabbit_hot_backup_rounds:conclude(Id, Backup, Wait, Rounds),
+                notices = rabbit_hot_backup_round_notices:await(Id, State#state.notices),
+                retry = watch(backup, Id, State#state.retry)}.
 
 %% ------------------------------------------------------------------
 %% Backups that were not made by this node's schedule
