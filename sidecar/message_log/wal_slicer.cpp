@@ -9,15 +9,18 @@ namespace hot_backup {
 namespace {
 
 struct EntryFacts {
-    Timestamp time;
+    std::optional<Timestamp> time;
     bool is_message = false;
 };
 
 // An entry of an unknown shape is stored all the same, and reported by its reader.
 EntryFacts facts_of_entry(std::string_view bytes, Timestamp fallback) try {
     const auto entry = erlang::TermView::of_message(bytes);
-    return {from_raft_time(fifo::time_of(entry)),
-            entry.is_record("$usr") && fifo::is_publication(entry[2])};
+    const auto time = fifo::time_of(entry);
+    if (!time) {
+        return {};
+    }
+    return {from_raft_time(*time), entry.is_record("$usr") && fifo::is_publication(entry[2])};
 } catch (const Error&) {
     return {fallback, true};
 }
@@ -119,7 +122,8 @@ private:
             return;
         }
         const auto entry = files_.read(file, record.entry_offset, record.end - record.entry_offset);
-        const auto [time, is_message] = facts_of_entry(entry, spool_.instant);
+        const auto [recorded, is_message] = facts_of_entry(entry, spool_.instant);
+        const auto time = recorded.value_or(state.last_time);
         if (state.sealed == nullptr && !state.log && time < spool_.cursor.instant) {
             return;  // deleted before the log began
         }
@@ -135,7 +139,7 @@ private:
         if (is_message) {
             log.note_message(time);
         }
-        check_reached(log, state, record.index - 1, time);
+        check_reached(log, state, record.index - 1, recorded.value_or(spool_.instant));
         state.last = record.index;
         state.last_time = time;
         slice_.append(number, record.index, record.term, entry);

@@ -85,7 +85,7 @@ private:
             time_ = from_raft_time(state_->now);
             return;
         }
-        time_ = from_raft_time(fifo::time_of(entry));
+        time_ = from_raft_time(fifo::time_of(entry).value_or(to_raft_time(time_)));
         effect_ = fifo::effect_of(entry);
         if (effect_ == fifo::Effect::configures) {
             auto next = fifo::decode_settings(entry[2][1], fifo::newest_version);
@@ -177,7 +177,7 @@ private:
         QuorumWindow window{time_, discard_limits_of(settings_)};
         if (limit == fifo::Limit::ttl && request_.log.has(message)) {
             const auto entry = erlang::TermView::of_message(request_.log.read(message));
-            const auto age = unsigned_limit(to_raft_time(time_) - fifo::time_of(entry));
+            const auto age = unsigned_limit(to_raft_time(time_) - fifo::time_of_command(entry));
             window.limits.ttl = std::max(window.limits.ttl, age);
         }
         const auto reach = window.watched_until() - window.opened;

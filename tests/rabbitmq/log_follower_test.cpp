@@ -101,6 +101,27 @@ TEST_CASE("entries that replace the end of an earlier backup are followed") {
     CHECK(reader.read({&member}) == "Ae");
 }
 
+TEST_CASE("a forced change of the members neither is a gap nor hides one") {
+    Member member(7);
+    Reader reader;
+    publish(member, "a");
+    CHECK(reader.read({&member}) == "a");
+    publish(member, "b");
+    const bool has_hole = GENERATE(false, true);
+    if (has_hole) {
+        roll_over(member);
+    }
+    ++member.term;  // of a failed election
+    member.force_members();
+    member.now = 1500;
+    elect(member, 0);
+    publish(member, "c");
+    member.now = 2000;
+    member.force_members();
+    CHECK(reader.read({&member}) == (has_hole ? "[1001-1500]c" : "bc"));
+    CHECK(reader.read({&member}).empty());
+}
+
 TEST_CASE("a period has what entered in it, after the older messages that still wait") {
     Member member(7);
     Reader reader{{1004, 1005}};

@@ -68,6 +68,12 @@ struct Member {
                                atom("noreply")})));
     }
 
+    // As `recover-cluster` does without a majority.
+    void force_members() {
+        append(external(tuple(
+            {atom("$ra_cluster_change"), atom("undefined"), erlang::map({}), atom("no_reply")})));
+    }
+
     hot_backup::RaLog log() {
         return hot_backup::RaSystem(directory, "rabbit@a").open_server("UID");
     }

@@ -118,6 +118,16 @@ TEST_CASE_METHOD(Node, "a sweep saves each purge before it lets go of the log") 
     CHECK(fs::is_empty(directory + "/members"));
 }
 
+TEST_CASE_METHOD(Node, "a purge after a forced change of the members is exact") {
+    publish("a");
+    member.force_members();
+    publish("b");
+    purge();
+    sweep();
+    CHECK(back_up(10) == "[2-2 4-4 = ab]");
+    CHECK(causes_of_gaps(true).empty());
+}
+
 TEST_CASE_METHOD(Node, "a removal has all keys, but only new messages that fit") {
     publish("ab");
     back_up(100);

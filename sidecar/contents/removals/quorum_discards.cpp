@@ -70,7 +70,7 @@ private:
         for (auto index = log ? log->last().second : 0;
              index > 0 && log->has(index) && time >= since; --index) {
             const auto entry = erlang::TermView::of_message(log->read(index));
-            time = from_raft_time(fifo::time_of(entry));
+            time = from_raft_time(fifo::time_of(entry).value_or(to_raft_time(time)));
             if (fifo::effect_of(entry) == fifo::Effect::configures) {
                 break;
             }
@@ -148,7 +148,8 @@ private:
     // A suspicion must not reach a later purge that was replayed.
     Timestamp time_after(std::uint64_t index) const {
         const auto next = life_->entries.index_after(index);
-        return next ? from_raft_time(fifo::time_of(life_->entry(*next))) : interval_.to();
+        const auto end = interval_.to();
+        return next ? from_raft_time(fifo::time_at(life_->entries, *next, to_raft_time(end))) : end;
     }
 
     Record& record_of(const Discard& discard) {

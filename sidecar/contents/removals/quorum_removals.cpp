@@ -29,7 +29,14 @@ public:
         };
         while (const auto index = life_->entries.index_after(visited)) {
             const auto entry = life_->entry(*index);
-            const auto time = from_raft_time(fifo::time_of(entry));
+            const auto recorded = fifo::time_of(entry);
+            if (!recorded) {
+                const auto end = to_raft_time(interval_.to());
+                skip_to(*index - 1, from_raft_time(fifo::time_at(life_->entries, *index, end)));
+                visited = *index;
+                continue;
+            }
+            const auto time = from_raft_time(*recorded);
             skip_to(*index - 1, time);
             visited = *index;
             reached = std::max(reached, time);
@@ -156,14 +163,14 @@ Timestamp unpurged_since(LoggedBackup& backup, const QueueName& queue, Timestamp
     auto first = last + 1;
     while (first > 1 && log->has(first - 1) && time >= since) {
         const auto entry = erlang::TermView::of_message(log->read(--first));
-        time = from_raft_time(fifo::time_of(entry));
+        time = from_raft_time(fifo::time_of(entry).value_or(to_raft_time(time)));
         if (fifo::is_purge(entry) || fifo::is_deletion(entry)) {
             break;
         }
     }
     // The entry at `time` itself may be an event.
     if (const auto quiet = first < last ? undiscarded_from(*log, first) : first; quiet > first) {
-        return from_raft_time(fifo::time_of(erlang::TermView::of_message(log->read(quiet - 1))));
+        return from_raft_time(fifo::time_at(*log, quiet - 1, to_raft_time(backup.set().instant)));
     }
     return time;
 }

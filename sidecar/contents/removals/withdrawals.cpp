@@ -121,7 +121,7 @@ private:
         if (index <= life_.last_index_before()) {
             return;
         }
-        const auto time = from_raft_time(fifo::time_of(entry));
+        const auto time = from_raft_time(fifo::time_of_command(entry));
         auto* taken = last_of(way);
         if (taken == nullptr || time - taken->last >= withdrawal_pause) {
             taken = &taken_.emplace_back(TakenEntries{way, index, time, time});

@@ -587,7 +587,7 @@ void apply_entry(State& state, std::uint64_t index, TermView entry) {
     if (kind == "$ra_cluster_change" || kind == "$ra_cluster") {
         return;
     }
-    state.now = time_of(entry);
+    state.now = time_of_command(entry);
     if (kind == "noop") {
         upgrade(state, std::max(state.version, entry[2].integer()));
     } else if (kind != "$usr") {
@@ -603,7 +603,14 @@ void apply_entry(State& state, std::uint64_t index, TermView entry) {
     }
 }
 
-std::int64_t time_of(TermView entry) {
+std::optional<std::int64_t> time_of(TermView entry) {
+    if (!entry.is_record("$ra_cluster_change")) {
+        return time_of_command(entry);
+    }
+    return entry[1].is_atom("undefined") ? std::nullopt : optional_integer(entry[1].find("ts"));
+}
+
+std::int64_t time_of_command(TermView entry) {
     return optional_integer(entry[1].find("ts")).value_or(0);
 }
 
@@ -614,7 +621,7 @@ bool is_deletion(TermView entry) {
 bool is_expiry(const State& state, TermView entry) {
     const auto& expires = state.settings.expires;
     return is_deletion(entry) && expires && !has_connected_consumer(state) &&
-           time_of(entry) > state.last_used + *expires;
+           time_of_command(entry) > state.last_used + *expires;
 }
 
 bool is_purge(TermView entry) {

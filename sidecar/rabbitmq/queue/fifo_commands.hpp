@@ -13,8 +13,24 @@ State initial_state(TermView config);
 // state; Error for a term of an unknown shape.
 void apply_entry(State& state, std::uint64_t index, TermView entry);
 
-// The leader's clock, in milliseconds since 1970.
-std::int64_t time_of(TermView entry);
+// The leader's clock, in milliseconds since 1970. A forced change of the members, as by
+// `recover-cluster`, is written without a leader and has no time. It does not affect the messages.
+std::optional<std::int64_t> time_of(TermView entry);
+// The same for an entry that is known to be a command, such as one with a message.
+std::int64_t time_of_command(TermView entry);
+
+// The time of the entry at `index`, or else of the next one that has a time, so that no earlier
+// entry is later. Returns `end` if a hole or the end of the log comes first.
+template <class Log>
+std::int64_t time_at(const Log& log, std::uint64_t index, std::int64_t end) {
+    for (; log.has(index); ++index) {
+        if (const auto time = time_of(TermView::of_message(log.read(index)))) {
+            return *time;
+        }
+    }
+    return end;
+}
+
 bool is_deletion(TermView entry);
 // The log has no reason for a deletion. It is an expiry if the queue's `expires` had run out.
 bool is_expiry(const State& state, TermView entry);

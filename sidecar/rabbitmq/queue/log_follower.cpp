@@ -12,7 +12,7 @@ constexpr std::uint64_t unknown_raft_term = UINT64_MAX;
 LogFollower::Logged logged_message(std::uint64_t index, erlang::TermView entry,
                                    std::optional<fifo::Pid> publisher = {}) {
     return {index, std::string(1, erlang::version_byte).append(fifo::message_in(entry).bytes()),
-            std::move(publisher), fifo::time_of(entry)};
+            std::move(publisher), fifo::time_of_command(entry)};
 }
 
 }  // namespace
@@ -49,7 +49,8 @@ void LogFollower::rewind_replaced() {
     for (; kept > 0 && has(kept); --kept) {
         const auto term = std::prev(terms_.upper_bound(kept))->second;
         if (term == unknown_raft_term ||
-            (view_.log.term_of(kept) <= term && fifo::time_of(read(kept)) <= newest_time_)) {
+            (view_.log.term_of(kept) <= term &&
+             fifo::time_at(view_.log, kept, view_.instant) <= newest_time_)) {
             break;
         }
     }
@@ -80,7 +81,7 @@ std::optional<LogFollower::Logged> LogFollower::next_waiting() {
         if (given_.contains(index) || !has(index)) {
             continue;
         }
-        if (const auto entry = read(index); fifo::time_of(entry) < period_.from) {
+        if (const auto entry = read(index); fifo::time_of_command(entry) < period_.from) {
             given_.insert(index);
             return logged_message(index, entry);
         }
@@ -92,7 +93,14 @@ std::optional<LogFollower::Logged> LogFollower::next_waiting() {
 std::optional<LogFollower::Logged> LogFollower::visit(std::uint64_t index) {
     const auto entry = read(index);
     fifo::require_known_version(entry);
-    const auto time = fifo::time_of(entry);
+    const auto recorded = fifo::time_of(entry);
+    if (!recorded) {
+        // No leader wrote it, so its term need not have begun with a noop.
+        skip_to(index - 1, fifo::time_at(view_.log, index, view_.instant));
+        visited_ = index;
+        return std::nullopt;
+    }
+    const auto time = *recorded;
     skip_to(index - 1, time);
     const auto term = view_.log.term_of(index);
     if (const auto before = terms_.empty() ? unknown_raft_term : terms_.rbegin()->second;

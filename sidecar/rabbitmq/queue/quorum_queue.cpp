@@ -118,7 +118,7 @@ PastState replay_until(fifo::State state, const MergedLog& log, std::int64_t tim
             return {std::move(state), false};
         }
         const auto entry = erlang::TermView::of_message(log.read(state.index + 1));
-        if (fifo::time_of(entry) >= time) {
+        if (const auto recorded = fifo::time_of(entry); recorded && *recorded >= time) {
             break;
         }
         if (fifo::is_deletion(entry)) {

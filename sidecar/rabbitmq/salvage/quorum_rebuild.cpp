@@ -65,8 +65,7 @@ private:
 
     // What the new log needs of any entry, replayed or not.
     void note_entry(TermView entry) {
-        backlog_.last_time =
-            std::max(backlog_.last_time, fifo::optional_integer(entry[1].find("ts")).value_or(0));
+        backlog_.last_time = std::max(backlog_.last_time, fifo::time_of(entry).value_or(0));
         if (entry.is_record("noop")) {
             note_version(entry[2].integer());
         } else if (entry[2].is_record("update_config")) {

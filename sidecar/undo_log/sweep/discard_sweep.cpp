@@ -150,7 +150,8 @@ bool DiscardSweep::write_bodies(const DiscardStep& step, const MergedLog& log,
         }
         QuorumMessages discarded;
         discarded.add_discarded(index, *step.state);
-        const auto entered = from_raft_time(fifo::time_of(erlang::TermView::of_message(*bytes)));
+        const auto entered =
+            from_raft_time(fifo::time_of_command(erlang::TermView::of_message(*bytes)));
         if (entered < new_since && !discarded.is_annotated(index)) {
             continue;
         }

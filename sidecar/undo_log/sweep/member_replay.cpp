@@ -52,7 +52,8 @@ bool MemberReplay::write_removal(LoggedRemoval removal, Timestamp new_since, std
             continue;
         }
         const auto bytes = log_.read(index);
-        const auto entered = from_raft_time(fifo::time_of(erlang::TermView::of_message(bytes)));
+        const auto entered =
+            from_raft_time(fifo::time_of_command(erlang::TermView::of_message(bytes)));
         const bool is_in_backup = entered < new_since && !backlog.is_annotated(index);
         if (!is_in_backup && file.size() + bytes.size() <= room) {
             const auto stored = backlog.message(position, bytes);

@@ -99,15 +99,17 @@ private:
     // An entry of an unknown shape leaves a hole.
     void add_entry(const std::string& uid, const WalRecord& record, std::string_view bytes) try {
         const auto entry = erlang::TermView::of_message(bytes);
-        const auto time = from_raft_time(fifo::time_of(entry));
+        const auto recorded = fifo::time_of(entry);
         const bool is_removal = fifo::is_purge(entry) || fifo::is_deletion(entry);
         const auto [known, is_new] = progress_.members.try_emplace(uid);
         auto& member = known->second;
         if (is_new && progress_.swept != Timestamp()) {
             member.last = 0;
         }
+        const auto time = recorded ? from_raft_time(*recorded) : member.last_time;
         if (member.last && record.index > *member.last + 1) {
-            news_[uid].holes.emplace_back(std::min(member.last_time, time), time);
+            news_[uid].holes.emplace_back(std::min(member.last_time, time),
+                                          recorded ? time : now());
         }
         retract_overwritten(uid, member, record);
         watch_discards(member, record.index, entry, time);

@@ -259,6 +259,18 @@ TEST_CASE("a damaged record of the write-ahead log costs only its message") {
     CHECK(checked.data.is_unchanged(system.path("B", "config")));
 }
 
+TEST_CASE("acknowledgements count after a forced change of the members") {
+    System system;
+    system.declare("A");
+    system.publish("A", numbered("a", 1, 2));
+    system.append("A", tuple({atom("$ra_cluster_change"), atom("undefined"), erlang::map({}),
+                              atom("no_reply")}));
+    system.get("A");
+    system.publish("A", numbered("a", 3, 4));
+    system.spoil(system.wal, "a3;");
+    CHECK(Checked(system).bodies("A") == Bodies{"a2;", "a4;"});
+}
+
 TEST_CASE("acknowledgements count only up to a gap in the log") {
     System system;
     system.declare("A");
