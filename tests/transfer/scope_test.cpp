@@ -104,6 +104,26 @@ TEST_CASE_METHOD(VhostScene, "every difference in a vhost is named, and nothing 
                    Contains("to declare: parameter operator_policy cap") && !Contains("stranger"));
 }
 
+TEST_CASE_METHOD(VhostScene, "a restore of selected messages is not for the whole vhost") {
+    const harness::Policy cap{vhost, "cap", "^export", R"({"max-length":1})"};
+    client().declare_queue("orders");
+    const auto needed = live_topology(broker);
+    client().declare_exchange("retired", "topic");
+    harness::set_policy(broker, cap);
+    const auto whole = live_topology(broker);
+    publish("", "orders");
+    back_up();
+    client().delete_exchange("retired");
+    harness::clear_policy(broker, cap);
+
+    client().purge_queue("orders");
+    restore({"--grep", "orders"});
+    CHECK(count(broker, vhost, "orders") == 1);
+    CHECK(live_topology(broker) == needed);
+    restore({"--grep", "orders", "--everything"});
+    CHECK(live_topology(broker) == whole);
+}
+
 TEST_CASE_METHOD(VhostScene, "a definition that disappears during the restore fails it") {
     client().declare_queue("orders");
     client().declare_exchange("events", "topic");

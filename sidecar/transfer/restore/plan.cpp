@@ -59,7 +59,9 @@ std::set<std::string> find_whole_vhosts(const TransferPlan& plan, Snapshot& back
     const auto& wishes = request.definitions;
     auto vhosts =
         wishes.everything && wishes.whole_vhosts.empty() ? vhosts_of(backup) : wishes.whole_vhosts;
-    if (!request.as && !request.delayed_only && !wishes.messages_only) {
+    const bool is_about_messages =
+        request.as || request.delayed_only || wishes.messages_only || request.selects_messages;
+    if (!is_about_messages) {
         vhosts.insert(plan.whole_vhosts.begin(), plan.whole_vhosts.end());
     }
     std::erase_if(vhosts, [&](const auto& vhost) { return request.exclusion.covers_vhost(vhost); });

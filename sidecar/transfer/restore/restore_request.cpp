@@ -61,6 +61,7 @@ std::string RequestedUndo::Queue::delivery_key() const {
 
 TransferRequest RestoreRequest::full_scope() const {
     auto full = scope;
+    full.selects_messages = !definitions_only && (period || !messages.is_all());
     if (auto& wanted = full.definitions; wanted.everything && wanted.whole_vhosts.empty()) {
         wanted.users = wanted.permissions = wanted.parameters = true;
         auto& selection = full.selection;

@@ -54,6 +54,7 @@ struct TransferRequest {
     // Instead of the backup's: an undo takes them from several backups.
     std::shared_ptr<const DefinitionSet> merged_definitions = {};
     SkippedRecords merged_skipped = {};  // what those backups could not interpret
+    bool selects_messages = false;       // by a filter or a period
 };
 
 struct PlannedQueue {
