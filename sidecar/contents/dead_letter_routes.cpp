@@ -132,6 +132,33 @@ DeadLetterFate DeadLetterRoutes::fate(const QueueName& from, const DeadLetterRou
     return follow(from, route, visited);
 }
 
+std::optional<std::set<DefinitionKey>> DeadLetterRoutes::common_destinations(
+    const QueueName& exchange, const KeyPair& keys) const {
+    static const std::set<std::string> known_types{"direct", "fanout", "headers", "topic"};
+    const auto found = exchanges_.find(exchange);
+    if (found == exchanges_.end() || !known_types.contains(found->second.type)) {
+        return std::nullopt;
+    }
+    const auto& router = found->second;
+    const auto destinations_of = [&](const std::string& routing_key) {
+        std::set<DefinitionKey> destinations;
+        for (const auto& [key, destination] : router.bindings) {
+            if (fate_at_binding(router.type, key, routing_key) != DeadLetterFate::lost) {
+                destinations.insert(destination);
+            }
+        }
+        if (router.alternate && (destinations.empty() || router.type == "headers")) {
+            destinations.insert(exchange_key({exchange.vhost, *router.alternate}));
+        }
+        return destinations;
+    };
+    auto destinations = destinations_of(keys.first);
+    if (destinations != destinations_of(keys.second)) {
+        return std::nullopt;
+    }
+    return destinations;
+}
+
 // Whether RabbitMQ drops a dead letter that returns to its queue depends on the message's past.
 DeadLetterFate DeadLetterRoutes::fate_in_queue(const QueueName& from,
                                                const QueueName& queue) const {

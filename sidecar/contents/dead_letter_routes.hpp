@@ -11,6 +11,8 @@ enum class DeadLetterFate { lost, unknown, queued };
 
 class DeadLetterRoutes {
 public:
+    using KeyPair = std::pair<std::string, std::string>;
+
     explicit DeadLetterRoutes(const DefinitionSet& definitions);
 
     // A DefinitionSet omits what is not durable.
@@ -18,6 +20,11 @@ public:
 
     // Without a key, the result holds for any key.
     DeadLetterFate fate(const QueueName& from, const DeadLetterRoute& route) const;
+
+    // The queues and exchanges to which the exchange may pass a message, if that is known to be
+    // the same for both routing keys.
+    std::optional<std::set<DefinitionKey>> common_destinations(const QueueName& exchange,
+                                                               const KeyPair& keys) const;
 
 private:
     struct Router {

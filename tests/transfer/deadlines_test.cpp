@@ -177,6 +177,16 @@ TEST_CASE_METHOD(DelayScene,
     use_amqp("narrow");
     CHECK_THAT(restore({}, 1), Contains("^hot-backup-restore-"));
     CHECK(count(broker, vhost, "classic") == 0);
+
+    // The keys are not needed where all take the same path.
+    client().delete_exchange("out");
+    client().declare_exchange("out", "topic");
+    client().bind_queue("work", "out", "#");
+    publish("in", "key");
+    back_up();
+    client().purge_queue("classic");
+    CHECK_THAT(restore({"--queue", "classic"}), Contains("keeps the keys was refused"));
+    CHECK(count(broker, vhost, "classic") == 1);
 }
 
 TEST_CASE_METHOD(DelayScene, "a queue's lease is renewed after its last message") {

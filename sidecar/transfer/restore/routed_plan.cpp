@@ -32,6 +32,7 @@ TransferPlan plan_destinations(const RoutedSource& source, Snapshot& backup,
         live.try_emplace(queue_key(name), Definition{{{"type", queue_type_name(share.type)}}, {}});
     }
     plan_limits(plan, live, live, target);
+    plan.definitions = std::make_shared<const DefinitionSet>(std::move(live));
     return plan;
 }
 

@@ -4,6 +4,7 @@
 #include "sidecar/base/rate_limiter.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/transfer/messages/message_route.hpp"
+#include "sidecar/transfer/restore/dead_letter_paths.hpp"
 #include "sidecar/transfer/restore/delayed_messages.hpp"
 #include "sidecar/transfer/restore/journaled_delivery.hpp"
 #include "sidecar/transfer/restore/legacy_records.hpp"
@@ -32,7 +33,8 @@ public:
           options_(options),
           choice_(options.messages),
           listener_(listener),
-          finished_(finished) {}
+          finished_(finished),
+          definitions_(plan.definitions) {}
 
     void run(const PlannedQueue& queue) {
         const auto& to = queue.move.to;
@@ -150,6 +152,7 @@ private:
             to, source.kind() == QueueSource::Kind::routed ? QueueSettings() : queue.settings,
             live - std::min(live, outcome_.earlier));
         lacks_routing_keys_ = queue.needs_routing_keys;
+        key_refusal_.clear();
         outcome_.chosen |= reader->number_in_queue().has_value();
         ChosenMessages chosen(*reader, choice_, reading);
         MessageSource* messages = &chosen;
@@ -218,29 +221,44 @@ private:
 
     void adapt(Message& message, QueueDelivery& delivery) override {
         if (lacks_routing_keys_ && message.routing_key != queue_->move.to.name) {
-            lacks_routing_keys_ = false;
-            keep_routing_keys(message, delivery);
+            keep_routing_key(message, delivery);
         }
         deadlines_.apply(message, delivery);
     }
 
-    // Without their keys, messages that expire would be dropped, or block the queue.
-    void keep_routing_keys(const Message& first, QueueDelivery& delivery) {
-        const auto refusal = delivery.keep_routing_keys();
-        if (refusal.empty()) {
+    // Without their keys, messages that expire may be dropped, or block the queue.
+    void keep_routing_key(const Message& message, QueueDelivery& delivery) {
+        if (key_refusal_.empty()) {
+            const auto refusal = delivery.keep_routing_keys();
+            if (refusal.empty()) {
+                lacks_routing_keys_ = false;
+                return;
+            }
+            key_refusal_ =
+                describe(queue_->move.to) +
+                " dead-letters by routing key, but the exchange that keeps the keys was refused: " +
+                refusal;
+            outcome_.warnings.push_back(key_refusal_);
+        }
+        if (has_same_path_without_key(message)) {
             return;
         }
-        const auto text =
-            describe(queue_->move.to) +
-            " dead-letters by routing key, but the exchange that keeps the keys was refused: " +
-            refusal;
         if (queue_->settings.limits.message_ttl || queue_->settings.at_least_once ||
-            ttl_of_message(first)) {
-            throw Error(ErrorCode::failed, text,
+            ttl_of_message(message)) {
+            throw Error(ErrorCode::failed, key_refusal_,
                         "Give the user all permissions for the queue and for ^hot-backup-restore-, "
                         "and run the command again.");
         }
-        outcome_.warnings.push_back(text);
+        lacks_routing_keys_ = false;
+    }
+
+    bool has_same_path_without_key(const Message& message) {
+        if (!paths_) {
+            paths_.emplace(*definitions_);
+        }
+        const auto& queue = queue_->move.to;
+        return paths_->are_alike({queue.vhost, queue_->settings.dead_letter_exchange},
+                                 {message.routing_key, queue.name});
     }
 
     void added() override {
@@ -301,6 +319,8 @@ private:
     const MessageChoice& choice_;
     TransferListener& listener_;
     const std::function<void(const QueueOutcome&)>& finished_;
+    std::shared_ptr<const DefinitionSet> definitions_;
+    std::optional<DeadLetterPaths> paths_;  // built when they are first needed
     std::uint64_t messages_ = 0;
     std::uint64_t bytes_ = 0;
 
@@ -313,7 +333,8 @@ private:
     std::uint64_t confirmed_ = 0;
     bool is_sending_ = false;
     bool lacks_routing_keys_ = false;
-    std::string refusal_;  // why the target last refused a message
+    std::string key_refusal_;  // why the routing keys cannot be kept
+    std::string refusal_;      // why the target last refused a message
 };
 
 // What there is to be delivered of delayed messages, as of a queue. What cannot be is in
