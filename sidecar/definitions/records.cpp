@@ -286,7 +286,8 @@ Queue queue_of(const Term& record) {
             .durable = fields.boolean(2),
             .auto_delete = fields.boolean(3),
             .exclusive = exclusive,
-            .arguments = fields.pointer(5)};
+            .arguments = fields.pointer(5),
+            .policy_version = fields.term(15).as_unsigned().value_or(0)};
 }
 
 // amqqueue.erl: the process of a classic queue or a stream is a pid, of a quorum queue `{Name,

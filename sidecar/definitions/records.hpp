@@ -117,6 +117,7 @@ struct Queue {
     bool auto_delete = false;
     bool exclusive = false;
     const erlang::Term* arguments = nullptr;
+    std::uint64_t policy_version = 0;  // counts the changes of the policies that apply to it
 
     // Whether it is still there after its connection and its node have ended.
     bool is_lasting() const noexcept { return durable && !exclusive; }

@@ -1,5 +1,6 @@
 // What definitions and counters say about a discard: where its dead letters went, whether its cause
 // is in force, and whether one went unrecorded.
+#include "sidecar/transfer/restore/dead_letter_paths.hpp"
 #include "sidecar/transfer/undo/discard_cause.hpp"
 #include "sidecar/transfer/undo/unrecorded_discard.hpp"
 
@@ -87,6 +88,36 @@ TEST_CASE("dead letters follow exchanges and bindings") {
     CHECK(cycle.fate({"amq.headers", ""}) == unknown);
 }
 
+TEST_CASE("a routing key matters only if it changes the path of a dead letter") {
+    Topology broker;
+    const auto matters = [&](const std::string& exchange, const std::string& key = "order.new") {
+        return !DeadLetterPaths(broker.set).are_alike({"/", exchange}, {key, "q"});
+    };
+    broker.exchange("hash", "x-consistent-hash");
+    CHECK(matters(""));
+    CHECK(matters("absent"));
+    CHECK(matters("hash"));
+    broker.bind("amq.topic", "order.*");
+    CHECK(matters("amq.topic"));
+    broker.bind("amq.topic", "#");
+    broker.bind("amq.topic", "bill.*", "queue", "q");
+    CHECK_FALSE(matters("amq.topic"));
+    CHECK(matters("amq.topic", "bill.new"));
+
+    broker.bind("amq.direct", "order.new", "queue", "q");
+    auto& arguments = broker.set[queue_key({"/", "dead"})].text["arguments"];
+    arguments["x-dead-letter-exchange"] = "amq.topic";
+    CHECK_FALSE(matters("amq.topic"));
+    arguments["x-dead-letter-exchange"] = "amq.direct";
+    CHECK(matters("amq.topic"));
+    arguments["x-dead-letter-routing-key"] = "order.new";
+    CHECK_FALSE(matters("amq.topic"));
+
+    broker.policy("spare", R"({"alternate-exchange": "amq.direct"})");
+    CHECK_FALSE(matters("amq.topic"));
+    CHECK(matters("amq.fanout"));
+}
+
 TEST_CASE("dead letters match topics") {
     const std::vector<std::tuple<std::string, std::string, bool>> rows{
         {"a.*", "a.b", true}, {"a.*", "a", false},     {"a.*", "a.b.c", false},
@@ -146,11 +177,14 @@ TEST_CASE("counters and changed limits suggest a discard") {
     const auto traffic = [](std::uint64_t published, std::uint64_t consumed) {
         return QueueTraffic{QueueTraffic::Own{100, 100}, ChannelFlow{published, consumed}};
     };
-    const auto suggests = [](const DiscardSigns& signs) {
+    const auto suggests = [](DiscardSigns signs, std::uint64_t policy_changes = 2) {
+        signs.policy_changes = policy_changes;
         return !explain_discard_signs(signs).empty();
     };
     const DiscardLimits capped{.max_length = 10};
     CHECK(suggests({.traffic = traffic(100, 0)}));
+    CHECK_FALSE(suggests({.traffic = traffic(100, 0)}, 0));
+    CHECK_FALSE(suggests({.traffic = traffic(100, 0)}, 1));
     CHECK_FALSE(suggests({.traffic = traffic(100, 80)}));
     CHECK_FALSE(suggests({.traffic = traffic(0, 0)}));
     CHECK_FALSE(suggests({.has_consumers = true, .traffic = traffic(100, 0)}));

@@ -1,6 +1,7 @@
 #include "sidecar/transfer/undo/unrecorded_discard.hpp"
 
 #include "sidecar/contents/removals/removal_rules.hpp"
+#include "sidecar/definitions/records.hpp"
 #include "sidecar/transfer/undo/discard_cause.hpp"
 
 #include <algorithm>
@@ -34,6 +35,17 @@ private:
     std::map<std::string, DiscardLimits> by_policies_;
 };
 
+std::uint64_t policy_version_in(LoggedBackup& backup, const QueueName& name) {
+    std::uint64_t version = 0;
+    backup.files().metadata().for_each(Category::queues, [&](const erlang::Term& record) {
+        const auto queue = queue_of(record);
+        if (queue.resource.vhost == name.vhost && queue.resource.name == name.name) {
+            version = queue.policy_version;
+        }
+    });
+    return version;
+}
+
 bool is_hit_by_new_limit(const DiscardSigns& signs) {
     const auto unexplained = unexplained_departures(signs.traffic);
     const bool is_full = signs.present.max_length && signs.depth >= *signs.present.max_length;
@@ -41,7 +53,7 @@ bool is_hit_by_new_limit(const DiscardSigns& signs) {
            (is_full || unexplained >= smallest_notable_loss);
 }
 
-// A policy may have come and gone between the backups.
+// Rejections, the TTLs of messages and consumers of other protocols also cause these.
 bool has_unusual_departures(const DiscardSigns& signs) {
     const auto unexplained = unexplained_departures(signs.traffic);
     if (!unexplained || !signs.traffic.channels) {
@@ -60,7 +72,8 @@ std::string explain_discard_signs(const DiscardSigns& signs) {
     if (is_hit_by_new_limit(signs)) {
         return "its limits had changed, and have probably discarded messages";
     }
-    if (has_unusual_departures(signs)) {
+    const bool had_passing_policy = signs.policy_changes >= 2;
+    if (had_passing_policy && has_unusual_departures(signs)) {
         return std::to_string(*unexplained_departures(signs.traffic)) +
                " messages left it that no consumer acknowledged";
     }
@@ -87,6 +100,11 @@ std::optional<ResultGap> find_unrecorded_discard(BackupChain& chain, const Remov
             const auto& counts = backup->recorded().of(purge.name);
             signs.depth = std::max(signs.depth, counts.ready.value_or(0));
             signs.has_consumers = signs.has_consumers || counts.unacknowledged > 0U;
+        }
+        // This reads the records of all queues, so it is done only where it matters.
+        if (has_unusual_departures(signs)) {
+            const auto first = policy_version_in(*chain.open(purge.after), purge.name);
+            signs.policy_changes = std::max(policy_version_in(*later, purge.name), first) - first;
         }
         if (auto cause = explain_discard_signs(signs); !cause.empty()) {
             return ResultGap{interval.from(), interval.to(), std::move(cause)};

@@ -13,6 +13,7 @@ struct DiscardSigns {
     std::uint64_t depth = 0;     // the higher of the two
     bool has_consumers = false;  // that held messages
     QueueTraffic traffic = {};
+    std::uint64_t policy_changes = 0;  // of this queue, since the purge
 };
 
 // What suggests a discard, as a clause for the user. Empty if nothing does.
