@@ -55,13 +55,13 @@ merge_defaults(Arguments, Options) ->
     Defaults = #{plan => maps:get(dry_run, Options, false), backup => true, verbose => false},
     {Arguments, maps:merge(Defaults, maps:remove(dry_run, Options))}.
 
--spec validate([binary()], map()) -> ok | {validation_failure, term()}.
+-spec validate([binary()], map()) -> ok.
 %% rabbitmqctl passes on only the last value of an option, which would silently omit events.
 validate(_, _) ->
     case [Word || "--event" ++ _ = Word <- init:get_plain_arguments()] of
         [_, _ | _] ->
-            Reason = <<"--event is repeated; separate the IDs with commas">>,
-            {validation_failure, {bad_argument, Reason}};
+            io:put_chars(standard_error, "WARNING: only the last --event is used; "
+                                         "separate several IDs with commas\n");
         _ ->
             ok
     end.

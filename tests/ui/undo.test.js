@@ -301,7 +301,7 @@ test('invalid selections are rejected, and only administrators restore access', 
         await assert.rejects(broker.api('POST', path, {user: 'monitoring'}, 'management'), /: 401 /);
     }
     await assert.rejects(broker.api('POST', '/hot-backup/undo/plan', {all: true}), /: 400 .*since/);
-    await assert.rejects(undo_with_ctl('--event', '00000000', '--event', '11111111'), /separate the IDs with commas/);
+    await assert.rejects(undo_with_ctl('--event', '00000000', '--event', '11111111'), /only the last --event is used[^]*no event 11111111/);
     await broker.finished((await broker.api('POST', '/hot-backup/undo', {user: 'monitoring', no_backup: true})).id);
     assert.equal((await broker.api('GET', '/whoami', undefined, 'monitoring')).name, 'monitoring');
 });
