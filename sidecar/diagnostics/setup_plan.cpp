@@ -46,9 +46,7 @@ SetupPlan choose_settings(const std::vector<MemberSettings>& members, const Setu
         }
     };
     const bool has_log = demand("message_log.queues", wishes.message_log);
-    // Where no member can export them, asking for them would only mark backups as degraded.
-    const bool can_export = !std::ranges::all_of(members, &MemberSettings::is_before_3_13);
-    demand("transient_messages", wishes.transient && can_export ? "true" : "");
+    demand("transient_messages", wishes.transient ? "true" : "");
     offer("schedule", has_log ? "@every 5min" : "@hourly");
     offer("schedule.allow_missing", members.size() > 1 ? "true" : "");
     offer("drill.schedule", "30 3 * * sun");

@@ -37,7 +37,7 @@ test('the form asks for consent, and sets everything up', async () => {
     await admin.page.check('#hb-setup-undo');
     await admin.button('plan_setup').click();
     await admin.see(await broker.isBefore('3.13') ? /older than 3.13/ : /undo_log = true/);
-    await admin.see(await broker.isBefore('3.13') ? /cannot be backed up/ : /transient_messages = true/);
+    await admin.see(/transient_messages = true/);
     await admin.see(/and 1 more when they expire/);
     assert.equal(await admin.page.locator('#main img').count(), 0);
     await admin.page.getByRole('button', {name: 'Agree and set up'}).click();

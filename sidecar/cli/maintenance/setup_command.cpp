@@ -103,7 +103,7 @@ std::vector<std::string> setup_notes(const SetupPlan& plan, std::uint64_t bytes)
     if (plan.is_before_3_13) {
         notes.emplace_back(
             "Transient messages cannot be backed up before RabbitMQ 3.13. Publish them as "
-            "persistent, or repeat setup after an upgrade.");
+            "persistent.");
     } else if (!has("transient_messages")) {
         notes.emplace_back(
             "Transient messages are not backed up unless you include them (--transient).");
