@@ -206,7 +206,7 @@ std::string error_line(const Error& error) {
     OrderedJson json{{"message_type", "error"},
                      {"exit_code", int{exit_code(error.code())}},
                      {"message", error.what()},
-                     {"hint", with_program_path(error.hint())}};
+                     {"hint", error.hint()}};
     if (error.cause() != ErrorCause::none) {
         json["cause"] = error.cause_name();
     }
