@@ -6,6 +6,7 @@
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/lineage/absent_parts.hpp"
 #include "sidecar/repository/lineage/timeline.hpp"
 #include "sidecar/repository/maintenance/backup_set.hpp"
 #include "sidecar/repository/open.hpp"
@@ -67,6 +68,16 @@ void report_found_at(const Repository& repository, const BackupSelection& select
                     {"seconds_before", std::chrono::duration<double>(before).count()}});
 }
 
+void report_incomplete(const BackupOrigin& skipped, const BackupOrigin& chosen, Output& output) {
+    output.warning("backup " + skipped.id + " is " + span_text(skipped.instant - chosen.instant) +
+                   " newer than " + chosen.id + ", but " +
+                   printable(describe_absent_parts(skipped.absent_parts)) +
+                   ". To use its other parts, give its ID");
+    output.message({{"message_type", "skipped_backup"},
+                    {"backup", skipped.id},
+                    {"absent_parts", skipped.absent_parts}});
+}
+
 }  // namespace
 
 void warn_of_skipped(const std::vector<BackupOrigin>& origins, const BackupOrigin& chosen,
@@ -83,7 +94,7 @@ void warn_of_skipped(const std::vector<BackupOrigin>& origins, const BackupOrigi
 }
 
 BackupSelection find_backup(const Repository& repository, const BackupSelector& wanted,
-                            BackupPurpose purpose, Output& output) {
+                            BackupPurpose purpose, Output& output, const NeededParts& needed) {
     auto found = select_backup(repository, wanted, purpose);
     const auto& origins = found.origins->readable;
     if (!found.candidates.empty()) {
@@ -91,6 +102,15 @@ BackupSelection find_backup(const Repository& repository, const BackupSelector& 
     }
     if (found.chosen == nullptr && !found.id.empty()) {
         return found;
+    }
+    if (found.chosen != nullptr && needed.suffice && wanted.tags.empty()) {
+        const auto& sufficient =
+            find_sufficient_backup(needed.repositories, found, wanted, needed.suffice);
+        if (&sufficient != found.chosen) {
+            report_incomplete(*found.chosen, sufficient, output);
+            found.chosen = &sufficient;
+            found.id = sufficient.id;
+        }
     }
     if (wanted.moment) {
         report_found_at(repository, found, *wanted.moment, output);
@@ -114,6 +134,18 @@ std::string choose_backup(const Repository& repository, const std::string& text,
     return chosen.id;
 }
 
+std::string choose_backup_with(const NeededParts& needed, const BackupArguments& arguments,
+                               Output& output) {
+    const BackupSelector wanted{
+        .id = arguments.id(), .moment = arguments.moment, .tags = arguments.tags};
+    const auto chosen =
+        find_backup(needed.repositories.front(), wanted, BackupPurpose::read, output, needed);
+    if (!arguments.has_criteria()) {
+        report_passed_over(chosen.passed_over, "newer", output);
+    }
+    return chosen.id;
+}
+
 std::string choose_backup_to_change(const Repository& repository, const std::string& text,
                                     const BackupsToChange& arguments, BackupPurpose purpose,
                                     Output& output) {
@@ -133,11 +165,11 @@ std::string choose_by_criteria(const Repository& repository, const BackupArgumen
 BackupOrigin choose_backup_to_restore(const Repository& repository,
                                       const BackupArguments& arguments,
                                       const std::function<RestoreDestination()>& destination,
-                                      Output& output) {
+                                      Output& output, const NeededParts& needed) {
     const auto found = find_backup(
         repository,
         {arguments.id(), arguments.moment, arguments.source, arguments.tags, destination},
-        BackupPurpose::restore, output);
+        BackupPurpose::restore, output, needed);
     return found.chosen != nullptr ? *found.chosen : read_origin(repository, found.id);
 }
 

@@ -5,6 +5,7 @@
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/contents/replay/period.hpp"
 #include "sidecar/repository/lineage/select_backup.hpp"
+#include "sidecar/repository/maintenance/sufficient_backup.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <functional>
@@ -13,12 +14,21 @@
 
 namespace hot_backup {
 
+// Makes `latest` and --at skip backups that lack a part which the request needs.
+struct NeededParts {
+    std::vector<Repository> repositories = {};  // the first one has the backups
+    PartsSuffice suffice = {};                  // empty: no backup is skipped
+};
+
 // Calls select_backup(), and tells the user which backup it selected unless that is obvious. Throws
 // if it selected none.
 BackupSelection find_backup(const Repository& repository, const BackupSelector& wanted,
-                            BackupPurpose purpose, Output& output);
+                            BackupPurpose purpose, Output& output, const NeededParts& needed = {});
 // The backup to read, with a warning for each newer one that is unreadable.
 std::string choose_backup(const Repository& repository, const std::string& text, Output& output);
+// The same for a command that needs certain parts. It also resolves --at and --tag.
+std::string choose_backup_with(const NeededParts& needed, const BackupArguments& arguments,
+                               Output& output);
 
 // For a command that deletes or annotates: `latest` and --at select a backup of --source, or of
 // acting_node(). Errors as of choose_backup_to_restore().
@@ -37,7 +47,7 @@ std::string choose_by_criteria(const Repository& repository, const BackupArgumen
 BackupOrigin choose_backup_to_restore(const Repository& repository,
                                       const BackupArguments& arguments,
                                       const std::function<RestoreDestination()>& destination,
-                                      Output& output);
+                                      Output& output, const NeededParts& needed = {});
 
 // The backups that --since and --until stand for. All are of the lineage from which a restore at
 // the end of the period would take its backup. Those that cannot be read may be of it, and are

@@ -12,6 +12,11 @@ SourceChoice BackupFeed::fetch_due(const StandbyState& state) {
         state, state.delay_ms == 0
                    ? std::nullopt
                    : std::optional(now() - std::chrono::milliseconds(state.delay_ms)));
+    // Every backup is incomplete while the members copy it.
+    constexpr std::chrono::minutes usual_copy_time{10};
+    if (choice.incomplete && now() - choice.incomplete->instant < usual_copy_time) {
+        choice.incomplete.reset();
+    }
     if (choice.newest && is_after_applied(*choice.newest, state)) {
         fetch_pinned(choice.newest->id);
         due_ = choice.newest->id;
@@ -31,7 +36,7 @@ void BackupFeed::finish(const StandbyState& state) {
             state.delay_ms == 0 ? std::nullopt : backups_.choose(state, {}).newest) {
         fetch_pinned(newest->id);
     }
-    if (const auto newest = SourceBackups(copy_.repositories().front()).choose(state, {}).newest) {
+    if (const auto newest = SourceBackups(copy_.repositories()).choose(state, {}).newest) {
         needed.insert(newest->id);
     }
     copy_.keep_only(needed);

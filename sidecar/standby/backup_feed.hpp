@@ -11,7 +11,7 @@ class BackupFeed {
 public:
     // Both outlive the object.
     BackupFeed(const std::vector<Repository>& sources, LocalCopy& copy)
-        : sources_(sources), copy_(copy), backups_(sources.front()) {}
+        : sources_(sources), copy_(copy), backups_(sources) {}
 
     // Fetches the due backup and the last applied one. Returns how the due backup was chosen.
     SourceChoice fetch_due(const StandbyState& state);

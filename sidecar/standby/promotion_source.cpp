@@ -42,7 +42,7 @@ PromotionSource source_in_repository(const PromotionRequest& request, const Stan
     PromotionSource source;
     source.repositories = request.open_sources();
     source.followed = source.repositories.front();
-    source.choice = SourceBackups(*source.followed).choose(state, request.until);
+    source.choice = SourceBackups(source.repositories).choose(state, request.until);
     if (!suits_promotion(source.choice, request, state)) {
         throw Error(ErrorCode::not_found,
                     "the repository has no backup of " + state.source_name +
@@ -69,13 +69,11 @@ PromotionSource source_in_local_copy(const PromotionRequest& request, const Stan
                                      const LocalCopy& copy, const Error& cause) {
     PromotionSource source;
     source.repositories = copy.repositories();
-    for (auto until = request.until; !source.repositories.empty();) {
-        source.choice = SourceBackups(source.repositories.front()).choose(state, until);
-        if (!source.choice.newest || copy.has(source.choice.newest->id)) {
-            break;
-        }
-        // Only some parts of this cluster backup have arrived.
-        until = source.choice.newest->instant - std::chrono::microseconds(1);
+    if (!source.repositories.empty()) {
+        source.choice = SourceBackups(source.repositories).choose(state, request.until);
+    }
+    if (source.choice.newest && !copy.has(source.choice.newest->id)) {
+        source.choice = {};
     }
     if (!suits_promotion(source.choice, request, state)) {
         const auto& older = source.choice.newest;
@@ -102,7 +100,7 @@ PromotionSource source_as_applied(const StandbyState& state, const LocalCopy& co
                                              : "";
     if (!source.backup.empty() || (state.held_back == 0 && state.deferred.empty())) {
         if (!source.backup.empty()) {
-            source.choice = SourceBackups(source.repositories.front()).choose(state, {});
+            source.choice = SourceBackups(source.repositories).choose(state, {});
         }
         pin_in_local_copy(source, state, copy);
         return source;

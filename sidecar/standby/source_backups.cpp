@@ -1,6 +1,26 @@
 #include "sidecar/standby/source_backups.hpp"
 
+#include "sidecar/repository/lineage/absent_parts.hpp"
+
+#include <algorithm>
+
 namespace hot_backup {
+namespace {
+
+// A standby needs every part, so all of them belong in the copies that it reads. Not cached,
+// because they arrive one by one.
+std::vector<std::string> awaited_parts(const std::vector<Repository>& repositories,
+                                       const BackupOrigin& backup) {
+    if (backup.parts_not_here.empty() || !backup.is_cluster_copy_in(repositories.front())) {
+        return {};
+    }
+    std::vector<std::string> nodes;
+    std::ranges::set_difference(backup.parts_not_here, listed_parts(repositories, backup),
+                                std::back_inserter(nodes));
+    return nodes;
+}
+
+}  // namespace
 
 SourceChoice SourceBackups::choose(const StandbyState& state, std::optional<Timestamp> until) {
     std::map<std::string, bool> is_cluster;
@@ -31,6 +51,7 @@ SourceChoice SourceBackups::choose(const StandbyState& state, std::optional<Time
             damaged.push_back(id);
         }
         if (backup) {
+            backup->absent_parts = awaited_parts(repositories_, *backup);
             found.push_back(*backup);
             if ((!until || backup->instant <= *until) && settles_source_choice(*backup, state)) {
                 break;

@@ -10,8 +10,9 @@ namespace hot_backup {
 
 class SourceBackups {
 public:
-    // `repository` outlives it.
-    explicit SourceBackups(const Repository& repository) : repository_(repository) {}
+    // The first repository has the backups, and others may have parts. They outlive the object.
+    explicit SourceBackups(const std::vector<Repository>& repositories)
+        : repositories_(repositories), repository_(repositories.front()) {}
 
     // As choose_source_backup().
     SourceChoice choose(const StandbyState& state, std::optional<Timestamp> until);
@@ -21,6 +22,7 @@ private:
     const std::string& whole_of(const std::string& manifest_id);
     const std::optional<BackupOrigin>& origin(const std::string& id);
 
+    const std::vector<Repository>& repositories_;
     const Repository& repository_;
     std::map<std::string, std::optional<BackupOrigin>> origins_;  // none: it cannot be followed
     std::map<std::string, std::string> wholes_;

@@ -1,6 +1,7 @@
 #include "sidecar/standby/source_choice.hpp"
 
 #include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/lineage/absent_parts.hpp"
 #include "sidecar/repository/lineage/backup_order.hpp"
 #include "sidecar/repository/lineage/skipped_backups.hpp"
 
@@ -100,6 +101,10 @@ std::vector<std::string> SourceChoice::notices() const {
                       ", a restore or clone that is not confirmed as the successor of timeline " +
                       timelines.front().name + "; see `rabbitmqctl hot_backup_status` there");
     }
+    if (incomplete) {
+        all.push_back("newer backups are not applied, because they are incomplete: " +
+                      incomplete->id + ' ' + describe_absent_parts(incomplete->absent_parts));
+    }
     if (clone) {
         all.push_back("newer backups of " + clone->name + " on timeline " + clone->timeline +
                       " are not applied, because it is another copy of the source's data");
@@ -115,6 +120,7 @@ std::vector<std::string> SourceChoice::notices() const {
 SourceChoice choose_source_backup(std::vector<BackupOrigin> backups, const StandbyState& state,
                                   std::optional<Timestamp> until) {
     sort_by_data(backups);
+    separate_fenced(backups);
     skip_partitioned(backups);
     auto of_source = backups;
     std::erase_if(of_source, [&](const auto& backup) { return !has_source_data(backup, state); });
@@ -126,7 +132,10 @@ SourceChoice choose_source_backup(std::vector<BackupOrigin> backups, const Stand
             continue;
         }
         if (const auto rank = has_source_data(backup, state) ? path.rank(backup) : std::nullopt) {
-            if (*rank >= best) {
+            const bool has_complete = choice.newest && choice.newest->absent_parts.empty();
+            if (*rank >= best && has_complete && !backup.absent_parts.empty()) {
+                choice.incomplete = choice.incomplete.value_or(backup);
+            } else if (*rank >= best) {
                 best = *rank;
                 choice = {};
                 choice.newest = backup;
@@ -143,7 +152,8 @@ SourceChoice choose_source_backup(std::vector<BackupOrigin> backups, const Stand
 
 bool settles_source_choice(const BackupOrigin& backup, const StandbyState& state) {
     const auto followed = followed_timelines(state);
-    return !backup.offline && !backup.is_of_minority() && has_source_data(backup, state) &&
+    return !backup.offline && backup.absent_parts.empty() && backup.missing_nodes().empty() &&
+           has_source_data(backup, state) &&
            (backup.timeline == followed.front().name ||
             (backup.timeline == followed.back().name && backup.id <= state.backup));
 }

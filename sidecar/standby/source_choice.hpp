@@ -18,13 +18,16 @@ struct SourceChoice {
     std::optional<BackupOrigin> successor;
     // The newest later backup of a clone, which has the source's data but is not followed.
     std::optional<BackupOrigin> clone;
+    // The first of the later backups that are skipped because of absent parts.
+    std::optional<BackupOrigin> incomplete;
     std::vector<std::string> damaged;  // later ones whose manifests cannot be read
 
     // Notices about sources that are followed provisionally, and backups that are skipped.
     std::vector<std::string> notices() const;
 };
 
-// Chooses among the backups taken at or before `until`. Ignores backups of other brokers.
+// Chooses among the backups taken at or before `until`. Ignores backups of other brokers. One
+// with absent parts is chosen only if none is complete.
 SourceChoice choose_source_backup(std::vector<BackupOrigin> backups, const StandbyState& state,
                                   std::optional<Timestamp> until);
 

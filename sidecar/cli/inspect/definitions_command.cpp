@@ -60,7 +60,8 @@ ExitCode definitions_command(const DefinitionsArguments& arguments, Output& outp
     const auto repositories = open_cluster_repositories(
         arguments.repository, {.backups = arguments.backup.ids, .needs = &ClusterPart::metadata},
         output);
-    const auto id = choose_backup(repositories.front(), arguments.backup.id(), output);
+    const auto any_with_metadata = [](const BackupSet&) { return true; };
+    const auto id = choose_backup_with({repositories, any_with_metadata}, arguments.backup, output);
     const auto& repository = repository_with_part(repositories, id, {});
     const auto part = choose_part(repository, id, {});
     const auto summary = repository.read_manifest(part).summary();
@@ -120,7 +121,6 @@ void define_definitions(Commands& commands) {
         .examples = "  sudo rabbitmq-hot-backup definitions latest --output definitions.json\n",
         .bind = bind_definitions,
         .validate = validate_definitions,
-        .prepare = resolve_cluster_criteria,
         .run = definitions_command,
     });
 }

@@ -6,6 +6,7 @@
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/cli/inspect/message_log_output.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
+#include "sidecar/cli/output/verdict_output.hpp"
 #include "sidecar/cli/suggested_command.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
 
@@ -77,7 +78,8 @@ std::vector<std::string> depth_cells(const QueueHistory& history) {
         cells.push_back((depth.queue            ? depth_text(*depth.queue)
                          : depth.is_node_absent ? "node absent"
                                                 : "-") +
-                        (depth.damaged ? "  corrupt" : ""));
+                        (depth.damaged ? "  corrupt" : "") +
+                        (depth.backup->absent_parts.empty() ? "" : "  incomplete"));
     }
     for (const auto& fall : history.falls) {
         cells[fall.after] += history.depths[fall.after].queue ? "  <- dropped" : "  <- deleted";
@@ -120,6 +122,7 @@ void print_depths(const QueueHistory& history, Output& output) {
             json["present"] = depth.queue.has_value();
             json["damaged"] = depth.damaged;
             json["node_absent"] = depth.is_node_absent;
+            add_absent_parts(json, depth.backup->absent_parts);
             output.message(json);
             continue;
         }
@@ -212,13 +215,10 @@ void print_history(const QueueHistory& history, const std::optional<LoggedPeriod
                    arguments, output);
     }
     if (history.falls.empty()) {
-        const auto last =
-            std::find_if(history.depths.rbegin(), history.depths.rend(),
-                         [](const QueueDepth& depth) { return depth.queue.has_value(); });
+        const auto& last = history.depths[history.last_restorable];
         output.line("");
         output.line("No drop in these backups. If the queue lost messages since the last one:");
-        output.command(
-            restore_command_line(*last->backup, *newest.backup, *last->queue, arguments));
+        output.command(restore_command_line(*last.backup, *newest.backup, *last.queue, arguments));
     }
     const auto estimated =
         static_cast<std::size_t>(std::ranges::count_if(history.depths, [](const QueueDepth& depth) {

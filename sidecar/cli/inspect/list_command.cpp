@@ -73,13 +73,16 @@ struct Entry {
 // Reads manifests and puts them into words, in any thread.
 class Describer {
 public:
-    Describer(const Repository& repository, const BackupJudge& judge,
-              const ListArguments& arguments, const Output& output)
+    Describer(const Repository& repository, const RepositoryOrigins& origins,
+              const BackupJudge& judge, const ListArguments& arguments, const Output& output)
         : repository_(repository),
           judge_(judge),
           arguments_(arguments),
           at_hand_{repository},
           output_(output) {
+        for (const BackupOrigin& origin : origins.readable) {
+            absent_parts_[origin.id] = origin.absent_parts;
+        }
         try {
             annotations_.emplace(repository);
         } catch (const SystemError&) {
@@ -148,14 +151,18 @@ private:
         }
         const auto& summary = manifest.summary;
         entry.parts = place_parts(at_hand_, entry.id, manifest);
+        auto origin = origin_of(entry.id, manifest);
+        if (const auto absent = absent_parts_.find(entry.id); absent != absent_parts_.end()) {
+            origin.absent_parts = absent->second;
+        }
         if (output_.json()) {
             auto json = to_json(entry.id, manifest);
             add_states(json, entry.parts);
-            for_programs(entry, std::move(json), repository_.cluster_path(entry.id),
-                         origin_of(entry.id, manifest));
+            add_absent_parts(json, origin.absent_parts);
+            for_programs(entry, std::move(json), repository_.cluster_path(entry.id), origin);
         } else {
             for_people(
-                entry, origin_of(entry.id, manifest), summary.bytes, summary.new_bytes,
+                entry, origin, summary.bytes, summary.new_bytes,
                 format_pause(summary.stop.pause_us),
                 "cluster of " + std::to_string(manifest.parts.size()) + ": " + summary.cluster);
         }
@@ -221,6 +228,7 @@ private:
     const Output& output_;
     const Timestamp now_ = now();
     std::optional<AnnotationIndex> annotations_;
+    std::map<std::string, std::vector<std::string>> absent_parts_;  // by backup
 };
 
 // Goes through the manifests of a repository, the oldest first, and says what there is.
@@ -233,8 +241,7 @@ public:
           clusters_(repository.clusters()) {}
 
     // `only_changes`: `ids` are not all backups.
-    void print(const std::vector<std::string>& ids, bool only_changes, const BackupJudge& judge) {
-        const Describer describer(repository_, judge, arguments_, output_);
+    void print(const std::vector<std::string>& ids, bool only_changes, const Describer& describer) {
         constexpr std::size_t at_once = 1000;  // what is read is some kilobytes each
         for (auto begin = first_to_list(ids, describer); begin < ids.size(); begin += at_once) {
             std::vector<Entry> entries(std::min(at_once, ids.size() - begin));
@@ -380,6 +387,17 @@ bool is_unchanged(const ListEtag& stamp, const std::string& known, Output& outpu
     return !changed;
 }
 
+// A part may arrive long after its cluster manifest, and one that is removed leaves no trace.
+void add_backups_with_changed_parts(std::set<std::string>& changed,
+                                    const RepositoryOrigins& origins) {
+    const auto has_changed = [&](const PartOrigin& part) { return changed.contains(part.backup); };
+    for (const BackupOrigin& origin : origins.readable) {
+        if (!origin.absent_parts.empty() || std::ranges::any_of(origin.parts, has_changed)) {
+            changed.insert(origin.id);
+        }
+    }
+}
+
 ExitCode list_command(const ListArguments& arguments, Output& output) {
     const auto repository = open_or_report_space(arguments.repository.path, output);
     const HeldListing held(repository.file_system());
@@ -404,18 +422,20 @@ ExitCode list_command(const ListArguments& arguments, Output& output) {
     const auto judge = BackupJudge::for_display(repository).with_missing_packs(repository);
     auto ids = origins.ids();
     if (changed) {
+        add_backups_with_changed_parts(*changed, origins);
         output.message({{"message_type", "names"}, {"backups", ids}});
         std::erase_if(ids, [&](const std::string& id) {
             return !changed->contains(id) && !judge.has_damage(id);
         });
     }
     Listing listing(repository, arguments, output);
-    listing.print(ids, changed.has_value(), judge);
+    listing.print(ids, changed.has_value(),
+                  Describer(repository, origins, judge, arguments, output));
     if (node) {
         const auto assessment = assess(repository, origins, *node, judge);
         auto json = to_json(assessment);
-        json["facts"] = encode_backup_facts(gather_backup_facts(
-            repository, origins, assessment, node->node, InspectionDepth::routine));
+        json["facts"] = encode_backup_facts(
+            gather_backup_facts(repository, origins, assessment, InspectionDepth::routine));
         json["corrupt"] = assessment.corrupt;
         output.message(json);
     }

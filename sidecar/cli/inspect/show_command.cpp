@@ -169,7 +169,14 @@ ReadScope scope_of_show(const ShowArguments& arguments) {
 ExitCode show_command(const ShowArguments& arguments, Output& output) {
     const auto repositories =
         open_cluster_repositories(arguments.repository, scope_of_show(arguments), output);
-    auto id = choose_backup(repositories.front(), arguments.backup.id(), output);
+    PartsSuffice has_shown_part;
+    if (!arguments.part.empty()) {
+        has_shown_part = [&](const BackupSet& backup) {
+            return std::ranges::count(backup.unavailable, arguments.part, &UnavailablePart::node) ==
+                   0;
+        };
+    }
+    auto id = choose_backup_with({repositories, has_shown_part}, arguments.backup, output);
     if (repositories.front().has_cluster(id) && arguments.part.empty()) {
         show_cluster(repositories, id, arguments, output);
         return exit_done;
@@ -221,7 +228,6 @@ void define_show(Commands& commands) {
         .bind = bind_show,
         .validate = validate_backup_choice,
         .traits = query_traits,
-        .prepare = resolve_cluster_criteria,
         .run = show_command,
     });
 }

@@ -6,6 +6,7 @@
 #include "sidecar/cli/output/verdict_output.hpp"
 #include "sidecar/diagnostics/backup_description.hpp"
 #include "sidecar/repository/format/summary_fields.hpp"
+#include "sidecar/repository/lineage/absent_parts.hpp"
 
 namespace hot_backup {
 namespace {
@@ -49,7 +50,8 @@ void show_creation(const BackupSummary& summary, std::uint64_t new_bytes,
 void show_condition(const Repository& repository, const std::string& id,
                     const BackupSummary& summary, OrderedJson& json, Output& output) {
     const auto annotations = read_annotations(repository, id);
-    const auto origin = read_origin(repository, id);
+    auto origin = read_origin(repository, id);
+    origin.absent_parts = AbsentPartFinder(repository).find(origin);
     if (!origin.identity.empty()) {
         output.line("identity    " + printable(origin.identity));
         output.line("timeline    " + printable(origin.timeline));
@@ -66,6 +68,7 @@ void show_condition(const Repository& repository, const std::string& id,
     show_slice(summary.message_log, output);
     add_identity(json, {.id = origin.identity});
     add_verdict(json, condition);
+    add_absent_parts(json, origin.absent_parts);
     add_annotations(json, annotations);
     add_coverage(json, summary.coverage);
     add_slice_summary(json, summary.message_log);

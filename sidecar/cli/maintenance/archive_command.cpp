@@ -69,7 +69,7 @@ void write_framed(const ArchiveArguments& arguments, Output& output) {
     bool begun = false;
     try {
         const auto repository = open_repository(arguments.repository.path);
-        const auto id = choose_backup(repository, arguments.backup.id(), output);
+        const auto id = choose_backup_with({{repository}, has_all_parts}, arguments.backup, output);
         ReaderPins pins("archive", output, ReaderPins::Report::warning_only);
         pins.add_one({repository}, id);
         const Archive archive(repository, id);
@@ -102,7 +102,7 @@ ExitCode export_archive(const ArchiveArguments& arguments, Output& output) {
                     "Specify a file with --output, or redirect standard output.");
     }
     const auto repository = open_repository(arguments.repository.path);
-    const auto id = choose_backup(repository, arguments.backup.id(), output);
+    const auto id = choose_backup_with({{repository}, has_all_parts}, arguments.backup, output);
     ReaderPins pins("archive", output, ReaderPins::Report::warning_only);
     pins.add_one({repository}, id);
     const Archive archive(repository, id);
@@ -123,7 +123,8 @@ ExitCode archive_command(const ArchiveArguments& arguments, Output& output) try 
 } catch (const Error& error) {
     if (error.code() == ErrorCode::damaged) {
         const auto repository = open_repository(arguments.repository.path);
-        locate_damage({repository}, choose_backup(repository, arguments.backup.id(), output));
+        locate_damage({repository},
+                      choose_backup_with({{repository}, has_all_parts}, arguments.backup, output));
     }
     throw;
 }
@@ -137,7 +138,6 @@ void define_archive(Commands& commands) {
         .examples = "  sudo rabbitmq-hot-backup archive latest --output backup.tar\n",
         .bind = bind_archive,
         .validate = validate_archive,
-        .prepare = resolve_criteria,
         .run = archive_command,
     });
 }

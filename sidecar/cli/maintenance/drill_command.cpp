@@ -188,7 +188,7 @@ ExitCode drill_command(const VerifyArguments& arguments, Output& output) {
     const auto repositories =
         open_cluster_repositories(arguments.repository, {arguments.backup.ids}, output);
     const auto& repository = repositories.front();
-    const auto id = choose_backup(repository, arguments.backup.id(), output);
+    const auto id = choose_backup_with({repositories, has_all_parts}, arguments.backup, output);
     ReaderPins pins("drill", output);
     pins.add_one(repositories, id);
     const auto backup = find_backup_set(repositories, id);

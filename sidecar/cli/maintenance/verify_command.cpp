@@ -8,8 +8,10 @@
 #include "sidecar/cli/maintenance/verify_stored.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
+#include "sidecar/cli/output/verdict_output.hpp"
 #include "sidecar/cli/peer_options.hpp"
 #include "sidecar/diagnostics/check_keys.hpp"
+#include "sidecar/repository/lineage/absent_parts.hpp"
 #include "sidecar/repository/maintenance/backup_verification.hpp"
 #include "sidecar/storage/object/cache_control.hpp"
 
@@ -88,10 +90,26 @@ OrderedJson report_parts(const std::vector<PartVerdict>& parts, Output& output) 
     return json;
 }
 
+// Leaves out the parts that were verified in other repositories.
+void report_absent_parts(const std::string& id, std::vector<std::string> absent,
+                         const std::vector<PartVerdict>& parts, OrderedJson& json, Output& output) {
+    for (const auto& [part, state] : parts) {
+        if (state != PartVerdict::State::not_checked) {
+            std::erase(absent, part.node);
+        }
+    }
+    if (!absent.empty()) {
+        output.warning("backup " + id + " is degraded: it " +
+                       printable(describe_absent_parts(absent)) +
+                       ". `list` shows the complete backups");
+    }
+    add_absent_parts(json, absent);
+}
+
 // Returns whether the backup is whole. The first of the repositories has it.
 bool verify_one(const std::vector<Repository>& repositories, const std::string& id,
                 TrustedExtents trusted, const ReportsByNode& from_peers, const WorkDone& series,
-                Output& output) {
+                AbsentPartFinder& absent, Output& output) {
     const auto callbacks = [&](const std::string& node) {
         const auto phase = "verify " + id + (node.empty() ? "" : " of " + printable(node));
         return VerifyCallbacks{[phase, &series, &output](std::uint64_t done, std::uint64_t total) {
@@ -120,8 +138,12 @@ bool verify_one(const std::vector<Repository>& repositories, const std::string& 
     }
     if (verdict.parts) {
         json["parts"] = report_parts(*verdict.parts, output);
-        if (whole && !output.json()) {
-            warn_of_missing_nodes(origin_in_manifest(repositories.front(), id), output);
+        if (whole) {
+            const auto origin = origin_in_manifest(repositories.front(), id);
+            report_absent_parts(id, absent.find(origin), *verdict.parts, json, output);
+            if (!output.json()) {
+                warn_of_missing_nodes(origin, output);
+            }
         }
     }
     json["recorded"] =
@@ -139,11 +161,13 @@ std::size_t verify_all(const std::vector<Repository>& repositories,
                        PeerVerification* peers, Output& output) {
     std::size_t damaged = 0;
     std::optional<Error> first_error;
+    AbsentPartFinder absent(repositories.front());
     for (std::size_t done = 0; const auto& id : ids) {
         const auto series = WorkDone::backups(done++, ids.size());
         try {
             const auto from_peers = peers != nullptr ? peers->verify(id) : ReportsByNode();
-            damaged += verify_one(repositories, id, trusted, from_peers, series, output) ? 0U : 1U;
+            damaged +=
+                verify_one(repositories, id, trusted, from_peers, series, absent, output) ? 0U : 1U;
         } catch (const Error& error) {
             if (error.code() == ErrorCode::interrupted) {
                 throw;
@@ -229,8 +253,9 @@ void define_verify(Commands& commands) {
         },
         .prepare =
             [](auto& arguments, Output& output) {
-                arguments.boot ? resolve_cluster_criteria(arguments, output)
-                               : resolve_criteria(arguments, output);
+                if (!arguments.boot) {
+                    resolve_criteria(arguments, output);
+                }
             },
         .run = verify_command,
     });

@@ -38,6 +38,12 @@ void add_verdict(OrderedJson& json, const BackupCondition& condition) {
     json["checked"] = condition.checked;
 }
 
+void add_absent_parts(OrderedJson& json, const std::vector<std::string>& nodes) {
+    if (!nodes.empty()) {
+        json["absent_parts"] = nodes;
+    }
+}
+
 OrderedJson to_json(const Assessment& assessment) {
     OrderedJson json{{"message_type", "assessment"},
                      {"relations", OrderedJson::object()},
@@ -54,6 +60,9 @@ OrderedJson to_json(const Assessment& assessment) {
     }
     if (assessment.last_checked) {
         json["last_checked"] = judged_json(*assessment.last_checked);
+    }
+    if (assessment.last_complete) {
+        json["last_complete"] = judged_json(*assessment.last_complete);
     }
     if (!assessment.failure.empty()) {
         json["failure"] = assessment.failure;

@@ -8,6 +8,7 @@ namespace hot_backup {
 
 // Adds "verdict", "problems" and "checked": docs/json.md.
 void add_verdict(OrderedJson& json, const BackupCondition& condition);
+void add_absent_parts(OrderedJson& json, const std::vector<std::string>& nodes);
 
 // For the plugin: docs/internals/protocol.md, "Node state".
 OrderedJson to_json(const Assessment& assessment);

@@ -67,8 +67,8 @@ const BackupOrigin* newest_complete_backup(const std::vector<BackupOrigin>& orig
                                            const BackupOrigin& selected) {
     const BackupOrigin* newest = nullptr;
     for (const auto& origin : origins) {
-        const bool is_complete =
-            origin.of_cluster && origin.bootable && origin.missing_nodes().empty();
+        const bool is_complete = origin.of_cluster && origin.bootable &&
+                                 origin.missing_nodes().empty() && origin.absent_parts.empty();
         if (is_complete && origin.lineage == selected.lineage &&
             origin.position <= selected.position && is_in_history_of(origin, selected)) {
             newest = &origin;

@@ -15,6 +15,7 @@
 #include "sidecar/cli/restore/restored_node.hpp"
 #include "sidecar/cli/restore/returning_settings.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/lineage/absent_parts.hpp"
 #include "sidecar/repository/maintenance/bootable.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/repository.hpp"
@@ -332,8 +333,11 @@ void warn_of_other_repository(const RestoreArguments& arguments, Output& output)
 ExitCode restore_selected_backup(const RestoreArguments& arguments, Output& output) {
     warn_of_other_repository(arguments, output);
     const auto repository = open_repository(arguments.repository.path);
+    // With --part, skipping would give the nodes of one cluster different backups.
+    const auto needed =
+        arguments.part.empty() ? NeededParts{{repository}, has_all_parts} : NeededParts();
     const auto origin = choose_backup_to_restore(
-        repository, arguments.backup, [&] { return destination_of(arguments); }, output);
+        repository, arguments.backup, [&] { return destination_of(arguments); }, output, needed);
     const std::string& id = origin.id;
     ReaderPins pins(restore_pin_command, output);
     if (!arguments.dry_run) {
@@ -341,6 +345,10 @@ ExitCode restore_selected_backup(const RestoreArguments& arguments, Output& outp
     }
     output.line(printable(describe_origin(origin)));
     warn_of_missing_nodes(origin, output);
+    if (const auto absent = AbsentPartFinder(repository).find(origin); !absent.empty()) {
+        output.warning("backup " + id + ' ' + printable(describe_absent_parts(absent)) +
+                       ". Restore all nodes from the same backup: `list` shows the complete ones");
+    }
     report_returning_settings(repository, origin, output);
     if (!origin.of_cluster) {
         // One command for the nodes of any cluster, also for one that has a single node.

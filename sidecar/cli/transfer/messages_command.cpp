@@ -10,6 +10,7 @@
 #include "sidecar/cli/transfer/message_server.hpp"
 #include "sidecar/cli/transfer/messages_from_directory.hpp"
 #include "sidecar/cli/transfer/messages_of_period.hpp"
+#include "sidecar/cli/transfer/needed_parts.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/sandbox/scratch_directory.hpp"
 #include "sidecar/transfer/source/queue_gaps.hpp"
@@ -116,6 +117,17 @@ void validate_messages(const CLI::App&, MessagesArguments& arguments) {
     }
 }
 
+PartsSuffice parts_for_messages(const MessagesArguments& arguments) {
+    if (arguments.serve || arguments.page) {
+        return {};
+    }
+    return [&arguments](const BackupSet& backup) {
+        BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
+        const auto queue = find_queue(files, arguments.queue, arguments.vhost);
+        return has_parts_of_queue(backup, files, queue, arguments.allow_minority);
+    };
+}
+
 ExitCode messages_command(const MessagesArguments& arguments, Output& output) {
     if (!arguments.directory.path.empty()) {
         return messages_from_directory_command(arguments, output);
@@ -125,7 +137,8 @@ ExitCode messages_command(const MessagesArguments& arguments, Output& output) {
     }
     const auto repositories = open_cluster_repositories(
         arguments.repository, {arguments.backup.ids, arguments.node}, output);
-    const auto id = choose_backup(repositories.front(), arguments.backup.id(), output);
+    const auto id =
+        choose_backup_with({repositories, parts_for_messages(arguments)}, arguments.backup, output);
     ReaderPins pins("messages", output, ReaderPins::Report::warning_only);
     if (!arguments.page && !arguments.serve) {
         pins.add_one(repositories, id);
@@ -196,7 +209,6 @@ void define_messages(Commands& commands) {
                                                               : RepositorySetup::none,
                     .node = arguments.node};
         },
-        .prepare = resolve_cluster_criteria,
         .run = messages_command,
     });
 }

@@ -6,6 +6,7 @@
 #include "sidecar/cli/suggested_command.hpp"
 #include "sidecar/cli/transfer/earlier_backup.hpp"
 #include "sidecar/cli/transfer/log_catch_up.hpp"
+#include "sidecar/cli/transfer/needed_parts.hpp"
 #include "sidecar/cli/transfer/restore_printer.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/repository/format/log_pattern.hpp"
@@ -119,7 +120,12 @@ ExitCode restore_into_command(const RestoreArguments& arguments, Output& output)
         return RestoreDestination{target->identity().node, true, target->identity().data};
     };
     environment.choose_backup = [&] {
-        return choose_backup_to_restore(repository, arguments.backup, destination, output);
+        // --overdue is about the backup that the node was restored from.
+        const auto suffice = [&](const BackupSet& backup) {
+            return arguments.overdue || has_parts_for_restore(backup, request, environment);
+        };
+        return choose_backup_to_restore(repository, arguments.backup, destination, output,
+                                        {environment.repositories, suffice});
     };
     environment.choose_period = [&] {
         return choose_period(repository, limits, arguments.backup.source, destination, output);

@@ -1,5 +1,6 @@
 #include "sidecar/contents/history/deleted_queues.hpp"
 
+#include "sidecar/contents/history/readable_backups.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 #include "sidecar/repository/annotations.hpp"
 
@@ -32,6 +33,20 @@ std::optional<std::size_t> next_to_bisect(const Sightings& sightings,
         }
     }
     return std::nullopt;
+}
+
+// Moves each sighting back to a backup that has the queue's parts.
+void skip_incomplete_sightings(const BackupSeries& series, Sightings& sightings) {
+    std::map<std::size_t, std::set<QueueName>> by_backup;
+    for (const auto& [name, sighting] : sightings) {
+        by_backup[sighting.index].insert(name);
+    }
+    for (const auto& [index, queues] : by_backup) {
+        for (const auto& [name, earlier] : find_earlier_readable(series, index, queues)) {
+            sightings.at(name).index = earlier;
+            sightings.at(name).lags = true;
+        }
+    }
 }
 
 // A sample must be fast, so it counts only a few queues, in few backups.
@@ -96,10 +111,14 @@ DeletedQueues find_deleted_queues(const BackupSeries& series, bool with_newest) 
     std::map<std::size_t, std::vector<QueueSighting*>, std::greater<>> by_backup;
     const auto absent =
         read.empty() ? std::set<QueueName>() : sampler.on_absent_nodes(*read.rbegin());
+    if (!with_newest) {
+        std::erase_if(sightings, [&](const auto& entry) {
+            return entry.second.index == *read.rbegin() || absent.contains(entry.first);
+        });
+    }
+    skip_incomplete_sightings(series, sightings);
     for (auto& [name, sighting] : sightings) {
-        if (with_newest || (sighting.index != *read.rbegin() && !absent.contains(name))) {
-            by_backup[sighting.index].push_back(&sighting);
-        }
+        by_backup[sighting.index].push_back(&sighting);
     }
     DeletedQueues deleted{{}, sampler.unreadable(), sampler.unread()};
     const ReadDeadline deadline(series.budget);

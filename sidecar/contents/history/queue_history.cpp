@@ -1,6 +1,7 @@
 #include "sidecar/contents/history/queue_history.hpp"
 
 #include "sidecar/base/nearest.hpp"
+#include "sidecar/contents/history/readable_backups.hpp"
 
 #include <algorithm>
 #include <map>
@@ -210,7 +211,33 @@ private:
         return nearest(names_.back().vhost + '/' + names_.back().name, known);
     }
 
+    // `index`, or an earlier backup if the queue needs a part that this one lacks.
+    std::size_t with_parts(std::size_t index) {
+        const auto found = find_earlier_readable(series_, index, {names_[*chosen_]});
+        if (found.empty()) {
+            return index;
+        }
+        const std::size_t earlier = found.begin()->second;
+        sampler_.read(earlier);
+        if (is_uncounted(earlier)) {
+            count(earlier);
+        }
+        return points_.contains(earlier) && points_.at(earlier).depth.queue ? earlier : index;
+    }
+
+    std::size_t last_with_queue() const {
+        const auto has_queue = [](const auto& point) {
+            return point.second.depth.queue.has_value();
+        };
+        return std::find_if(points_.rbegin(), points_.rend(), has_queue)->first;
+    }
+
     QueueHistory finish() {
+        auto found = falls();
+        for (auto& fall : found) {
+            fall.restore_from = with_parts(fall.restore_from);
+        }
+        const std::size_t last = chosen_ ? with_parts(last_with_queue()) : 0;
         QueueHistory history;
         history.unreadable = sampler_.unreadable();
         history.unread = sampler_.unread();
@@ -226,7 +253,8 @@ private:
                 history.depths.push_back(point.depth);
             }
         }
-        for (const auto& fall : falls()) {
+        history.last_restorable = places.at(last);
+        for (const auto& fall : found) {
             history.falls.push_back(
                 {places.at(fall.before), places.at(fall.after), places.at(fall.restore_from)});
         }

@@ -23,14 +23,15 @@ struct QueueDepth {
 struct QueueFall {
     std::size_t before = 0;
     std::size_t after = 0;
-    std::size_t restore_from = 0;  // `before`, or if that is damaged an earlier one with messages
+    std::size_t restore_from = 0;  // `before`, or an earlier one if that is damaged or incomplete
 };
 
 struct QueueHistory {
-    std::optional<QueueName> queue;  // none: no backup that was read has it
-    std::string similar;             // if not found: a suggested name, or empty
-    std::vector<QueueDepth> depths;  // oldest first, from the first backup that has the queue
-    std::vector<QueueFall> falls;    // oldest first
+    std::optional<QueueName> queue;   // none: no backup that was read has it
+    std::string similar;              // if not found: a suggested name, or empty
+    std::vector<QueueDepth> depths;   // oldest first, from the first backup that has the queue
+    std::vector<QueueFall> falls;     // oldest first
+    std::size_t last_restorable = 0;  // the last depth with the queue and, if possible, its parts
     std::vector<UnreadableBackup> unreadable;
     std::size_t unread = 0;  // backups that the budget did not reach
 };

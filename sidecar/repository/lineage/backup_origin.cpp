@@ -20,6 +20,7 @@ BackupOrigin common_origin(const std::string& backup_id, const BackupSummary& su
     origin.timeline = summary.identity.timeline;
     origin.timeline_since = summary.identity.since;
     origin.succeeds = summary.identity.succeeds;
+    origin.recoveries = summary.identity.recoveries;
     if (const auto& coverage = summary.coverage) {
         origin.lacks_messages = coverage->unflushed_queues > 0 ||
                                 (coverage->transient_requested && coverage->transient_omitted > 0);
@@ -67,6 +68,14 @@ std::vector<std::string> BackupOrigin::missing_nodes() const {
     return missing;
 }
 
+bool BackupOrigin::has_part_here(const std::string& node) const {
+    return nodes.contains(node) && !std::ranges::binary_search(parts_not_here, node);
+}
+
+bool BackupOrigin::is_cluster_copy_in(const Repository& repository) const {
+    return of_cluster && std::ranges::count(parts, repository.id(), &PartOrigin::repository) == 0;
+}
+
 std::uint64_t sequence_at(Timestamp time) {
     return static_cast<std::uint64_t>(std::max<std::int64_t>(0, time.time_since_epoch().count()));
 }
@@ -89,6 +98,7 @@ BackupOrigin origin_of(const std::string& backup_id, const ClusterManifest& mani
     origin.name = manifest.summary.cluster;
     for (const ClusterPart& part : manifest.parts) {
         origin.members.push_back(part.node);
+        origin.parts.push_back({part.node, part.backup, part.repository});
         add_stamped_node(origin, part.node, part.stamp, part.backup);
         if (part.metadata && origin.identity.empty()) {
             origin.metadata_part = part;
@@ -100,10 +110,23 @@ BackupOrigin origin_of(const std::string& backup_id, const ClusterManifest& mani
     return origin;
 }
 
+bool lists_part(const Repository& repository, const PartOrigin& part) {
+    // An ID is unique only within the repository that assigned it.
+    return repository.has_manifest(part.backup) &&
+           (part.repository == repository.id() || repository.node_of(part.backup) == part.node);
+}
+
 BackupOrigin origin_in_manifest(const Repository& repository, const std::string& backup_id) {
-    return repository.has_cluster(backup_id)
-               ? origin_of(backup_id, repository.read_cluster(backup_id))
-               : origin_of(backup_id, repository.read_manifest(backup_id).summary());
+    if (!repository.has_cluster(backup_id)) {
+        return origin_of(backup_id, repository.read_manifest(backup_id).summary());
+    }
+    auto origin = origin_of(backup_id, repository.read_cluster(backup_id));
+    for (const PartOrigin& part : origin.parts) {
+        if (!lists_part(repository, part)) {
+            origin.parts_not_here.push_back(part.node);
+        }
+    }
+    return origin;
 }
 
 BackupOrigin read_origin(const Repository& repository, const std::string& backup_id) {

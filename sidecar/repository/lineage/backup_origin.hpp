@@ -20,6 +20,12 @@ enum class IdentityBasis {
     damaged,    // the metadata cannot be read: the identity is empty
 };
 
+struct PartOrigin {
+    std::string node;
+    std::string backup;
+    std::string repository;  // the ID of the one in which it was created
+};
+
 struct BackupOrigin {
     std::string id;
     Timestamp instant;
@@ -34,6 +40,7 @@ struct BackupOrigin {
     std::string timeline;
     std::uint64_t timeline_since = 0;
     std::vector<Succession> succeeds;
+    std::vector<RecordedRecovery> recoveries = {};
     bool offline = false;        // made from a stopped node's files
     std::uint64_t sequence = 0;  // backup_order.hpp
     std::uint64_t queues = 0;
@@ -41,6 +48,9 @@ struct BackupOrigin {
     bool lacks_messages = false;  // omits messages that it was meant to contain
     bool bootable = true;
     std::optional<SliceSummary> message_log = {};
+    std::vector<PartOrigin> parts = {};  // of a cluster, by node
+    // The nodes whose parts are not in the repository that it was read from. Sorted.
+    std::vector<std::string> parts_not_here = {};
 
     // assign_lineages() sets the rest.
     std::size_t position = 0;  // in the order of the data
@@ -51,6 +61,9 @@ struct BackupOrigin {
     std::string head_name;
     // Why `latest` and a time do not select it; empty if they do. See skipped_backups.hpp.
     std::string_view skipped_because = {};
+    // Those of `parts_not_here` that belong in the repository. See absent_parts.hpp.
+    std::vector<std::string> absent_parts = {};
+    bool is_fenced = false;  // see separate_fenced()
 
     // Whether this is the name of its node, of its cluster, or of a member.
     bool is_of(std::string_view node) const;
@@ -59,6 +72,9 @@ struct BackupOrigin {
     // Whether the backup is known to have no identity, as opposed to an undetermined one.
     bool lacks_identity() const;
     std::vector<std::string> missing_nodes() const;
+    bool has_part_here(const std::string& node) const;
+    // Whether it is a cluster backup of which no part was created in this repository.
+    bool is_cluster_copy_in(const Repository& repository) const;
     bool is_of_minority() const { return 2 * nodes.size() < members.size(); }
 };
 
@@ -68,7 +84,10 @@ std::uint64_t sequence_at(Timestamp time);
 BackupOrigin origin_of(const std::string& backup_id, const Summary& summary);
 BackupOrigin origin_of(const std::string& backup_id, const ClusterManifest& manifest);
 
-// Reads the origin from the manifest alone. Throws if the manifest cannot be read.
+// A cheap form of Repository::has_part(), which does not compare the manifest's digest.
+bool lists_part(const Repository& repository, const PartOrigin& part);
+
+// Reads the origin without the metadata. Throws if the manifest cannot be read.
 BackupOrigin origin_in_manifest(const Repository& repository, const std::string& backup_id);
 // origin_in_manifest(), followed by derive_identity().
 BackupOrigin read_origin(const Repository& repository, const std::string& backup_id);

@@ -3,6 +3,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/parallel.hpp"
 #include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/lineage/absent_parts.hpp"
 #include "sidecar/repository/lineage/backup_order.hpp"
 #include "sidecar/repository/lineage/skipped_backups.hpp"
 #include "sidecar/repository/lineage/timeline.hpp"
@@ -120,7 +121,7 @@ bool is_written_before(const UnreadableBackup& backup, const BackupOrigin& origi
 std::optional<BackupOrigin> origin_unless_part(const Repository& repository,
                                                const std::string& id) {
     if (repository.has_cluster(id)) {
-        return origin_of(id, repository.read_cluster(id));
+        return origin_in_manifest(repository, id);
     }
     const auto manifest = repository.read_manifest(id);
     return manifest.summary().part ? std::nullopt
@@ -136,6 +137,7 @@ void assign_lineages(const Repository& repository, std::vector<BackupOrigin>& or
         sample_identities(repository, origins, samples);
     }
     inherit_identities(origins);
+    separate_fenced(origins);
     follow_successions(origins, node);
     skip_partitioned(origins);
     skip_recovery_backups(repository, origins);
@@ -150,6 +152,7 @@ void assign_lineages(const Repository& repository, std::vector<BackupOrigin>& or
             numbers.try_emplace(names.find(origin.identity, origin.name), numbers.size())
                 .first->second;
     }
+    mark_absent_parts(repository, origins);
 }
 
 std::vector<std::string> RepositoryOrigins::ids() const {
@@ -213,6 +216,13 @@ void Lineage::add(const BackupOrigin& origin) {
     backups.push_back(&origin);
     names.insert(origin.name);
     names.insert(origin.members.begin(), origin.members.end());
+    for (const auto& [node, stamp] : origin.nodes) {
+        if (origin.is_fenced && !stamp.instance.empty()) {
+            fenced.insert(stamp.instance);
+        } else {
+            fenced.erase(stamp.instance);
+        }
+    }
 }
 
 bool Lineage::shares_name_with(const Lineage& other) const {
@@ -264,6 +274,10 @@ BackupRelation relation_of(const BackupOrigin& origin, const Lineage& lineage,
     }
     if (!data.timeline.empty() && origin.head != data.timeline &&
         origin.timeline != data.timeline) {
+        return BackupRelation::other_timeline;
+    }
+    // A fenced node takes the survivors' timeline for its own, and must delete nothing of it.
+    if (lineage.fenced.contains(node.instance)) {
         return BackupRelation::other_timeline;
     }
     return has_node ? BackupRelation::own : BackupRelation::without_node;

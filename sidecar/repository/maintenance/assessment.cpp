@@ -96,6 +96,25 @@ void judge_newest(const Repository& repository, const RepositoryOrigins& origins
     }
 }
 
+std::optional<JudgedBackup> find_last_complete(const Repository& repository,
+                                               const std::vector<const BackupOrigin*>& own,
+                                               const BackupJudge& judge,
+                                               const std::optional<JudgedBackup>& last_good) {
+    if (!last_good || last_good->origin.absent_parts.empty()) {
+        return last_good;
+    }
+    for (const BackupOrigin* origin : own | std::views::reverse) {
+        if (!origin->absent_parts.empty()) {
+            continue;
+        }
+        const auto condition = judge.judge(*origin, read_annotations(repository, origin->id));
+        if (!condition.is_bad()) {
+            return JudgedBackup{*origin, condition};
+        }
+    }
+    return std::nullopt;
+}
+
 }  // namespace
 
 Assessment assess(const Repository& repository, const RepositoryOrigins& origins,
@@ -136,6 +155,7 @@ Assessment assess(const Repository& repository, const RepositoryOrigins& origins
         }
     }
     judge_newest(repository, origins, own, judge, assessment);
+    assessment.last_complete = find_last_complete(repository, own, judge, assessment.last_good);
     for (const auto* origin : own) {
         if (!judge.has_damage(origin->id)) {
             assessment.restore_points.push_back(origin->instant);

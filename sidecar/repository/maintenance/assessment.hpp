@@ -27,6 +27,7 @@ struct Assessment {
     std::vector<std::string> skipped;            // skipped_backups.hpp
     std::optional<JudgedBackup> last_good;       // the node's newest backup that is not bad
     std::optional<JudgedBackup> last_checked;    // the same among the checked ones
+    std::optional<JudgedBackup> last_complete;   // the same among those without absent parts
     std::vector<std::string> newer_bad;          // bad backups after `last_good`, newest first
     std::string failure;                         // what is wrong with the first of them
     std::vector<OtherHistory> other_identities;  // oldest first

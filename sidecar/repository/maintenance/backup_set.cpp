@@ -28,7 +28,8 @@ void add_part_to_set(BackupSet& whole, const std::vector<Repository>& repositori
         "It was created in " + part.path + " on host " + part.host +
             ". Mount or copy that repository here, and specify it with --with. If that "
             "node is running, run the command as root on any member instead. In a copy that "
-            "several nodes fill, an earlier backup may be complete: see `list --parts`.");
+            "several nodes fill, an earlier backup may be complete: see `list --parts`. Restore it "
+            "with --missing.");
     for (const auto& repository : repositories) {
         bool expected = repository.id() == part.repository;
         try {

@@ -9,6 +9,17 @@ struct LastBackups {
     const BackupOrigin* any = nullptr;
     const BackupOrigin* good = nullptr;
     const BackupOrigin* checked = nullptr;
+
+    void advance(const BackupOrigin* origin, const BackupCondition& condition) {
+        any = origin;
+        good = condition.is_bad() ? good : origin;
+        checked = condition.checked ? origin : checked;
+    }
+};
+
+struct BackupsOfMember {
+    LastBackups anywhere;  // the node's part may be in another repository
+    LastBackups here;
 };
 
 bool has_departed(const std::string& node, const BackupOrigin& last, const BackupOrigin& next) {
@@ -29,26 +40,30 @@ std::vector<Departure> recent_departures(const Lineage& branch,
                                          Timestamp time) {
     std::vector<Departure> departures;
     // Cluster backups and the backups of single members never displace each other.
-    std::map<bool, std::map<std::string, LastBackups>> kinds;
+    std::map<bool, std::map<std::string, BackupsOfMember>> kinds;
     for (const BackupOrigin* origin : branch.backups) {
         auto& nodes = kinds[origin->of_cluster];
         // The sequence number is not affected by a clock that was behind.
         const bool is_recent = std::max(origin->sequence, sequence_at(origin->instant)) >
                                sequence_at(time - departure_grace);
         std::erase_if(nodes, [&](const auto& entry) {
-            const auto& [node, last] = entry;
+            const auto& [node, backups] = entry;
+            const auto& [last, here] = backups;
             const bool departed = has_departed(node, *last.any, *origin);
             if (departed && is_recent) {
-                departures.push_back({{last.any, last.good, last.checked}, origin});
+                departures.push_back(
+                    {{last.any, last.good, last.checked, here.any, here.good, here.checked},
+                     origin});
                 departures.back().last_backups.erase(nullptr);
             }
             return departed;
         });
         const BackupCondition& condition = conditions[origin->position];
         for (const auto& [node, stamp] : origin->nodes) {
-            LastBackups& last = nodes[node];
-            last = {origin, condition.is_bad() ? last.good : origin,
-                    condition.checked ? origin : last.checked};
+            nodes[node].anywhere.advance(origin, condition);
+            if (origin->has_part_here(node)) {
+                nodes[node].here.advance(origin, condition);
+            }
         }
     }
     return departures;

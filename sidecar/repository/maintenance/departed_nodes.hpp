@@ -9,7 +9,8 @@ namespace hot_backup {
 inline constexpr std::chrono::days departure_grace{30};
 
 struct Departure {
-    // The node's last backup, its last one that is not bad, and its last checked one.
+    // The node's last backup, its last one that is not bad, and its last checked one. Also the
+    // same three among those whose part of the node is in this repository.
     std::set<const BackupOrigin*> last_backups;
     // The oldest remaining backup without the node. It dates the departure, so it has to be kept
     // too.

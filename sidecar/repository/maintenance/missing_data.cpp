@@ -10,7 +10,6 @@
 
 #include <algorithm>
 #include <mutex>
-#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -77,24 +76,13 @@ void inspect_manifest(const Repository& repository, const std::string& id, Inspe
     }
 }
 
-bool has_recent_manifest(const Repository& repository, const std::string& node) {
-    const auto ids = repository.list_manifests();
-    return std::ranges::any_of(ids | std::views::reverse | std::views::take(100),
-                               [&](const auto& id) { return repository.node_of(id) == node; });
-}
-
 void inspect_parts(const Repository& repository, const std::vector<ClusterPart>& parts,
-                   const std::string& node, InspectionDepth depth, BackupInspection& result) {
-    const auto own = std::ranges::find(parts, node, &ClusterPart::node);
+                   InspectionDepth depth, BackupInspection& result) {
     for (const auto& part : parts) {
         if (repository.has_part(part)) {
             inspect_manifest(repository, part.backup, depth, result);
         } else if (part.repository == repository.id()) {
             throw Error(ErrorCode::damaged, "the part of " + part.node + " is missing or corrupt");
-        } else if ((own != parts.end() && own->repository == part.repository) ||
-                   (depth == InspectionDepth::thorough &&
-                    has_recent_manifest(repository, part.node))) {
-            result.uncopied_parts.push_back(part.node);
         }
     }
 }
@@ -126,11 +114,11 @@ std::set<std::string> backups_with_missing_packs(const Repository& repository,
 }
 
 BackupInspection inspect_backup(const Repository& repository, const std::string& id,
-                                const std::string& node, InspectionDepth depth) {
+                                InspectionDepth depth) {
     BackupInspection result;
     try {
         if (repository.has_cluster(id)) {
-            inspect_parts(repository, repository.read_cluster(id).parts, node, depth, result);
+            inspect_parts(repository, repository.read_cluster(id).parts, depth, result);
         } else {
             inspect_manifest(repository, id, depth, result);
         }

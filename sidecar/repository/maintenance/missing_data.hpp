@@ -6,7 +6,6 @@
 
 #include <set>
 #include <string>
-#include <vector>
 
 namespace hot_backup {
 
@@ -23,10 +22,9 @@ enum class InspectionDepth {
 struct BackupInspection {
     std::string problem;       // why a restore would fail; empty if nothing was found
     bool is_archived = false;  // it needs a pack in cold storage
-    std::vector<std::string> uncopied_parts;  // nodes whose parts a copy should have, but lacks
 };
 
 BackupInspection inspect_backup(const Repository& repository, const std::string& id,
-                                const std::string& node, InspectionDepth depth);
+                                InspectionDepth depth);
 
 }  // namespace hot_backup

@@ -53,16 +53,18 @@ BackupOrigin read_candidate(const Repository& repository, PruneDecision& candida
         backup.node += (&missing == &manifest.missing.front() ? " without " : ", ") + missing.node;
     }
     backup.instant = manifest.summary.instant;
+    auto origin = origin_of(backup.id, manifest);
     const std::vector<Repository> at_hand{repository};
     for (const auto& [part, state, place] : place_parts(at_hand, backup.id, manifest)) {
         if (state == PartState::here) {
             candidate.manifests.push_back(part.backup);
             candidate.pack_bytes +=
                 total_pack_bytes(repository.read_manifest(part.backup).summary());
+        } else {
+            origin.parts_not_here.push_back(part.node);
         }
     }
-    backup.lacks_parts = candidate.manifests.size() < manifest.parts.size();
-    return origin_of(backup.id, manifest);
+    return origin;
 }
 
 RetentionReason out_of_scope_reason(BackupRelation relation) {
@@ -242,6 +244,8 @@ private:
                 backup.node = retention_group(*origin);
                 backup.position = origin->position;
                 backup.superseded = superseded;
+                backup.absent_parts = origin->absent_parts;
+                backup.needs_other_repository = !origin->parts_not_here.empty();
             }
         }
         const auto offset = [this](Timestamp time) {
@@ -348,6 +352,11 @@ private:
             const PruneDecision& decision = *decisions_[origin.position];
             const Source source(origin.lineage, origin.head, retention_group(origin),
                                 origin.bootable);
+            const bool is_last_complete =
+                std::ranges::count(decision.reasons, RetentionReason::last_complete) > 0;
+            if (is_last_complete && successors.contains(source)) {
+                bypass(decision);
+            }
             if (!decision.kept()) {
                 bypass(decision);
                 successors.try_emplace(source);

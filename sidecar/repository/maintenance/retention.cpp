@@ -44,9 +44,13 @@ Period period_of(RetentionReason rule, Timestamp time, std::chrono::seconds offs
     }
 }
 
-// The backups of one node, the newest first, and what is decided about them.
+// The backups of one node, the newest first, and what is decided about them. The decisions are
+// valid for those that lack exactly `absent_parts`.
 class Group {
 public:
+    explicit Group(std::vector<std::string> absent_parts)
+        : absent_parts_(std::move(absent_parts)) {}
+
     void add(const RetentionBackup& backup, RetentionReasons& reasons) {
         members_.push_back({&backup, &reasons});
     }
@@ -56,6 +60,11 @@ public:
             return std::tie(a.backup->position, a.backup->id) >
                    std::tie(b.backup->position, b.backup->id);
         });
+        const auto lacks_more = [&](const RetentionBackup* backup) {
+            return !std::ranges::includes(absent_parts_, backup->absent_parts);
+        };
+        const auto all = members_;
+        std::erase_if(members_, [&](const Member& member) { return lacks_more(member.backup); });
         const RetentionBackup& newest = *members_.front().backup;
         keep_within(rules.within, newest.superseded ? std::min(now, newest.instant) : now);
         keep_last(rules.last);
@@ -69,9 +78,11 @@ public:
             keep_one_of_each_period(rule, count, offset);
         }
         keep_marked();
+        keep_awaiting_parts(now);
         keep_newest_good();
-        keep_last_without(&RetentionBackup::lacks_messages);
-        keep_last_without(&RetentionBackup::lacks_parts);
+        keep_last_without(all, &RetentionBackup::lacks_messages);
+        keep_last_without(all, &RetentionBackup::needs_other_repository);
+        keep_last_without(all, lacks_more);
         keep_damaged_unless_better_is_kept();
     }
 
@@ -132,6 +143,18 @@ private:
         }
     }
 
+    // Otherwise the fastest node would delete each of its parts before the others arrive.
+    void keep_awaiting_parts(Timestamp now) {
+        for (const Member& member : members_) {
+            if (member.backup->absent_parts.empty()) {
+                return;
+            }
+            if (now - member.backup->instant < std::chrono::days(1)) {
+                member.reasons->push_back(RetentionReason::awaits_parts);
+            }
+        }
+    }
+
     // Of those known to be intact; else of those that nobody found to be damaged; else of all.
     void keep_newest_good() {
         const auto newest = [&](auto&& is_good) {
@@ -149,11 +172,12 @@ private:
         found->reasons->push_back(reason);
     }
 
-    void keep_last_without(bool RetentionBackup::*lack) {
-        const auto lacks = [&](const Member& member) { return member.backup->*lack; };
+    static void keep_last_without(const std::vector<Member>& all,
+                                  const std::function<bool(const RetentionBackup*)>& lack) {
+        const auto lacks = [&](const Member& member) { return lack(member.backup); };
         const auto found = std::ranges::find_if(
-            members_, [&](const Member& member) { return member.usable() && !lacks(member); });
-        if (found != members_.end() && std::any_of(members_.begin(), found, lacks) &&
+            all, [&](const Member& member) { return member.usable() && !lacks(member); });
+        if (found != all.end() && std::any_of(all.begin(), found, lacks) &&
             std::ranges::count(*found->reasons, RetentionReason::last_complete) == 0) {
             found->reasons->push_back(RetentionReason::last_complete);
         }
@@ -171,6 +195,7 @@ private:
         }
     }
 
+    std::vector<std::string> absent_parts_;
     std::vector<Member> members_;
 };
 
@@ -218,6 +243,8 @@ std::string_view name_of(RetentionReason reason) {
             return "tag";
         case RetentionReason::last_complete:
             return "last_complete";
+        case RetentionReason::awaits_parts:
+            return "awaits_parts";
         case RetentionReason::departed_node:
             return "departed_node";
         case RetentionReason::after_departure:
@@ -234,19 +261,30 @@ std::vector<RetentionReasons> apply_retention(const std::vector<RetentionBackup>
                                               const RetentionRules& rules, const UtcOffset& offset,
                                               Timestamp now) {
     std::vector<RetentionReasons> reasons(backups.size());
-    std::map<std::pair<std::string_view, bool>, Group> nodes;
+    std::map<std::pair<std::string_view, bool>, std::vector<std::size_t>> nodes;
     for (std::size_t i = 0; i < backups.size(); ++i) {
         // It must not take the place of the last backup before an accident.
         if (backups[i].is_for_undo && now - backups[i].instant < std::chrono::days(1)) {
             reasons[i].push_back(RetentionReason::undo);
         } else if (backups[i].readable) {
-            nodes[{backups[i].node, backups[i].bootable}].add(backups[i], reasons[i]);
+            nodes[{backups[i].node, backups[i].bootable}].push_back(i);
         } else {
             reasons[i].push_back(RetentionReason::unreadable);
         }
     }
-    for (auto& [node, group] : nodes) {
-        group.decide(rules, offset, now);
+    for (const auto& [node, indexes] : nodes) {
+        std::set<std::vector<std::string>> absences;
+        for (const std::size_t i : indexes) {
+            absences.insert(backups[i].absent_parts);
+        }
+        for (const auto& absent : absences) {
+            Group group(absent);
+            std::vector<RetentionReasons> ignored(backups.size());
+            for (const std::size_t i : indexes) {
+                group.add(backups[i], backups[i].absent_parts == absent ? reasons[i] : ignored[i]);
+            }
+            group.decide(rules, offset, now);
+        }
     }
     return reasons;
 }

@@ -33,9 +33,10 @@ struct RetentionBackup {
     std::size_t position = 0;  // in the order of the data; the ID breaks a tie
     bool drill_failed = false;
     bool lacks_messages = false;
-    bool is_tagged = false;    // with one of the rules' tags
-    bool is_for_undo = false;  // see undo_tag
-    bool lacks_parts = false;  // in this repository, as when a node's copy is late
+    bool is_tagged = false;                      // with one of the rules' tags
+    bool is_for_undo = false;                    // see undo_tag
+    std::vector<std::string> absent_parts = {};  // sorted; see absent_parts.hpp
+    bool needs_other_repository = false;         // for any part, even one that does not belong here
 };
 
 enum class RetentionReason {
@@ -52,6 +53,7 @@ enum class RetentionReason {
     newest_intact,      // the newest that is known to be intact
     newest_readable,    // none is known to be intact: the newest that may be
     last_complete,      // all newer ones may lack messages, or lack parts
+    awaits_parts,       // recent, and newer than the last backup without absent parts
     unreadable,         // nobody knows what it is
     no_intact_is_kept,  // damaged, but nothing newer is kept that is known to be intact
     locked,             // no rule keeps it, but the store does: never of apply_retention()
@@ -76,7 +78,8 @@ using UtcOffset = std::function<std::chrono::seconds(Timestamp)>;
 
 // The reasons for each of the backups, in the order in which they are given. A damaged backup
 // counts for no rule but "within"; it goes only when a newer one known to be intact is kept. One
-// that failed its drill is kept like any other, but takes no other backup's place.
+// that failed its drill is kept like any other, but takes no other backup's place. One with
+// absent parts takes the place only of backups that lack those parts too.
 std::vector<RetentionReasons> apply_retention(const std::vector<RetentionBackup>& backups,
                                               const RetentionRules& rules, const UtcOffset& offset,
                                               Timestamp now);

@@ -1,6 +1,7 @@
 #include "sidecar/repository/maintenance/verdict.hpp"
 
 #include "sidecar/base/text.hpp"
+#include "sidecar/repository/lineage/absent_parts.hpp"
 #include "sidecar/repository/maintenance/missing_data.hpp"
 #include "sidecar/repository/maintenance/repair.hpp"
 
@@ -10,8 +11,8 @@
 namespace hot_backup {
 
 std::string_view name_of(BackupProblem problem) {
-    constexpr std::array names{"corrupt", "drill_failed", "missing_nodes", "missing_messages",
-                               "not_bootable"};
+    constexpr std::array names{"corrupt",          "drill_failed", "missing_nodes",
+                               "missing_messages", "not_bootable", "absent_parts"};
     return names.at(static_cast<std::size_t>(problem));
 }
 
@@ -60,14 +61,18 @@ BackupCondition BackupJudge::judge(const BackupOrigin& origin,
     add_if(!origin.missing_nodes().empty(), BackupProblem::missing_nodes);
     add_if(origin.lacks_messages, BackupProblem::missing_messages);
     add_if(!origin.bootable, BackupProblem::not_bootable);
+    add_if(!origin.absent_parts.empty(), BackupProblem::absent_parts);
     condition.checked = (annotations.verified || annotations.booted) && !condition.is_bad();
     return condition;
 }
 
 std::string describe_problems(const BackupOrigin& origin, const BackupCondition& condition) {
-    const std::array<std::string, 5> texts{"is corrupt", "failed its restore drill",
+    const std::array<std::string, 6> texts{"is corrupt",
+                                           "failed its restore drill",
                                            "lacks " + joined(origin.missing_nodes(), ", "),
-                                           "may lack messages", "is not bootable"};
+                                           "may lack messages",
+                                           "is not bootable",
+                                           describe_absent_parts(origin.absent_parts)};
     std::vector<std::string> found;
     for (const BackupProblem problem : condition.problems) {
         found.push_back(texts.at(static_cast<std::size_t>(problem)));

@@ -9,7 +9,14 @@
 
 namespace hot_backup {
 
-enum class BackupProblem { corrupt, drill_failed, missing_nodes, missing_messages, not_bootable };
+enum class BackupProblem {
+    corrupt,
+    drill_failed,
+    missing_nodes,
+    missing_messages,
+    not_bootable,
+    absent_parts
+};
 
 // The name used in JSON.
 std::string_view name_of(BackupProblem problem);
