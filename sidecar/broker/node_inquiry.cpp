@@ -233,6 +233,12 @@ Json NodeInquiry::protection() {
     return report.as<erlang::Map>() != nullptr ? as_json(report) : Json();
 }
 
+Json NodeInquiry::member_reports() {
+    const auto reports = connection().rpc("rabbit_hot_backup_protection", "member_reports", {},
+                                          std::chrono::minutes(3));
+    return reports.as<erlang::Map>() != nullptr ? as_json(reports) : Json();
+}
+
 std::vector<std::string> NodeInquiry::facts_of_peers() {
     const auto answer = ask_plugin("protection", "facts_of_peers");
     std::vector<std::string> facts;

@@ -118,6 +118,8 @@ public:
     PluginFacts plugin_facts();
     // The answer to GET /protection; null if the plugin has none.
     Json protection();
+    // The report of each cluster member about itself, by node; null up to plugin 1.2.0.
+    Json member_reports();
     // What the other members have cached of their repositories: diagnostics/backup_facts.hpp.
     std::vector<std::string> facts_of_peers();
     // All fields but `has_backups_elsewhere`.

@@ -23,15 +23,19 @@ namespace hot_backup {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(CheckResult, status, message, fix, code, findings)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Evidence, backup, time, passed, destination)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupInspection, problem, is_archived, uncopied_parts)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupInspection, problem, is_archived)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupSketch, id, instant, name, plausible_from, checked, flaws)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(DrillFact, backup, time, passed)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(OtherIdentityFact, identity, newest_backup)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(PartFacts, absent, last_complete, newest)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupFacts, last_good, last_checked, failure, other_identities,
                                    other_timelines, has_foreign_backup, drill, logged_period,
                                    format, messages, is_shared, log_pattern, logged_queues,
                                    manual_copy, corrupt, oldest, usual_interval, inspection,
-                                   is_counted, covered_messages, omitted_messages)
+                                   is_counted, covered_messages, omitted_messages, parts)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(MemberFacts, backups, drill, is_logging, accepted_warnings,
+                                   own_copy, copied, off_site, is_remote, is_exposed,
+                                   overrules_peers)
 
 namespace {
 
@@ -126,21 +130,46 @@ DrillFact find_last_drill(const Repository& repository, const RepositoryOrigins&
     return {};
 }
 
+PartFacts gather_part_facts(const RepositoryOrigins& origins, const Assessment& assessment) {
+    PartFacts facts;
+    facts.absent = assessment.last_good->origin.absent_parts;
+    if (!assessment.last_complete) {
+        return facts;
+    }
+    facts.last_complete = sketch_of(*assessment.last_complete);
+    const std::set usable(assessment.restore_points.begin(), assessment.restore_points.end());
+    for (const BackupOrigin& origin : origins.readable) {
+        if (origin.position > assessment.last_complete->origin.position ||
+            !origin.absent_parts.empty() || !usable.contains(origin.instant)) {
+            continue;
+        }
+        for (const auto& [node, stamp] : origin.nodes) {
+            if (std::ranges::count(origin.parts_not_here, node) == 0) {
+                facts.newest[node] = {origin.id, origin.instant};
+            }
+        }
+    }
+    return facts;
+}
+
 }  // namespace
 
 BackupFacts gather_backup_facts(const Repository& repository, const RepositoryOrigins& origins,
-                                const Assessment& assessment, const std::string& node,
-                                InspectionDepth depth) {
+                                const Assessment& assessment, InspectionDepth depth) {
     BackupFacts facts;
     facts.drill = find_last_drill(repository, origins, assessment);
     facts.corrupt = assessment.corrupt;
     facts.usual_interval = find_usual_interval(assessment.restore_points);
     if (assessment.last_good) {
-        facts.last_good = sketch_of(*assessment.last_good);
+        // Absent parts have their own rules, because they are normal while members copy.
+        auto last_good = *assessment.last_good;
+        std::erase(last_good.condition.problems, BackupProblem::absent_parts);
+        facts.last_good = sketch_of(last_good);
+        facts.parts = gather_part_facts(origins, assessment);
         facts.oldest = assessment.restore_points.front();
         const auto& newest = assessment.last_good->origin;
         add_manifest_facts(repository, newest, facts);
-        facts.inspection = inspect_backup(repository, newest.id, node, depth);
+        facts.inspection = inspect_backup(repository, newest.id, depth);
         facts.manual_copy = read_evidence(repository, EvidenceKind::copy, newest);
         if (const auto drill = read_evidence(repository, EvidenceKind::drill, newest);
             drill.backup > facts.drill.backup) {
@@ -169,7 +198,19 @@ std::string encode_backup_facts(const BackupFacts& facts) {
 }
 
 std::optional<BackupFacts> decode_backup_facts(const std::string& text) try {
-    return Json::parse(text).get<BackupFacts>();
+    auto json = Json::parse(text);
+    json.emplace("parts", PartFacts());  // version 1.2.0 has none
+    return json.get<BackupFacts>();
+} catch (const Json::exception&) {
+    return std::nullopt;
+}
+
+std::string encode_member_facts(const MemberFacts& facts) {
+    return to_line(Json(facts));
+}
+
+std::optional<MemberFacts> decode_member_facts(const std::string& text) try {
+    return Json::parse(text).get<MemberFacts>();
 } catch (const Json::exception&) {
     return std::nullopt;
 }

@@ -17,10 +17,20 @@ struct OtherIdentityFact {
     std::string newest_backup;
 };
 
+// For each node, the newest backup that has its part there and lacks no other.
+using PartBackups = std::map<std::string, BackupSketch>;
+
+struct PartFacts {
+    std::vector<std::string> absent;  // of `last_good`: BackupOrigin::absent_parts
+    BackupSketch last_complete;
+    PartBackups newest;
+};
+
 // The first members are as in Assessment.
 struct BackupFacts {
     BackupSketch last_good;
     BackupSketch last_checked;
+    PartFacts parts;
     std::string failure;
     std::vector<OtherIdentityFact> other_identities;
     std::vector<std::string> other_timelines;
@@ -43,20 +53,39 @@ struct BackupFacts {
     bool is_shared = false;   // the repository has the parts of several nodes
     std::string log_pattern;  // empty: it has no message log
     std::uint64_t logged_queues = 0;
+
+    const BackupSketch& last_complete() const {
+        return parts.absent.empty() ? last_good : parts.last_complete;
+    }
 };
 
 // The facts, and the present state of the node that they were gathered for.
 struct JudgedRepository : BackupFacts {
     NodeState node;
-    bool is_listed = true;  // false: only `last_good` is known, from an earlier time
+    bool is_listed = true;  // false: only `last_good` and `parts` are known, from an earlier time
+};
+
+// What one member contributes to the verdict on its cluster, besides its problems.
+struct MemberFacts {
+    BackupFacts backups;
+    DrillFact drill;
+    bool is_logging = false;
+    std::string accepted_warnings;
+    std::string own_copy;  // the newest backup whose part it has copied; empty after a failure
+    PartBackups copied;
+    PartBackups off_site;          // known to be restorable after the loss of the machine
+    bool is_remote = false;        // of `off_site`, as in OffsiteBackup
+    bool is_exposed = false;       // its copy is on its own disk, whatever that is for the others
+    bool overrules_peers = false;  // what they have seen of its part does not count
 };
 
 BackupFacts gather_backup_facts(const Repository& repository, const RepositoryOrigins& origins,
-                                const Assessment& assessment, const std::string& node,
-                                InspectionDepth depth);
+                                const Assessment& assessment, InspectionDepth depth);
 
 // The text is private to one version of the program. That of another may decode to nothing.
 std::string encode_backup_facts(const BackupFacts& facts);
 std::optional<BackupFacts> decode_backup_facts(const std::string& text);
+std::string encode_member_facts(const MemberFacts& facts);
+std::optional<MemberFacts> decode_member_facts(const std::string& text);
 
 }  // namespace hot_backup

@@ -53,12 +53,14 @@ std::optional<JudgedRepository> cached_copies(const Json& copy, const Path& dest
         JudgedRepository earlier;
         earlier.last_good = last_recorded_copy(copy);
         earlier.is_listed = false;
+        if (const auto listed = decode_backup_facts(copy.value("earlier_facts", ""))) {
+            earlier.parts = listed->parts;
+        }
         return earlier;
     }
     // Only the recorded copy has been verified. Another node may have begun a newer one.
     if (const auto recorded = last_recorded_copy(copy); facts->last_good.id > recorded.id) {
         facts->last_good = recorded;
-        facts->inspection.uncopied_parts.clear();
     }
     return JudgedRepository{*facts, {}};
 }
@@ -72,38 +74,15 @@ JudgedRepository facts_of_manual_copy(const Evidence& copy) {
     return facts;
 }
 
-OrderedJson newest_backup_json(const BackupSketch& backup) {
-    if (!backup) {
-        return nullptr;
-    }
-    return {{"id", backup.id}, {"time", to_text(backup.instant)}};
-}
-
-OrderedJson problems_json(const std::vector<CheckResult>& problems) {
-    auto json = OrderedJson::array();
-    for (const auto& problem : problems) {
-        json.push_back({{"code", problem.code},
-                        {"severity", problem.status == CheckResult::failed ? "failed" : "warning"},
-                        {"message", problem.message},
-                        {"hint", problem.fix}});
-    }
-    return json;
-}
-
-OrderedJson last_drill_json(const DrillFact& drill) {
-    if (drill.backup.empty()) {
-        return nullptr;
-    }
-    return {{"id", drill.backup},
-            {"time", to_text(drill.time)},
-            {"outcome", drill.passed ? "passed" : "failed"}};
-}
-
 }  // namespace
 
 OrderedJson check_from_cache(const Json& cache) {
+    if (cache.contains("members")) {
+        return protection_json(ClusterVerdict(cache.at("members")).report());
+    }
     ProtectionVerdict verdict;
     ProtectionRules rules;
+    rules.is_cached = true;
     const auto report = rules.with_acceptance(std::bind_front(&ProtectionVerdict::add, &verdict));
     const auto run = [&](const char* item, const auto& rule) {
         run_check_item(item, rule, report);
@@ -132,15 +111,14 @@ OrderedJson check_from_cache(const Json& cache) {
     });
     rules.report_remaining(report);
 
-    return {{"verdict", verdict.name()},
-            {"standby", rules.is_standby()},
-            {"problems", problems_json(verdict.problems())},
-            {"accepted", problems_json(verdict.accepted())},
-            {"outcome", rules.outcome()},
-            {"last_backup",
-             newest_backup_json(rules.backups ? rules.backups->last_good : BackupSketch())},
-            {"last_drill", last_drill_json(rules.last_drill())},
-            {"last_copy", newest_backup_json(last_copy)}};
+    auto json = protection_json({verdict, rules.is_standby(), rules.outcome(),
+                                 rules.backups ? rules.backups->last_good : BackupSketch(),
+                                 rules.last_drill(), last_copy});
+    // Plugin 1.2.0 would show the extra key to its users.
+    if (cache.value("as_member", false) && rules.shares_verdict()) {
+        json["member"] = encode_member_facts(rules.member_facts());
+    }
+    return json;
 }
 
 }  // namespace hot_backup

@@ -6,7 +6,8 @@
 
 namespace hot_backup {
 
-// `cache` is from rabbit_hot_backup_protection. Returns the answer to GET /protection.
+// `cache` is from rabbit_hot_backup_protection. Returns the node's protection report, or that of
+// the cluster if `cache` has the reports of its members.
 OrderedJson check_from_cache(const Json& cache);
 
 }  // namespace hot_backup

@@ -30,11 +30,6 @@ CheckResult check_copy(const std::string& destination, const JudgedRepository& c
                        const AgeLimit& limit, const std::string& fix) {
     const auto newest = check_backups(copy, limit, fix);
     auto findings = newest.findings.empty() ? std::vector{newest} : newest.findings;
-    if (const auto& nodes = copy.inspection.uncopied_parts; !nodes.empty()) {
-        findings.push_back({CheckResult::warning,
-                            "the newest copy lacks the part of " + joined(nodes, ", "), fix,
-                            "copy_incomplete"});
-    }
     CheckResult result;
     for (auto& finding : findings) {
         finding.message.insert(0, destination + ": ");
@@ -49,6 +44,20 @@ CheckResult check_copy(const std::string& destination, const JudgedRepository& c
     }
     result.add(copy.format);
     return result;
+}
+
+CheckResult check_absent_parts(const std::string& location, const BackupFacts& facts,
+                               const AgeLimit& limit) {
+    if (facts.parts.absent.empty()) {
+        return {CheckResult::skipped, ""};
+    }
+    const auto& complete = facts.last_complete();
+    const bool is_too_old = complete ? now() - complete.instant > limit.age : limit.demanded;
+    return {is_too_old ? CheckResult::failed : CheckResult::warning,
+            location + ": the newest copy lacks the part of " + joined(facts.parts.absent, ", ") +
+                "; last complete backup: " + (complete ? describe_sketch(complete) : "none"),
+            "Run `rabbitmq-hot-backup check` on " + facts.parts.absent.front() + '.',
+            is_too_old ? "copy_too_old" : "copy_incomplete"};
 }
 
 std::optional<std::string> why_not_off_site(const Path& destination,

@@ -44,8 +44,8 @@ std::vector<CheckResult> CheckResult::problems(const std::string& item) const {
         std::ranges::copy(finding.problems(item), std::back_inserter(all));
     }
     if (findings.empty() && (status == warning || status == failed)) {
-        all.push_back(
-            {status, message, fix, code.empty() ? item + "_problem" : code, {}, is_accepted});
+        all.push_back(*this);
+        all.back().code = code.empty() ? item + "_problem" : code;
     }
     return all;
 }

@@ -16,6 +16,7 @@ struct CheckResult {
     std::string code = {};  // of a problem: docs/openapi.json. Empty: ITEM_problem
     std::vector<CheckResult> findings = {};
     bool is_accepted = false;
+    std::vector<std::string> nodes = {};  // the cluster members that report this problem
 
     static CheckResult needs(const std::string& what) { return {skipped, "needs " + what}; }
 

@@ -48,13 +48,14 @@ OrderedJson describe_protection(const OutcomeFacts& facts) {
     } else {
         lines = {"No backup in the repository is known to be restorable."};
     }
+    const std::string machines = facts.is_of_cluster ? "all machines" : "this machine";
     if (facts.elsewhere) {
         const auto age = elapsed_since(facts.elsewhere->instant);
         json["machine_loss_seconds"] = age.count();
-        lines.push_back("Losing this machine loses the last " + format_age(age) +
+        lines.push_back("Losing " + machines + " loses the last " + format_age(age) +
                         (facts.elsewhere->is_remote ? "." : ", if the backup volume survives."));
     } else {
-        lines.emplace_back("No backup is known to survive the loss of this machine.");
+        lines.push_back("No backup is known to survive the loss of " + machines + '.');
     }
     if (facts.drill.passed) {
         json["restore_proven"] = to_text(facts.drill.time);

@@ -19,6 +19,7 @@ struct OutcomeFacts {
     std::optional<OffsiteBackup> elsewhere;
     DrillFact drill;
     bool is_logging = false;
+    bool is_of_cluster = false;
 };
 
 // `outcome` in docs/openapi.json.

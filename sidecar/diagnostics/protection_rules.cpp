@@ -26,6 +26,14 @@ std::string time_ago(Timestamp time) {
     return format_age(std::chrono::floor<std::chrono::seconds>(now() - time)) + " ago";
 }
 
+// A mere record of a copy names no parts, and vouches only for the node's own.
+PartBackups parts_known_to(const std::string& node, const BackupFacts& facts) {
+    if (facts.parts.newest.empty() && facts.last_complete()) {
+        return {{node, facts.last_complete()}};
+    }
+    return facts.parts.newest;
+}
+
 }  // namespace
 
 CheckResult ProtectionRules::plugin() {
@@ -98,6 +106,11 @@ CheckResult ProtectionRules::manual_copies(const CopyReader& read) {
         const auto copy = read(last.destination, true).value_or(JudgedRepository());
         auto result = check_copy(last.destination, copy, {max_age()}, "");
         if (result.status == CheckResult::ok) {
+            auto absent = absent_parts(last.destination, copy);
+            if (absent.status == CheckResult::failed) {
+                absent.status = CheckResult::warning;
+            }
+            result.add(absent);
             result.add(place_copy(last.destination, copy));
             return result;
         }
@@ -111,6 +124,7 @@ CheckResult ProtectionRules::manual_copies(const CopyReader& read) {
 }
 
 CheckResult ProtectionRules::place_copy(const Path& destination, const JudgedRepository& copy) {
+    copy_ = copy;
     auto own = plugin_ && plugin_->limits && has_own_files_ ? plugin_->limits->directories
                                                             : std::vector<Path>();
     own.push_back(*location);
@@ -122,10 +136,19 @@ CheckResult ProtectionRules::place_copy(const Path& destination, const JudgedRep
                 "Set hot_backup.copy_to to another machine's storage, or s3://BUCKET/PREFIX.",
                 "copy_on_same_disk"};
     }
-    if (copy.is_listed && is_restorable(copy) && copy.inspection.uncopied_parts.empty()) {
-        copied_ = {copy.last_good.instant, is_remote_storage(destination)};
-    }
+    is_copy_off_site_ = true;
+    is_copy_remote_ = is_remote_storage(destination);
     return {CheckResult::skipped, ""};
+}
+
+// A cached listing lacks the parts that other members have copied since. A fresh one lacks those
+// that are on their way, which only the members' reports can tell from lost ones.
+CheckResult ProtectionRules::absent_parts(const Path& place, const BackupFacts& facts) const {
+    auto result = check_absent_parts(place, facts, {max_age(), demanded_age.has_value()});
+    if (is_cached || (cluster_ && result.status == CheckResult::warning)) {
+        return {CheckResult::skipped, ""};
+    }
+    return result;
 }
 
 CheckResult ProtectionRules::copies(const CopyReader& read) {
@@ -154,8 +177,11 @@ CheckResult ProtectionRules::copies(const CopyReader& read) {
         destination, *copied, {max_age(), demanded_age.has_value(), "never_copied", "copy_too_old"},
         plugin_ ? run_schedule_now
                 : "Copy now with `rabbitmq-hot-backup copy --to " + shell_word(destination) + "`.");
+    result.add(absent_parts(destination, *copied));
     const auto instant = copied->last_good.instant;
-    const auto failure = failure_of("copy", "off-site copy", "copy_failing", instant);
+    // A newer backup there resolves a failure, unless only other members have copied it.
+    const auto own = parts_known_to(copied->node.node, *copied)[copied->node.node];
+    const auto failure = failure_of("copy", "off-site copy", "copy_failing", own.instant);
     result.add(copied->is_listed || failure.status == CheckResult::warning ? failure : unchecked);
     if (copied->last_good && result.status != CheckResult::failed &&
         failure.status == CheckResult::skipped && plugin_ && backups &&
@@ -219,7 +245,9 @@ CheckResult ProtectionRules::shared_disk(const Path& directory) const {
     const auto shared = directory.string() + " is on the node's disk";
     if (reserve.is_too_small) {
         return {CheckResult::warning, shared + ", which is too small for a full write-ahead log",
-                "Lower raft.wal_max_size_bytes, or enlarge the disk.", "space_low"};
+                "Lower raft.wal_max_size_bytes (from RabbitMQ 4.3: "
+                "quorum_queue.wal_max_size_bytes), or enlarge the disk.",
+                "space_low"};
     }
     const auto reserved = shared + ", where " + format_bytes(reserve.bytes) + " must remain free";
     if (posix_file_system().space(existing).available < reserve.bytes + disk_margin) {
@@ -261,14 +289,67 @@ void ProtectionRules::report_remaining(const CheckListener& report) {
     }
 }
 
+bool ProtectionRules::shares_verdict() const {
+    return !skip_jobs() && plugin_->member && settings_.value("schedule.scope") == "cluster";
+}
+
+void ProtectionRules::ask_members() try {
+    const auto reports = shares_verdict() ? node->member_reports() : Json();
+    if (reports.is_object()) {
+        cluster_.emplace(reports);
+    }
+} catch (const Error& error) {
+    members_error_ = error;
+}
+
+void ProtectionRules::report_members(const CheckListener& report) {
+    if (cluster_) {
+        cluster_->refresh(node->name(), member_facts());
+        report("members", cluster_->check_others(node->name()));
+    } else if (members_error_) {
+        report("members", {CheckResult::warning, members_error_->what(), members_error_->hint(),
+                           "member_unchecked"});
+    }
+}
+
+MemberFacts ProtectionRules::member_facts() const {
+    MemberFacts facts;
+    facts.backups = backups.value_or(JudgedRepository());
+    facts.drill = last_drill();
+    facts.is_logging = is_logging();
+    facts.accepted_warnings = settings_.value("accepted_warnings");
+    const auto name = node->name();
+    facts.copied = parts_known_to(name, copy_);
+    if (copy_.is_listed && copy_.last_good) {
+        // With a shared repository, the last copy may be that of a backup without this node.
+        const bool has_all_nodes =
+            facts.backups.last_good.flaws.empty() && copy_.last_good.flaws.empty();
+        facts.own_copy = has_all_nodes ? copy_.last_good.id : "";
+        facts.overrules_peers = !is_restorable(copy_) || !copy_.failure.empty();
+        facts.is_exposed = !is_copy_off_site_ && !off_site();
+    }
+    if (const auto place = off_site()) {
+        facts.off_site = parts_known_to(name, place->facts);
+        facts.is_remote = place->is_remote;
+    }
+    return facts;
+}
+
 CheckResult ProtectionRules::backup() const {
     if (!backups) {
         return without_backups;
     }
-    return check_backups(
+    auto newest = check_backups(
         *backups, {max_age(), demanded_age.has_value(), "no_backup", "backup_too_old"},
         is_configured ? "Run `rabbitmqctl hot_backup`."
                       : "Run `rabbitmq-hot-backup create -r " + shell_word(*location) + "`.");
+    if (newest.status == CheckResult::failed) {
+        return newest;
+    }
+    CheckResult result;
+    result.add(newest);
+    result.add(absent_parts(*location, *backups));
+    return result;
 }
 
 CheckResult ProtectionRules::messages() const {
@@ -434,7 +515,7 @@ CheckResult ProtectionRules::cluster() const {
     }
     auto setup = *plugin_->member;
     setup.has_backups_elsewhere =
-        is_elsewhere() || copied_ || (is_configured && !settings_.value("copy_to").empty());
+        is_elsewhere() || off_site() || (is_configured && !settings_.value("copy_to").empty());
     CheckResult result;
     result.add(check_member_setup(setup));
     result.add(backups->format);
@@ -461,14 +542,30 @@ OrderedJson ProtectionRules::outcome() const {
     if (is_configured && is_standby()) {
         return nullptr;
     }
-    const auto facts = backups.value_or(JudgedRepository());
-    const bool has_spool = is_configured && plugin_ && plugin_->spool;
-    const auto offsite = is_elsewhere() && is_restorable(facts)
-                             ? OffsiteBackup{facts.last_good.instant, is_remote}
-                             : copied_;
+    if (cluster_) {
+        return cluster_->report().outcome;
+    }
+    std::optional<OffsiteBackup> elsewhere;
+    if (const auto place = off_site()) {
+        elsewhere = {place->facts.last_complete().instant, place->is_remote};
+    }
     return describe_protection(
-        {facts, offsite, last_drill(),
-         has_spool && plugin_->spool->problem.empty() && !plugin_->spool->dropping});
+        {backups.value_or(JudgedRepository()), elsewhere, last_drill(), is_logging()});
+}
+
+bool ProtectionRules::is_logging() const {
+    return is_configured && plugin_ && plugin_->spool && plugin_->spool->problem.empty() &&
+           !plugin_->spool->dropping;
+}
+
+std::optional<ProtectionRules::OffsitePlace> ProtectionRules::off_site() const {
+    if (backups && is_elsewhere() && is_restorable(*backups) && backups->last_complete()) {
+        return OffsitePlace{*backups, is_remote};
+    }
+    if (is_copy_off_site_ && copy_.is_listed && is_restorable(copy_) && copy_.last_complete()) {
+        return OffsitePlace{copy_, is_copy_remote_};
+    }
+    return std::nullopt;
 }
 
 // Without the plugin, the settings that were changed at runtime are unknown.

@@ -9,7 +9,7 @@
 #include "sidecar/diagnostics/check_cluster.hpp"
 #include "sidecar/diagnostics/check_message_log.hpp"
 #include "sidecar/diagnostics/check_settings.hpp"
-#include "sidecar/diagnostics/protection_outcome.hpp"
+#include "sidecar/diagnostics/cluster_verdict.hpp"
 #include "sidecar/standby/standby_operations.hpp"
 
 namespace hot_backup {
@@ -30,6 +30,7 @@ public:
     bool is_configured = false;  // `location` is the node's own repository
     bool is_remote = false;
     bool is_offline = false;
+    bool is_cached = false;  // the destination was listed when the node's last copy ended
     std::optional<JudgedRepository> backups;
     CheckResult without_backups = CheckResult::needs("the repository");  // why they are unknown
 
@@ -45,6 +46,15 @@ public:
     // All items from "backup" on.
     void report_remaining(const CheckListener& report);
 
+    // Whether the verdict is that of the node's cluster.
+    bool shares_verdict() const;
+    // Call it before the storage is read, which then has everything that the members report.
+    void ask_members();
+    // The last item. Each member has marked the warnings that it accepts.
+    void report_members(const CheckListener& report);
+    // After all items.
+    MemberFacts member_facts() const;
+
     const std::optional<NodeFacts>& plugin_facts() const noexcept { return plugin_; }
     const SettingsFiles& files() const noexcept { return files_; }
     bool is_standby() const;
@@ -55,11 +65,18 @@ public:
     OrderedJson outcome() const;
 
 private:
+    // The repository or the copy that survives the loss of the machine.
+    struct OffsitePlace {
+        const BackupFacts& facts;
+        bool is_remote = false;
+    };
+
     CheckResult shared_disk(const Path& directory) const;
     CheckResult backup() const;
     CheckResult messages() const;
     CheckResult manual_copies(const CopyReader& read);
     CheckResult place_copy(const Path& destination, const JudgedRepository& copy);
+    CheckResult absent_parts(const Path& place, const BackupFacts& facts) const;
     CheckResult external_schedule() const;
     CheckResult schedule_effect() const;
     CheckResult schedule();
@@ -76,6 +93,8 @@ private:
                            Timestamp resolved_at = {}) const;
     CheckResult overdue(const std::string& kind, Timestamp newest, std::chrono::minutes grace);
     bool is_elsewhere() const { return is_remote || (backups && backups->is_shared); }
+    bool is_logging() const;
+    std::optional<OffsitePlace> off_site() const;
     std::uint64_t min_free_bytes(std::uint64_t total);
     std::chrono::seconds longest_interval() const;
     std::chrono::seconds max_age() const;
@@ -84,7 +103,11 @@ private:
     bool has_own_files_ = false;
     SettingsFiles files_;
     EffectiveSettings settings_;
-    std::optional<OffsiteBackup> copied_;
+    JudgedRepository copy_;
+    bool is_copy_off_site_ = false;
+    bool is_copy_remote_ = false;
+    std::optional<ClusterVerdict> cluster_;
+    std::optional<Error> members_error_;
 };
 
 }  // namespace hot_backup

@@ -187,8 +187,7 @@ private:
             *repository,
             {rules_.node ? rules_.node->name() : request_.node, rules_.node || request_.node_given,
              rules_.plugin_facts() ? std::optional(rules_.access) : std::nullopt});
-        return {gather_backup_facts(*repository, origins, assessment, node.node,
-                                    InspectionDepth::thorough),
+        return {gather_backup_facts(*repository, origins, assessment, InspectionDepth::thorough),
                 node};
     }
 
@@ -220,11 +219,13 @@ OrderedJson check_setup(const CheckRequest& request, const CheckListener& listen
     run("repository", [&] { return check.repository(); });
     run("key", [&] { return check.key(); });
     run("storage", [&] { return check.storage(); });
+    rules.ask_members();
     check.read_backups();
     run("copies", [&] { return check.copies(); });
     run("hooks", [&] { return rules.hooks(); });
     run("space", [&] { return check.space(); });
     rules.report_remaining(report);
+    rules.report_members(listener);
     return rules.outcome();
 }
 

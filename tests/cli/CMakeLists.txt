@@ -63,7 +63,7 @@ add_hot_backup_test(cli.check_broker
 # A packaged node describes its directories differently.
 also_on_debian(cli.check_broker)
 
-foreach(name IN ITEMS archive at check tag cluster copy coverage diff history identity verdict key list annotations pins prune relative_paths relay released released_1_0 released_1_1 released_1_2 dry_run setup_plan terminal)
+foreach(name IN ITEMS absent_parts archive at check tag cluster cluster_verdict copy coverage diff history identity verdict key list annotations pins prune relative_paths relay released released_1_0 released_1_1 released_1_2 dry_run setup_plan terminal)
     add_hot_backup_test(cli.${name}
         LABEL unit
         SOURCES ${name}_test.cpp samples.cpp

@@ -261,7 +261,7 @@ TEST_CASE("regular backups are recognized, also with a manual one among them") {
         for (const int minute : minutes) {
             assessment.restore_points.emplace_back(minute * 1min);
         }
-        return gather_backup_facts(repository, {}, assessment, "", InspectionDepth::routine)
+        return gather_backup_facts(repository, {}, assessment, InspectionDepth::routine)
             .usual_interval;
     };
     CHECK(interval_of({0, 60, 75, 120, 180, 240}) == 3600);

@@ -186,9 +186,22 @@ void fail_copy_of_member(const Broker& coordinator, const Broker& member) {
     const auto program = member.directory() / "cannot-copy";
     write_hook(program, "[ \"$1\" != copy ] && exec " + cli_path().string() + " \"$@\"");
     set(member, "executable", '"' + program.string() + '"');
+    const auto complete = page_of(coordinator)["last_copy"];
     const auto failed = run_on(coordinator, {"run-now"});
     CHECK(failed.exit_code == 1);
     CHECK_THAT(failed.output, Catch::Contains("the copy step failed on " + member.node()));
+    const auto status = summary_of(coordinator, {"status"})["node"]["protection"];
+    for (const auto& report : {status, page_of(member)}) {
+        REQUIRE(codes_in(report["problems"]) == Codes{"copy_failing"});
+        CHECK(report["problems"][0]["nodes"] == json::array({member.node()}));
+        CHECK(report["last_copy"] == complete);
+    }
+    for (const auto* node : {&coordinator, &member}) {
+        const auto checked = summary_of(*node, {"check"});
+        CHECK(checked["verdict"] == "warning");
+        CHECK(checked["outcome"]["machine_loss_seconds"].is_null() ==
+              status["outcome"]["machine_loss_seconds"].is_null());
+    }
 
     set(member, "executable", '"' + cli_path().string() + '"');
     const auto round = summary_of(coordinator, {"run-now"})["round"];
@@ -243,6 +256,7 @@ TEST_CASE("setup on one node protects a cluster, which is restored from the copy
     fail_copy_of_member(cluster.at(0), cluster.at(2));
 
     cluster.at(2).stop();
+    CHECK(codes_in(page_of(cluster.at(0))["problems"]).contains("member_down"));
     CHECK(run_on(cluster.at(0), {"setup"}).exit_code == 12);
     cluster.kill9();
     const Broker replacement;

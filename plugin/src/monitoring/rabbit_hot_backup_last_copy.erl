@@ -28,30 +28,34 @@ read() ->
 evidence() ->
     case read() of
         {copied, Backup, Time} ->
-            #{id => Backup, time => Time, node => node(), facts => read_facts()};
+            #{id => Backup, time => Time, node => node(), facts => read_facts(facts_file()),
+              earlier_facts => read_facts(earlier_facts_file())};
         State ->
             State
     end.
 
 -spec assessed(Result :: {ok, rabbit_hot_backup_assessment:assessment()} | term()) -> ok.
-%% Earlier facts must not outlast a listing that has failed, or that cannot be saved.
+%% After a listing that has failed, or that cannot be saved, the earlier facts are no evidence. They
+%% only tell which backup was the last complete one.
 assessed({ok, #{<<"facts">> := Facts}}) ->
     case rabbit_hot_backup_term_file:replace(facts_file(), Facts) of
         ok -> ok;
-        {error, _} -> delete_facts()
+        {error, _} -> retire_facts()
     end;
 assessed(_) ->
-    delete_facts().
+    retire_facts().
 
--spec read_facts() -> binary().
-read_facts() ->
-    case prim_file:read_file(facts_file()) of
+-spec read_facts(File :: binary()) -> binary().
+read_facts(File) ->
+    case prim_file:read_file(File) of
         {ok, Facts} -> Facts;
         {error, _} -> <<>>
     end.
 
--spec delete_facts() -> ok.
-delete_facts() ->
+-spec retire_facts() -> ok.
+%% On a full disk, a deletion can succeed where a rename fails.
+retire_facts() ->
+    _ = prim_file:rename(facts_file(), earlier_facts_file()),
     _ = prim_file:delete(facts_file()),
     ok.
 
@@ -59,8 +63,14 @@ delete_facts() ->
 facts_file() ->
     iolist_to_binary([file(), "_facts"]).
 
+-spec earlier_facts_file() -> binary().
+earlier_facts_file() ->
+    iolist_to_binary([file(), "_earlier_facts"]).
+
 -spec copied(Destination :: binary(), Backup :: binary()) -> ok.
 copied(Destination, Backup) ->
+    %% Before the first copy, they are about another destination.
+    _ = entry(Destination) =:= none andalso prim_file:delete(earlier_facts_file()),
     record(Destination, {copied, Backup}).
 
 -spec left_to(node()) -> ok.

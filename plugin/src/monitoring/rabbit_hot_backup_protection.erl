@@ -1,19 +1,31 @@
-%% Whether the node's data is protected. The rules are those of `check`, in the program
+%% Whether the broker's data is protected. The rules are those of `check`, in the program
 %% (sidecar/diagnostics/protection_rules.hpp); this module gives it what the plugin has cached.
 -module(rabbit_hot_backup_protection).
 
--export([report/0]).
+-export([report/0, member_report/0]).
 
 %% Called by the program.
--export([due_after/1, facts_of_peers/0]).
+-export([due_after/1, facts_of_peers/0, member_reports/0]).
 
-%% In milliseconds: for the program, and for other nodes.
+%% In milliseconds: for the program on any node, and for what other nodes have cached.
 -define(TIMEOUT, 20000).
 -define(PEER_TIMEOUT, 2000).
 
 -spec report() -> map().
-%% Creates the protection report, in the caller's process.
+%% Creates the protection report, in the caller's process. In a cluster, it covers all members.
 report() ->
+    case member_report() of
+        #{<<"member">> := _} = Own -> judge(#{members => with_peers(Own)});
+        Own -> Own
+    end.
+
+-spec member_reports() -> #{node() => map() | down | timeout}.
+member_reports() ->
+    with_peers(member_report()).
+
+-spec member_report() -> map().
+%% The report about this node alone. The other members call it.
+member_report() ->
     Error = rabbit_hot_backup_catalogue:view(fun({_, Problem}) -> Problem end),
     Space = case rabbit_hot_backup_catalogue:space() of
                 {ok, Known} -> Known;
@@ -22,7 +34,30 @@ report() ->
     Cache = maps:merge(Space#{node => node(), repository => rabbit_hot_backup_settings:repository(),
                               error => Error, copy => copy(rabbit_hot_backup_last_copy:evidence())},
                        maps:with([<<"facts">>], rabbit_hot_backup_catalogue:assessment())),
-    case rabbit_hot_backup_program:request("protection", Cache, [], ?TIMEOUT) of
+    judge(Cache#{as_member => true}).
+
+-spec with_peers(Own :: map()) -> #{node() => map() | down | timeout}.
+%% Up to 1.2.0, a member has only report/0, which is about itself.
+with_peers(Own) ->
+    Peers = rabbit_hot_backup_compat:members() -- [node()],
+    Answers = ask([Peer || Peer <- Peers, lists:member(Peer, nodes())], member_report),
+    Older = [Peer || {Peer, {error, {exception, undef, [{?MODULE, _, _, _} | _]}}} <- Answers],
+    Known = maps:from_list(Answers ++ ask(Older, report)),
+    Reports = [{Peer, peer_report(maps:get(Peer, Known, down))} || Peer <- Peers],
+    maps:from_list([{node(), Own} | Reports]).
+
+-spec ask([node()], Function :: atom()) -> [{node(), Answer :: term()}].
+ask(Nodes, Function) ->
+    lists:zip(Nodes, erpc:multicall(Nodes, ?MODULE, Function, [], ?TIMEOUT)).
+
+-spec peer_report(Answer :: term()) -> map() | down | timeout.
+peer_report({ok, Report}) -> Report;
+peer_report({error, {erpc, timeout}}) -> timeout;
+peer_report(_) -> down.
+
+-spec judge(Request :: map()) -> map().
+judge(Request) ->
+    case rabbit_hot_backup_program:request("protection", Request, [], ?TIMEOUT) of
         {ok, Report} ->
             Report;
         {error, #{message := Message, hint := Hint}} ->

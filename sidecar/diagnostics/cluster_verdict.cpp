@@ -1,0 +1,189 @@
+#include "sidecar/diagnostics/cluster_verdict.hpp"
+
+#include "sidecar/base/text.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+CheckResult unanswered_problem(const std::string& node, const Json& reason) {
+    if (reason == "timeout") {
+        return {CheckResult::warning, node + " did not report on its backups in time",
+                "Run `rabbitmq-hot-backup check` on that node.", "member_unchecked"};
+    }
+    return {CheckResult::warning, node + " is down, or does not run the plugin",
+            "Start it with the plugin enabled, or remove it from the cluster.", "member_down"};
+}
+
+// A member of another version vouches only for the copy of its own part.
+MemberFacts facts_in_report(const std::string& node, const Json& report) {
+    if (auto decoded = decode_member_facts(report.value("member", ""))) {
+        return *decoded;
+    }
+    MemberFacts facts;
+    if (const auto& copy = report.at("last_copy"); copy.is_object()) {
+        const auto time = parse_timestamp(copy.at("time").get<std::string>());
+        facts.copied[node] = {copy.at("id"), time.value_or(Timestamp())};
+    }
+    const auto outcome = report.value("outcome", Json());
+    if (outcome.is_object() && outcome.at("machine_loss_seconds").is_number()) {
+        facts.off_site = facts.copied;
+    }
+    return facts;
+}
+
+void add_member_problem(const std::string& node, const CheckResult& problem,
+                        std::vector<CheckResult>& problems) {
+    const auto same = std::ranges::find_if(problems, [&](const CheckResult& other) {
+        return other.code == problem.code && other.status == problem.status &&
+               other.message == problem.message && other.is_accepted == problem.is_accepted;
+    });
+    auto& listed = same != problems.end() ? *same : problems.emplace_back(problem);
+    listed.nodes.push_back(node);
+}
+
+bool protects_less(const BackupFacts& one, const BackupFacts& other) {
+    return std::pair(is_restorable(one), one.last_good.instant) <
+           std::pair(is_restorable(other), other.last_good.instant);
+}
+
+}  // namespace
+
+ClusterVerdict::ClusterVerdict(const Json& reports) {
+    for (const auto& entry : reports.items()) {
+        const auto& node = entry.key();
+        if (!entry.value().is_object()) {
+            members_[node] = {};
+            unanswered_.push_back(unanswered_problem(node, entry.value()));
+            continue;
+        }
+        members_[node] = facts_in_report(node, entry.value());
+        for (const auto& problem : problems_in_report(entry.value())) {
+            add_member_problem(node, problem, reported_);
+        }
+    }
+    for (auto& problem : reported_) {
+        if (problem.nodes.size() < members_.size() - unanswered_.size()) {
+            problem.message.insert(0, "on " + joined(problem.nodes, ", ") + ": ");
+        }
+    }
+}
+
+void ClusterVerdict::refresh(const std::string& node, MemberFacts facts) {
+    auto& cached = members_[node];
+    facts.own_copy = cached.own_copy;
+    // A node whose last copy failed may not see the real destination.
+    facts.overrules_peers = facts.overrules_peers || !cached.own_copy.empty();
+    cached = std::move(facts);
+}
+
+ProtectionReport ClusterVerdict::report() const {
+    ProtectionReport merged;
+    for (const auto& problem : problems()) {
+        merged.verdict.add("members", problem);
+    }
+    const auto facts = outcome_facts();
+    merged.outcome = describe_protection(facts);
+    merged.last_backup = facts.backups.last_good;
+    merged.last_drill = facts.drill;
+    merged.last_copy = covering_all(&MemberFacts::copied);
+    return merged;
+}
+
+CheckResult ClusterVerdict::check_others(const std::string& node) const {
+    CheckResult result;
+    for (const auto& problem : problems()) {
+        if (std::ranges::count(problem.nodes, node) == 0) {
+            result.add(problem);
+        }
+    }
+    if (result.findings.empty()) {
+        return {CheckResult::ok, "the other members report no further problem"};
+    }
+    result.status = CheckResult::warning;
+    return result;
+}
+
+std::vector<CheckResult> ClusterVerdict::problems() const {
+    std::string accepted;
+    for (const auto& member : members_) {
+        accepted += member.second.accepted_warnings + ',';
+    }
+    auto all = unanswered_;
+    if (auto incomplete = check_completeness(); incomplete.status != CheckResult::ok) {
+        all.push_back(std::move(incomplete));
+    }
+    for (auto& problem : all) {
+        problem.accept("members", accepted);
+    }
+    all.insert(all.end(), reported_.begin(), reported_.end());
+    return all;
+}
+
+// Parts are normally absent while members copy, and a member that is late reports that itself. But
+// once all have copied the same backup, the last of them must have found it complete.
+CheckResult ClusterVerdict::check_completeness() const {
+    const auto& id = members_.begin()->second.own_copy;
+    const bool is_copied_by_all = std::ranges::all_of(
+        members_, [&](const auto& member) { return member.second.own_copy == id; });
+    if (!is_copied_by_all || covering_all(&MemberFacts::copied).id >= id) {
+        return {};
+    }
+    return {CheckResult::warning,
+            "the off-site copy of " + id + " lacks a part, although every member has copied it",
+            "Run `rabbitmq-hot-backup run-now`, and find out what deletes files there.",
+            "copy_incomplete"};
+}
+
+// Each member lists the destination after its own copy, so only the last one sees a backup
+// complete. A node's data is therefore as recent as the best that any member has seen of it, and
+// the cluster's is as old as that of its worst node. This also holds for separate destinations.
+BackupSketch ClusterVerdict::covering_all(PartBackups MemberFacts::*parts) const {
+    BackupSketch oldest;
+    for (const auto& [node, facts] : members_) {
+        BackupSketch newest;
+        for (const auto& [witness, seen] : members_) {
+            const auto part = (seen.*parts).find(node);
+            const bool counts = witness == node || !facts.overrules_peers;
+            if (counts && part != (seen.*parts).end() && part->second.instant > newest.instant) {
+                newest = part->second;
+            }
+        }
+        if (!newest) {
+            return {};
+        }
+        if (!oldest || newest.instant < oldest.instant) {
+            oldest = newest;
+        }
+    }
+    return oldest;
+}
+
+OutcomeFacts ClusterVerdict::outcome_facts() const {
+    OutcomeFacts merged;
+    merged.is_of_cluster = true;
+    merged.is_logging = true;
+    bool is_remote = true;
+    bool is_exposed = false;
+    for (const auto& member : members_) {
+        const auto& facts = member.second;
+        const bool is_worst =
+            !merged.backups.last_good || protects_less(facts.backups, merged.backups);
+        if (facts.backups.last_good && is_worst) {
+            merged.backups = facts.backups;
+        }
+        if (facts.drill.time > merged.drill.time) {
+            merged.drill = facts.drill;
+        }
+        merged.is_logging = merged.is_logging && facts.is_logging;
+        is_remote = is_remote && (facts.is_remote || facts.off_site.empty());
+        is_exposed = is_exposed || facts.is_exposed;
+    }
+    if (const auto off_site = covering_all(&MemberFacts::off_site); off_site && !is_exposed) {
+        merged.elsewhere = {off_site.instant, is_remote};
+    }
+    return merged;
+}
+
+}  // namespace hot_backup

@@ -1,0 +1,138 @@
+// How the reports of a cluster's members become one verdict.
+#include "sidecar/diagnostics/cluster_verdict.hpp"
+#include "sidecar/diagnostics/check_copy.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace cluster_verdict_cases {
+namespace {
+
+using namespace hot_backup;
+
+BackupSketch numbered(int number) {
+    return {std::to_string(number), Timestamp(std::chrono::hours(number))};
+}
+
+// A member that has copied backup `own`, and then found `complete` with the parts of `nodes`.
+MemberFacts having_seen(int own, int complete, const std::string& nodes = "abc") {
+    MemberFacts facts;
+    facts.backups.last_good = numbered(own);
+    facts.own_copy = numbered(own).id;
+    for (const char node : nodes) {
+        facts.copied[std::string(1, node)] = numbered(complete);
+    }
+    facts.off_site = facts.copied;
+    return facts;
+}
+
+Json report_of(const MemberFacts& facts, const CheckResult& problem = {}) {
+    ProtectionReport report;
+    report.verdict.add("copies", problem);
+    Json json = protection_json(report);
+    json["member"] = encode_member_facts(facts);
+    return json;
+}
+
+struct ThreeMembers {
+    Json merged() const { return protection_json(ClusterVerdict(reports).report()); }
+
+    // b was the last to copy.
+    Json reports{{"a", report_of(having_seen(5, 4))},
+                 {"b", report_of(having_seen(5, 5))},
+                 {"c", report_of(having_seen(5, 4))}};
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(ThreeMembers, "a cluster's copy is as old as its newest complete backup") {
+    std::string expected = "4";
+    SECTION("all have copied") {
+        expected = "5";
+    }
+    SECTION("one is still copying") {
+        reports["b"] = report_of(having_seen(4, 3));
+    }
+    SECTION("each has its own destination") {
+        reports = {{"a", report_of(having_seen(5, 5, "a"))},
+                   {"b", report_of(having_seen(4, 4, "b"))},
+                   {"c", report_of(having_seen(5, 5, "c"))}};
+    }
+    SECTION("one has version 1.2.0, and its own destination") {
+        ProtectionReport older;
+        older.last_copy = numbered(4);
+        older.outcome["machine_loss_seconds"] = 1;
+        reports["a"] = reports["b"] = report_of(having_seen(5, 5, "ab"));
+        reports["c"] = protection_json(older);
+    }
+    CHECK(merged()["verdict"] == "protected");
+    CHECK(merged()["last_copy"]["id"] == expected);
+    CHECK(merged()["outcome"]["machine_loss_seconds"].is_number());
+}
+
+TEST_CASE_METHOD(ThreeMembers, "no copy survives all machines unless it does for each member") {
+    SECTION("one has never copied") {
+        reports["a"] = reports["b"] = report_of(having_seen(5, 5, "ab"));
+        reports["c"] = report_of({});
+        CHECK(merged()["last_copy"].is_null());
+    }
+    SECTION("the destination is on the disk of one") {
+        auto server = having_seen(5, 5);
+        server.is_exposed = true;
+        reports["c"] = report_of(server);
+    }
+    CHECK(merged()["outcome"]["machine_loss_seconds"].is_null());
+}
+
+TEST_CASE_METHOD(ThreeMembers, "a member without a report is a warning, and holds back the copy") {
+    auto survivor = having_seen(7, 7);
+    survivor.copied["c"] = numbered(5);
+    reports["a"] = report_of(survivor);
+    reports["c"] = "down";
+    CHECK(merged()["verdict"] == "warning");
+    CHECK(merged()["problems"][0]["code"] == "member_down");
+    CHECK(merged()["last_copy"]["id"] == "5");
+
+    survivor.accepted_warnings = "member_down";
+    reports["a"] = report_of(survivor);
+    CHECK(merged()["verdict"] == "protected");
+    reports["c"] = "timeout";
+    CHECK(merged()["problems"][0]["code"] == "member_unchecked");
+}
+
+TEST_CASE_METHOD(ThreeMembers, "a member's failure changes the verdict, but fails no other check") {
+    const CheckResult failure{CheckResult::failed, "too old", "Copy.", "copy_too_old"};
+    reports["c"] = report_of(having_seen(5, 5), failure);
+    CHECK(merged()["verdict"] == "unprotected");
+    CHECK(merged()["problems"][0]["message"] == "on c: too old");
+
+    const auto item = ClusterVerdict(reports).check_others("a");
+    CHECK(item.status == CheckResult::warning);
+    ProtectionVerdict of_check;
+    of_check.add("members", item);
+    CHECK(std::string(of_check.name()) == "unprotected");
+    CHECK(ClusterVerdict(reports).check_others("c").status == CheckResult::ok);
+
+    reports["a"] = reports["b"] = reports["c"];
+    REQUIRE(merged()["problems"].size() == 1);
+    CHECK(merged()["problems"][0]["message"] == "too old");
+    CHECK(merged()["problems"][0]["nodes"] == Json::array({"a", "b", "c"}));
+}
+
+TEST_CASE_METHOD(ThreeMembers, "check finds a part that was deleted after all had copied") {
+    ClusterVerdict cluster(reports);
+    cluster.refresh("a", having_seen(5, 4));
+    CHECK(cluster.report().last_copy.id == "4");
+    CHECK(cluster.check_others("a").findings.at(0).code == "copy_incomplete");
+}
+
+TEST_CASE("the age limit of a copy applies to its newest complete backup") {
+    using namespace std::chrono_literals;
+    BackupFacts facts;
+    facts.last_good = {"new", now()};
+    facts.parts.absent = {"c"};
+    facts.parts.last_complete = {"old", now() - 2h};
+    CHECK(check_absent_parts("/copy", facts, {3h}).status == CheckResult::warning);
+    CHECK(check_absent_parts("/copy", facts, {1h}).status == CheckResult::failed);
+}
+
+}  // namespace cluster_verdict_cases
