@@ -205,6 +205,7 @@ var keep_reasons = {
     after_departure: 'first backup after a node left',
     message_log: 'part of the message log', message_log_start: 'a replay starts from it',
     last_complete: 'newer backups may lack messages',
+    awaits_parts: 'other nodes have yet to copy their parts',
     locked: 'under object lock',
     pinned: 'pinned by a restore, copy or other reader',
     newest_intact: 'newest verified backup',
@@ -221,7 +222,10 @@ function keep_text(reasons) {
 
 // "degraded: missing nodes"; empty for a good backup.
 function verdict_text(backup) {
-    var problems = (backup.problems || []).join(', ').replace(/_/g, ' ');
+    var problems = (backup.problems || []).map(function(problem) {
+        return problem === 'absent_parts' ?
+            'lacks the part of ' + backup.absent_parts.join(', ') + ' here' : problem.replace(/_/g, ' ');
+    }).join(', ');
     var missing = missing_nodes_text(backup);
     return problems && backup.verdict + ': ' + problems + (missing && ' (without ' + missing + ')');
 }

@@ -54,20 +54,28 @@ var fixes = [
     {codes: /^(settings_|only_local_backup$|repository_problem$)/, setting: '', text: 'Open settings'}
 ];
 
-function fix_of(problem) {
-    return fixes.find(function(fix) { return fix.codes.test(problem.code); });
+function is_of_other_members(view, problem) {
+    return view.status.ok && Boolean(problem.nodes) && !problem.nodes.includes(view.status.body.node);
+}
+
+// A verification reads only this node's repository.
+function fix_of(view, problem) {
+    var found = fixes.find(function(fix) { return fix.codes.test(problem.code); });
+    return found && found.action === 'verify' && is_of_other_members(view, problem) ? undefined : found;
 }
 
 // A hint is omitted where it only names the command for what the button does.
-function hint_of(problem) {
-    var fix = fix_of(problem) || {};
+function hint_of(view, problem) {
+    var fix = fix_of(view, problem);
+    if (!fix) return problem.hint;
     return fix.replaces_hint || /^(no_backup|no_drill|not_verified|never_copied)$/.test(problem.code) ? '' : problem.hint;
 }
 
 // Without those that have a notice with buttons below the verdict.
 function listed_problems(view) {
     return view.protection.body.problems.filter(function(problem) {
-        return !view.status.ok || !/^(identity_changed|timeline_changed|standby_stopped)$/.test(problem.code);
+        return !view.status.ok || is_of_other_members(view, problem) ||
+            !/^(identity_changed|timeline_changed|standby_stopped)$/.test(problem.code);
     });
 }
 

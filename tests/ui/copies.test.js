@@ -65,6 +65,19 @@ test('the destination is not read while the section is collapsed', async () => {
     assert_no_complaints(admin);
 });
 
+test('a copy that lacks a part names its node', async () => {
+    const listing = /hot-backup\/copies\?/;
+    await admin.page.route(listing, async route => {
+        const body = await (await route.fetch()).json();
+        Object.assign(body.items[0], {verdict: 'degraded', problems: ['absent_parts'], absent_parts: ['rabbit@c']});
+        await route.fulfill({json: body});
+    });
+    await admin.button('reload').click();
+    await admin.see('degraded: lacks the part of rabbit@c here');
+    await admin.page.unroute(listing);
+    assert_no_complaints(admin);
+});
+
 test('a queue is restored from its copy after the repository is lost', async () => {
     fs.renameSync(broker.settings.REPOSITORY, broker.settings.REPOSITORY + '.lost');
     await broker.api('DELETE', '/queues/%2F/orders');
