@@ -61,7 +61,9 @@ rabbitmq() ->
        "    true = get(has_applied_log),"
        "    {ok, {{1, 1}, Module:Function(State)}, Server}."]},
      {rabbit_fifo,
-      ["overview({Ready, Out}) -> #{num_ready_messages => Ready, num_checked_out => Out}."]},
+      ["overview({Ready, Out}) -> "
+       "    #{num_ready_messages => Ready - 2, num_delayed_messages => 2, num_checked_out => Out,"
+       "      num_discarded => 1, num_messages => Ready + Out + 1}."]},
      {osiris_counters,
       ["overview() -> #{{osiris_writer, {resource, <<\"/\">>, queue, <<\"stream\">>}} =>"
        "                    #{first_offset => 5, offset => 14},"
@@ -79,7 +81,7 @@ queues_say_what_they_hold() ->
         #{name => <<"other">>, type => <<"rabbit_other_queue">>, state => <<"running">>,
           ready => 0, unacknowledged => 0, nodes => []},
         #{name => <<"quorum">>, type => <<"quorum">>, state => <<"running">>, ready => 5,
-          unacknowledged => 6, dead_letters => 0, nodes => [<<"b@host">>]},
+          unacknowledged => 6, dead_letters => 1, nodes => [<<"b@host">>]},
         #{name => <<"stream">>, type => <<"stream">>, state => <<"running">>,
           directory => <<"stream">>, first_offset => 5, last_offset => 14,
           nodes => [<<"a@host">>, <<"b@host">>]}],

@@ -31,11 +31,15 @@ what_is_known_of_a_queue_is_told() ->
                                            {idle_since, 1700000000000}], 0}),
         counted(<<"v">>, <<"counts">>, 0, 0),
         true = ets:insert(queue_metrics, {queue(<<"v">>, <<"counts">>), [{consumers, 1}], 0}),
-        counted(<<"v">>, <<"blank">>, '', 1),
+        true = ets:insert(queue_coarse_metrics, {queue(<<"v">>, <<"blank">>), '', 1, '', 0}),
+        %% Its total includes 70 delayed retries and 5 dead letters.
+        true = ets:insert(queue_coarse_metrics, {queue(<<"v">>, <<"late">>), 20, 1, 96, 0}),
+        true = ets:insert(queue_metrics, {queue(<<"v">>, <<"late">>), [{messages_dlx, 5}], 0}),
         ?assertEqual([#{vhost => <<"/">>, name => <<"both">>, ready => 3, unacknowledged => 4,
                         bytes => 700, persistent => 5, idle_since => 1700000000000},
                       #{vhost => <<"v">>, name => <<"blank">>, unacknowledged => 1},
-                      #{vhost => <<"v">>, name => <<"counts">>, ready => 0, unacknowledged => 0}],
+                      #{vhost => <<"v">>, name => <<"counts">>, ready => 0, unacknowledged => 0},
+                      #{vhost => <<"v">>, name => <<"late">>, ready => 90, unacknowledged => 1}],
                      sorted(stream(attach())))
     end).
 
@@ -165,7 +169,7 @@ queue(VHost, Name) ->
 
 counted(VHost, Name, Ready, Unacknowledged) ->
     true = ets:insert(queue_coarse_metrics,
-                      {queue(VHost, Name), Ready, Unacknowledged, 0, 1000}).
+                      {queue(VHost, Name), Ready, Unacknowledged, Ready + Unacknowledged, 1000}).
 
 sorted(Items) ->
     lists:sort(fun(#{vhost := V1, name := N1}, #{vhost := V2, name := N2}) ->

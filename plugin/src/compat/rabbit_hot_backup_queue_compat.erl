@@ -4,7 +4,8 @@
 
 -export([durable/0, exists/1, name/1, type/1, nodes/1, numbers/2, occupancy/2, flush/2,
          member_uid/3, depth/2, stored/0, local/0, is_local/1, server/1, leader_count/2, capacity/1,
-         has_local_classic/0, non_durable/0, is_stored/1, local_classic/1]).
+         has_local_classic/0, non_durable/0, is_stored/1, local_classic/1, ready/3,
+         retry_delayed/2]).
 %% Plugins up to 1.1.0 on other nodes have this node's quorum queues call it.
 -export([count/1]).
 
@@ -133,8 +134,8 @@ leader_count({Name, _} = Server, WholeLog) ->
 -spec count_at({atom(), node()}, non_neg_integer()) -> {non_neg_integer(), non_neg_integer()}.
 count_at(Server, Least) ->
     case rabbit_hot_backup_guard:quorum_overview(Server, infinity) of
-        {Index, #{num_ready_messages := Ready, num_checked_out := Unacknowledged}, Server}
-          when Index >= Least ->
+        {Index, Overview, Server} when Index >= Least ->
+            #{ready := Ready, unacknowledged := Unacknowledged} = quorum_numbers(Overview),
             {Index, Ready + Unacknowledged};
         {Index, _, Server} when Index < Least ->
             receive after 5 -> count_at(Server, Least) end
@@ -218,8 +219,8 @@ segment_bytes(Stream, Timeout) ->
 occupancy(<<"quorum">>, Queue, Timeout) ->
     %% The leader confirms a message only after it has applied it.
     {_, Overview, _} = rabbit_hot_backup_guard:quorum_overview(amqqueue:get_pid(Queue), Timeout),
-    #{num_ready_messages := Ready, num_checked_out := Unacknowledged,
-      enqueue_message_bytes := Bytes, num_consumers := Consumers} = Overview,
+    #{ready := Ready, unacknowledged := Unacknowledged} = quorum_numbers(Overview),
+    #{enqueue_message_bytes := Bytes, num_consumers := Consumers} = Overview,
     #{messages => Ready + Unacknowledged,
       consumers => maps:get(num_active_consumers, Overview, Consumers),
       bytes => Bytes};
@@ -347,21 +348,45 @@ classic(Queue) ->
 
 -spec quorum(term(), committed | logged, timeout()) -> numbers().
 %% What rabbit_quorum_queue:info/2 says is as old as its last tick. Right after a boot, only
-%% `logged` waits until the new leader has applied its log. At-least-once dead lettering exists from
-%% 3.10.
+%% `logged` waits until the new leader has applied its log.
 quorum(Queue, Barrier, Timeout) ->
     case rabbit_hot_backup_guard:quorum_barrier(amqqueue:get_pid(Queue), Barrier, Timeout) of
         {ok, _, Leader} ->
             {_, Overview, _} = rabbit_hot_backup_guard:quorum_overview(Leader, Timeout),
-            #{num_ready_messages := Ready, num_checked_out := Unacknowledged} = Overview,
-            DeadLetters = maps:get(num_discarded, Overview, 0)
-                + maps:get(num_discard_checked_out, Overview, 0),
-            #{state => <<"running">>, ready => Ready, unacknowledged => Unacknowledged,
-              dead_letters => DeadLetters};
+            quorum_numbers(Overview);
         {timeout, _} ->
             #{state => <<"no_leader">>};
         {error, _} ->
             #{state => <<"down">>}
+    end.
+
+-spec quorum_numbers(Overview :: map()) -> numbers().
+%% At-least-once dead lettering exists from 3.10.
+quorum_numbers(#{num_messages := Total, num_checked_out := Unacknowledged} = Overview) ->
+    DeadLetters = maps:get(num_discarded, Overview, 0)
+        + maps:get(num_discard_checked_out, Overview, 0),
+    #{state => <<"running">>, ready => ready(Total, Unacknowledged, DeadLetters),
+      unacknowledged => Unacknowledged, dead_letters => DeadLetters}.
+
+-spec ready(Total :: integer(), Unacknowledged :: integer(), DeadLetters :: integer()) ->
+          non_neg_integer().
+%% The messages that wait for a consumer, as the queue readers count them. RabbitMQ's own number
+%% omits the delayed retries of 4.3, although they count against a length limit. Its total includes
+%% every state.
+ready(Total, Unacknowledged, DeadLetters) ->
+    max(0, Total - Unacknowledged - DeadLetters).
+
+-spec retry_delayed(rabbit_hot_backup_compat:queue(), timeout()) -> ok.
+%% Ends the delays of all returned messages. Writes nothing if there are none, as before 4.3.
+retry_delayed({VHost, Name}, Timeout) ->
+    {ok, Queue} = rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)),
+    case type(Queue) =:= <<"quorum">>
+        andalso rabbit_hot_backup_guard:quorum_overview(amqqueue:get_pid(Queue), Timeout) of
+        {_, #{num_delayed_messages := Delayed}, _} when Delayed > 0 ->
+            {ok, _} = rabbit_quorum_queue:retry_delayed(Queue, all),
+            ok;
+        _ ->
+            ok
     end.
 
 -spec count(term()) -> {Ready :: non_neg_integer(), Unacknowledged :: non_neg_integer()} | unknown.

@@ -26,7 +26,7 @@ run(HandOver) ->
 %% The exact counts of a classic queue that hibernates now, if the node collects statistics.
 at_hibernation({VHost, Name}) ->
     case {ets:lookup(queue_coarse_metrics, {resource, VHost, queue, Name}),
-          maps:from_list(details(VHost, Name))} of
+          maps:from_list(details(properties(VHost, Name)))} of
         {[{_, _, _, Messages, _}], #{persistent := Persistent, idle_since := Since}}
           when is_integer(Messages), is_integer(Persistent), is_integer(Since) ->
             {Messages, Persistent, Since};
@@ -60,7 +60,7 @@ counted(Offsets, Sink) ->
         _ ->
             %% Rows come and go while the engine acknowledges.
             true = ets:safe_fixtable(Table, true),
-            Row = {{{resource, '$1', queue, '$2'}, '$3', '$4', '_', '_'}, [],
+            Row = {{{resource, '$1', queue, '$2'}, '_', '$3', '$4', '_'}, [],
                    [{{'$1', '$2', '$3', '$4'}}]},
             counted(ets:select(Table, [Row], ?ROWS), Offsets, Sink)
     end.
@@ -81,11 +81,21 @@ counted({Rows, Continuation}, Offsets, Sink) ->
     end.
 
 -spec item(tuple(), map()) -> map().
-item({VHost, Name, Ready, Unacknowledged}, Offsets) ->
+item({VHost, Name, Unacknowledged, Total}, Offsets) ->
+    Properties = properties(VHost, Name),
+    Ready = ready(Total, Unacknowledged, proplists:get_value(messages_dlx, Properties, 0)),
     Counts = [{Key, Count} || {Key, Count} <- [{ready, Ready}, {unacknowledged, Unacknowledged}
-                                               | details(VHost, Name)],
+                                               | details(Properties)],
                               is_integer(Count), Count >= 0],
     maps:merge(maps:from_list(Counts), named({VHost, Name}, Offsets)).
+
+-spec ready(Total :: term(), Unacknowledged :: term(), DeadLetters :: term()) ->
+          non_neg_integer() | unknown.
+ready(Total, Unacknowledged, DeadLetters)
+  when is_integer(Total), is_integer(Unacknowledged), is_integer(DeadLetters) ->
+    rabbit_hot_backup_queue_compat:ready(Total, Unacknowledged, DeadLetters);
+ready(_, _, _) ->
+    unknown.
 
 -spec rest(map()) -> [map()].
 rest(Offsets) ->
@@ -100,17 +110,19 @@ named({VHost, Name} = Queue, Offsets) ->
         _ -> Named
     end.
 
--spec details(binary(), binary()) -> [{atom(), term()}].
+-spec details([{atom(), term()}]) -> [{atom(), term()}].
 %% The bytes of the messages' bodies, which a stream does not count; and how many messages survive a
 %% restart, and since when it has nothing to do, which only a classic queue tells.
-details(VHost, Name) ->
+details(Properties) ->
+    [{bytes, proplists:get_value(message_bytes, Properties, unknown)},
+     {persistent, proplists:get_value(messages_persistent, Properties, unknown)},
+     {idle_since, proplists:get_value(idle_since, Properties, unknown)}].
+
+-spec properties(binary(), binary()) -> [{atom(), term()}].
+properties(VHost, Name) ->
     try ets:lookup(queue_metrics, {resource, VHost, queue, Name}) of
-        [{_, Properties, _}] ->
-            [{bytes, proplists:get_value(message_bytes, Properties, unknown)},
-             {persistent, proplists:get_value(messages_persistent, Properties, unknown)},
-             {idle_since, proplists:get_value(idle_since, Properties, unknown)}];
-        [] ->
-            []
+        [{_, Properties, _}] -> Properties;
+        [] -> []
     catch
         error:badarg -> []
     end.
