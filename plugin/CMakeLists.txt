@@ -57,9 +57,13 @@ endforeach()
 # What an earlier build made of modules that are gone, or by another Erlang.
 file(GLOB stale_beams ${plugin_directory}/ebin*/*.beam)
 list(REMOVE_ITEM stale_beams ${plugin_beams} ${loader_beams})
-if(stale_beams)
-    file(REMOVE ${stale_beams})
-endif()
+foreach(beam ${stale_beams})
+    get_filename_component(ebin ${beam} DIRECTORY)
+    # tests/harness/recompile_plugin.sh keeps its own up to date.
+    if(NOT EXISTS ${ebin}/.recompiled)
+        file(REMOVE ${beam})
+    endif()
+endforeach()
 
 file(MAKE_DIRECTORY ${plugin_ebin} ${loader_ebin} ${behaviour_ebin})
 add_custom_command(
@@ -137,4 +141,4 @@ list(JOIN modules ",\n            " modules)
 configure_file(rabbitmq_hot_backup.app.in ${loader_ebin}/rabbitmq_hot_backup.app @ONLY)
 
 # RabbitMQ looks for plugins here, whatever the architecture's library directory is.
-install(DIRECTORY ${plugin_directory} DESTINATION lib/rabbitmq/plugins)
+install(DIRECTORY ${loader_ebin} ${plugin_ebin} ${plugin_directory}/priv DESTINATION lib/rabbitmq/plugins/${plugin_name})

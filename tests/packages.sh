@@ -8,7 +8,7 @@
 #   sh tests/packages.sh quickstart    these, and what tests/quickstart.sh shows them with
 #   sh tests/packages.sh [PACKAGE...]  these, what the default tier of tests needs, and those that are named
 #   sh tests/packages.sh extended [PACKAGE...]  the same for all tests
-#   sh tests/packages.sh rabbitmq [VERSION]  only that RabbitMQ, from conda-forge; default: the one in tests/default_rabbitmq
+#   sh tests/packages.sh rabbitmq [VERSION]  only that RabbitMQ: 4.3, or a version from conda-forge; default: the one in tests/default_rabbitmq
 #   sh tests/packages.sh erlang RELEASE  only that Erlang/OTP release, from conda-forge; prints its directory
 #   sh tests/packages.sh busybox       only Debian's static BusyBox, unpacked into the cache; prints its directory
 #   sh tests/packages.sh actionlint    only actionlint, from conda-forge; prints its directory
@@ -40,8 +40,37 @@ from_conda_forge() (
     touch "$directory/.complete"
 )
 
+# Unpacks Debian testing's rabbitmq-server into ./package. apt gets lists of its own, so the machine's stay as they are.
+unpack_rabbitmq_of_testing() {  # MIRROR
+    mkdir -p lists/partial archives none
+    : > status
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $1 testing main" > sources.list
+    set -- -qq -o Dir::Etc::SourceList="$PWD/sources.list" -o Dir::Etc::SourceParts="$PWD/none" -o Dir::State::Lists="$PWD/lists" \
+        -o Dir::State::status="$PWD/status" -o Dir::Cache="$PWD" -o Acquire::Languages=none -o APT::Sandbox::User="$(id -un)"
+    apt-get "$@" update && apt-get "$@" download rabbitmq-server && dpkg-deb -x rabbitmq-server_*.deb package
+}
+
+# conda-forge has no RabbitMQ 4.3, but it has the Erlang that Debian's needs. The layout is that of the other releases.
+install_rabbitmq_4_3() (
+    root=$cache/rabbitmq-4.3
+    from_conda_forge rabbitmq-4.3 erlang=29 || exit
+    exec 9> "$root.lock"
+    flock 9
+    [ ! -d "$root/lib/rabbitmq" ] || exit 0
+    mirror=$(sh "$(dirname "$0")/matrix/mirror.sh") && work=$(mktemp -d -p "$root") && cd "$work" || exit
+    trap 'rm -rf "$work"' EXIT
+    unpack_rabbitmq_of_testing "$mirror" || exit
+    set -- package/usr/lib/rabbitmq/lib/rabbitmq_server-4.3.*
+    [ -d "$1" ] || { echo "packages.sh: Debian testing no longer has RabbitMQ 4.3, but" ./*.deb >&2; exit 1; }
+    mkdir -p "$root/etc/rabbitmq"
+    sed -i "s|^SYS_PREFIX=.*|SYS_PREFIX=$root|" "$1/sbin/rabbitmq-defaults" && mv "$1" "$root/lib/rabbitmq"
+)
+
 install_rabbitmq() {
-    from_conda_forge "rabbitmq-$1" "rabbitmq-server=$1"
+    case $1 in
+        4.3) install_rabbitmq_4_3 ;;
+        *) from_conda_forge "rabbitmq-$1" "rabbitmq-server=$1" ;;
+    esac
 }
 
 # Exactly the versions of the lock file, into the user's cache. What is there is known by a copy of that file.
@@ -210,6 +239,7 @@ install_test_programs() {
     try from_conda_forge celery celery=5.6
     # The primary in the test of a migration.
     try install_rabbitmq 3.13.7
+    try install_rabbitmq 4.3
     # With Debian 12's own, these compile a release.
     try from_conda_forge erlang-23 erlang=23
     try from_conda_forge erlang-27 erlang=27

@@ -100,6 +100,9 @@ echo "The output of apt and the compiler is in $log"
 logged "Installing missing packages" sh tests/packages.sh quickstart
 logged "Compiling" build
 logged "Getting RabbitMQ" select_rabbitmq
+if [ "${HOT_BACKUP_TEST_RABBITMQ:-}" = 4.3 ]; then
+    logged "Compiling for its Erlang" sh tests/harness/recompile_plugin.sh build/release "${server%/*}/erlang"
+fi
 
 say "A temporary broker under load"
 orders=1000

@@ -18,7 +18,8 @@ Without options: the default tier, which has the unit tests and the main suite o
   --record    write the times of the suites that pass into tests/suites.txt
   -R REGEX    only suites whose names match; by itself, from both tiers. Fails if none matches
 
-HOT_BACKUP_TEST_RABBITMQ selects another broker than the one in tests/default_rabbitmq: a version, `debian` or a directory.
+HOT_BACKUP_TEST_RABBITMQ selects another broker than the one in tests/default_rabbitmq: a version such as 4.3 or 3.13.7,
+`debian` or a directory.
 END
 }
 

@@ -2,11 +2,11 @@
 # Runs a test within a time limit. When it fails, says how busy the machine was meanwhile, and so whether to look at the product
 # or at a time limit first. What it took of the processor is in ctest's log, and its result for tests/summary.sh: exit status 77
 # means that every case was skipped.
-# usage: sh tests/watched.sh SECONDS COMMAND [ARGUMENT...]
+# usage: sh tests/watched.sh BUILD_DIRECTORY SECONDS COMMAND [ARGUMENT...]
 set -u
 
-limit=$1
-shift
+build=$1 limit=$2
+shift 2
 # Noting the whole stack of each allocation takes a fifth of the time. A case that is run by hand shows it.
 export ASAN_OPTIONS="malloc_context_size=2:${ASAN_OPTIONS:-}"
 # No test may ask a cloud's metadata service for credentials.
@@ -20,6 +20,13 @@ skip() {
     root) skip "needs root" ;;
     sudo) sudo -n true 2> /dev/null || skip "needs root, or sudo without a password" ;;
 esac
+# Its Erlang is too new for the modules of the build.
+if [ "${HOT_BACKUP_TEST_RABBITMQ:-}" = 4.3 ]; then
+    tests=$(dirname "$0")
+    sh "$tests/packages.sh" rabbitmq 4.3 || skip "RabbitMQ 4.3 cannot be installed"
+    erlang=${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/rabbitmq-hot-backup/rabbitmq-4.3/lib/erlang
+    sh "$tests/harness/recompile_plugin.sh" "$build" "$erlang" || exit 1
+fi
 began=$(date +%s)
 # Sandboxes have niceness 10. Beside other tests at 0 they would get a tenth of a core.
 nice -n 8 timeout --kill-after=10 "$limit" "$@"

@@ -69,7 +69,7 @@ function(add_watched_test name label seconds)
     if(label MATCHES "^(integration|server|ui)$" AND NOT name MATCHES "^exactness")
         set(policy chrt --batch 0)
     endif()
-    add_test(NAME ${name} COMMAND sh ${PROJECT_SOURCE_DIR}/tests/watched.sh ${seconds} ${policy} ${ARGN})
+    add_test(NAME ${name} COMMAND sh ${PROJECT_SOURCE_DIR}/tests/watched.sh ${PROJECT_BINARY_DIR} ${seconds} ${policy} ${ARGN})
     # The limit is watched.sh's; ctest's own would say nothing.
     math(EXPR backstop "${seconds} + 60")
     set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${backstop} SKIP_RETURN_CODE 77)
@@ -127,4 +127,9 @@ function(also_on_debian)
         repeat_suite(${name} ${name}.debian WITHOUT any_release)
         only_on_debian(${name}.debian)
     endforeach()
+endfunction()
+
+# only_on_4_3(NAME...): these suites run on RabbitMQ 4.3, whichever release the others run on. Their names end with .4.3.
+function(only_on_4_3)
+    set_property(TEST ${ARGN} APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_RABBITMQ=4.3)
 endfunction()

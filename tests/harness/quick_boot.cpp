@@ -3,6 +3,7 @@
 #include "tests/harness/paths.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace harness {
 namespace {
@@ -12,15 +13,21 @@ namespace fs = std::filesystem;
 // The module lies in a directory of its own: the node is to find the plugin as any node does.
 void load_modules_together(const fs::path& directory, Environment& environment) {
     const std::string module = "rabbit_hot_backup_quick_boot";
+    std::set<fs::path> builds;
     for (const auto& file : fs::recursive_directory_iterator(built_path("plugins"))) {
         if (file.path().stem() == module) {
-            fs::create_directory(directory);
-            fs::copy(file, directory);
-            environment.emplace("RABBITMQ_SERVER_START_ARGS", "-pz " + directory.string());
-            environment.emplace("RABBITMQ_BOOT_MODULE", module);
-            return;
+            builds.insert(file.path());
         }
     }
+    if (builds.empty()) {
+        return;
+    }
+    // See recompile_plugin.sh.
+    const bool has_later_erlang = tested_version() >= hot_backup::RabbitmqVersion{4, 3, 0};
+    fs::create_directory(directory);
+    fs::copy(has_later_erlang ? *builds.rbegin() : *builds.begin(), directory);
+    environment.emplace("RABBITMQ_SERVER_START_ARGS", "-pz " + directory.string());
+    environment.emplace("RABBITMQ_BOOT_MODULE", module);
 }
 
 // Links the plugins that `names` mentions, and those that their .app files mention. False: one is

@@ -148,6 +148,12 @@ std::vector<std::string> queue_types() {
     return types;
 }
 
+std::string wal_size_setting(std::size_t bytes) {
+    const std::string prefix =
+        tested_version() < RabbitmqVersion{4, 3, 0} ? "raft" : "quorum_queue";
+    return prefix + ".wal_max_size_bytes = " + std::to_string(bytes) + '\n';
+}
+
 std::vector<std::string> metadata_stores() {
     std::vector<std::string> stores;
     if (tested_version() < RabbitmqVersion{4, 3, 0}) {

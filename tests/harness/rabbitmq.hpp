@@ -1,6 +1,7 @@
 // The RabbitMQ release under test. HOT_BACKUP_TEST_RABBITMQ selects it:
 //
 //   3.13.7    a conda-forge release that `sh tests/packages.sh rabbitmq 3.13.7` has installed
+//   4.3       Debian testing's; tests/watched.sh installs it, and compiles the plugin for it
 //   debian    the package rabbitmq-server of this system
 //   /a/path   the directory with `sbin` and `plugins` of any other installation
 //   not set   the release in tests/default_rabbitmq if it is installed, otherwise `debian`
@@ -39,6 +40,10 @@ std::vector<std::string> queue_types();
 
 // Quorum queues are read from their files from RabbitMQ 3.10 on, and from a sandbox before.
 bool has_quorum_reader();
+
+// The line of rabbitmq.conf that limits the quorum queues' write-ahead log. RabbitMQ 4.3 accepts
+// the earlier name, but ignores it.
+std::string wal_size_setting(std::size_t bytes);
 
 // "mnesia" up to RabbitMQ 4.2, "khepri" from 4.0 on.
 std::vector<std::string> metadata_stores();

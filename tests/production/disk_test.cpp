@@ -1,5 +1,6 @@
 // Every writer leaves the node's disk_free_limit and write-ahead log their space.
 #include "tests/harness/amqp_client.hpp"
+#include "tests/harness/rabbitmq.hpp"
 #include "tests/integration/support.hpp"
 #include "tests/production/small_disk.hpp"
 
@@ -21,7 +22,7 @@ TEST_CASE("no writer takes the node's reserve, also behind an overlay") {
     const production::Mount overlay("overlay", "lowerdir=" + base + "/lower,upperdir=" + base +
                                                    "/upper,workdir=" + base + "/work");
     const Broker broker(
-        {.configuration = "disk_free_limit.absolute = 100MB\nraft.wal_max_size_bytes = 200000000\n",
+        {.configuration = "disk_free_limit.absolute = 100MB\n" + wal_size_setting(200'000'000),
          .data = disk.path() / "data"});
     AmqpClient client(broker.amqp_port());
     client.declare_queue("orders");

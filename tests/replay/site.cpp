@@ -18,11 +18,8 @@ using harness::wait_for;
 Site::Site() {
     const std::string key = directory_ / "key";
     REQUIRE(harness::run_cli({"key", "generate", "--key-file", key}).exit_code == 0);
-    const std::string ra_system =
-        harness::tested_version() < hot_backup::RabbitmqVersion{4, 3, 0} ? "raft" : "quorum_queue";
     const harness::BrokerOptions options{
-        .configuration = ra_system +
-                         ".wal_max_size_bytes = 1000000\n"
+        .configuration = harness::wal_size_setting(1'000'000) +
                          "hot_backup.max_pause = 10s\n"
                          "hot_backup.message_log.queues = ^log[.]\n"
                          "hot_backup.encryption.key_file = " +

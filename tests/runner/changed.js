@@ -30,7 +30,7 @@ function rank(file, suites, users) {
     // tests/ mirrors the sources.
     const isMirror = suite => file.split('/').slice(0, -1).includes(suite.name.split('.')[0]);
     const weightOf = suite => [...new Set(suite.sources)].reduce((sum, source) => sum + (weights.get(source) ?? 0), 0) *
-        (isMirror(suite) ? 3 : 1) / (suite.name.endsWith('.debian') ? 3 : 1);
+        (isMirror(suite) ? 3 : 1) / (/[.](debian|4[.]3)$/.test(suite.name) ? 3 : 1);
     const ranking = suites.map(suite => ({suite, weight: weightOf(suite)})).filter(entry => entry.weight > 0)
         .sort((a, b) => b.weight - a.weight);
     // No source refers to a CMakeLists.txt, a helper program, or each file in a directory of samples.

@@ -1,5 +1,6 @@
 // `restore --as-node`: a node comes up under another name, and goes on there.
 #include "tests/harness/cluster.hpp"
+#include "tests/harness/rabbitmq.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/sandbox/support.hpp"
 
@@ -48,7 +49,7 @@ TEST_CASE("a node has all its messages under another name, and takes new ones") 
     const TempDir files;
     std::vector<std::string> bodies;
     {
-        Broker broker({.configuration = "raft.wal_max_size_bytes = 1000000\n"});
+        Broker broker({.configuration = harness::wal_size_setting(1'000'000)});
         {
             AmqpClient client(broker.amqp_port());
             for (const auto& type : queue_types()) {

@@ -38,11 +38,12 @@ using harness::seed;
 
 // So that logs roll over, and snapshots and compactions happen, within seconds.
 BrokerOptions small_files() {
-    return {.configuration = "raft.wal_max_size_bytes = 1000000\nraft.segment_max_entries = 128\n",
-            .application_settings = {
-                {"rabbit",
-                 {"{msg_store_file_size_limit, 100000}", "{queue_index_max_journal_entries, 100}",
-                  "{quorum_snapshot_interval, 64}", "{quorum_min_checkpoint_interval, 16}"}}}};
+    return {
+        .configuration = harness::wal_size_setting(1'000'000) + "raft.segment_max_entries = 128\n",
+        .application_settings = {
+            {"rabbit",
+             {"{msg_store_file_size_limit, 100000}", "{queue_index_max_journal_entries, 100}",
+              "{quorum_snapshot_interval, 64}", "{quorum_min_checkpoint_interval, 16}"}}}};
 }
 
 void set_frequent_snapshots(const Broker& broker, bool frequent) {
