@@ -7,7 +7,9 @@ namespace {
 
 // Another node's backups must not hide that this one has none, unless its name is only a guess.
 NodeState presumed_state(const std::vector<BackupOrigin>& origins, const AssessedNode& node) {
-    const auto is_own = [&](const BackupOrigin& origin) { return origin.is_of(node.name); };
+    const auto is_own = [&](const BackupOrigin& origin) {
+        return origin.is_of(node.name) && !origin.is_fenced;
+    };
     auto newest = std::find_if(origins.rbegin(), origins.rend(), is_own);
     const bool is_named = newest != origins.rend();
     if (!is_named && (origins.empty() || node.is_certain)) {

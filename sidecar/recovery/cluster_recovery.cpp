@@ -69,12 +69,16 @@ public:
             listener_.note("the steps for the queues are known only once the nodes have booted");
             return outcome_;
         }
+        if (!request_.dry_run) {
+            record_recovery();
+        }
         guarded("stream coordinator", [&] { recover_coordinator(); });
         recover_queues();
         remove_nodes();
         if (!request_.dry_run) {
             verify_queues();
-            outcome_.warnings = fence.weaknesses(survivors_.khepri);
+            std::ranges::move(fence.weaknesses(survivors_.khepri),
+                              std::back_inserter(outcome_.warnings));
         }
         return outcome_;
     }
@@ -195,6 +199,31 @@ private:
         }
     }
 
+    // For separate_fenced(). One survivor tells the others.
+    void record_recovery() {
+        Terms lost;
+        for (const auto& node : lost_) {
+            lost.push_back(erlang::binary(node));
+        }
+        bool has_plugin = false;
+        for (const auto& node : survivors_.nodes) {
+            if (!rpc_.is_registered(node, "rabbit_hot_backup_sup")) {
+                continue;
+            }
+            has_plugin = true;
+            const auto result = rpc_.attempt(node, "rabbit_hot_backup_identity", "record_recovery",
+                                             {erlang::list(lost)});
+            if (result.is_atom("ok")) {
+                return;
+            }
+        }
+        if (has_plugin) {
+            outcome_.warnings.emplace_back(
+                "the survivors' plugin is too old, or cannot record the recovery. If the lost "
+                "nodes return, `latest` may select their backups");
+        }
+    }
+
     // A cluster that has never had a stream has no coordinator.
     void recover_coordinator() {
         if (std::ranges::any_of(survivors_.nodes, [&](const std::string& node) {
@@ -298,9 +327,20 @@ private:
                             .commit(members.empty() ? rpc_.entry() : *members.begin(),
                                     rpc_.local("rabbit_fifo", "make_purge_nodes", {Term()}));
         rpc_.call(health.leader, "rabbit_quorum_queue", "repair_amqqueue_nodes", {queue.resource});
-        const auto leader = erlang::tuple({atom(raft_name(queue)), atom(health.leader)});
-        health.messages = number_of(
-            element_at(rpc_.call(health.leader, "rabbit_fifo_client", "stat", {leader}), 1));
+        health.messages = count_quorum_messages(queue, health.leader);
+    }
+
+    // RabbitMQ's total includes delayed retries. Releases without the overview have none.
+    std::uint64_t count_quorum_messages(const DeclaredQueue& queue, const std::string& leader) {
+        const auto server = erlang::tuple({atom(raft_name(queue)), atom(leader)});
+        if (!rpc_.exports("ra", "member_overview", 1)) {
+            return number_of(
+                element_at(rpc_.call(leader, "rabbit_fifo_client", "stat", {server}), 1));
+        }
+        const auto overview = element_at(rpc_.call(leader, "ra", "member_overview", {server}), 1);
+        const auto counts = value_at(overview, "machine");
+        return number_of(value_at(counts, "num_messages")) -
+               number_of(value_at(counts, "num_checked_out"));
     }
 
     void verify_stream(const DeclaredQueue& queue, QueueHealth& health) {

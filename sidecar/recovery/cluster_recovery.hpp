@@ -32,7 +32,7 @@ struct QueueHealth {
     QueueName name;
     AnyQueueType type;
     std::string leader = {};
-    std::uint64_t messages = 0;  // ready ones; for a stream, its range of offsets
+    std::uint64_t messages = 0;  // that no consumer holds; for a stream, its range of offsets
     std::string problem = {};    // empty: it has a leader and can commit
 };
 

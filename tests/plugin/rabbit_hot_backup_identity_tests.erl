@@ -35,6 +35,16 @@ every_restore_starts_a_timeline_test() ->
                   resolve(stored(), #{restored_as => Marker}))
      || Marker <- [<<"own">>, <<>>]].
 
+members_learn_of_recoveries_in_order_test() ->
+    Initial = rabbit_hot_backup_timeline:initial(),
+    Ahead = 2 * os:system_time(microsecond),
+    Stamped = rabbit_hot_backup_timeline:stamped(Ahead, Initial),
+    Once = rabbit_hot_backup_timeline:recovered([<<"c">>], Stamped),
+    Twice = rabbit_hot_backup_timeline:recovered([<<"b">>], Once),
+    #{recoveries := Known} = rabbit_hot_backup_timeline:merged(Initial, [Twice, Once]),
+    ?assertEqual([#{sequence => Ahead + 1, lost => [<<"c">>]},
+                  #{sequence => Ahead + 2, lost => [<<"b">>]}], Known).
+
 stored() ->
     #{id => <<"own">>, since => 1, supersedes => [], restored => false, store => {mnesia, cookie},
       cluster_id => <<"seen">>, timeline => rabbit_hot_backup_timeline:initial()}.

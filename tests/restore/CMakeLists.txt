@@ -29,7 +29,7 @@ add_dependencies(restore_unit rabbitmq-hot-backup)
 
 add_hot_backup_test(restore.neighbours LABEL unit SOURCES distribution_test.cpp neighbours_test.cpp LIBRARIES hot_backup_backup)
 
-add_hot_backup_test(restore.recovery_plan LABEL unit SOURCES recovery_plan_test.cpp LIBRARIES hot_backup_transfer)
+add_hot_backup_test(restore.recovery_plan LABEL unit SOURCES fenced_backups_test.cpp recovery_plan_test.cpp LIBRARIES hot_backup_transfer)
 
 add_fuzzer(fuzz_classic_recovery hot_backup_backup)
 add_fuzzer(fuzz_node_configuration hot_backup_backup)

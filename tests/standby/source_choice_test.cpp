@@ -102,6 +102,12 @@ TEST_CASE_METHOD(Standby, "a minority is followed only while the majority makes 
     CHECK_FALSE(settles_source_choice(side(4, "c"), state));
     CHECK(follow({side(1, "abc"), side(2, "c"), side(3, "ab")}, time_of(2)).newest->id == "1");
     CHECK(follow({side(1, "abc"), side(2, "ab"), side(3, "a")}).newest->id == "3");
+
+    INFO("a majority that was fenced is not followed");
+    auto recovered = backup(5);
+    recovered.recoveries = {{4, {"b", "c"}}};
+    CHECK_FALSE(settles_source_choice(side(6, "bc"), state));
+    CHECK(follow({recovered, side(6, "bc")}).newest->id == "5");
 }
 
 }  // namespace source_choice_cases

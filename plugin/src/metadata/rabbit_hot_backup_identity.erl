@@ -8,7 +8,7 @@
 
 -export([start/0, stop/0, refresh/0]).
 -export([current/0, id/0, supersede/1]).
--export([timeline/0, change_timeline/1, stamp/2, to_json/1]).
+-export([timeline/0, change_timeline/1, record_recovery/1, stamp/2, to_json/1]).
 -export([resolve/2]).
 
 -export_type([id/0, identity/0, evidence/0]).
@@ -111,6 +111,11 @@ timeline() ->
 %% Applies `Change` to the timeline on all members of the cluster.
 change_timeline(Change) ->
     update_on_all(fun(Identity) -> maps:update_with(timeline, Change, with_peers(Identity)) end).
+
+-spec record_recovery(Lost :: [binary()]) -> ok | {error, rabbit_hot_backup_protocol:error()}.
+%% Called by `recover-cluster`. Later backups record it, unlike those of the lost nodes.
+record_recovery(Lost) ->
+    change_timeline(fun(Timeline) -> rabbit_hot_backup_timeline:recovered(Lost, Timeline) end).
 
 -spec stamp(Sequence :: pos_integer(), ForkedFrom :: rabbit_hot_backup_timeline:name()) -> ok.
 %% Records a backup's sequence number. A failure to write the file does not stop the backup: after a

@@ -4,7 +4,7 @@
 -module(rabbit_hot_backup_timeline).
 
 -export([initial/0, restored/1, forked/2, stamped/2, merged/2, acknowledged/2, succeeding/2]).
--export([to_json/1]).
+-export([recovered/2, to_json/1]).
 
 -export_type([timeline/0, name/0, succession/0]).
 
@@ -12,11 +12,14 @@
 
 -type succession() :: {name(), Through :: non_neg_integer(), FormerNode :: binary()}.
 
+-type recovery() :: #{sequence := pos_integer(), lost := [Node :: binary()]}.
+
 -type timeline() :: #{name := name(),
                       first := non_neg_integer(),
                       restored_at := non_neg_integer(),
                       forked_from := name(),
                       succeeds := [succession()],
+                      recoveries => [recovery()],
                       acknowledged := [name()],
                       instance := binary(),
                       joined := boolean(),
@@ -61,7 +64,18 @@ merged(Own, Peers) ->
              end,
     Pooled = acknowledged(lists:append(Values(acknowledged)),
                           succeeding(lists:append(Values(succeeds)), Latest)),
-    with_own(joining(Own, Peers), Pooled#{first := earliest(Values(first))}).
+    Recoveries = [Recovery || #{name := Of, recoveries := Known} <- [Own | Peers], Of =:= Name,
+                              Recovery <- Known],
+    Shared = with_recoveries(Recoveries, Pooled#{first := earliest(Values(first))}),
+    with_own(joining(Own, Peers), Shared).
+
+-spec recovered(Lost :: [binary()], timeline()) -> timeline().
+%% The recovery sorts after the node's backups and recoveries, even if the clock was set back.
+recovered(Lost, #{issued := Issued, forgotten := Forgotten} = Timeline) ->
+    Known = maps:get(recoveries, Timeline, []),
+    Earlier = [Sequence || #{sequence := Sequence} <- Known] ++ [Forgotten | Issued],
+    Next = max(os:system_time(microsecond), lists:max(Earlier) + 1),
+    with_recoveries([#{sequence => Next, lost => Lost} | Known], Timeline).
 
 -spec acknowledged([name()], timeline()) -> timeline().
 acknowledged(Names, #{acknowledged := Known} = Timeline) ->
@@ -95,6 +109,13 @@ joining(#{issued := []} = Own, Peers) ->
     Own#{joined := Last > 0, forgotten := Last};
 joining(Own, _) ->
     Own.
+
+-spec with_recoveries([recovery()], timeline()) -> timeline().
+with_recoveries([], Timeline) ->
+    Timeline;
+with_recoveries(Recoveries, Timeline) ->
+    IsOlder = fun(#{sequence := One}, #{sequence := Other}) -> One =< Other end,
+    Timeline#{recoveries => lists:usort(IsOlder, Recoveries)}.
 
 -spec with_own(Own :: timeline(), Shared :: timeline()) -> timeline().
 with_own(Own, Shared) ->

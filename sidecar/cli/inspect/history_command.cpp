@@ -65,6 +65,11 @@ void bind_history(CLI::App& command, HistoryArguments& arguments) {
 Lineage split_off_concurrent(Lineage& lineage, const HistoryArguments& arguments) {
     const BackupOrigin* last = &lineage.newest();
     for (const BackupOrigin* origin : lineage.backups) {
+        if (!origin->is_fenced) {
+            last = origin;
+        }
+    }
+    for (const BackupOrigin* origin : lineage.backups) {
         if (arguments.node_state && origin->timeline == arguments.node_state->data.timeline) {
             last = origin;
         }

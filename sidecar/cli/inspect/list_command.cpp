@@ -82,6 +82,9 @@ public:
           output_(output) {
         for (const BackupOrigin& origin : origins.readable) {
             absent_parts_[origin.id] = origin.absent_parts;
+            if (origin.is_fenced) {
+                fenced_timelines_[origin.id] = origin.timeline;
+            }
         }
         try {
             annotations_.emplace(repository);
@@ -155,8 +158,15 @@ private:
         if (const auto absent = absent_parts_.find(entry.id); absent != absent_parts_.end()) {
             origin.absent_parts = absent->second;
         }
+        const bool is_fenced = fenced_timelines_.contains(entry.id);
+        if (is_fenced) {
+            origin.timeline = fenced_timelines_.at(entry.id);
+        }
         if (output_.json()) {
             auto json = to_json(entry.id, manifest);
+            if (is_fenced) {
+                json["timeline"] = origin.timeline;
+            }
             add_states(json, entry.parts);
             add_absent_parts(json, origin.absent_parts);
             for_programs(entry, std::move(json), repository_.cluster_path(entry.id), origin);
@@ -229,6 +239,7 @@ private:
     const Timestamp now_ = now();
     std::optional<AnnotationIndex> annotations_;
     std::map<std::string, std::vector<std::string>> absent_parts_;  // by backup
+    std::map<std::string, std::string> fenced_timelines_;           // by backup
 };
 
 // Goes through the manifests of a repository, the oldest first, and says what there is.

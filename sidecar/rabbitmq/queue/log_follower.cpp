@@ -97,6 +97,7 @@ std::optional<LogFollower::Logged> LogFollower::visit(std::uint64_t index) {
     if (!recorded) {
         // No leader wrote it, so its term need not have begun with a noop.
         skip_to(index - 1, fifo::time_at(view_.log, index, view_.instant));
+        terms_.try_emplace(0, unknown_raft_term);  // it may be the first entry
         visited_ = index;
         return std::nullopt;
     }

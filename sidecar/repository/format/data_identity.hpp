@@ -20,6 +20,13 @@ struct Succession {
     bool operator==(const Succession&) const = default;
 };
 
+// A run of `recover-cluster`, of which only the survivors and their later members know.
+struct RecordedRecovery {
+    std::uint64_t sequence = 0;  // higher than that of any backup before it
+    std::vector<std::string> lost = {};
+    bool operator==(const RecordedRecovery&) const = default;
+};
+
 struct DataIdentity {
     std::string id = {};                       // empty in older backups
     std::vector<std::string> supersedes = {};  // other identities that the operator acknowledged
@@ -27,6 +34,7 @@ struct DataIdentity {
     // The sequence number of the timeline's first backup. 0: the initial timeline, or none yet.
     std::uint64_t since = 0;
     std::vector<Succession> succeeds = {};
+    std::vector<RecordedRecovery> recoveries = {};  // on this timeline, oldest first
     bool operator==(const DataIdentity&) const = default;
 };
 

@@ -109,6 +109,9 @@ void add_identity(OrderedJson& summary, const DataIdentity& identity) {
         summary["succeeds"].push_back(
             {{"timeline", timeline}, {"through", through}, {"node", node}});
     }
+    for (const auto& [sequence, lost] : identity.recoveries) {
+        summary["recoveries"].push_back({{"sequence", sequence}, {"lost", lost}});
+    }
 }
 
 void add_message_fields(OrderedJson& json, const BackupSummary& summary) {
@@ -228,6 +231,13 @@ DataIdentity read_identity(const Fields& summary) {
             const Fields succession(json);
             identity.succeeds.push_back({succession.text("timeline"), succession.number("through"),
                                          succession.text("node")});
+        }
+    }
+    if (summary.has("recoveries")) {
+        for (const JsonValue& json : summary.array("recoveries")) {
+            const Fields recovery(json);
+            identity.recoveries.push_back(
+                {recovery.number("sequence"), read_texts(recovery, "lost", "a node")});
         }
     }
     return identity;

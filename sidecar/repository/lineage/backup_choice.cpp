@@ -228,7 +228,7 @@ std::vector<const BackupOrigin*> other_timelines(const std::vector<BackupOrigin>
                                                  const BackupOrigin& origin) {
     std::map<std::string_view, const BackupOrigin*> newest;
     for (const BackupOrigin& other : origins) {
-        if (other.identity == origin.identity && other.head != origin.head) {
+        if (other.identity == origin.identity && other.head != origin.head && !other.is_fenced) {
             newest[other.head] = &other;
         }
     }

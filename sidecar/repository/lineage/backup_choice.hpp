@@ -60,6 +60,7 @@ const BackupOrigin* last_before(const std::vector<const BackupOrigin*>& backups,
 std::vector<const BackupOrigin*> other_identities(const std::vector<BackupOrigin>& origins,
                                                   const BackupOrigin& origin);
 // The newest backup of each other timeline of its identity, unless a succession joins the two.
+// Fenced backups are left out, because they are reported as skipped.
 std::vector<const BackupOrigin*> other_timelines(const std::vector<BackupOrigin>& origins,
                                                  const BackupOrigin& origin);
 

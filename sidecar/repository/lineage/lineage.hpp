@@ -55,6 +55,8 @@ RepositoryOrigins read_origins_of(const Repository& repository, const std::vecto
 struct Lineage {
     std::vector<const BackupOrigin*> backups;  // oldest first; never empty
     std::set<std::string_view> names;          // of nodes and clusters
+    // The instances of the nodes whose newest backup is fenced.
+    std::set<std::string_view> fenced = {};
 
     const BackupOrigin& oldest() const { return *backups.front(); }
     const BackupOrigin& newest() const { return *backups.back(); }

@@ -28,7 +28,43 @@ void skip_beside_majority(auto&& origins) {
     }
 }
 
+// A new node under a lost one's name knows of the recovery. A fenced one still misses the
+// survivors.
+bool is_fenced_by(const BackupOrigin& origin, const RecordedRecovery& recovery) {
+    const bool knows_of_it =
+        !origin.recoveries.empty() && origin.recoveries.back().sequence >= recovery.sequence;
+    const bool misses_members = origin.nodes.size() < origin.members.size();
+    const auto is_lost = [&](const auto& node) {
+        return std::ranges::count(recovery.lost, node.first) > 0;
+    };
+    return origin.sequence > recovery.sequence && !knows_of_it && misses_members &&
+           std::ranges::all_of(origin.nodes, is_lost);
+}
+
 }  // namespace
+
+void separate_fenced(std::vector<BackupOrigin>& origins) {
+    // By identity, timeline and sequence number.
+    std::map<std::tuple<std::string, std::string, std::uint64_t>, RecordedRecovery> recoveries;
+    for (const BackupOrigin& origin : origins) {
+        for (const RecordedRecovery& recovery : origin.recoveries) {
+            recoveries.try_emplace({origin.identity, origin.timeline, recovery.sequence}, recovery);
+        }
+    }
+    for (const auto& [key, recovery] : recoveries) {
+        const auto& [identity, timeline, sequence] = key;
+        for (BackupOrigin& origin : origins) {
+            const bool is_on_timeline = origin.identity == identity && origin.timeline == timeline;
+            if (is_on_timeline && !origin.is_fenced && is_fenced_by(origin, recovery)) {
+                origin.is_fenced = true;
+                origin.timeline += "-fenced";
+                origin.timeline_since = sequence;
+                origin.succeeds.clear();  // earlier timelines stay with the survivors
+                origin.skipped_because = "it is from nodes that `recover-cluster` has fenced";
+            }
+        }
+    }
+}
 
 void skip_partitioned(std::vector<BackupOrigin>& origins) {
     skip_beside_majority(origins);

@@ -6,6 +6,11 @@
 
 namespace hot_backup {
 
+// Marks the backups that lost nodes have created since `recover-cluster` fenced them, and moves
+// them to the timeline NAME-fenced. Those nodes cannot know that they have left their timeline: the
+// evidence is in the survivors' backups. If both sides were recovered, the later recovery counts.
+void separate_fenced(std::vector<BackupOrigin>& origins);
+
 // Marks each backup of a minority whose nodes are missing from the previous or next backup of the
 // majority. Without that evidence, the other nodes may simply be down. `origins` are oldest first.
 void skip_partitioned(std::vector<BackupOrigin>& origins);
