@@ -1,6 +1,8 @@
 #include "tests/gameday/disasters.hpp"
 
 #include "tests/harness/cluster.hpp"
+#include "tests/harness/plugin_settings.hpp"
+#include "tests/harness/second_act.hpp"
 #include "tests/harness/wait.hpp"
 
 #include <catch2/catch.hpp>
@@ -22,7 +24,7 @@ bool includes_node(const Nodes& nodes, Node node) {
 }
 
 void set_kept_backups(Site& site, int count) {
-    site.run(node_a, "rabbitmqctl set_hot_backup retention.keep_last " + std::to_string(count));
+    set_hot_backup(site.at(node_a), "retention.keep_last", std::to_string(count));
 }
 
 }  // namespace
@@ -363,6 +365,19 @@ void GameDay::lose_everything(bool restores_nodes) {
     audit();
     next_backup(site_, all_nodes, Location::copies);
     check_kept(site_, all_nodes, backup, Location::copies);
+}
+
+void GameDay::play_second_act() {
+    narrate("second act");
+    SecondAct act{.quorum_queue = "payments", .classic_queue = "orders"};
+    for (const Node node : site_.running()) {
+        if (site_.copies(node) != site_.copies(node_a)) {
+            act.other_copies.push_back(site_.copies(node));
+        }
+    }
+    set_kept_backups(site_, 1000);  // an undo needs the backup before the purge
+    second_act(site_.at(node_a), act);
+    set_kept_backups(site_, kept_backups);
 }
 
 }  // namespace gameday

@@ -28,6 +28,8 @@ public:
     // nodes' files.
     void lose_everything(bool restores_nodes);
 
+    // Follows each disaster.
+    void play_second_act();
     void await_schedule() { await_backup_by_clock(site_); }
 
 private:

@@ -72,6 +72,7 @@ TEST_CASE("a cluster recovers from disasters with the recipes of the manual") {
         }
         narrate("=== " + name);
         disaster.play(*day);
+        day->play_second_act();
     }
     if (day) {
         day->await_schedule();

@@ -39,6 +39,7 @@ void narrate(const std::string& text) {
 Site::Site(Storage storage, LostMachines lost_machines) : lost_machines_(lost_machines) {
     BrokerOptions options{.cookie = "GAMEDAY", .await = false};
     auto common = setting_line("schedule.allow_missing", "true") +
+                  setting_line("undo_log", "true") +
                   setting_line("retention.keep_last", std::to_string(kept_backups)) +
                   setting_line("copy_to.retention.keep_last", std::to_string(kept_backups));
     if (storage == Storage::per_node_encrypted) {

@@ -45,6 +45,7 @@ public:
     bool shares_repository() const { return bucket_.has_value(); }
     // Where a node's backups outlive its machine.
     Location safe_location() const { return bucket_ ? Location::repository : Location::copies; }
+    std::string copies(Node node) const;
     // To append to a command. Empty for the node's own repository.
     std::string repository_option(Node node, Location location) const;
 
@@ -74,8 +75,6 @@ public:
     void reconnect() { network_.repair(); }
 
 private:
-    std::string copies(Node node) const;
-
     LostMachines lost_machines_;
     harness::TempDir offsite_;
     harness::Network network_{all_nodes.size() + 1};

@@ -25,6 +25,7 @@ add_library(test_harness STATIC
     quick_boot.cpp
     rabbitmq.cpp
     s3_server.cpp
+    second_act.cpp
     temp_dir.cpp)
 target_link_libraries(test_harness
     PUBLIC erlang_port test_paths nlohmann_json::nlohmann_json

@@ -1,8 +1,10 @@
 // A cluster stays recovered: lost nodes return, partitions make two backups, and nodes are
 // replaced.
+#include "sidecar/base/timestamp.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/cluster.hpp"
+#include "tests/harness/second_act.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
@@ -51,6 +53,31 @@ void await_backoff(const Broker& node) {
               default_deadline);
 }
 
+// The queue's log has the forced change of its members, which has no time.
+void check_replays(const Broker& node, const std::string& before, hot_backup::Timestamp published) {
+    // Raft's times are whole milliseconds.
+    const auto later = hot_backup::to_text(published + std::chrono::milliseconds(1));
+    for (const auto& arguments : {"messages --since " + before, "messages --as-of " + later,
+                                  "search aft --since " + before}) {
+        CHECK_THAT(run_on(node, arguments + " --queue orders"), Contains("after"));
+    }
+}
+
+// The fenced nodes have a majority, and still copy to the common destination.
+void check_fenced_round(const Broker& fenced, const Broker& survivor, const std::string& copy) {
+    const auto round = fenced.shell("rabbitmq-hot-backup run-now", default_deadline);
+    INFO(round.output << round.error_output);
+    const auto from_copy = " --repository " + copy;
+    REQUIRE_THAT(run_on(survivor, "list" + from_copy), Contains("timeline initial-fenced"));
+    CHECK_THAT(run_on(survivor, "messages latest --queue orders" + from_copy),
+               Contains("\"after\""));
+    CHECK_THAT(run_on(survivor, "restore latest --queue orders --as rescued" + from_copy),
+               Contains("`recover-cluster` has fenced"));
+    AmqpClient client(survivor.amqp_port());
+    CHECK(client.get("rescued") == "after");
+    client.delete_queue("rescued");
+}
+
 // It joins by peer discovery while it boots.
 void replace(Broker& node, const Broker& member) {
     std::filesystem::rename(node.data_directory(), node.directory() / "lost");
@@ -74,19 +101,29 @@ void require_peer_discovery_retries() {
 
 TEST_CASE("lost nodes stay out, across restarts, until they are empty or readmitted") {
     require_peer_discovery_retries();
-    Cluster cluster(3);
+    const TempDir offsite;
+    const std::string copy = offsite / "copy";
+    Cluster cluster(3, {.configuration = "hot_backup.copy_to = " + copy +
+                                         "\nhot_backup.schedule = @yearly"
+                                         "\nhot_backup.schedule.allow_missing = true"
+                                         "\nhot_backup.undo_log = true"
+                                         "\nhot_backup.message_log.queues = ^orders$\n"});
     Broker& a = cluster.at(0);
     Broker& b = cluster.at(1);
     Broker& c = cluster.at(2);
     AmqpClient(a.amqp_port())
         .declare_queue("orders", {.arguments = {{"x-queue-type", {"quorum"}}}});
-    run_on(a, "create");
+    run_on(a, "run-now");
+    const auto before = hot_backup::to_text(hot_backup::now());
     b.kill9();
     c.kill9();
     await_members(a, 1);
     CHECK_THAT(run_on(a, "recover-cluster --lost " + b.node() + " --lost " + c.node()),
                Contains("cluster: fence") && !Contains("WARNING"));
     AmqpClient(a.amqp_port()).publish("", "orders", "after");
+    const auto published = hot_backup::now();
+    run_on(a, "run-now");
+    check_replays(a, before, published);
     for (auto* node : {&b, &c}) {
         write_file(node->data_directory() / "force_load", "");
         node->start();
@@ -94,6 +131,7 @@ TEST_CASE("lost nodes stay out, across restarts, until they are empty or readmit
     b.await();
     c.await();
     CHECK_FALSE(connects(b, a));
+    check_fenced_round(b, a, copy);
     // They call it throughout its boot.
     b.eval("spawn(fun F() -> [persistent_term:put(reached, true) || is_pid(rpc:call('" + a.node() +
            "', erlang, whereis, [rabbitmq_metadata]))], timer:sleep(20), F() end), ok.");
@@ -118,6 +156,7 @@ TEST_CASE("lost nodes stay out, across restarts, until they are empty or readmit
     CHECK(is_fenced());
     run_on(a, "recover-cluster --readmit " + c.node());
     CHECK_FALSE(is_fenced());
+    second_act(a, {.quorum_queue = "orders"});
 }
 
 TEST_CASE(
@@ -159,6 +198,7 @@ TEST_CASE(
     CHECK(a.call("rabbit_hot_backup_identity", "timeline", {}) == erlang::binary("initial"));
     run_on(a, "prune --keep-last 1");
     CHECK_THAT(run_on(a, "history --queue on_c"), Contains("on_c"));
+    second_act(a, {.classic_queue = "later"});
 }
 
 }  // namespace fence_cases

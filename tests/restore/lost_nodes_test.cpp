@@ -2,6 +2,7 @@
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/live_queues.hpp"
+#include "tests/harness/second_act.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
 #include "tests/tools/document.hpp"
@@ -163,6 +164,7 @@ TEST_CASE("a majority, half of a cluster and a single node continue without the 
     CHECK_THAT(unprinted.error_output, Contains("cannot write to standard output"));
     CHECK_THAT(disaster.run(command), Contains("forget"));
     disaster.check_serves(1);
+    second_act(first, {.quorum_queue = "quorum", .classic_queue = "classic"});
 }
 
 }  // namespace lost_nodes_cases

@@ -3,6 +3,7 @@
 #include "tests/harness/administration.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/rabbitmq.hpp"
+#include "tests/harness/second_act.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/broker_definitions.hpp"
@@ -132,6 +133,52 @@ TEST_CASE("a standby is inert, and is promoted from its local copy") {
     CHECK_THAT(standby_error(standby, follow, 2), Contains("was promoted"));
     AmqpClient(standby.amqp_port(), RuleTraffic::vhost).publish("", "quorum.policy", "later");
     RuleTraffic::check(standby, {{"quorum.work", {"later"}}});
+    second_act(standby, {.quorum_queue = "leased", .classic_queue = "backlog"});
+}
+
+TEST_CASE("--keep-deadlines refills only where that keeps a due time, as its dry run announces") {
+    skip_without_standby();
+    const Broker primary;
+    const Broker standby;
+    AmqpClient client(primary.amqp_port());
+    declare(client, "dead", "classic");
+    client.bind_queue("dead", "amq.fanout", "");
+    set_policy(primary, {"/", "routed", "^routed",
+                         R"({"message-ttl": 86400000, "dead-letter-exchange": "amq.fanout"})"});
+    set_policy(primary, {"/", "unrouted", "^unrouted",
+                         R"({"message-ttl": 86400000, "dead-letter-exchange": "amq.direct"})"});
+    set_policy(primary, {"/", "dropping", "^dropping", R"({"message-ttl": 86400000})"});
+    const std::map<std::string, int> lengths{{"routed", 20}, {"unrouted", 30}, {"dropping", 40}};
+    for (const auto& [queue, length] : lengths) {
+        declare(client, queue, "classic");
+        publish_numbers(client, queue, 1, length);
+    }
+    back_up(primary);
+    expect_standby(standby, {"--once", "-r", primary.repository()});
+    const auto arrivals = [&] {
+        return standby
+            .eval(R"(
+            lists:sum([N || Q <- rabbit_amqqueue:list(),
+                            {_, Status} <- rabbit_amqqueue:info(Q, [backing_queue_status]),
+                            {next_seq_id, N} <- Status]).)")
+            .as_unsigned()
+            .value();
+    };
+    const auto before = arrivals();
+
+    CHECK(expect_standby(standby, {"promote", "--dry-run"}).at("to_deliver") == 0);
+    const auto rehearsed = expect_standby(standby, {"promote", "--keep-deadlines", "--dry-run"});
+    const auto promoted = expect_standby(standby, {"promote", "--keep-deadlines"});
+    CHECK(rehearsed.at("to_deliver") == 20);
+    CHECK(arrivals() - before == 20);
+    for (const auto& summary : {rehearsed, promoted}) {
+        CHECK_THAT(summary.at("notices").dump(),
+                   Contains("queue unrouted") && !Contains("queue routed"));
+    }
+    for (const auto& [queue, length] : lengths) {
+        CHECK(drain(standby, queue) == numbers(1, length));
+    }
+    second_act(standby);
 }
 
 TEST_CASE("probes do not stop a standby, and --as-is completes one that clients use") {
@@ -208,6 +255,7 @@ TEST_CASE("probes do not stop a standby, and --as-is completes one that clients 
         return standby.eval("element(2, erlang:trace_info({rabbit_queue_type, deliver, 4}, meta)).")
             .is_atom("false");
     });
+    second_act(standby);
 }
 
 TEST_CASE("a deferred queue of a lost primary node keeps its last messages") {
@@ -232,6 +280,7 @@ TEST_CASE("a deferred queue of a lost primary node keeps its last messages") {
     fs::remove_all(primary.repository());
     CHECK_THAT(standby_error(standby, {"promote"}, 1), Contains("is promoted"));
     CHECK(drain(standby, "retry") == numbers(1, 3));
+    second_act(standby, {.classic_queue = "retry"});
 }
 
 }  // namespace failover_cases

@@ -1,6 +1,7 @@
 // `standby` between two real brokers: differences, drift, guards and promotion.
 #include "tests/harness/administration.hpp"
 #include "tests/harness/cluster.hpp"
+#include "tests/harness/second_act.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/standby/support.hpp"
 
@@ -135,6 +136,7 @@ TEST_CASE("a follower applies only the difference, also when consumers skip mess
         CHECK(drain(standby, queue) == expected);
     }
     CHECK_THAT(standby_error(standby, {"--once"}, 2), Contains("was promoted"));
+    second_act(standby, {.quorum_queue = "quorum", .classic_queue = "classic"});
 }
 
 TEST_CASE("drift is repaired, a restart is survived, and a promotion can go back in time") {
@@ -185,6 +187,7 @@ TEST_CASE("drift is repaired, a restart is survived, and a promotion can go back
     CHECK(promoted.at("instant") == before_accident.at("instant"));
     CHECK(drain(standby, "classic") == numbers(1, 10));
     CHECK(drain(standby, "quorum") == numbers(1, 10));
+    second_act(standby, {.quorum_queue = "quorum", .classic_queue = "classic"});
 }
 
 TEST_CASE("a promotion from the local copy catches up when it is repeated, unless it was used") {
@@ -237,6 +240,7 @@ TEST_CASE("a promotion from the local copy catches up when it is repeated, unles
         CHECK(drain(standby, "expiring") == numbers(1, 3));
     }
     CHECK_THAT(standby_error(standby, {"promote"}, 2), Contains("was promoted"));
+    second_act(standby, {.quorum_queue = "orders", .classic_queue = "expiring"});
 }
 
 TEST_CASE("a standby deletes nothing that is not the primary's") {
@@ -279,6 +283,7 @@ TEST_CASE("a standby deletes nothing that is not the primary's") {
     CHECK_THAT(standby_error(standby, follow, 1), Contains("identity") && Contains("--new-source"));
     expect_standby(standby, {"promote"});
     CHECK(drain(standby, "orders") == numbers(1, 3));
+    second_act(standby, {.quorum_queue = "orders"});
 }
 
 TEST_CASE("a standby leaves excluded queues and vhosts alone, and remembers them") {
@@ -305,6 +310,7 @@ TEST_CASE("a standby leaves excluded queues and vhosts alone, and remembers them
     CHECK(drain(standby, "early") == numbers(1, 2));
     CHECK(drain(standby, "late") == numbers(1, 2));
     CHECK(standby.eval(R"(rabbit_vhost:exists(<<"scratch">>).)").is_atom("false"));
+    second_act(standby, {.classic_queue = "early"});
 }
 
 TEST_CASE("a standby with a node down applies nothing, and can be promoted as it is") {
@@ -352,6 +358,7 @@ TEST_CASE("a standby with a node down applies nothing, and can be promoted as it
     CHECK(expect_standby(cluster.at(2), {"status"}).at("state") == "promoted");
     CHECK(drain(standby, "orders") == numbers(1, 3));
     CHECK(drain(standby, "deferred") == numbers(1, 3));
+    second_act(standby, {.quorum_queue = "deferred"});
 }
 
 }  // namespace follow_cases

@@ -6,6 +6,7 @@
 #include "tests/exactness/load.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/rabbitmq.hpp"
+#include "tests/harness/second_act.hpp"
 #include "tests/harness/soak.hpp"
 #include "tests/integration/broker_definitions.hpp"
 #include "tests/standby/rule_traffic.hpp"
@@ -113,6 +114,7 @@ void follow_and_judge(const std::vector<const Broker*>& primary, const Broker& s
     REQUIRE(verdict.exact());
     CHECK(verdict.checks > 500);
     check_order(contents.messages, load.ledger());
+    harness::second_act(standby);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "tests/harness/plugin_settings.hpp"
 #include "tests/harness/rabbitmq.hpp"
 #include "tests/harness/s3_server.hpp"
+#include "tests/harness/second_act.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/standby/support.hpp"
@@ -70,6 +71,7 @@ TEST_CASE("disaster recovery to a second site, with failback") {
              [&] { return second.tool("rabbitmqctl", {"hot_backup"}).exit_code == 0; });
     expect_standby(*first, {"promote", "--keep-deadlines", "--key-file", key});
     CHECK(drain(*first, "orders") == numbers(2, 13));
+    second_act(*first, {.quorum_queue = "orders"});
 }
 
 TEST_CASE("a standby follows an encrypted repository in object storage with read access only") {
@@ -107,6 +109,7 @@ TEST_CASE("a standby follows an encrypted repository in object storage with read
     INFO(promoted.output << promoted.error_output);
     CHECK(promoted.exit_code == 0);
     CHECK(drain(standby, "orders") == numbers(2, 13));
+    second_act(standby, {.quorum_queue = "orders"});
 }
 
 TEST_CASE("migration from mirrored queues to quorum queues of a later release") {
@@ -144,6 +147,7 @@ TEST_CASE("migration from mirrored queues to quorum queues of a later release") 
     CHECK_NOTHROW(AmqpClient(standby.amqp_port()).declare_queue("orders"));
     AmqpClient(standby.amqp_port()).publish("shop", "order.new", "54");
     CHECK(drain(standby, "orders") == numbers(1, 54));
+    second_act(standby, {.quorum_queue = "orders"});
 }
 
 }  // namespace recipes_cases
