@@ -2,6 +2,7 @@
 
 #include "tests/harness/administration.hpp"
 #include "tests/harness/live_queues.hpp"
+#include "tests/harness/rabbitmq.hpp"
 #include "tests/harness/wait.hpp"
 
 #include <array>
@@ -46,6 +47,25 @@ Application::Application(Profile profile, const harness::Broker& node, History& 
 bool Application::queue_exists(const harness::Broker& node) const {
     const auto lookup = harness::lookup_queue(profile_.vhost, profile_.queue);
     return node.eval("catch begin " + lookup + "true end.").is_atom("true");
+}
+
+bool Application::lives_on(const harness::Broker& node) const {
+    const auto home =
+        harness::lookup_queue(profile_.vhost, profile_.queue) + "node(amqqueue:get_pid(Q)).";
+    return !profile_.is_quorum && node.eval(home).is_atom(node.node());
+}
+
+Fingerprints Application::outstanding() {
+    const std::lock_guard lock(mutex_);
+    return ledger_.outstanding_messages();
+}
+
+Fingerprints Application::settled_backlog() {
+    const std::lock_guard lock(mutex_);
+    if (client_) {
+        settle();
+    }
+    return ledger_.outstanding_messages();
 }
 
 void Application::tick() {
@@ -151,10 +171,7 @@ void Application::disconnect_for_restart_of(const harness::Broker& node) {
     if (!client_) {
         return;
     }
-    const auto home =
-        harness::lookup_queue(profile_.vhost, profile_.queue) + "node(amqqueue:get_pid(Q)).";
-    const bool drops_messages =
-        !profile_.is_quorum && profile_.transient_every > 0 && node.eval(home).is_atom(node.node());
+    const bool drops_messages = profile_.transient_every > 0 && lives_on(node);
     if (drops_messages && removed_ > 0) {
         // Otherwise the ledger could not tell the accident's losses from the restart's.
         drain();
@@ -218,6 +235,11 @@ harness::QueueOptions Application::declaration() const {
         options.arguments.push_back({"x-queue-type", {std::string("quorum")}});
     } else if (profile_.has_priorities) {
         options.arguments.push_back({"x-max-priority", {3}});
+    }
+    if (profile_.has_delayed_retries &&
+        harness::tested_version() >= hot_backup::RabbitmqVersion{4, 3, 0}) {
+        options.arguments.push_back({"x-delayed-retry-type", {std::string("all")}});
+        options.arguments.push_back({"x-delayed-retry-min", {1000}});
     }
     return options;
 }

@@ -26,7 +26,8 @@ struct Profile {
     bool has_priorities = false;
     bool has_large_bodies = false;
     bool has_auto_ack = false;
-    bool has_retry_loop = false;  // rejected messages return through a queue with a TTL
+    bool has_retry_loop = false;       // rejected messages return through a queue with a TTL
+    bool has_delayed_retries = false;  // from RabbitMQ 4.3, requeued messages wait in the queue
 };
 
 enum class Pace {
@@ -46,6 +47,11 @@ public:
     // VHOST/NAME, as commands take it.
     std::string address() const { return profile_.vhost + '/' + profile_.queue; }
     bool queue_exists(const harness::Broker& node) const;
+    // Whether it has a classic queue on that node, which must be running.
+    bool lives_on(const harness::Broker& node) const;
+    // The unprocessed messages. The second waits until the queue has them all.
+    Fingerprints outstanding();
+    Fingerprints settled_backlog();
 
     // Publishes and consumes a little. This and the next three do nothing while it is disconnected.
     void tick();

@@ -54,6 +54,18 @@ std::size_t Ledger::number_of(const std::string& body) {
     return std::strtoul(body.c_str(), nullptr, 10);
 }
 
+Fingerprint Ledger::fingerprint_of(const std::string& body) {
+    return {number_of(body), std::hash<std::string>()(body)};
+}
+
+Fingerprints Ledger::outstanding_messages() const {
+    Fingerprints all;
+    for (const auto number : outstanding_) {
+        all.insert(fingerprint_of(body_of(number)));
+    }
+    return all;
+}
+
 std::string Ledger::audit() {
     for (const auto number : std::exchange(outstanding_, {})) {
         const auto* kind = messages_[number].is_transient ? "lost, transient" : "lost, persistent";

@@ -12,6 +12,10 @@
 
 namespace ordinary {
 
+// A message's number, and a hash of its body.
+using Fingerprint = std::pair<std::size_t, std::size_t>;
+using Fingerprints = std::multiset<Fingerprint>;
+
 class Ledger {
 public:
     explicit Ledger(std::string queue) : queue_(std::move(queue)) {}
@@ -23,6 +27,8 @@ public:
     void drop_transient();
 
     static std::size_t number_of(const std::string& body);
+    static Fingerprint fingerprint_of(const std::string& body);
+    Fingerprints outstanding_messages() const;
     std::size_t published() const { return messages_.size(); }
     std::size_t outstanding() const { return outstanding_.size(); }
     bool is_outstanding(std::size_t number) const { return outstanding_.contains(number); }

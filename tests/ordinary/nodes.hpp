@@ -27,6 +27,8 @@ public:
 
     std::size_t size() const { return cluster_.size(); }
     harness::Broker& at(std::size_t number) { return cluster_.at(number); }
+    // The README's /mnt/offsite.
+    const std::filesystem::path& offsite() const { return offsite_.path; }
 
     // Runs the commands of the README's section "Protect a broker".
     void protect();

@@ -42,6 +42,11 @@ void Services::tick() {
     }
 }
 
+Fingerprints Services::unread_events() {
+    const std::lock_guard lock(mutex_);
+    return events_.outstanding_messages();
+}
+
 std::string Services::audit() {
     const std::lock_guard lock(mutex_);
     harness::AmqpClient reader(node_->amqp_port());

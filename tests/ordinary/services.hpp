@@ -17,6 +17,8 @@ public:
     void disconnect();
     // Makes one call, and appends one message to the stream.
     void tick();
+    // The confirmed messages of the stream that no audit has read.
+    Fingerprints unread_events();
     // Reads what is new in the stream, and returns the discrepancies of both ledgers.
     std::string audit();
 

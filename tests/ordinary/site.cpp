@@ -8,7 +8,6 @@
 #include <thread>
 
 namespace ordinary {
-namespace {
 
 std::vector<Profile> profiles_of_a_vhost() {
     return {
@@ -19,13 +18,11 @@ std::vector<Profile> profiles_of_a_vhost() {
         {.queue = "documents", .transient_every = 3, .has_large_bodies = true},
         {.queue = "metrics", .transient_every = 2, .has_auto_ack = true},
         {.queue = "webhooks", .has_retry_loop = true},
-        {.queue = "payments", .is_quorum = true},
+        {.queue = "payments", .is_quorum = true, .has_delayed_retries = true},
         {.queue = "invoices", .is_quorum = true, .has_large_bodies = true},
         {.queue = "shipments", .is_quorum = true, .transient_every = 3, .has_priorities = true},
     };
 }
-
-}  // namespace
 
 Site::Site(std::size_t nodes) : nodes_(nodes) {
     harness::add_vhost(nodes_.at(0), "shop");
@@ -169,11 +166,20 @@ void Site::surge_one(bool is_quorum) {
 }
 
 void Site::restart(harness::Broker& node) {
+    take_down(node, Ending::clean_stop);
+    bring_up(node);
+}
+
+void Site::take_down(harness::Broker& node, Ending ending) {
     services_.disconnect();
     for (auto& application : applications_) {
         application.disconnect_for_restart_of(node);
     }
-    node.stop();
+    if (ending == Ending::power_cut) {
+        node.power_off();
+    } else {
+        node.stop();
+    }
     history_.add("stopped " + node.node());
     // The quorum queues of a cluster stay in use, so this node's members fall behind.
     for (auto& application : applications_) {
@@ -181,6 +187,9 @@ void Site::restart(harness::Broker& node) {
             application.connect(any_node());
         }
     }
+}
+
+void Site::bring_up(harness::Broker& node) {
     nodes_.start(node);
     history_.add("started " + node.node());
     for (auto& application : applications_) {

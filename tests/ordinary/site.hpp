@@ -17,6 +17,8 @@
 
 namespace ordinary {
 
+std::vector<Profile> profiles_of_a_vhost();
+
 // What happens to a healthy broker.
 enum class Routine {
     backup,  // a scheduled round, with its retention and copies
@@ -36,6 +38,7 @@ public:
     Dice& dice() { return dice_; }
     History& history() { return history_; }
     Nodes& nodes() { return nodes_; }
+    Services& services() { return services_; }
     std::time_t started_at() const { return started_at_; }
     // A random node that is running.
     harness::Broker& any_node();
@@ -46,6 +49,10 @@ public:
     void retire(const Application& application);
 
     void perform(Routine step);
+    // The halves of a restart. In between, only the clients of quorum queues are connected.
+    enum class Ending { clean_stop, power_cut };
+    void take_down(harness::Broker& node, Ending ending);
+    void bring_up(harness::Broker& node);
     // One node after the other.
     void restart_all();
     // Lets backlogs come and go before, between and after these steps.

@@ -1,0 +1,264 @@
+// At any moment, the off-site copy gives back what the ledgers had at the time that the verdict
+// states, unless it was processed since. The site ends without one node, so this case runs last.
+#include "sidecar/base/timestamp.hpp"
+#include "tests/harness/soak.hpp"
+#include "tests/harness/temp_dir.hpp"
+#include "tests/harness/wait.hpp"
+#include "tests/ordinary/copy_snapshot.hpp"
+#include "tests/ordinary/replacement.hpp"
+#include "tests/schedule/verdicts.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <iostream>
+
+namespace total_loss_cases {
+namespace {
+
+using namespace ordinary;
+using harness::Broker;
+using hot_backup::Timestamp;
+using nlohmann::json;
+using schedule_tests::Codes;
+namespace fs = std::filesystem;
+
+Timestamp stated_time(const json& verdict) {
+    CAPTURE(verdict);
+    REQUIRE(verdict.at("last_copy").is_object());
+    return hot_backup::parse_timestamp(verdict["last_copy"]["time"].get<std::string>()).value();
+}
+
+// Without the ages, which change between two requests.
+json essence_of(const json& verdict) {
+    return {verdict.at("verdict"), schedule_tests::codes_in(verdict.at("problems")),
+            verdict.at("last_backup"), verdict.at("last_copy")};
+}
+
+bool has_problem(const json& verdict, const std::string& code) {
+    return schedule_tests::codes_in(verdict.at("problems")).contains(code);
+}
+
+class TotalLoss {
+protected:
+    void healthy_round() {
+        const auto began = hot_backup::now();
+        const auto verdict = round(0);
+        CAPTURE(verdict);
+        CHECK(stated_time(verdict) > began);
+        auto codes = schedule_tests::codes_in(verdict.at("problems"));
+        codes.erase("copy_on_same_disk");     // without root, there is no second disk
+        codes.erase("non_durable_messages");  // a reply may have been in its queue
+        codes.erase("uncounted_queues");      // or that queue may have been idle
+        CHECK(codes == Codes());
+    }
+
+    // The copy must not become younger while a part cannot reach it.
+    void round_without_copy(int exit_code, const std::string& problem) {
+        const auto began = hot_backup::now();
+        const auto verdict = round(exit_code);
+        CAPTURE(verdict);
+        CHECK(stated_time(verdict) < began);
+        CHECK(has_problem(verdict, problem));
+    }
+
+    void restart_one() {
+        auto& node = site.any_node();
+        take_down(node, Site::Ending::clean_stop);
+        round_without_copy(0, "member_down");
+        site.bring_up(node);
+        healthy_round();
+    }
+
+    void lose_destination(const std::vector<Broker*>& nodes) {
+        std::ranges::for_each(nodes, [&](const Broker* node) { unmount_on(*node); });
+        round_without_copy(1, "copy_failing");
+        round_without_copy(1, "copy_failing");
+        for (const auto* node : nodes) {
+            set_program(*node, harness::cli_path());
+        }
+        healthy_round();
+    }
+
+    // It dies between a backup and its copy.
+    void lose_node() {
+        auto& node = site.any_node();
+        unmount_on(node);
+        round_without_copy(1, "copy_failing");
+        take_down(node, Site::Ending::power_cut);
+        fs::remove_all(node.repository());
+        round_without_copy(0, "member_down");
+    }
+
+    std::vector<Broker*> running_nodes() {
+        std::vector<Broker*> nodes;
+        for (std::size_t number = 0; number < site.nodes().size(); ++number) {
+            if (site.nodes().at(number).running()) {
+                nodes.push_back(&site.nodes().at(number));
+            }
+        }
+        return nodes;
+    }
+
+    Site& site = shared_site();
+    Replacement replacement{site};
+    std::size_t moments_per_round = 1;
+    std::size_t moments = 0;
+    std::size_t incomplete_moments = 0;  // at which the newest backup lacked a part
+    std::size_t compared_messages = 0;
+
+private:
+    struct Moment {
+        json verdict;
+        fs::path snapshot;
+        Holdings unprocessed;
+    };
+
+    static void set_program(const Broker& node, const std::string& path) {
+        node.eval("application:set_env(rabbitmq_hot_backup, executable, \"" + path + "\").");
+    }
+
+    // The nodes share their mounts, so this node's program is sent to a path that does not exist.
+    void unmount_on(const Broker& node) const {
+        const auto script = node.directory() / "unmounted";
+        harness::write_file(script, "#!/bin/bash\nfrom=" + copy_.string() + "\nexec " +
+                                        harness::cli_path().string() +
+                                        " \"${@/$from/$from-unmounted/copies}\"\n");
+        fs::permissions(script, fs::perms::owner_all);
+        set_program(node, script);
+    }
+
+    void take_down(Broker& node, Site::Ending ending) {
+        auto unaffected = site.applications();
+        std::erase_if(unaffected, [&](const Application* one) { return one->lives_on(node); });
+        site.take_down(node, ending);
+        for (auto* application : unaffected) {
+            application->connect(site.any_node());
+        }
+    }
+
+    Holdings holdings(Fingerprints (Application::*messages)()) {
+        Holdings all{{"//events", site.services().unread_events()}};
+        for (auto* application : site.applications()) {
+            all[application->address()] = (application->*messages)();
+        }
+        return all;
+    }
+
+    // Returns the verdict after the round, which is also its last moment.
+    json round(int exit_code) {
+        site.live_through({});
+        const auto settled = holdings(&Application::settled_backlog);
+        ledgers_[hot_backup::now()] = settled;
+
+        auto running = std::async(std::launch::async, type_command, std::cref(site.any_node()),
+                                  std::string("run-now"));
+        std::vector<Moment> taken;
+        while (taken.size() + 1 < moments_per_round) {
+            const auto verdict = schedule_tests::page_of(site.any_node());
+            await_changes(site.dice().below(12), running);
+            taken.push_back(take_moment(verdict));
+        }
+        const auto result = running.get();
+        INFO(result.output << result.error_output);
+        CHECK(result.exit_code == exit_code);
+        taken.push_back(take_moment(common_verdict()));
+        for (const auto& moment : taken) {
+            recover(moment);
+        }
+        return taken.back().verdict;
+    }
+
+    // Counting changes, and not time, puts the moments where the nodes write.
+    void await_changes(std::size_t changes, const std::future<harness::Result>& running) const {
+        auto names = names_below(copy_);
+        while (changes > 0 &&
+               running.wait_for(std::chrono::milliseconds(20)) == std::future_status::timeout) {
+            const auto earlier = std::exchange(names, names_below(copy_));
+            if (names != earlier) {
+                --changes;
+            }
+        }
+    }
+
+    // A retry or the hourly schedule can change the verdict between two requests.
+    json common_verdict() {
+        json verdict;
+        harness::wait_for("the same verdict on all nodes", [&] {
+            std::set<json> essences;
+            for (const auto* node : running_nodes()) {
+                verdict = schedule_tests::page_of(*node);
+                essences.insert(essence_of(verdict));
+            }
+            UNSCOPED_INFO(json(essences));
+            return essences.size() == 1;
+        });
+        return verdict;
+    }
+
+    Moment take_moment(const json& verdict) {
+        const auto snapshot = site.nodes().offsite() / ("moment-" + std::to_string(++moments));
+        take_snapshot(copy_, snapshot);
+        return {verdict, snapshot, holdings(&Application::outstanding)};
+    }
+
+    void recover(const Moment& moment) {
+        CAPTURE(moment.snapshot, moment.verdict);
+        const auto later = ledgers_.upper_bound(stated_time(moment.verdict));
+        REQUIRE(later != ledgers_.begin());
+        const auto& restored = replacement.recover_from(moment.snapshot);
+        for (const auto& [queue, messages] : std::prev(later)->second) {
+            std::vector<std::size_t> lost_or_duplicated;
+            for (const auto& message : messages) {
+                if (!moment.unprocessed.at(queue).contains(message)) {
+                    continue;
+                }
+                ++compared_messages;
+                if (restored.at(queue).count(message) != 1) {
+                    lost_or_duplicated.push_back(message.first);
+                }
+            }
+            INFO(queue << '\n' << site.history().of(queue));
+            CHECK(lost_or_duplicated == std::vector<std::size_t>());
+        }
+        const auto listed =
+            lines_of_command(site.any_node(), "list -r " + moment.snapshot.string(), "summary");
+        if (listed.back().contains("absent_parts")) {
+            ++incomplete_moments;
+        }
+        fs::remove_all(moment.snapshot);
+    }
+
+    fs::path copy_ = site.nodes().offsite() / "copies";
+    std::map<Timestamp, Holdings> ledgers_;  // just before each round
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(TotalLoss, "the copy alone restores all that the verdict states", "[total_loss]") {
+    CAPTURE(harness::seed());
+    REQUIRE(site.nodes().size() == 3);
+    site.history().clear();
+    healthy_round();
+    moments_per_round = harness::is_soak() ? 6 : 2;
+    if (harness::is_soak()) {
+        restart_one();
+        lose_destination({&site.any_node()});
+        site.live_through({Routine::surge, Routine::rollover, Routine::leader_change});
+        healthy_round();
+        lose_destination(running_nodes());
+        restart_one();
+        healthy_round();
+        restart_one();
+    }
+    lose_node();
+    while (harness::is_soak() && moments < 100) {
+        moments_per_round = std::min(moments_per_round, 100 - moments);
+        round_without_copy(0, "member_down");
+    }
+    CHECK(incomplete_moments > 0);
+    CHECK(compared_messages > 100 * moments);
+    std::cout << moments << " moments, " << incomplete_moments << " with an absent part, "
+              << replacement.restores() << " restores, " << compared_messages << " messages\n";
+}
+
+}  // namespace total_loss_cases
