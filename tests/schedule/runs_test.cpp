@@ -289,6 +289,20 @@ TEST_CASE("a backup that is ordered before the node has booted is the missed one
                     "rabbit_hot_backup_schedule:status(), O.")
               .is_atom("done"));
     CHECK(backups(broker.repository()).size() == 1);
+
+    // A request is also answered while the node cannot tell whether it has missed a backup.
+    const auto marker = broker.repository() / "repository.json";
+    const auto intact = read_file(marker);
+    write_file(marker, "corrupt");
+    broker.eval(
+        "ok = supervisor:terminate_child(rabbit_hot_backup_sup, rabbit_hot_backup_schedule), "
+        "{ok, _} = supervisor:restart_child(rabbit_hot_backup_sup, rabbit_hot_backup_schedule), "
+        "ok.");
+    wait_for("the failed listing",
+             [&] { return broker.log().find("cannot determine yet") != std::string::npos; });
+    CHECK(run_now(broker) == "failed");
+    write_file(marker, intact);
+    CHECK(run_now(broker) == "done");
 }
 
 }  // namespace runs_cases

@@ -25,7 +25,8 @@
 %% The exit reason is `{shutdown, nothing}`, or `{shutdown, Result}` with the result of the steps.
 %% The caller receives the other participants of a cluster backup as `{members, Nodes}`, deferred
 %% verifications as `{unverified, Backup}` or `{backlog, Backups}`, and for later rounds
-%% `{sharing, Node, IsShared}` and the duration `{upkeep, Milliseconds}`.
+%% `{sharing, Node, IsShared}` and the duration `{upkeep, Milliseconds}`. It must answer
+%% `{offer_round, Milliseconds}` within that time, with `{is_requested, Boolean}`.
 start_link(Order, Memory) ->
     Schedule = self(),
     proc_lib:spawn_link(fun() ->
@@ -90,8 +91,8 @@ perform({elect, drill}, _) ->
     _ = [rabbit_hot_backup_compat:log(info, "a restore drill of the cluster is due: ~ts runs it", [Node])
          || {left_to, Node} <- [Elected]],
     Elected =:= ours;
-perform({await_missed, IsMissed}, _) ->
-    await_missed(IsMissed, now_ms() + ?BOOT_TIMEOUT);
+perform({await_missed, IsMissed}, Schedule) ->
+    await_missed(IsMissed, now_ms() + ?BOOT_TIMEOUT, Schedule);
 perform({check_sharing, Backup, Coordinator}, Schedule) ->
     IsShared = is_shared_with(Coordinator, Backup),
     Schedule ! {sharing, Coordinator, IsShared},
@@ -197,15 +198,15 @@ is_shared_with(Node, Backup) ->
               end, [Part || #{<<"backup">> := Id, <<"parts">> := Parts} <- Backups,
                             Id =:= Backup, Part <- Parts]).
 
--spec await_missed(is_missed(), Deadline :: integer()) -> boolean().
+-spec await_missed(is_missed(), Deadline :: integer(), Schedule :: pid()) -> boolean().
 %% Whether this node has to make up for a missed backup. Blocks until that is known.
-await_missed(IsMissed, Deadline) ->
+await_missed(IsMissed, Deadline, Schedule) ->
     case backups() of
         {ok, Backups} ->
             case rabbit_hot_backup_listing:newest(rabbit_hot_backup_listing:of_node(Backups)) of
                 {ok, Newest} ->
                     IsMissed(floor(rabbit_hot_backup_listing:time(<<"started">>, Newest)))
-                        andalso await_election(IsMissed, Deadline);
+                        andalso await_election(IsMissed, Deadline, Schedule);
                 none ->
                     false
             end;
@@ -214,22 +215,29 @@ await_missed(IsMissed, Deadline) ->
             rabbit_hot_backup_compat:log(
               warning, "cannot determine yet whether a backup was missed: ~ts",
               [rabbit_hot_backup_protocol:format_error(Error)]),
-            pause(?LONG_RETRY),
-            await_missed(IsMissed, Deadline)
+            await_request(Schedule) orelse await_missed(IsMissed, Deadline, Schedule)
     end.
 
--spec await_election(is_missed(), Deadline :: integer()) -> boolean().
+-spec await_election(is_missed(), Deadline :: integer(), Schedule :: pid()) -> boolean().
 %% After a cluster restart, the elected node makes the backup once all nodes are up. If only this
 %% node was down, the elected one has missed nothing, so this node takes over at the deadline.
-await_election(IsMissed, Deadline) ->
+await_election(IsMissed, Deadline, Schedule) ->
     case now_ms() >= Deadline
         orelse (rabbit_hot_backup_election:is_whole() andalso rabbit_hot_backup_election:look() =:= ours) of
         true ->
             rabbit_hot_backup_compat:log(info, "a scheduled backup was missed: running it now", []),
             true;
         false ->
-            pause(?LONG_RETRY),
-            await_missed(IsMissed, Deadline)
+            await_request(Schedule) orelse await_missed(IsMissed, Deadline, Schedule)
+    end.
+
+-spec await_request(Schedule :: pid()) -> IsRequested :: boolean().
+%% Pauses. If a user asks for a round meanwhile, this is that round, and it begins at once.
+await_request(Schedule) ->
+    Schedule ! {offer_round, ?LONG_RETRY},
+    receive
+        {is_requested, IsRequested} -> IsRequested;
+        {'EXIT', Pid, Reason} when is_pid(Pid) -> exit(Reason)
     end.
 
 -spec await_parts(Backup :: binary(), Deadline :: integer()) -> ok | {Node :: binary(), later | damaged}.

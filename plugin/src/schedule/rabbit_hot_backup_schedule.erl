@@ -61,6 +61,8 @@
                 notices = rabbit_hot_backup_round_notices:new() ::
                     rabbit_hot_backup_round_notices:notices(),
                 retry = none :: retry(),
+                %% A timer, while the round for a missed backup waits and a user can start it.
+                offer = none :: reference() | none,
                 %% The newest that nothing has been done for yet; none or one.
                 parts = [] :: [{Backup :: binary(), Coordinator :: node()}],
                 %% Backups that are to be verified; the oldest first.
@@ -170,6 +172,10 @@ handle_call({round_result, Id}, _, #state{rounds = Rounds} = State) ->
     {reply, rabbit_hot_backup_rounds:result(Id, Rounds), State};
 handle_call({await_round, Id}, From, #state{rounds = Rounds} = State) ->
     {noreply, State#state{rounds = rabbit_hot_backup_rounds:subscribe(Id, From, Rounds)}};
+handle_call(start_round, _, #state{offer = Timer, runs = #{backup := Run}} = State)
+  when Timer =/= none ->
+    Run ! {is_requested, true},
+    {reply, {ok, maps:get(backup, State#state.round_ids)}, State#state{offer = none}};
 handle_call(start_round, _, #state{runs = #{backup := _}} = State) ->
     {reply, {error, rabbit_hot_backup_protocol:error(
                       busy, "a scheduled backup is already running", [],
@@ -203,6 +209,11 @@ handle_info({'EXIT', Pid, Reason}, #state{runs = Runs} = State) ->
     end;
 handle_info({timeout, Timer, retry}, #state{retry = {at, Timer, Task, _}} = State) ->
     {noreply, retry(Task, plan(State))};
+handle_info({offer_round, Milliseconds}, State) ->
+    {noreply, State#state{offer = erlang:start_timer(Milliseconds, self(), offer)}};
+handle_info({timeout, Timer, offer}, #state{offer = Timer, runs = #{backup := Run}} = State) ->
+    Run ! {is_requested, false},
+    {noreply, State#state{offer = none}};
 handle_info({members, Nodes}, State) ->
     {noreply, State#state{members = Nodes}};
 handle_info({unverified, Backup}, #state{unverified = Unverified} = State) ->
@@ -369,6 +380,7 @@ start(Kind, Order, #state{runs = Runs, backlog = Backlog, sharing = Sharing} = S
             Id = rabbit_hot_backup_rounds:new_id(),
             Started#state{too_slow_at = now_ms() + ?TOO_SLOW,
                           members = [],
+                          offer = none,
                           retry = watch(Order, Id, State#state.retry),
                           round_ids = maps:put(backup, Id, State#state.round_ids),
                           rounds = rabbit_hot_backup_rounds:open(Id, State#state.rounds)};
