@@ -124,7 +124,8 @@ PartsSuffice parts_for_messages(const MessagesArguments& arguments) {
     return [&arguments](const BackupSet& backup) {
         BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
         const auto queue = find_queue(files, arguments.queue, arguments.vhost);
-        return has_parts_of_queue(backup, files, queue, arguments.allow_minority);
+        return has_parts_of_queue(backup, files, queue, arguments.allow_minority) &&
+               (!arguments.boot || has_parts_for_boot(backup));
     };
 }
 

@@ -1,6 +1,7 @@
 #include "sidecar/cli/transfer/needed_parts.hpp"
 
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/rabbitmq/queue/queue_members.hpp"
 
 #include <algorithm>
 
@@ -33,10 +34,18 @@ bool has_parts_of_queue(const BackupSet& backup, BackupQueues& files, const Queu
            !AbsentMembers(backup, definition.placement.members).are_all();
 }
 
+bool has_parts_for_boot(const BackupSet& backup) {
+    const auto members = backup.nodes.size() + backup.unavailable.size() + backup.missing.size();
+    return backup.unavailable.empty() || is_majority(backup.nodes.size(), members);
+}
+
 bool has_parts_for_restore(const BackupSet& backup, const RestoreRequest& request,
                            const RestoreEnvironment& environment) {
     if (request.definitions_only) {
         return true;
+    }
+    if (request.boot && !has_parts_for_boot(backup)) {
+        return false;
     }
     BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
     auto snapshot = files.metadata();

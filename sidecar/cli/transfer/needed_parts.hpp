@@ -9,6 +9,9 @@ namespace hot_backup {
 bool has_parts_of_queue(const BackupSet& backup, BackupQueues& files, const QueueName& queue,
                         bool allow_minority);
 
+// As sandbox_options() requires.
+bool has_parts_for_boot(const BackupSet& backup);
+
 // Plans the restore, which changes nothing. Throws as plan_transfer() does.
 bool has_parts_for_restore(const BackupSet& backup, const RestoreRequest& request,
                            const RestoreEnvironment& environment);
