@@ -8,6 +8,7 @@
 
 #include <catch2/catch.hpp>
 
+#include <fstream>
 #include <utility>
 
 namespace cli_test {
@@ -37,6 +38,26 @@ public:
     }
     nlohmann::json summary(const std::vector<std::string>& arguments) const {
         return run(arguments).line("summary");
+    }
+
+    // Runs a command in a shell in path(); it has to succeed. Returns its output.
+    std::string type(const std::string& arguments) const {
+        const auto result = harness::run("sh", {"-c", "\"$0\" " + arguments, harness::cli_path()},
+                                         {.directory = path()});
+        INFO(arguments << ": " << result.error_output);
+        CHECK(result.exit_code == 0);
+        return result.output;
+    }
+
+    // Each line of expected/reads has a name and a command, whose output is in NAME.jsonl.
+    void check_recorded_reads(int expected_count) const {
+        std::ifstream reads(path() / "expected/reads");
+        int count = 0;
+        for (std::string name, command; reads >> name && std::getline(reads, command); ++count) {
+            INFO(command);
+            CHECK((type(command) == harness::read_file(path() / "expected" / (name + ".jsonl"))));
+        }
+        CHECK(count == expected_count);
     }
 
 private:

@@ -7,8 +7,6 @@
 
 #include <catch2/catch.hpp>
 
-#include <fstream>
-
 namespace released_1_1_cases {
 
 TEST_CASE("the backups of version 1.1.0 are read, replayed, verified and restored") {
@@ -32,21 +30,9 @@ TEST_CASE("the backups of version 1.1.0 are read, replayed, verified and restore
 
 TEST_CASE("the message log and timelines of commit ee350c0 read as they did then") {
     const cli_test::Released sample("ee350c0", "repository-ee350c0");
-    const auto run = [&](const std::string& arguments) {
-        const auto result = harness::run("sh", {"-c", "\"$0\" " + arguments, harness::cli_path()},
-                                         {.directory = sample.path()});
-        INFO(arguments << ": " << result.error_output);
-        CHECK(result.exit_code == 0);
-        return result.output;
-    };
-    run("verify --all -r node");
-    run("verify --all -r cluster --key-file test.key");
-    std::ifstream reads(sample.path() / "expected/reads");
-    int count = 0;
-    for (std::string name, arguments; reads >> name && std::getline(reads, arguments); ++count) {
-        CHECK(run(arguments) == harness::read_file(sample.path() / "expected" / (name + ".jsonl")));
-    }
-    CHECK(count == 12);
+    sample.type("verify --all -r node");
+    sample.type("verify --all -r cluster --key-file test.key");
+    sample.check_recorded_reads(12);
 }
 
 TEST_CASE("after a rollback, latest can be protected and annotated, but not deleted") {

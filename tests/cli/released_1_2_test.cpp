@@ -31,4 +31,13 @@ TEST_CASE("the shared replicas of version 1.2.0 are verified, pruned, read and r
         {"restore", "latest", "--beside-cluster", "--target-dir", repository / "nodes"}));
 }
 
+// Three encrypted backups of three nodes. Two queues are in the message log, and were purged.
+TEST_CASE("the cluster backups and replays of commit 9d8faee read as they did then") {
+    const cli_test::Released sample("9d8faee", "repository-9d8faee");
+    sample.type("verify --all -r cluster --key-file test.key");
+    sample.check_recorded_reads(5);
+    sample.type(
+        "restore latest --beside-cluster --target-dir nodes -r cluster --key-file test.key");
+}
+
 }  // namespace released_1_2_cases
