@@ -138,7 +138,7 @@ full_backup_volume() {
 
 # From the last release and its own example, without a key or an off-site mount.
 upgrade() {
-    previous=$(previous_release)
+    previous=$(sh "$PROJECT/tests/matrix/released.sh" --dist)
     compose down --volumes
     rm .env compose.override.yaml
     orders=0

@@ -78,22 +78,6 @@ survive_full_disk() {
     expect_working_node
 }
 
-# Prints the directory with the files of the last release, which it builds once from Git's history.
-previous_release() (
-    commit=e7f2012c
-    files=$CACHE/dist-$commit
-    exec 9> "$files.lock"
-    flock 9
-    if [ ! -e "$files/.complete" ]; then
-        mkdir "$STATE/previous"
-        git -c safe.directory="$PROJECT" -C "$PROJECT" archive $commit | tar -xC "$STATE/previous"
-        quietly sh "$STATE/previous/plugin/release.sh" 27
-        cp -RT "$STATE/previous/build/dist" "$files"
-        touch "$files/.complete"
-    fi
-    echo "$files"
-)
-
 # The version alone does not tell a release from the commits that follow it.
 plugin_checksum() {
     podman exec "$container" rabbitmqctl eval '

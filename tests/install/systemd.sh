@@ -41,7 +41,7 @@ boot() {
     new_disk "$STATE/offsite"
     create_machine
     use_default_rabbitmq
-    previous=$(previous_release)
+    previous=$(sh "$PROJECT/tests/matrix/released.sh" --dist)
     cp "$previous"/*.deb "$machine/srv/previous.deb"
     boot_machine --volume "$STATE/backups:/var/backups" --volume "$STATE/offsite:/mnt/offsite"
     in_container mq1 "\"$(cat tests/default_rabbitmq)\" = rabbit_misc:version()"
