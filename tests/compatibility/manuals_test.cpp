@@ -7,12 +7,12 @@
 // Commands run on host a, unless they begin with `ssh HOST`, which boots that host's node.
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/shell_word.hpp"
+#include "tests/compatibility/machine.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/soak.hpp"
-#include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
 
 #include <catch2/catch.hpp>
@@ -23,6 +23,7 @@
 
 namespace manuals_cases {
 
+using namespace compatibility;
 using namespace harness;
 using namespace std::chrono_literals;
 
@@ -30,13 +31,6 @@ namespace {
 
 std::optional<std::string> recorded_build() {
     return hot_backup::environment_value("HOT_BACKUP_RECORD");
-}
-
-// A zone in which it is about 12:05 now, so that no schedule is due and no day ends in the test.
-std::string zone_at_noon() {
-    const auto minutes = std::chrono::system_clock::now().time_since_epoch() / 1min % 1440 - 725;
-    return std::string(minutes < 0 ? "TEST-" : "TEST") + std::to_string(std::abs(minutes) / 60) +
-           ':' + std::to_string(std::abs(minutes) % 60);
 }
 
 BrokerOptions machine_options(const std::filesystem::path& files, const std::string& host) {
@@ -47,10 +41,8 @@ BrokerOptions machine_options(const std::filesystem::path& files, const std::str
                           .cookie = "manuals",
                           .repository = files / host / "rabbitmq"};
     if (const auto build = recorded_build()) {
-        options.engine = *build + "/sidecar/rabbitmq-hot-backup";
+        use_build(options, *build);
         options.release = "4.2.5";
-        options.environment["RABBITMQ_PLUGINS_DIR"] =
-            *build + "/plugins:" + (rabbitmq_home() / "plugins").string();
     }
     return options;
 }
@@ -146,28 +138,21 @@ private:
         return command;
     }
 
-    void await_jobs() {
-        // The schedule starts the verification that follows a backup.
-        constexpr auto is_idle =
-            "[] =:= rabbit_hot_backup_jobs:running() andalso "
-            "is_map(rabbit_hot_backup_schedule:status()) andalso [] =:= "
-            "rabbit_hot_backup_jobs:running().";
-        for (auto& entry : hosts_) {
-            auto& node = entry.second;
-            wait_for("the end of all jobs",
-                     [&] { return !node.running() || node.eval(is_idle).is_atom("true"); });
-        }
-    }
-
     std::string effects(Broker& node) {
-        await_jobs();
+        for (auto& entry : hosts_) {
+            await_jobs(entry.second);
+        }
         constexpr auto depths = R"(iolist_to_binary(lists:sort(
             [[", ", element(4, amqqueue:get_name(Q)), " ", integer_to_list(Count)]
              || Q <- rabbit_amqqueue:list(), {ok, Count, _} <- [rabbit_amqqueue:stat(Q)]])).)";
         const auto queues = node.running() ? node.eval(depths).as<erlang::Binary>()->bytes : "";
-        // A letter for each backup: protected, tagged, or neither.
+        // A letter for each backup: protected, tagged, or neither. How many `undo` creates for its
+        // own use is not promised.
         std::string marks;
         for (const auto& backup : backups()) {
+            if (backup.at("tags") == nlohmann::json::array({"auto:undo"})) {
+                continue;
+            }
             marks += backup.at("protected") == true ? 'p' : backup.at("tags").empty() ? 'b' : 't';
         }
         return '[' + marks + ']' + queues;
@@ -259,6 +244,10 @@ TEST_CASE("the commands of 1.0.0 have their results") {
 
 TEST_CASE("the commands that 1.1.0 added have their results", "[additions][manual_1_1_0]") {
     check_manual("1.1.0");
+}
+
+TEST_CASE("the commands that 1.2.0 added have their results", "[additions][manual_1_2_0]") {
+    check_manual("1.2.0");
 }
 
 }  // namespace manuals_cases

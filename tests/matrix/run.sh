@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs the suites that need a broker on the RabbitMQ releases that tests/run.sh does not use: some from conda-forge, and each that Debian
 # carries (releases.sh). Then restores from one into another (across.sh). Unless releases are named, it also tests the upgrade from
-# released versions (upgrade.sh) and ARM64 (arm64.sh):
+# released versions (upgrade.sh), the results of the last one (compare.sh) and ARM64 (arm64.sh):
 #
 #   sh tests/matrix/run.sh [-j JOBS] [-R REGEX] [RELEASE...]       RELEASE: a version from conda-forge, or a codename of Debian
 #
@@ -82,7 +82,7 @@ Left out: RabbitMQ $1, which tests/packages.sh installs with micromamba."
     sh "$project/tests/packages.sh" rabbitmq "$1"
     run_suites "$1: with brokers and in a browser" "$build" \
         env HOT_BACKUP_TEST_RABBITMQ="$1" \
-            ctest --test-dir "$build" --output-on-failure -j "$jobs" -L 'integration|ui|broker' -LE debian -E 'screenshots|compiler' -R "$filter"
+            ctest --test-dir "$build" --output-on-failure -j "$jobs" -L 'integration|ui|broker' -LE debian -E 'screenshots|compiler|[.]4[.]3$' -R "$filter"
 }
 
 test_debian_release() {
@@ -106,7 +106,7 @@ test_debian_release() {
     # The words of $inside have no blanks of their own.
     # shellcheck disable=SC2086
     run_suites "$version: with brokers" "$build" \
-        $inside sh -c 'cd "$1" && ctest --output-on-failure -j "$2" -L integration -FS ui_packages -E "^install|[.]debian$" -R "$3"' \
+        $inside sh -c 'cd "$1" && ctest --output-on-failure -j "$2" -L integration -FS ui_packages -E "^install|[.](debian|4[.]3)$" -R "$3"' \
             sh "$build" "$jobs" "$filter"
     # The browser is this machine's, the broker the root's. RabbitMQ's own pages work under the strict policy from 4.3 on; on 3.10.8 the
     # test helps them.
@@ -146,6 +146,10 @@ done
 if [ -n "$carried" ] && is_selected upgrade; then
     run "upgrade from 1.0.0 on Debian's RabbitMQ" sh "$matrix/upgrade.sh" be909c6
     run "upgrade from 1.1.0 on the default RabbitMQ" env -u HOT_BACKUP_TEST_RABBITMQ sh "$matrix/upgrade.sh"
+fi
+
+if [ -n "$carried" ] && is_selected compare; then
+    run "comparison with the last release" env -u HOT_BACKUP_TEST_RABBITMQ sh "$matrix/compare.sh"
 fi
 
 if [ -n "$carried" ] && is_selected arm64; then
