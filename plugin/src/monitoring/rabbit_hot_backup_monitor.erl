@@ -206,7 +206,7 @@ handle_info({job_ended, Job}, Metrics) ->
     Counted = with_drill(Job, with_outcome(Job, Known)),
     %% A frequent schedule says by round_ended/0 when a look is affordable.
     case maps:get(actor, Job, none) =:= rabbit_hot_backup_jobs:scheduler()
-        andalso lists:member(map_get(kind, Job), [backup, verify])
+        andalso lists:member(map_get(kind, Job), [backup, verify, copy])
         andalso rabbit_hot_backup_settings:is_frequent() of
         true -> {noreply, publish(Counted)};
         false -> {noreply, publish(with_repository(Counted))}
