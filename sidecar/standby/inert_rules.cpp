@@ -64,6 +64,8 @@ StandbyQueue StandbyQueue::of(const QueueName& name, const Definition& queue,
         result.type == QueueType::quorum
             ? RabbitmqVersion::of(rabbitmq_version) >= RabbitmqVersion{4, 0, 0}
             : result.type == QueueType::classic && arguments.contains("x-max-priority");
+    result.can_delay_retries = result.type == QueueType::quorum &&
+                               RabbitmqVersion::of(rabbitmq_version) >= RabbitmqVersion{4, 3, 0};
     if (settings.rejecting_limits.max_length || settings.rejecting_limits.max_length_bytes) {
         result.limits.max_length = settings.rejecting_limits.max_length;
         result.limits.max_length_bytes = settings.rejecting_limits.max_length_bytes;

@@ -19,6 +19,7 @@ struct StandbyQueue {
     bool has_dead_letter_argument = false;
     bool has_delivery_limit = false;
     bool expires = false;
+    bool can_delay_retries = false;  // of the messages that a follower has held
 
     // `policies` and `rabbitmq_version` are those of the standby.
     static StandbyQueue of(const QueueName& name, const Definition& queue,

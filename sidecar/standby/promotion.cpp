@@ -184,10 +184,36 @@ std::optional<Round> Promotion::run(const RestoreDelayed& restore_delayed) {
         } else if (!as_is_ || !state_.applying.empty() || !replica_.is_as_applied()) {
             round = replica_.apply(source_.backup, false, source_.choice);
         }
+        if (may_remove_) {
+            end_retry_delays();
+        }
         release();
     }
     finish(restore_delayed);
     return round;
+}
+
+// Held messages return as failed deliveries, which a queue may keep from its consumers for a while.
+void Promotion::end_retry_delays() {
+    std::vector<std::string> delayed;
+    for (const auto& [name, queue] : replica_.definitions().queues()) {
+        const bool has_messages =
+            replica_.known_length(name) > 0U || state_.returns.contains(queue_token(name));
+        if (!queue.can_delay_retries || !has_messages) {
+            continue;
+        }
+        try {
+            requeue_held_messages(standby_, name);
+        } catch (const Error& error) {
+            if (!concerns_one_queue(error)) {
+                throw;
+            }
+            delayed.push_back(describe(name));
+        }
+    }
+    if (!delayed.empty()) {
+        state_.notices.push_back(abridged(delayed) + ": messages may wait for a delayed retry");
+    }
 }
 
 void Promotion::release() {
@@ -227,17 +253,37 @@ void Promotion::report_late_queues() {
     }
 }
 
+// A TTL began when its message reached the standby, and only another delivery can shorten it.
+// Deadlines does not shorten a TTL that ends in a dead end, so such a queue stays as it is.
+Promotion::FillPlan Promotion::plan_fill(const QueueName& name, bool is_deferred,
+                                         std::optional<std::uint64_t> length) {
+    const auto& limits = replica_.definitions().queues().at(name).limits;
+    const bool has_delays = limits.dead_letters && limits.message_ttl;
+    if (is_deferred) {
+        return {.delivers_all = true, .is_late = has_delays && !deadlines_.keeps()};
+    }
+    if (!has_delays || length == 0U) {
+        return {};
+    }
+    const bool refills = deadlines_.keeps() && may_remove_ && length && !is_dead_end(name);
+    return {.delivers_all = refills, .is_late = !refills};
+}
+
+bool Promotion::is_dead_end(const QueueName& name) {
+    if (!dead_ends_) {
+        dead_ends_ = replica_.definitions().find_dead_ends();
+    }
+    return dead_ends_->contains(name);
+}
+
 std::vector<QueueName> Promotion::queues_to_fill() {
     const auto& queues = replica_.definitions().queues();
     std::vector<QueueName> names;
     for (const auto& [name, queue] : queues) {
         const auto length = replica_.known_length(name);
         const bool is_deferred = state_.is_deferred(name);
-        const bool has_delays =
-            queue.limits.dead_letters && queue.limits.message_ttl && (is_deferred || length != 0U);
-        const bool is_on_time =
-            has_delays && deadlines_.keeps() && (is_deferred || (may_remove_ && length));
-        if (has_delays && !is_on_time) {
+        const auto plan = plan_fill(name, is_deferred, length);
+        if (plan.is_late) {
             late_queues_.push_back(describe(name));
         }
         if (is_deferred) {
@@ -249,8 +295,7 @@ std::vector<QueueName> Promotion::queues_to_fill() {
                                      "promotion; these may be dead-lettered twice");
             purge_standby_queue(standby_, name);
             names.push_back(name);
-        } else if (is_on_time) {
-            // Their TTLs began when they reached the standby.
+        } else if (plan.delivers_all) {
             purge_standby_queue(standby_, name);
             names.push_back(name);
         }
@@ -412,14 +457,15 @@ PromotionForecast Promotion::rehearse() {
         try {
             const auto wanted = replica_.backup_queues().open(name);
             const auto messages = wanted->counts().messages;
-            const bool is_empty = state_.is_deferred(name) || state_.behind.contains(name) ||
-                                  queue.must_be_deferred(messages);
+            const bool is_deferred =
+                messages > 0 && (state_.is_deferred(name) || queue.must_be_deferred(messages));
+            const auto plan = plan_fill(name, is_deferred, messages);
+            const bool is_empty = plan.delivers_all || state_.behind.contains(name);
             forecast.to_deliver +=
                 estimate_new_messages(name, *wanted, is_empty ? nullptr : applied);
             state_.messages += queue.type == QueueType::stream ? 0 : messages;
             check_length_limit(name, messages);
-            if (!deadlines_.keeps() && queue.limits.dead_letters && queue.limits.message_ttl &&
-                messages > 0) {
+            if (plan.is_late) {
                 late_queues_.push_back(describe(name));
             }
         } catch (const Error& error) {

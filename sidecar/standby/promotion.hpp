@@ -36,7 +36,17 @@ private:
     bool reopen();
     void record_source();
     void report_unavailable_backup();
+    void end_retry_delays();
     void release();
+    // The rule of both the promotion and its rehearsal. `length` is unknown if the round has not
+    // synchronized the queue.
+    struct FillPlan {
+        bool delivers_all = false;
+        bool is_late = false;  // its delays do not keep their due times
+    };
+    FillPlan plan_fill(const QueueName& name, bool is_deferred,
+                       std::optional<std::uint64_t> length);
+    bool is_dead_end(const QueueName& name);
     std::vector<QueueName> queues_to_fill();
     // Returns null if the local copy lacks the backup.
     BackupQueues* open_local(const std::string& backup);
@@ -58,6 +68,7 @@ private:
     Replica replica_;
     Deadlines deadlines_;
     std::vector<std::string> late_queues_;  // their delays start again
+    std::optional<std::set<QueueName>> dead_ends_;
     struct LocalBackup {
         BackupSet set;
         std::optional<BackupQueues> queues;

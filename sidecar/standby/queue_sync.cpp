@@ -83,7 +83,8 @@ bool QueueSync::try_difference(BackupQueue& previous) {
             purge();
             change_.removed += subject_.count;
         }
-    } else if (!is_near_head(removed)) {
+    } else if (!is_near_head(removed) ||
+               (subject_.may_be_reordered && count_removed(removed) > 0)) {
         return false;
     } else {
         HeadRemoval removal(subject_.queue.prioritized);
@@ -146,6 +147,10 @@ std::vector<std::uint64_t> QueueSync::all_positions() const {
 // Returns why the queue has to be rebuilt, or nothing.
 std::string QueueSync::try_by_content() {
     lock_live_queue(standby_, subject_.name);
+    // Delayed retries are listed last, which would look like a wrong order.
+    if (subject_.queue.can_delay_retries && subject_.count > 0 && held_.empty()) {
+        requeue_held_messages(standby_, subject_.name);
+    }
     ContentMatcher matcher(count() == 0U
                                ? std::deque<Fingerprint>()
                                : read_fingerprints(standby_, {subject_.name, subject_.name},

@@ -27,6 +27,7 @@ public:
         std::string backup_version;
         std::function<void()> before_change;
         AlarmListener blocked;
+        bool may_be_reordered = false;  // so positions do not identify the messages at its head
     };
 
     // `held` lasts from one round to the next. All arguments outlive the object.

@@ -364,10 +364,14 @@ QueueChange Replica::sync_queue(const std::shared_ptr<OpenBackup>& backup, const
                               [&] { definitions_.recreate_queue(name); }, blocked_});
     } else {
         wanted = backup->queues.open(name);
+        // A message that returns for the second time can get behind later ones.
+        const auto returns = state_.returns.find(queue_token(name));
+        const bool may_be_reordered =
+            !known.is_holding && returns != state_.returns.end() && returns->second > 1;
         try {
-            change = sync_messages(
-                {name, queue, count, backup->set.rabbitmq_version, before_change, blocked_},
-                previous.get(), *wanted);
+            change = sync_messages({name, queue, count, backup->set.rabbitmq_version, before_change,
+                                    blocked_, may_be_reordered},
+                                   previous.get(), *wanted);
         } catch (const Error&) {
             known.equal_to.reset();
             throw;

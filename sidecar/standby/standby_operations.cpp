@@ -93,4 +93,14 @@ void purge_standby_queue(Broker& standby, const QueueName& queue) {
         standby_answer_time);
 }
 
+void requeue_held_messages(Broker& standby, const QueueName& queue) {
+    standby.call("standby_take",
+                 make_map({{"vhost", erlang::binary(queue.vhost)},
+                           {"queue", erlang::binary(queue.name)},
+                           {"requeue", boolean_term(true)},
+                           {"count", erlang::integer(0)},
+                           {"held", erlang::integer(0)}}),
+                 standby_answer_time);
+}
+
 }  // namespace hot_backup

@@ -39,5 +39,7 @@ void write_standby_state(Broker& standby, const StandbyState& state, bool reset_
 std::vector<std::optional<std::uint64_t>> count_standby_queues(
     Broker& standby, const std::vector<QueueName>& queues);
 void purge_standby_queue(Broker& standby, const QueueName& queue);
+// Makes the messages that this session holds, or an earlier one held, ready for consumers at once.
+void requeue_held_messages(Broker& standby, const QueueName& queue);
 
 }  // namespace hot_backup

@@ -119,6 +119,10 @@ int run(const Options& options) {
     harness::Broker primary({.configuration = "hot_backup.schedule = @every 10s\n"});
     harness::Broker standby;
     if (options.ttl_seconds > 0) {
+        // Without a route for dead letters, the promotion would have no due times to keep.
+        harness::AmqpClient client(primary.amqp_port());
+        client.declare_queue("dead");
+        client.bind_queue("dead", "amq.fanout", "");
         harness::set_policy(
             primary, {.name = "ttl",
                       .pattern = "^(classic|quorum)$",
@@ -143,7 +147,10 @@ int run(const Options& options) {
     bool all_met = measure_idle_round(standby, follower, first);
     all_met = measure_lag(primary, standby, options.seconds) && all_met;
 
-    auto rehearse = standby_command(standby, "promote");
+    // The command of docs/standby.md.
+    auto promote = standby_command(standby, "promote");
+    promote.emplace_back("--keep-deadlines");
+    auto rehearse = promote;
     rehearse.emplace_back("--dry-run");
     report("duration that --dry-run expects",
            harness::run_cli(rehearse, standby.client_options(), 1h)
@@ -152,11 +159,13 @@ int run(const Options& options) {
            0);
     primary.kill9();
     begin = Clock::now();
-    bench::check(
-        harness::run_cli(standby_command(standby, "promote"), standby.client_options(), 1h),
-        "the promotion");
+    bench::check(harness::run_cli(promote, standby.client_options(), 1h), "the promotion");
     serve(standby);
-    all_met = report("standby promote, until it serves", seconds_since(begin), 2) && all_met;
+    // A refill has no goal, because its time grows with the backlog.
+    const double goal = options.ttl_seconds > 0 ? 0 : 2;
+    all_met =
+        report("standby promote --keep-deadlines, until it serves", seconds_since(begin), goal) &&
+        all_met;
     standby.kill9();
     measure_restore(primary);
     return all_met ? 0 : 1;

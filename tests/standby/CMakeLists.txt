@@ -11,6 +11,10 @@ add_hot_backup_test(standby.node LABEL integration TIMEOUT 1200
 add_hot_backup_test(standby.failover LABEL integration TIMEOUT 1200
     SOURCES failover_test.cpp
     LIBRARIES standby_support)
+add_hot_backup_test(standby.delayed_retries.4.3 LABEL integration
+    SOURCES delayed_retry_test.cpp
+    LIBRARIES standby_support)
+only_on_4_3(standby.delayed_retries.4.3)
 add_hot_backup_test(standby.streams LABEL integration TIMEOUT 600
     SOURCES stream_test.cpp
     LIBRARIES hot_backup_transfer transfer_support)

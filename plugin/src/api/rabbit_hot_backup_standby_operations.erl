@@ -33,7 +33,16 @@ plan(standby_take, #{vhost := VHost, queue := Name, count := Count, held := Held
      Session)
   when is_binary(VHost), is_binary(Name), is_integer(Count), Count >= 0, Count =< ?MOST_TAKEN,
        is_integer(Held) ->
-    Take = fun() -> rabbit_hot_backup_standby_queue:take(Session, {VHost, Name}, Count, Held) end,
+    Queue = {VHost, Name},
+    Take = fun() ->
+                   case Arguments of
+                       #{requeue := true} ->
+                           rabbit_hot_backup_standby_queue:release(Session, Queue);
+                       _ ->
+                           ok
+                   end,
+                   rabbit_hot_backup_standby_queue:take(Session, Queue, Count, Held)
+           end,
     removing(Arguments, Session, Take);
 plan(standby_settle, #{vhost := VHost, queue := Name, ids := Ids} = Arguments, Session)
   when is_binary(VHost), is_binary(Name), is_list(Ids) ->

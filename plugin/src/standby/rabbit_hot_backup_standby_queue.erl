@@ -53,7 +53,7 @@ purge(Session, Queue) ->
     end.
 
 -spec release(Session :: pid(), queue()) -> ok.
-%% Forgets the held messages of a queue that was deleted: another one may get its name at once.
+%% Gives up the held messages. A deleted queue needs that too: another may get its name at once.
 release(Session, Queue) ->
     _ = supervisor:terminate_child(?SUPERVISOR, {Session, Queue}),
     ok.
@@ -133,8 +133,10 @@ handle_info(_, State) -> {noreply, State}.
 serve({take, _, Expected}, #state{queue = Queue, held = Held} = State)
   when Expected =/= map_size(Held) ->
     {{error, failure(Queue, "has ~b held messages, not ~b", [map_size(Held), Expected])}, State};
-serve({take, Count, _}, #state{held = Held, next = First} = State) ->
+serve({take, Count, _}, #state{queue = Queue, held = Held, next = First} = State) ->
     {Ready, #state{consumer = Consumer}} = await_held(State),
+    %% What an earlier holder left has returned as a failed delivery.
+    ok = rabbit_hot_backup_queue_compat:retry_delayed(Queue, ?ANSWER),
     {Messages, Next} = rabbit_hot_backup_consumer_compat:take(min(Count, Ready), ?ANSWER, Consumer),
     Last = First + length(Messages) - 1,
     Numbered = lists:zip(lists:seq(First, Last), Messages),
