@@ -124,6 +124,9 @@ add_hot_backup_test(transfer.differential
     LIBRARIES transfer_support)
 # Its quorum queues have an older machine version, and it has classic queues of version 1.
 also_on_debian(transfer.differential)
+# Its quorum queues have delayed retries, strict priorities and compacted logs.
+repeat_suite(transfer.differential transfer.differential.4.3)
+only_on_4_3(transfer.differential.4.3)
 # From one RabbitMQ into another: tests/matrix/across.sh runs it, which knows where they are.
 add_executable(transfer.across across_test.cpp)
 target_link_libraries(transfer.across PRIVATE hot_backup_flags test_main transfer_support)
