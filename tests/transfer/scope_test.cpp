@@ -120,7 +120,7 @@ TEST_CASE_METHOD(VhostScene, "a restore of selected messages is not for the whol
     restore({"--grep", "orders"});
     CHECK(count(broker, vhost, "orders") == 1);
     CHECK(live_topology(broker) == needed);
-    restore({"--grep", "orders", "--everything"});
+    restore({"--definitions-only"});
     CHECK(live_topology(broker) == whole);
 }
 
