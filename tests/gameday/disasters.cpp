@@ -336,6 +336,10 @@ void GameDay::restore_into_new_cluster(const Backup& backup) {
     auto names = site_.offsite_names(node_a);
     names.emplace_back("latest", backup.id);
     site_.run_all(node_a, site_.recipe(total_loss_recipe, node_a, names).at(0));
+    // "If the new broker reuses the old node names and destination"
+    CHECK_THAT(site_.attempt(node_a, "rabbitmq-hot-backup run-now").output,
+               Catch::Contains("identity_changed"));
+    site_.run(node_a, "rabbitmqctl hot_backup_status --acknowledge-identity");
 }
 
 void GameDay::lose_everything(bool restores_nodes) {
