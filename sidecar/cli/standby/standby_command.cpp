@@ -361,7 +361,7 @@ void resume(const StandbyArguments& arguments, Output& output) {
         const auto repositories = open_source_repositories(arguments.repository, standby);
         const auto& repository = repositories.front();
         if (arguments.source.empty()) {
-            const auto choice = SourceBackups(repository).choose(state_of_standby(standby), {});
+            const auto choice = SourceBackups(repositories).choose(state_of_standby(standby), {});
             source = choice.successor ? choice.successor : choice.clone;
         } else {
             source = choose_backup_to_restore(
