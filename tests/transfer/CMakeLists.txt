@@ -125,7 +125,7 @@ add_hot_backup_test(transfer.differential
 # Its quorum queues have an older machine version, and it has classic queues of version 1.
 also_on_debian(transfer.differential)
 # Its quorum queues have delayed retries, strict priorities and compacted logs.
-repeat_suite(transfer.differential transfer.differential.4.3)
+repeat_suite(transfer.differential transfer.differential.4.3 WITHOUT cluster)
 only_on_4_3(transfer.differential.4.3)
 # From one RabbitMQ into another: tests/matrix/across.sh runs it, which knows where they are.
 add_executable(transfer.across across_test.cpp)

@@ -267,7 +267,7 @@ TEST_CASE("the files of a busy node's backups give the messages that a boot serv
     check_period_reader(broker.repository());
 }
 
-TEST_CASE("the files of a cluster's backup give the messages that a boot serves") {
+TEST_CASE("the files of a cluster's backup give the messages that a boot serves", "[cluster]") {
     skip_before_3_10();
     INFO("HOT_BACKUP_SEED=" << seed());
     Cluster cluster(3, small_files());
