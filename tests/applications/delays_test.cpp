@@ -5,6 +5,7 @@
 #include "tests/harness/administration.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/paths.hpp"
+#include "tests/harness/second_act.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 
@@ -179,6 +180,7 @@ TEST_CASE("the delayed tasks of Celery, Symfony and NServiceBus survive each kin
     for (auto& recovered : all) {
         recovered.check(delays.size());
     }
+    harness::second_act(standby);
 }
 
 }  // namespace delays_cases

@@ -1,4 +1,5 @@
 // Backups with --transient, compared with what the live queues deliver.
+#include "tests/harness/second_act.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/integration/queue_memory.hpp"
 
@@ -118,6 +119,7 @@ TEST_CASE("a standby follows transient messages, and names those that a backup o
     standby.start();
     scene.run({"standby", "promote", "--into", standby.node()}, 0, standby);
     CHECK(drain(standby, "orders") == drain(scene.broker, "orders"));
+    harness::second_act(standby);
 }
 
 TEST_CASE("transient messages that cannot be read are named, and their queue is unharmed") {

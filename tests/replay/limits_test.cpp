@@ -1,6 +1,7 @@
 // The edges of the message log: standbys, streams, queues that are no longer logged, and corrupt
 // slices.
 #include "tests/harness/plugin_settings.hpp"
+#include "tests/harness/second_act.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/replay/logged_queue.hpp"
 
@@ -30,6 +31,7 @@ TEST_CASE("a standby logs nothing until it is promoted") {
     INFO(promotion.error_output);
     REQUIRE(promotion.exit_code == 0);
     harness::await_message_log(standby, "#{problem := none}");
+    harness::second_act(standby);
 }
 
 TEST_CASE("what a stream's retention removed between two backups is a gap") {

@@ -3,6 +3,7 @@
 #include "tests/harness/administration.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/paths.hpp"
+#include "tests/harness/second_act.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/standby/support.hpp"
@@ -149,6 +150,7 @@ TEST_CASE("a promotion restores delayed messages without the repository") {
     CHECK(waiting(standby, "later", "followed").messages == 1);
     client.delete_exchange("later");
     client.delete_queue("due");
+    harness::second_act(standby);
 }
 
 TEST_CASE("a delayed message comes when it is due, with all that it was published with") {

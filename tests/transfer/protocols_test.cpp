@@ -7,6 +7,7 @@
 #include "tests/harness/live_queues.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/rabbitmq.hpp"
+#include "tests/harness/second_act.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
@@ -268,6 +269,7 @@ TEST_CASE("a promotion restores retained messages without the repository") {
     standby_test::expect_standby(standby.broker, {"promote", "--as-is"});
     CHECK_THAT(run_client("mqtt_retained", standby.mqtt.number(), {"3", "lamp"}),
                Contains("lamp on"));
+    harness::second_act(standby.broker);
 }
 
 TEST_CASE("a malformed retained message is refused, and the others are retained") {
