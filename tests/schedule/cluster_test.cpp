@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <ctime>
+#include <future>
 
 namespace cluster_cases {
 
@@ -151,6 +152,25 @@ struct CommonCopy {
         }
         wait_sparingly("the copies of these rounds", [&] { return complete_copies() >= 5; });
     }
+
+    // The retention must not wait for its verification, which would block the next round.
+    void lose_a_member_during_a_round() {
+        set_hot_backup(conducts, "schedule", "@yearly");
+        wait_sparingly("the last round", [&] { return is_idle(conducts) && is_idle(follows); });
+        set_hot_backup(conducts, "retention.keep_last", "1");
+        conducts.eval("rabbit_hot_backup_schedule ! {upkeep, 0}, ok.");
+        const auto before = ids(conducts).size();
+        follows.eval("sys:suspend(rabbit_hot_backup_schedule).");
+        auto round = std::async(std::launch::async, [&] {
+            return conducts.shell("rabbitmq-hot-backup run-now", 3min);
+        });
+        wait_sparingly("the backup", [&] { return ids(conducts).size() > before; });
+        cluster.at(1).kill9();
+        const auto result = round.get();
+        CHECK(result.exit_code == 1);
+        CHECK_THAT(result.output + result.error_output, Catch::Contains("did not finish its part"));
+        CHECK(ids(conducts).size() == before + 1);
+    }
 };
 
 }  // namespace
@@ -289,6 +309,7 @@ TEST_CASE("a shared repository is copied although the coordinator has no destina
 TEST_CASE_METHOD(CommonCopy, "a failed round is retried, and reports its success") {
     retry_the_backup_and_then_a_copy();
     recover_with_a_frequent_schedule();
+    lose_a_member_during_a_round();
 }
 
 }  // namespace cluster_cases

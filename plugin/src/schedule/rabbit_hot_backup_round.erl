@@ -46,7 +46,7 @@
               | {defer, next_round | background, [binary()]}
               | {copy | copy_ahead, binary()}
               | {copy_shared, binary(), node()}
-              | {await_parts, binary(), timeout()}                % ok | {Node, later | damaged}
+              | {await_parts, binary(), timeout()}      % ok | {Node, later | damaged | stopped}
               | {postpone, rabbit_hot_backup_protocol:error()}
               | {prune, Options :: [iodata()]}                    % {ok, Removed} | failure()
               | invalidate_list
@@ -164,6 +164,9 @@ next({copy, _}, ok, Context, Round) ->
 next({await_parts, _, _}, ok, _, #round{retention = Options} = Round) ->
     {{prune, Options}, Round};
 next({await_parts, Backup, ?FREQUENT_TIMEOUT}, {Node, later}, _, Round) ->
+    {{postpone, unverified_part(Node, Backup)}, Round};
+next({await_parts, Backup, _}, {Node, stopped}, _, Round) ->
+    %% The end of the round reports that node.
     {{postpone, unverified_part(Node, Backup)}, Round};
 next({await_parts, Backup, _}, {Node, _}, _, Round) ->
     not_pruned(with_result({failed, prune, unverified_part(Node, Backup), none}, Round));

@@ -240,19 +240,29 @@ await_request(Schedule) ->
         {'EXIT', Pid, Reason} when is_pid(Pid) -> exit(Reason)
     end.
 
--spec await_parts(Backup :: binary(), Deadline :: integer()) -> ok | {Node :: binary(), later | damaged}.
+-spec await_parts(Backup :: binary(), Deadline :: integer()) ->
+          ok | {Node :: binary(), later | damaged | stopped}.
 %% Each node verifies the parts in its own repository.
 await_parts(Backup, Deadline) ->
     case rabbit_hot_backup_settings:verify_after_backup()
         andalso rabbit_hot_backup_contents:unverified(Backup) of
-        {Node, State} ->
-            case State =:= later andalso now_ms() < Deadline of
-                true -> pause(?SHORT_RETRY), await_parts(Backup, Deadline);
-                false -> {Node, State}
+        {Node, later} ->
+            case {has_stopped(binary_to_atom(Node)), now_ms() < Deadline} of
+                {true, _} -> {Node, stopped};
+                {false, true} -> pause(?SHORT_RETRY), await_parts(Backup, Deadline);
+                {false, false} -> {Node, later}
             end;
+        {Node, damaged} ->
+            {Node, damaged};
         _ ->
             ok
     end.
+
+-spec has_stopped(node()) -> boolean().
+%% Of the node or its plugin, neither of which resumes a round when it starts again.
+has_stopped(Node) ->
+    not lists:member(Node, [node() | nodes()])
+        orelse rpc:call(Node, erlang, whereis, [rabbit_hot_backup_sup], ?SHORT_RETRY) =:= undefined.
 
 %% ------------------------------------------------------------------
 %% Hooks
