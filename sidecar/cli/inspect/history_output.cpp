@@ -173,6 +173,11 @@ void explain_last_unknown_count(const QueueHistory& history, Output& output) {
         });
     if (last != history.depths.rend()) {
         output.line("The last unknown count: " + printable(last->queue->estimate_reason));
+        const auto& backup = *last->backup;
+        if (backup.parts_not_here.size() > backup.absent_parts.size()) {
+            output.paragraph(
+                "If a node is lost, repeat this with its off-site copy as --repository.");
+        }
     }
 }
 
