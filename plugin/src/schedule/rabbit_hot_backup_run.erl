@@ -262,7 +262,8 @@ await_parts(Backup, Deadline) ->
 %% Of the node or its plugin, neither of which resumes a round when it starts again.
 has_stopped(Node) ->
     not lists:member(Node, [node() | nodes()])
-        orelse rpc:call(Node, erlang, whereis, [rabbit_hot_backup_sup], ?SHORT_RETRY) =:= undefined.
+        orelse rpc:call(Node, erlang, whereis, [rabbit_hot_backup_jobs], ?SHORT_RETRY)
+                   =:= undefined.
 
 %% ------------------------------------------------------------------
 %% Hooks
