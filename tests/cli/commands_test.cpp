@@ -52,7 +52,8 @@ harness::CliResult run_both(std::vector<std::string> arguments,
     if (arguments.front() == "definitions") {
         arguments.insert(arguments.end(), {"-o", repository.parent_path() / "definitions.out"});
     }
-    const auto plain = run_cli(arguments);
+    const auto plain =
+        run_cli(arguments, {.environment = {{"PATH", harness::cli_path().parent_path()}}});
     arguments.emplace_back("--json");
     auto json = run_cli(arguments);
     CHECK(plain.exit_code == json.exit_code);

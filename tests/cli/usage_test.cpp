@@ -28,7 +28,8 @@ struct Refusal {
 
 // As people and as programs see it: the same.
 Refusal refuse(std::vector<std::string> arguments) {
-    const auto plain = run_cli(arguments);
+    const auto plain =
+        run_cli(arguments, {.environment = {{"PATH", harness::cli_path().parent_path()}}});
     CHECK(plain.exit_code == 2);
     CHECK(plain.output.empty());
     arguments.emplace_back("--json");
