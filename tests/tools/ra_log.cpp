@@ -128,6 +128,13 @@ Log read_segment(std::string_view content) {
     return log;
 }
 
+// Two successive entries of a server in one write-ahead log, with indexes left out between them.
+struct Jump {
+    std::string uid;
+    std::uint64_t from = 0;
+    std::uint64_t to = 0;
+};
+
 // "RAWA" 1, then Truncate:1 Known:1 Number:22 [Length:16 Uid] Adler32:32 Length:32 Index:64 Term:64
 // Data. The UID is there where its number is used first.
 class WalReader {
@@ -151,6 +158,8 @@ public:
         }
         return std::move(logs_);
     }
+
+    const std::vector<Jump>& jumps() const { return jumps_; }
 
 private:
     // Up to RabbitMQ 3.8 the file is as long from the beginning as it may become.
@@ -184,8 +193,7 @@ private:
         if (truncate) {
             log.clear();
         } else if (!log.empty() && index > log.rbegin()->first + 1) {
-            throw Malformed{"of " + uids_[number] + " goes from entry " +
-                            std::to_string(log.rbegin()->first) + " to " + std::to_string(index)};
+            jumps_.push_back({uids_[number], log.rbegin()->first, index});
         }
         // A new leader writes over what was not committed.
         log.erase(log.lower_bound(index), log.end());
@@ -196,7 +204,18 @@ private:
     Bytes bytes_;
     std::map<std::uint64_t, std::string> uids_;
     std::map<std::string, Log> logs_;
+    std::vector<Jump> jumps_;
 };
+
+std::uint64_t read_snapshot_index(Bytes& bytes) {
+    const erlang::Term meta = erlang::decode_message(bytes.take(bytes.number(4)));
+    const auto* map = meta.as<erlang::Map>();
+    const erlang::Term* index = map == nullptr ? nullptr : map->find("index");
+    if (index == nullptr || !index->as_unsigned()) {
+        throw Malformed{"does not tell its index"};
+    }
+    return *index->as_unsigned();
+}
 
 // "RASN" 1 Crc32:32, then what that is the checksum of: Length:32, the external term of a map with
 // the index, the state.
@@ -207,13 +226,26 @@ std::uint64_t read_snapshot(std::string_view content) {
     if (crc != crc32(content.substr(bytes.position()))) {
         throw Malformed{"has a wrong checksum"};
     }
-    const erlang::Term meta = erlang::decode_message(bytes.take(bytes.number(4)));
-    const auto* map = meta.as<erlang::Map>();
-    const erlang::Term* index = map == nullptr ? nullptr : map->find("index");
-    if (index == nullptr || !index->as_unsigned()) {
-        throw Malformed{"does not tell its index"};
+    return read_snapshot_index(bytes);
+}
+
+// A follower that begins to receive a snapshot writes it with a checksum of zero and without the
+// state (ra_log_snapshot:begin_accept/2). A server's own snapshot has its checksum from the start.
+std::uint64_t read_announced_snapshot(std::string_view content) {
+    Bytes bytes(content);
+    bytes.expect(std::string_view("RASN\x01\0\0\0\0", 9));
+    const std::uint64_t index = read_snapshot_index(bytes);
+    if (!bytes.at_end()) {
+        throw Malformed{"has a state but no checksum"};
     }
-    return *index->as_unsigned();
+    return index;
+}
+
+// Whether the entries just before `index` may be absent from the log of this server.
+bool may_skip_to(const RaServer& server, std::uint64_t index) {
+    const bool is_covered = server.snapshot && index <= *server.snapshot + 1;
+    const bool is_sent_ahead = server.announced_snapshot && index <= *server.announced_snapshot;
+    return is_covered || is_sent_ahead;
 }
 
 // The logs of one Ra system: quorum queues, or coordination.
@@ -223,9 +255,13 @@ public:
         const std::vector<fs::path> wals = files_in(directory, ".wal");
         for (const fs::path& wal : wals) {
             read(wal, report_.problems, [&](std::string_view content) {
-                for (const auto& [uid, log] : WalReader(content).read(wal == wals.back())) {
+                WalReader reader(content);
+                for (const auto& [uid, log] : reader.read(wal == wals.back())) {
                     report_.entries_in_wal += log.size();
                     wal_[uid].push_back(log);
+                }
+                for (const Jump& jump : reader.jumps()) {
+                    unexplained_jumps_.emplace(wal, jump);
                 }
             });
         }
@@ -233,6 +269,11 @@ public:
             if (fs::exists(server / "config")) {
                 look_at(server);
             }
+        }
+        for (const auto& [wal, jump] : unexplained_jumps_) {
+            report_.problems.push_back(wal.string() + " of " + jump.uid + " goes from entry " +
+                                       std::to_string(jump.from) + " to " +
+                                       std::to_string(jump.to));
         }
     }
 
@@ -250,7 +291,13 @@ private:
         RaServer server;
         server.uid = directory.filename();
         server.name = name_in(harness::read_file(directory / "config"));
-        server.snapshot = newest_snapshot(directory / "snapshots");
+        server.snapshot = newest_snapshot(directory / "snapshots", read_snapshot);
+        server.announced_snapshot =
+            newest_snapshot(directory / "snapshots", read_announced_snapshot);
+        std::erase_if(unexplained_jumps_, [&](const auto& found) {
+            const Jump& jump = found.second;
+            return jump.uid == server.uid && may_skip_to(server, jump.to);
+        });
         const std::uint64_t first = server.snapshot ? *server.snapshot + 1 : 0;
         Log log;
         const std::vector<fs::path> segments = files_in(directory, ".segment");
@@ -275,7 +322,7 @@ private:
         server.entries = log.size();
         std::uint64_t expected = first;
         for (const auto& [index, entry] : log) {
-            if (index != expected) {
+            if (index != expected && !may_skip_to(server, index)) {
                 server.problems.push_back("the log of " + server.uid + " lacks entries " +
                                           std::to_string(expected) + " to " +
                                           std::to_string(index - 1));
@@ -297,12 +344,13 @@ private:
     }
 
     // One that is just being written is not whole, and the server does not use it either.
-    std::optional<std::uint64_t> newest_snapshot(const fs::path& directory) const {
+    template <class Reader>
+    std::optional<std::uint64_t> newest_snapshot(const fs::path& directory, Reader&& reader) const {
         std::optional<std::uint64_t> newest;
         for (const fs::path& snapshot : files_in(directory, "")) {
             try {
                 newest = std::max(newest.value_or(0),
-                                  read_snapshot(harness::read_file(snapshot / "snapshot.dat")));
+                                  reader(harness::read_file(snapshot / "snapshot.dat")));
             } catch (const Malformed&) {
             }
         }
@@ -310,7 +358,8 @@ private:
     }
 
     RaReport& report_;
-    std::map<std::string, std::vector<Log>> wal_;  // by UID, in the order of the files
+    std::map<std::string, std::vector<Log>> wal_;      // by UID, in the order of the files
+    std::multimap<fs::path, Jump> unexplained_jumps_;  // by write-ahead log
 };
 
 }  // namespace

@@ -6,6 +6,9 @@
 // lie within their files, their checksums are right, and an entry that is in a segment and in the
 // write-ahead log is the same in both.
 //
+// From Ra 3 on, a leader announces a snapshot to a follower, sends those entries that its state
+// still refers to, and only then the state. So there may be holes before such entries.
+//
 // A directory without a `config` is no server: Ra begins it with one, and removes it with it.
 #pragma once
 
@@ -19,11 +22,12 @@ namespace tools {
 
 struct RaServer {
     std::string uid;
-    std::string name;                       // '%2F_orders' of queue "orders" in "/"
-    std::optional<std::uint64_t> snapshot;  // the index it ends with
-    std::uint64_t entries = 0;              // after the snapshot
-    std::uint64_t last = 0;                 // the highest index
-    std::vector<std::string> problems;      // empty: its log is whole
+    std::string name;                                 // '%2F_orders' of queue "orders" in "/"
+    std::optional<std::uint64_t> snapshot;            // the index it ends with
+    std::optional<std::uint64_t> announced_snapshot;  // of one whose state has yet to arrive
+    std::uint64_t entries = 0;                        // after the snapshot
+    std::uint64_t last = 0;                           // the highest index
+    std::vector<std::string> problems;                // empty: its log is whole
 };
 
 struct RaReport {

@@ -71,6 +71,13 @@ std::string snapshot(std::uint64_t index) {
     return std::string("RASN\x01", 5) + number(crc32(checked), 4) + checked;
 }
 
+// As a follower of Ra 3.1 has it before the state arrives.
+std::string announced_snapshot(std::uint64_t index) {
+    std::string content = snapshot(index);
+    content.replace(5, 4, number(0, 4));
+    return content.substr(0, content.rfind("state"));
+}
+
 // Entries 0 to 19: two segments, a write-ahead log that overlaps the second, another one.
 class Logs {
 public:
@@ -90,10 +97,10 @@ public:
     }
     fs::path wal_file(int n) const { return system() / ("0000000" + std::to_string(n) + ".wal"); }
 
-    void add_snapshot(std::uint64_t index) {
+    void add_snapshot(std::uint64_t index, const std::string& content) {
         const fs::path directory = server() / "snapshots" / std::to_string(index);
         fs::create_directory(directory);
-        write_file(directory / "snapshot.dat", snapshot(index));
+        write_file(directory / "snapshot.dat", content);
     }
 
     tools::RaReport read() const { return tools::read_ra_logs(files_.path()); }
@@ -141,7 +148,7 @@ TEST_CASE("a whole log has no problems") {
 
 TEST_CASE("a snapshot stands for the entries before it") {
     Logs logs;
-    logs.add_snapshot(9);
+    logs.add_snapshot(9, snapshot(9));
     fs::remove(logs.segment_file(1));
     CHECK(problems_of(logs).empty());
     CHECK(logs.read().servers.at(0).snapshot == 9U);
@@ -176,6 +183,44 @@ TEST_CASE("a hole in a log is found") {
     SECTION("within a write-ahead log") {
         write_file(logs.wal_file(2), wal(17, 17) + wal_entry(19, ""));
         CHECK_THAT(first_problem(logs), Catch::Contains("goes from entry 17 to 19"));
+    }
+}
+
+TEST_CASE("a follower gets the live entries of a snapshot before its state") {
+    Logs logs;
+    const bool is_in_same_file = GENERATE(false, true);
+    if (is_in_same_file) {
+        write_file(logs.wal_file(2), wal(17, 19) + wal_entry(30, ""));
+    } else {
+        write_file(logs.wal_file(3), wal(30, 30));
+    }
+    const auto names_hole =
+        Catch::Contains(is_in_same_file ? "goes from entry 19 to 30" : "lacks entries 20 to 29");
+    SECTION("the snapshot is announced") {
+        logs.add_snapshot(30, announced_snapshot(30));
+        CHECK(problems_of(logs).empty());
+        CHECK_FALSE(logs.read().servers.at(0).snapshot);
+    }
+    SECTION("the snapshot has arrived") {
+        logs.add_snapshot(35, snapshot(35));
+        write_file(logs.wal_file(4), wal(31, 31) + wal_entry(36, ""));
+        CHECK(problems_of(logs).empty());
+    }
+    SECTION("an entry after the announced snapshot is not one of them") {
+        logs.add_snapshot(29, announced_snapshot(29));
+        CHECK_THAT(first_problem(logs), names_hole);
+    }
+    SECTION("a snapshot that ends within the hole does not explain it") {
+        logs.add_snapshot(28, snapshot(28));
+        CHECK(problems_of(logs).size() == (is_in_same_file ? 2U : 1U));
+    }
+    SECTION("a snapshot that was cut off is no announcement") {
+        logs.add_snapshot(30, snapshot(30).substr(0, announced_snapshot(30).size()));
+        CHECK_THAT(first_problem(logs), names_hole);
+    }
+    SECTION("a snapshot with a stale header is no announcement") {
+        logs.add_snapshot(30, announced_snapshot(30) + "state");
+        CHECK_THAT(first_problem(logs), names_hole);
     }
 }
 
