@@ -106,6 +106,20 @@ std::string read_head(int descriptor, HttpResponse& response) {
     return bytes.substr(end + 4);
 }
 
+// RabbitMQ 4.3 streams its definitions. Each chunk has its size in a line before it.
+std::string join_chunks(std::string_view chunks) {
+    std::string body;
+    for (auto end = chunks.find("\r\n"); end != std::string_view::npos; end = chunks.find("\r\n")) {
+        const auto size = std::stoul(std::string(chunks.substr(0, end)), nullptr, 16);
+        if (size == 0) {
+            return body;
+        }
+        body += chunks.substr(end + 2, size);
+        chunks.remove_prefix(std::min(chunks.size(), end + 2 + size + 2));
+    }
+    throw Error(ErrorCode::failed, "HTTP: the last chunk is missing");
+}
+
 }  // namespace
 
 std::string HttpResponse::header(const std::string& name) const {
@@ -143,6 +157,9 @@ HttpResponse HttpClient::request(std::string_view method, std::string_view path,
         throw;
     }
     ::close(descriptor);
+    if (method != "HEAD" && response.header("transfer-encoding") == "chunked") {
+        response.body = join_chunks(response.body);
+    }
     const auto length = response.header("content-length");
     if (method != "HEAD" && !length.empty() && std::stoull(length) != response.body.size()) {
         throw Error(ErrorCode::failed, "HTTP: " + length + " bytes were announced, " +
