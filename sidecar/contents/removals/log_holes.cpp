@@ -31,8 +31,12 @@ public:
         for (const auto index : fifo::backlog_of(state_).indexes) {
             estimate_.add(index);
         }
-        if (state_.ready.size() > state_.ready.count(fifo::normal_priority)) {
+        if (state_.ready.size() > 1) {
             estimate_.note_priorities();
+        } else if (!state_.ready.empty() && !state_.ready.contains(fifo::normal_priority)) {
+            // From RabbitMQ 4.3, a client's default priority, such as 0, has a lane of its own.
+            lane_ = state_.ready.begin()->first;
+            priorities_.insert(lane_);
         }
     }
 
@@ -98,11 +102,12 @@ private:
             estimate_.note_priorities();
         }
         estimate_.add(index);
-        state_.ready[fifo::normal_priority].push_back({index});
+        state_.ready[lane_].push_back({index});
     }
 
     fifo::State state_;
     BacklogEstimate estimate_;
+    int lane_ = fifo::normal_priority;  // of the surviving publications
     std::map<fifo::Pid, std::set<std::int64_t>> sequences_;
     std::set<std::optional<std::int64_t>> priorities_;
     std::set<std::uint64_t> requeued_;  // a later entry has the same message
