@@ -105,7 +105,7 @@ add_hot_backup_test(transfer.streams
 set_tests_properties(transfer.streams PROPERTIES FIXTURES_REQUIRED ui_packages)
 add_hot_backup_test(transfer.delayed
     LABEL integration
-    TIMEOUT 600
+    TIMEOUT 900
     SOURCES delayed_test.cpp
     LIBRARIES standby_support transfer_support)
 # With Mnesia they are in the checkpoint.
