@@ -188,7 +188,10 @@ hot_backup.hook.after = /bin/true
     void fill_disk(const std::function<void()>& publish) const {
         disk_.leave_free(255 * megabyte);
         wait_for("a refused backup", [&] {
-            publish();
+            // If the next round is late, these messages must not raise the disk alarm themselves.
+            if (std::filesystem::space(disk_.path()).available > 190 * megabyte) {
+                publish();
+            }
             return std::ranges::any_of(nodes_, [](const Broker& node) {
                 return node.log().find("must remain free") != std::string::npos;
             });
