@@ -57,6 +57,8 @@ SetupPlan choose_settings(const std::vector<MemberSettings>& members, const Setu
     auto undo_log = plan_undo_log(members, !wishes.no_undo_log);
     plan.changes.merge(undo_log.changes);
     plan.undo_note = undo_log.note;
+    plan.undo_spool_bytes = undo_log.spool_bytes;
+    plan.members = members.size();
     for (const auto& [name, value] : existing) {
         if (name.starts_with("undo_log") && !plan.changes.contains(name)) {
             plan.kept[name] = value;

@@ -29,6 +29,8 @@ struct SetupPlan {
     SettingValues kept;
     std::vector<RetentionEffect> effects;  // they need consent
     std::string undo_note;
+    std::uint64_t undo_spool_bytes = 0;  // its limit; 0: the undo log stays off
+    std::uint64_t members = 1;
     bool is_before_3_13 = false;  // any member
 
     // Drops the rules that need consent. Error usage: an existing rule would delete backups.

@@ -1,6 +1,7 @@
 #include "sidecar/diagnostics/setup_undo_log.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/quantity.hpp"
 
 #include <algorithm>
 
@@ -103,8 +104,10 @@ UndoLogPlan plan_undo_log(const std::vector<MemberSettings>& members, bool is_wa
     if (!std::ranges::all_of(members, has_undo_log_on)) {
         plan.changes["undo_log"] = "true";
     }
+    const auto spool = choose_undo_spool(members, plan.changes);
+    plan.spool_bytes = parse_size(spool).value_or(largest_undo_spool);
     plan.note = "The undo log makes the undo of a purge or a deletion exact. It costs up to " +
-                choose_undo_spool(members, plan.changes) +
+                spool +
                 " on each node's data disk, and up to about a tenth more broker CPU, or more for "
                 "backlogs of large messages. Purged "
                 "messages stay in the backups until retention deletes those.";

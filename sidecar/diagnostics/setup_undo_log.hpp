@@ -12,7 +12,8 @@ namespace hot_backup {
 
 struct UndoLogPlan {
     SettingValues changes;
-    std::string note;  // what it costs, or why it is off and what that means
+    std::string note;               // what it costs, or why it is off and what that means
+    std::uint64_t spool_bytes = 0;  // its limit; 0: the log stays off
 };
 
 // The spool's limit in bytes for a disk with `headroom` free bytes above disk_free_limit, if

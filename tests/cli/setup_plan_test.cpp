@@ -1,5 +1,6 @@
-// What setup decides about the undo log, and what `check` says about it.
+// What setup decides about the undo log, and what `check` says about it; setup's estimate.
 #include "sidecar/diagnostics/check_message_log.hpp"
+#include "sidecar/diagnostics/setup_estimate.hpp"
 #include "sidecar/diagnostics/setup_undo_log.hpp"
 
 #include <catch2/catch.hpp>
@@ -68,6 +69,7 @@ TEST_CASE("setup turns on the undo log only if every member can run it") {
     CHECK(plan_undo_log({roomy}, false).changes.empty());
     roomy.chosen = on_with("1GB");
     CHECK(plan_undo_log({roomy}, true).changes.empty());
+    CHECK(plan_undo_log({roomy}, true).spool_bytes == 1'000'000'000);
     CHECK_THROWS_WITH(plan_undo_log({roomy}, false), Contains("already set to true"));
 }
 
@@ -81,6 +83,53 @@ TEST_CASE("the undo log affects the verdict only if it is on and loses records")
     CHECK(verdict_with(SpoolStatus{"^metrics", 1, mib}) == "protected");
     CHECK(verdict_with(SpoolStatus{"", mib, mib, true}) == "warning");
     CHECK(verdict_with(SpoolStatus{"", 0, mib, false, "stalled"}) == "warning");
+}
+
+TEST_CASE("setup estimates from a full write-ahead log, and includes the copy and the undo log") {
+    constexpr std::uint64_t mb = 1'000'000;
+    const NodeDataSize classic{10 * mb, 0, 0};
+    const NodeDataSize young_log{10 * mb, 0, 490 * mb};
+    const NodeDataSize old_log{410 * mb, 400 * mb, 490 * mb};
+    const NodeDataSize two_logs{610 * mb, 600 * mb, 490 * mb};
+    struct Row {
+        NodeDataSize data;
+        void (*change)(SetupPlan&);
+        const char* ending;
+    };
+    const auto unchanged = [](SetupPlan&) {};
+    const auto copied = [](SetupPlan& plan) {
+        plan.members = 3;
+        plan.changes["copy_to.retention.keep_within"] = "1d";
+        plan.changes["copy_to.retention.keep_daily"] = "30";
+    };
+    const std::vector<Row> rows{
+        {{}, unchanged, "cannot be read from here."},
+        {classic, unchanged, "310.0 MB (31 backups of this node)."},
+        {young_log, unchanged, "15.5 GB (31 backups of this node)."},
+        {old_log, unchanged, "15.5 GB (31 backups of this node)."},
+        {two_logs, unchanged, "18.9 GB (31 backups of this node)."},
+        {young_log, copied, "node), and the copy grows to 81.0 GB (54 backups of 3 such nodes)."},
+        {classic, [](auto& plan) { plan.undo_spool_bytes = 400'000'000; },
+         "710.0 MB (31 backups of this node). That includes 400.0 MB per node for one purge that "
+         "fills the undo log."},
+        {classic, [](auto& plan) { plan.kept.swap(plan.changes); }, "(31 backups of this node)."},
+        {classic,
+         [](auto& plan) {
+             plan.changes = {{"retention.keep_last", "5"}};
+         },
+         "50.0 MB (5 backups of this node)."},
+        {classic, [](auto& plan) { plan.changes["message_log.queues"] = "."; }, "only new data."},
+        {young_log, [](auto& plan) { plan.changes["schedule"] = "*/5 * * * *"; },
+         "up to 500.0 MB each, because the write-ahead log of quorum queues also holds consumed "
+         "messages."}};
+    for (const auto& row : rows) {
+        SetupPlan plan;
+        plan.changes = {{"schedule", "@hourly"},
+                        {"retention.keep_within", "1d"},
+                        {"retention.keep_daily", "7"}};
+        row.change(plan);
+        CHECK_THAT(describe_disk_use(plan, row.data), Catch::EndsWith(row.ending));
+    }
 }
 
 }  // namespace setup_plan_cases

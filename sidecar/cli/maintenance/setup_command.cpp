@@ -7,6 +7,7 @@
 #include "sidecar/cli/confirmation.hpp"
 #include "sidecar/cli/maintenance/check_report.hpp"
 #include "sidecar/cli/output/printable.hpp"
+#include "sidecar/diagnostics/setup_estimate.hpp"
 #include "sidecar/diagnostics/setup_plan.hpp"
 
 #include <filesystem>
@@ -52,40 +53,36 @@ void bind_setup(CLI::App& command, SetupArguments& arguments) {
     bind_round(command, arguments);
 }
 
-// 0 if the node's files cannot be read from here.
-std::uint64_t size_of_node_data(NodeControl& node) {
+NodeDataSize size_of_node_data(NodeControl& node) {
     std::map<Path, std::uint64_t> files;  // the directories may be nested
     const auto limits = node.limits().value_or(NodeLimits());
     for (const auto& directory : limits.directories) {
         std::error_code error;
         for (std::filesystem::recursive_directory_iterator entry(directory, error), last;
              entry != last; entry.increment(error)) {
+            if (entry->path().filename() == "hot_backup_spool") {
+                entry.disable_recursion_pending();
+            }
             const auto size = entry->file_size(error);
             files[entry->path()] = error ? 0 : size;
         }
     }
-    std::uint64_t total = 0;
-    for (const auto& file : files) {
-        total += file.second;
+    NodeDataSize data;
+    data.log_limit = limits.log ? limits.log->rollover_size : 0;
+    for (const auto& [path, size] : files) {
+        const bool is_log =
+            limits.log && path.extension() == ".wal" && path.parent_path() == limits.log->directory;
+        data.total += size;
+        data.log += is_log ? size : 0;
     }
-    return total;
+    return data;
 }
 
-std::vector<std::string> setup_notes(const SetupPlan& plan, std::uint64_t bytes) {
+std::vector<std::string> setup_notes(const SetupPlan& plan, const NodeDataSize& data) {
     const auto has = [&](const char* name) {
         return plan.changes.contains(name) || plan.kept.contains(name);
     };
-    std::string disk = bytes == 0
-                           ? "Disk use: unknown, because the node's files cannot be read from here."
-                           : "Disk use of this node, before compression: " + format_bytes(bytes) +
-                                 " for the first backup. Later backups add only new data.";
-    // A day of hourly backups, and six more daily ones.
-    if (bytes > 0 && plan.changes.contains("schedule") &&
-        plan.changes.contains("retention.keep_within") && !has("message_log.queues")) {
-        disk += " If all data is replaced every hour, the repository grows to " +
-                format_bytes(31 * bytes) + '.';
-    }
-    std::vector<std::string> notes{disk, plan.undo_note};
+    std::vector<std::string> notes{describe_disk_use(plan, data), plan.undo_note};
     if (!has("retention.keep_within")) {
         notes.emplace_back(
             "The existing retention may delete the backup that an undo needs. To keep it, run "
@@ -111,14 +108,14 @@ std::vector<std::string> setup_notes(const SetupPlan& plan, std::uint64_t bytes)
     return notes;
 }
 
-OrderedJson report_setup_plan(const SetupPlan& plan, std::uint64_t bytes, Output& output) {
+OrderedJson report_setup_plan(const SetupPlan& plan, const NodeDataSize& data, Output& output) {
     for (const auto& [label, values] :
          {std::pair{"keep  ", &plan.kept}, {"set   ", &plan.changes}}) {
         for (const auto& [name, value] : *values) {
             output.line(label + name + " = " + printable(value));
         }
     }
-    const auto notes = setup_notes(plan, bytes);
+    const auto notes = setup_notes(plan, data);
     for (const auto& note : notes) {
         output.paragraph(note);
     }
@@ -138,7 +135,7 @@ OrderedJson report_setup_plan(const SetupPlan& plan, std::uint64_t bytes, Output
     }
     return {{"set", plan.changes},
             {"kept", plan.kept},
-            {"data_bytes", bytes},
+            {"data_bytes", data.total},
             {"notes", notes},
             {"retention", effects}};
 }

@@ -1,0 +1,84 @@
+#include "sidecar/diagnostics/setup_estimate.hpp"
+
+#include "sidecar/base/plural.hpp"
+#include "sidecar/base/quantity.hpp"
+#include "sidecar/base/text.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+namespace hot_backup {
+namespace {
+
+// Empty if the setting has its default.
+std::string planned_value(const SetupPlan& plan, const std::string& name) {
+    for (const auto* values : {&plan.changes, &plan.kept}) {
+        if (const auto found = values->find(name); found != values->end()) {
+            return found->second;
+        }
+    }
+    return {};
+}
+
+// The most scheduled backups that the rules with this prefix keep; 0 if that is unknown.
+std::uint64_t most_retained(const SetupPlan& plan, const std::string& prefix) {
+    // The message log has its own retention, and its size depends on the traffic.
+    if (!planned_value(plan, "message_log.queues").empty()) {
+        return 0;
+    }
+    std::uint64_t backups = 0;
+    if (const auto period = parse_duration(planned_value(plan, prefix + "keep_within"), {})) {
+        if (planned_value(plan, "schedule") != "@hourly") {
+            return 0;
+        }
+        const auto hours = std::chrono::ceil<std::chrono::hours>(*period);
+        backups = static_cast<std::uint64_t>(hours.count());
+    }
+    for (const char* rule : {"last", "hourly", "daily", "weekly", "monthly", "yearly"}) {
+        backups += parse_size(planned_value(plan, prefix + "keep_" + rule)).value_or(0);
+    }
+    return backups;
+}
+
+}  // namespace
+
+std::string describe_disk_use(const SetupPlan& plan, const NodeDataSize& data) {
+    if (data.total == 0) {
+        return "Disk use: unknown, because the node's files cannot be read from here.";
+    }
+    auto text = "Disk use of this node, before compression: " + format_bytes(data.total) +
+                " for the first backup. Later backups add only new data";
+    // The log's present size says nothing: it restarts from zero at each rollover and boot.
+    const auto per_backup = data.total - data.log + std::max(data.log, data.log_limit);
+    if (data.log_limit > 0) {
+        text += ": up to " + format_bytes(per_backup) +
+                " each, because the write-ahead log of quorum queues also holds consumed messages";
+    }
+    text += '.';
+
+    const auto size_of = [&](std::uint64_t backups) {
+        return backups * per_backup + plan.undo_spool_bytes;
+    };
+    std::string growth;
+    if (const auto backups = most_retained(plan, "retention."); backups > 0) {
+        growth = "the repository grows to " + format_bytes(size_of(backups)) + " (" +
+                 plural(backups, "backup", "backups") + " of this node)";
+    }
+    if (const auto copies = most_retained(plan, "copy_to.retention."); copies > 0) {
+        growth += growth.empty() ? "" : ", and ";
+        growth += "the copy grows to " + format_bytes(plan.members * size_of(copies)) + " (" +
+                  plural(copies, "backup", "backups") + " of " +
+                  plural(plan.members, "node", "such nodes") + ')';
+    }
+    if (growth.empty()) {
+        return text;
+    }
+    text += " If the backlog stays as it is and all data is replaced between backups, " + growth;
+    if (plan.undo_spool_bytes > 0) {
+        text += ". That includes " + format_bytes(plan.undo_spool_bytes) +
+                " per node for one purge that fills the undo log";
+    }
+    return text + '.';
+}
+
+}  // namespace hot_backup

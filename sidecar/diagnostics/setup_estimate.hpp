@@ -1,0 +1,21 @@
+// Setup's estimate of the space that backups take. docs/storage-cost.md.
+#pragma once
+
+#include "sidecar/diagnostics/setup_plan.hpp"
+
+#include <cstdint>
+#include <string>
+
+namespace hot_backup {
+
+struct NodeDataSize {
+    std::uint64_t total = 0;      // 0: the node's files cannot be read from here
+    std::uint64_t log = 0;        // the share of the quorum queues' write-ahead log
+    std::uint64_t log_limit = 0;  // its size at a rollover; 0: the node has no quorum queue
+};
+
+// A paragraph for the operator. It assumes that no two backups share data, that nothing compresses,
+// and that all members are like this node.
+std::string describe_disk_use(const SetupPlan& plan, const NodeDataSize& data);
+
+}  // namespace hot_backup
