@@ -9,6 +9,7 @@
 #include "sidecar/cli/output/printable.hpp"
 #include "sidecar/diagnostics/setup_estimate.hpp"
 #include "sidecar/diagnostics/setup_plan.hpp"
+#include "sidecar/rabbitmq/file_rules.hpp"
 
 #include <filesystem>
 
@@ -60,7 +61,7 @@ NodeDataSize size_of_node_data(NodeControl& node) {
         std::error_code error;
         for (std::filesystem::recursive_directory_iterator entry(directory, error), last;
              entry != last; entry.increment(error)) {
-            if (entry->path().filename() == "hot_backup_spool") {
+            if (is_in_spool(entry->path().native())) {
                 entry.disable_recursion_pending();
             }
             const auto size = entry->file_size(error);
