@@ -46,6 +46,8 @@ add_hot_backup_test(transfer.undo_without_log
     SOURCES undo_without_log_test.cpp
     LIBRARIES transfer_support)
 also_on_debian(transfer.undo_without_log)
+repeat_suite(transfer.undo_without_log transfer.undo_without_log.4.3 WITHOUT any_release)
+only_on_4_3(transfer.undo_without_log.4.3)
 add_hot_backup_test(transfer.undo_definitions
     LABEL integration
     SOURCES undo_definitions_test.cpp

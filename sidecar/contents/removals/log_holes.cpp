@@ -25,9 +25,18 @@ std::uint64_t consumed_by(erlang::TermView command) {
     return is_get && command[2][1].is_atom("settled") ? 1 : 0;
 }
 
+// The first index of the unbroken run of entries that ends at `index`.
+std::uint64_t end_of_last_hole(const MergedLog& log, std::uint64_t index) {
+    while (index > 0 && log.has(index - 1)) {
+        --index;
+    }
+    return index;
+}
+
 class HoleCrossing {
 public:
-    explicit HoleCrossing(fifo::State state) : state_(std::move(state)) {
+    HoleCrossing(fifo::State state, const std::optional<ChannelFlow>& in_hole)
+        : state_(std::move(state)), unassigned_(in_hole) {
         for (const auto index : fifo::backlog_of(state_).indexes) {
             estimate_.add(index);
         }
@@ -40,11 +49,19 @@ public:
         }
     }
 
-    // Without counters, each missing entry may have been a publication.
-    void cross(std::uint64_t entries, const std::optional<ChannelFlow>& in_hole) {
-        const auto traffic = in_hole.value_or(ChannelFlow{.published = entries});
-        estimate_.add_unknown(std::min(entries, traffic.published));
-        estimate_.consume(traffic.consumed);
+    // Without counters, each missing entry may have been a publication. Within a hole, publications
+    // count as early and consumption as late as possible, which keeps the most messages.
+    void cross(std::uint64_t entries, bool ends_hole) {
+        if (!unassigned_) {
+            estimate_.add_unknown(entries);
+            return;
+        }
+        const auto published = std::min(entries, unassigned_->published);
+        unassigned_->published -= published;
+        estimate_.add_unknown(published);
+        if (ends_hole) {
+            estimate_.consume(unassigned_->consumed);
+        }
     }
 
     void apply(std::uint64_t index, erlang::TermView entry) {
@@ -106,6 +123,7 @@ private:
     }
 
     fifo::State state_;
+    std::optional<ChannelFlow> unassigned_;  // of the traffic in the hole
     BacklogEstimate estimate_;
     int lane_ = fifo::normal_priority;  // of the surviving publications
     std::map<fifo::Pid, std::set<std::int64_t>> sequences_;
@@ -117,16 +135,23 @@ private:
 
 void SurvivingTraffic::add(const MergedLog& log, std::uint64_t after_index) {
     auto visited = after_index;
+    bool is_in_hole = false;
     while (const auto index = log.index_after(visited)) {
-        holes += *index > visited + 1 ? 1U : 0U;
+        if (*index > visited + 1 && !is_in_hole) {
+            ++holes;
+            is_in_hole = true;
+        }
         visited = *index;
         const auto entry = erlang::TermView::of_message(log.read(visited));
-        if (entry.is_record("$usr")) {
-            flow.published += fifo::is_publication(entry[2]) ? 1U : 0U;
-            flow.consumed += consumed_by(entry[2]);
+        const bool is_command = entry.is_record("$usr");
+        if (is_command && fifo::is_publication(entry[2])) {
+            ++flow.published;
+        } else {
+            is_in_hole = false;
+            flow.consumed += is_command ? consumed_by(entry[2]) : 0;
         }
     }
-    holes += log.last_index() > visited ? 1U : 0U;
+    holes += log.last_index() > visited && !is_in_hole ? 1U : 0U;
 }
 
 std::optional<ChannelFlow> traffic_in_hole(const ChannelFlow& counted,
@@ -141,11 +166,12 @@ std::optional<ChannelFlow> traffic_in_hole(const ChannelFlow& counted,
 fifo::State estimate_across_holes(fifo::State state, const MergedLog& log, std::uint64_t index,
                                   const std::optional<ChannelFlow>& in_hole) {
     auto visited = state.index;
-    HoleCrossing crossing(std::move(state));
+    const auto hole_end = end_of_last_hole(log, index);
+    HoleCrossing crossing(std::move(state), in_hole);
     while (visited < index) {
         const auto next = log.index_after(visited).value_or(index);
         if (next > visited + 1) {
-            crossing.cross(next - visited - 1, in_hole);
+            crossing.cross(next - visited - 1, next == hole_end);
         }
         if (next < index) {
             crossing.apply(next, erlang::TermView::of_message(log.read(next)));

@@ -11,6 +11,8 @@ namespace hot_backup {
 // What survives of the entries between two backups.
 struct SurvivingTraffic {
     ChannelFlow flow = {};
+    // Publications do not divide a hole: from RabbitMQ 4.3, those of the messages in a snapshot
+    // survive within it.
     std::uint64_t holes = 0;
 
     void add(const MergedLog& log, std::uint64_t after_index);
