@@ -33,8 +33,8 @@ foreach(source ${test_sources})
             set(seconds 900)
         endif()
         add_watched_test(${name} plugin ${seconds}
-            ${ERL_EXECUTABLE} -noinput -pa ${HOT_BACKUP_LOADER_EBIN} ${HOT_BACKUP_PLUGIN_EBIN} ${test_ebin}
-                -run hot_backup_harness main ${module})
+            sh ${CMAKE_CURRENT_SOURCE_DIR}/eunit.sh ${ERL_EXECUTABLE}
+                ${HOT_BACKUP_LOADER_EBIN} ${HOT_BACKUP_PLUGIN_EBIN} ${test_ebin} ${module})
         add_dependencies(${name} hot_backup_plugin_tests)
         suite_sources(${name} ${source})
         set_tests_properties(${name} PROPERTIES ENVIRONMENT
