@@ -1,6 +1,7 @@
 // A broker that is configured as a standby: the plugin runs the follower, and holds its schedule.
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cli.hpp"
+#include "tests/harness/second_act.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
@@ -128,6 +129,7 @@ TEST_CASE("the plugin follows a repository, and keeps its schedule off until the
     const auto definitions = run_cli({"definitions", "latest", "-r", own});
     CHECK_THAT(definitions.output, Contains("followed") && !Contains("hot_backup_standby"));
     CHECK(times_logged(standby, "follower failed") == failures);
+    second_act(standby, {.quorum_queue = "followed"});
 
     INFO("the promoted broker loses its data, and then its backups too");
     const auto await_refusal = [&](const std::string& reason) {

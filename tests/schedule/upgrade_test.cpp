@@ -5,6 +5,7 @@
 #include "tests/harness/cli.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/plugin_settings.hpp"
+#include "tests/harness/second_act.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/schedule/runs.hpp"
 
@@ -184,6 +185,7 @@ public:
             }
             CHECK(bodies == ledger_);
         }
+        second_act(standby, {.quorum_queue = "quorum", .classic_queue = "classic"});
     }
 
 private:
