@@ -36,7 +36,7 @@ public:
         for (const auto* vhost : {"/", "shop"}) {
             for (auto& profile : ordinary::profiles_of_a_vhost()) {
                 profile.vhost = vhost;
-                const auto& home = cluster_.at(applications_.size() % cluster_.size());
+                const auto& home = member(applications_.size() % cluster_.size());
                 applications_.emplace_back(profile, home, history_).pause();
             }
         }
@@ -57,8 +57,8 @@ public:
             record["errors"] = result.error_output;
         }
         for (std::size_t number = 0; number < cluster_.size(); ++number) {
-            compatibility::await_jobs(cluster_.at(number));
-            record["nodes"].push_back(cluster_.at(number).node());
+            compatibility::await_jobs(member(number));
+            record["nodes"].push_back(member(number).node());
         }
         record["state"]["definitions"] = definitions();
         for (const auto& [vhost, name] : work_queues()) {
@@ -68,7 +68,17 @@ public:
     }
 
 private:
-    Broker& node() { return cluster_.at(0); }
+    // Node names are random, and their order decides which node leads and names a backup.
+    Broker& member(std::size_t rank) {
+        std::vector<Broker*> members(cluster_.size());
+        for (std::size_t number = 0; number < members.size(); ++number) {
+            members[number] = &cluster_.at(number);
+        }
+        std::ranges::sort(members, {}, &Broker::node);
+        return *members.at(rank);
+    }
+
+    Broker& node() { return member(0); }
     std::string build() const { return files_ / "build"; }
 
     BrokerOptions install() const {
@@ -83,12 +93,12 @@ private:
     void upgrade() {
         applications_.clear();
         for (auto number = cluster_.size(); number-- > 0;) {
-            cluster_.at(number).stop();
+            member(number).stop();
         }
         std::filesystem::remove(build());
         std::filesystem::create_symlink(this_build_, build());
         for (std::size_t number = 0; number < cluster_.size(); ++number) {
-            cluster_.at(number).start();
+            member(number).start();
         }
         cluster_.wait_until_whole();
     }
