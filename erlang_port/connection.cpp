@@ -191,9 +191,12 @@ Map Connection::call(const std::string& operation, Map arguments,
                      std::chrono::milliseconds timeout) {
     const auto deadline = Clock::now() + timeout;
     const auto id = ++last_id_;
-    send(tuple({atom("request"), integer(id), integer(static_cast<std::uint64_t>(timeout.count())),
-                atom(operation), std::move(arguments)}),
-         deadline);
+    std::vector<Term> request{atom("request"), integer(id),
+                              integer(static_cast<std::uint64_t>(timeout.count())),
+                              atom(operation)};
+    // An initializer list would copy them.
+    request.emplace_back(std::move(arguments));
+    send(tuple(std::move(request)), deadline);
     const auto received = wait(deadline, [id](const Term& term) {
         return Message(term).is("reply", 4) && Message(term).number(1) == id;
     });

@@ -98,7 +98,8 @@ erlang::Term binaries(const std::vector<std::string>& texts) {
 }
 
 Map make_map(std::vector<std::pair<std::string_view, erlang::Term>> pairs) {
-    return std::get<Map>(erlang::map(std::move(pairs)).value());
+    auto term = erlang::map(std::move(pairs));
+    return std::get<Map>(std::move(term.value()));
 }
 
 }  // namespace hot_backup
