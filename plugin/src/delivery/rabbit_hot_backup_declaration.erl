@@ -40,24 +40,85 @@
 
 -type outcome() :: declared | {refused, Reason :: binary()}.
 
+-type change() :: {pid(), Monitor :: reference()}.
+
+%% Queues that are declared at once may all choose the same least loaded node, so only a small share
+%% of a group runs concurrently.
+-define(MOST_CONCURRENT, 8).
+-define(DEFINITIONS_PER_PROCESS, 10).
+
 %% The acting user in RabbitMQ's events and records.
 -define(ACTOR, <<"rmq-hot-backup">>).
 
 -spec declare([definition()]) -> [outcome()].
-%% Declares the definitions in the given order, so dependencies must come first.
+%% Dependencies must come first. Adjacent definitions of one kind are declared concurrently if their
+%% order does not matter, because each mostly waits for the disk.
+declare([]) ->
+    [];
 declare(Definitions) ->
-    [uninterrupted(fun() -> declare_one(Definition) end) || Definition <- Definitions].
+    {Group, Later} = next_group(Definitions),
+    Width = min(?MOST_CONCURRENT, 1 + length(Group) div ?DEFINITIONS_PER_PROCESS),
+    Outcomes = declare_group(Group, [], Width),
+    Outcomes ++ declare(Later).
+
+-spec next_group([definition(), ...]) -> {[definition(), ...], Later :: [definition()]}.
+next_group([First | Others] = Definitions) ->
+    Belongs = fun(Next) -> element(1, Next) =:= element(1, First) andalso is_independent(Next) end,
+    case lists:splitwith(Belongs, Definitions) of
+        {[], _} -> {[First], Others};
+        Split -> Split
+    end.
+
+-spec is_independent(definition()) -> boolean().
+%% Concurrent declarations could exceed a limit, which RabbitMQ checks without a lock. The first
+%% stream starts the coordinator. A plugin's exchange may route by the order of its bindings.
+is_independent({vhost, _, _}) ->
+    application:get_env(rabbit, vhost_max, infinity) =:= infinity;
+is_independent({queue, VHost, _, Type, _, _}) ->
+    Limits = rabbit_runtime_parameters:value(VHost, <<"vhost-limits">>, <<"limits">>),
+    Type =/= <<"stream">> andalso Limits =:= not_found
+        andalso application:get_env(rabbit, cluster_queue_limit, infinity) =:= infinity;
+is_independent({exchange, _, _, Type, _, _, _}) ->
+    is_standard_type(Type);
+is_independent({binding, VHost, Source, _, _, _, _}) ->
+    case rabbit_exchange:lookup(rabbit_misc:r(VHost, exchange, Source)) of
+        %% #exchange.type.
+        {ok, Exchange} -> is_standard_type(atom_to_binary(element(3, Exchange)));
+        {error, _} -> false
+    end;
+is_independent(_) ->
+    false.
+
+-spec is_standard_type(ExchangeType :: binary()) -> boolean().
+is_standard_type(Type) ->
+    lists:member(Type, [<<"direct">>, <<"fanout">>, <<"topic">>, <<"headers">>]).
+
+-spec declare_group([definition()], Running :: [change()], Width :: pos_integer()) -> [outcome()].
+declare_group([Next | Waiting], Running, Width) when length(Running) < Width ->
+    declare_group(Waiting, Running ++ [start_change(fun() -> declare_one(Next) end)], Width);
+declare_group(Waiting, [Oldest | Running], Width) ->
+    Outcome = await_change(Oldest),
+    [Outcome | declare_group(Waiting, Running, Width)];
+declare_group([], [], _) ->
+    [].
 
 -spec uninterrupted(fun(() -> Result)) -> Result.
 %% Completes a change even if the caller is killed or the plugin stops. RabbitMQ declares and
 %% deletes in several steps: a quorum queue that has only its record never starts.
 uninterrupted(Change) ->
+    await_change(start_change(Change)).
+
+-spec start_change(fun(() -> term())) -> change().
+start_change(Change) ->
     {group_leader, Rabbit} = process_info(whereis(rabbit_sup), group_leader),
-    {Pid, Monitor} = spawn_monitor(fun() ->
-                                           %% A stopping application kills its process group.
-                                           true = group_leader(Rabbit, self()),
-                                           exit({changed, Change()})
-                                   end),
+    spawn_monitor(fun() ->
+                          %% A stopping application kills its process group.
+                          true = group_leader(Rabbit, self()),
+                          exit({changed, Change()})
+                  end).
+
+-spec await_change(change()) -> term().
+await_change({Pid, Monitor}) ->
     receive
         {'DOWN', Monitor, process, Pid, {changed, Result}} -> Result;
         {'DOWN', Monitor, process, Pid, Reason} -> exit(Reason)
