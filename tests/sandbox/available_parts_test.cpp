@@ -64,6 +64,8 @@ TEST_CASE("parts: a restore names the queues that need another one, and continue
     };
     CHECK_THAT(restore({"--dry-run", "--allow-minority"}, 1).output,
                Contains("is read from 1 of its 3 members (rabbit@node-b)"));
+    const auto definitions = restore({"--dry-run", "--definitions-only"}, 0);
+    CHECK(definitions.line("summary").at("queues") == cluster_queues().size());
     const auto most = restore({"--with", filled.own(2)}, 1);
     CHECK(most.line("summary").at("messages") == 8 * cluster_messages);
     CHECK_THAT(most.line("error").at("message").get<std::string>(),

@@ -14,6 +14,10 @@ public:
     QueueSource& queues() override { return queues_; }
 
     QueueSurvey survey(const TransferPlan& plan) override {
+        // Its dry run reports the counts that it can read, but depends on no queue's files.
+        if (job_.request.definitions_only) {
+            return {survey_queues(plan, job_.files, nullptr, job_.request.boot).readable, {}, {}};
+        }
         for (const auto& queue : plan.queues) {
             job_.gaps.warn_of_omissions(queue.move.from);
         }
