@@ -9,7 +9,7 @@
 namespace hot_backup {
 
 struct WorkDone {
-    enum class Unit { bytes, messages, backups };
+    enum class Unit { bytes, messages, backups, definitions };
 
     Unit unit = Unit::bytes;
     std::uint64_t done = 0;

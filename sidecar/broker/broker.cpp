@@ -211,8 +211,8 @@ Broker::Broker(std::unique_ptr<erlang::Channel> channel, std::function<void()> i
     identity_ = node_identity(MapFields("hello", info));
 }
 
-void Broker::on_interrupt(std::function<void()> interrupt) {
-    interrupt_ = std::move(interrupt);
+std::function<void()> Broker::on_interrupt(std::function<void()> interrupt) {
+    return std::exchange(interrupt_, std::move(interrupt));
 }
 
 void Broker::on_wait(std::function<void()> chore) {

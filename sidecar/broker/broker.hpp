@@ -191,8 +191,8 @@ public:
     // As it was at the hello. A port program that makes a backup asks again: describe().
     const NodeIdentity& identity() const noexcept { return identity_; }
 
-    // From now on this one is called instead.
-    void on_interrupt(std::function<void()> interrupt);
+    // From now on this one is called instead. Returns the one that it replaces.
+    std::function<void()> on_interrupt(std::function<void()> interrupt);
     // Called as often, besides. It must not use the Broker.
     void on_wait(std::function<void()> chore);
     // Called when the plugin asks for the end of the job with this number.

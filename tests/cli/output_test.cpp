@@ -91,6 +91,23 @@ TEST_CASE("the pace of a phase is that of its own progress") {
     CHECK(pace.bytes_per_second(begin + 1h + 1s, 5) == 5U);
 }
 
+TEST_CASE("a log gets the progress of long work twice a minute, across its tasks") {
+    const auto begin = Pace::Time{} + 1h;
+    ProgressLine line;
+    const auto logs_at = [&](std::chrono::seconds time, const char* task, std::uint64_t done) {
+        line.update(begin + time, task, {WorkDone::Unit::definitions, done, 900});
+        return line.take_log_turn();
+    };
+    CHECK_FALSE(logs_at(0s, "declare", 0));
+    CHECK_FALSE(line.seconds_left());
+    CHECK_FALSE(logs_at(29s, "declare", 290));
+    CHECK(logs_at(30s, "declare", 300));
+    CHECK(line.seconds_left() == 60U);
+    CHECK(line.text(std::string::npos) == "declare: 300 of 900 definitions (33 %), 1 min 0 s left");
+    CHECK_FALSE(logs_at(59s, "another", 0));
+    CHECK(logs_at(60s, "another", 1));
+}
+
 TEST_CASE("the progress line has a total and the remaining time, in any width") {
     const Pace::Time begin{};
     ProgressLine line;

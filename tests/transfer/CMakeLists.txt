@@ -27,6 +27,7 @@ add_hot_backup_test(transfer.parts
         queue_lifecycle_test.cpp
         queue_pages_test.cpp
         read_ahead_test.cpp
+        scratch_cache_test.cpp
         selection_test.cpp
         ${PROJECT_SOURCE_DIR}/tests/definitions/snapshot_builder.cpp
     LIBRARIES hot_backup_transfer)
@@ -59,7 +60,7 @@ add_hot_backup_test(transfer.undo_advice
 add_hot_backup_test(transfer.interrupted
     LABEL integration
     TIMEOUT 600
-    SOURCES interrupted_test.cpp resume_test.cpp
+    SOURCES interrupted_test.cpp overlap_test.cpp resume_test.cpp
     LIBRARIES transfer_support)
 add_hot_backup_test(transfer.command
     LABEL integration

@@ -155,6 +155,9 @@ TEST_CASE("lost queues come back from a backup, and a killed restore goes on") {
             {scene.broker.client_environment()});
         harness::wait_for("the first messages", 2min,
                           [&] { return slow.output().find("deliver to") != std::string::npos; });
+        harness::wait_for("the remaining time", [&] {
+            return slow.output().find("seconds_remaining") != std::string::npos;
+        });
         harness::wait_for("some messages", 1min,
                           [&] { return count(scene.broker, "/", "shop.quorum") > many / 10; });
         CHECK(harness::descendants(slow.pid()).empty() == reads_files);

@@ -65,13 +65,6 @@ std::vector<std::string> all_bodies(std::size_t messages = many) {
     return result;
 }
 
-// What the plugin remembers of deliveries goes, as when the node is restarted.
-void forget_deliveries() {
-    target_broker().eval(
-        "[supervisor:terminate_child(rabbit_hot_backup_delivery_sup, Id) || {Id, _, _, _} <- "
-        "supervisor:which_children(rabbit_hot_backup_delivery_sup)], ok.");
-}
-
 TEST_CASE("a restore from a sandbox resumes from a sandbox, without duplicates") {
     const harness::TempDir directory;
     const auto journal = directory.path() / "journal";

@@ -295,6 +295,11 @@ TEST_CASE("what the target refuses concerns that queue alone") {
         fill(source_broker(), "/", queue, "classic", 10);
         source.bind_queue(queue, "refusing", "");
     }
+    // These fill the first request, so the refusal is in the second.
+    for (int n = 0; n < 100; ++n) {
+        source.declare_exchange("refusing." + std::to_string(n), "topic");
+        source.bind_queue("refused.free", "refusing." + std::to_string(n), "#");
+    }
     AmqpClient target(target_broker().amqp_port());
     // No backup has it: it goes with its connection.
     target.declare_queue("refused.taken", {.durable = false, .exclusive = true});

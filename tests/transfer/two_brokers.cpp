@@ -101,6 +101,12 @@ void await_deliveries(const harness::Broker& broker, const std::string& queue) {
     });
 }
 
+void forget_deliveries() {
+    target_broker().eval(
+        "[supervisor:terminate_child(rabbit_hot_backup_delivery_sup, Id) || {Id, _, _, _} <- "
+        "supervisor:which_children(rabbit_hot_backup_delivery_sup)], ok.");
+}
+
 std::string back_up_source(bool with_transient) {
     const auto created = harness::create_backup(
         source_broker(), source_repository(),

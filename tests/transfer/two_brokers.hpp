@@ -26,6 +26,9 @@ std::unique_ptr<hot_backup::TransferTarget> connect_to(const harness::Broker& br
 void await_settled(const harness::Broker& broker, const std::string& queue);
 void await_deliveries(const harness::Broker& broker, const std::string& queue);
 
+// The target forgets its deliveries, as when it restarts.
+void forget_deliveries();
+
 struct Callbacks {
     std::function<void(std::uint64_t messages)> progress = [](std::uint64_t) {};
     std::function<void(const std::vector<std::string>& alarms)> blocked =

@@ -87,7 +87,9 @@ void Output::progress_message(Time now, std::uint64_t done, std::uint64_t total)
     if (const auto speed = pace_.bytes_per_second(now, done)) {
         status["bytes_per_second"] = *speed;
     }
-    if (const auto left = pace_.seconds_left(now, done, total)) {
+    const auto left =
+        total > 0 ? pace_.seconds_left(now, done, total) : progress_line_.seconds_left();
+    if (left) {
         status["seconds_remaining"] = *left;
     }
     std::cout << escape_controls(to_line(status)) << '\n' << std::flush;
@@ -100,6 +102,15 @@ void Output::show_work(std::string_view task, const WorkDone& work) {
         std::cerr << "\r\033[K" +
                          progress_line_.text(terminal_width(STDERR_FILENO).value_or(1) - 1);
         progress_shown_ = true;
+    }
+}
+
+void Output::show_long_work(std::string_view task, const WorkDone& work) {
+    if (terminal_) {
+        show_work(task, work);
+    } else if (progress_line_.update(std::chrono::steady_clock::now(), task, work) &&
+               progress_line_.take_log_turn()) {
+        note(progress_line_.text(std::string::npos));
     }
 }
 

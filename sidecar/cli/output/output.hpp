@@ -49,6 +49,9 @@ public:
     // --verbose, and one for a terminal.
     void report_status(std::string_view phase, std::uint64_t done, std::uint64_t total);
     void show_work(std::string_view task, const WorkDone& work);
+    // Without a terminal, this one logs a line now and then. With --json, it provides the remaining
+    // time for each status that has no total.
+    void show_long_work(std::string_view task, const WorkDone& work);
     // As progress(), for a phase that is the next step of `series`.
     void progress_in(std::string_view task, WorkDone series, std::string_view phase,
                      std::uint64_t done, std::uint64_t total);

@@ -27,7 +27,8 @@ std::string amount_done(const WorkDone& work) {
     const auto with_unit = [&](std::uint64_t count) {
         return work.unit == WorkDone::Unit::bytes      ? format_bytes(count)
                : work.unit == WorkDone::Unit::messages ? plural(count, "message", "messages")
-                                                       : plural(count, "backup", "backups");
+               : work.unit == WorkDone::Unit::backups  ? plural(count, "backup", "backups")
+                                                       : plural(count, "definition", "definitions");
     };
     if (work.total == 0) {
         return work.done == 0 ? "" : with_unit(work.done);
@@ -69,6 +70,9 @@ bool ProgressLine::update(Pace::Time now, std::string_view task, const WorkDone&
     const bool has_ended = work.done == work.total && work_.done != work_.total;
     if (task != task_ || work.unit != work_.unit ||
         is_first_of_several_backups(work) != is_first_of_several_backups(work_)) {
+        if (task_.empty()) {
+            logged_at_ = now;
+        }
         task_ = task;
         pace_.begin(now, steps_done(work));
         unit_pace_ = pace_;
@@ -82,7 +86,15 @@ bool ProgressLine::update(Pace::Time now, std::string_view task, const WorkDone&
     return true;
 }
 
-std::string ProgressLine::time_left() const {
+bool ProgressLine::take_log_turn() {
+    if (drawn_at_ - logged_at_ < progress_log_interval) {
+        return false;
+    }
+    logged_at_ = drawn_at_;
+    return true;
+}
+
+std::optional<std::uint64_t> ProgressLine::seconds_left() const {
     const bool is_first = is_first_of_several_backups(work_);
     const auto until = [&](const Pace& pace, std::uint64_t units) {
         const auto steps = std::min(units, work_.total) * steps_per_unit(work_);
@@ -95,10 +107,15 @@ std::string ProgressLine::time_left() const {
         seconds = std::min<std::int64_t>(
             seconds, std::chrono::ceil<std::chrono::seconds>(*work_.deadline - drawn_at_).count());
     }
-    if (seconds <= 0) {
+    return seconds > 0 ? std::optional(static_cast<std::uint64_t>(seconds)) : std::nullopt;
+}
+
+std::string ProgressLine::time_left() const {
+    const auto seconds = seconds_left().value_or(0);
+    if (seconds == 0) {
         return "";
     }
-    return (is_first ? ", at least " : ", ") +
+    return (is_first_of_several_backups(work_) ? ", at least " : ", ") +
            (seconds < 60 ? "" : std::to_string(seconds / 60) + " min ") +
            std::to_string(seconds % 60) + " s left";
 }

@@ -9,6 +9,7 @@
 namespace hot_backup {
 
 inline constexpr std::chrono::milliseconds progress_refresh{200};
+inline constexpr std::chrono::seconds progress_log_interval{30};
 
 // Measures the average speed of a phase. There is no estimate during its first half second.
 class Pace {
@@ -32,6 +33,9 @@ public:
     bool update(Pace::Time now, std::string_view task, const WorkDone& work);
     // If it is too wide, the task is shortened first, and the remaining time last.
     std::string text(std::size_t width) const;
+    std::optional<std::uint64_t> seconds_left() const;
+    // After update(): true once in each progress_log_interval, and not during the first.
+    bool take_log_turn();
 
 private:
     std::string time_left() const;
@@ -41,6 +45,7 @@ private:
     Pace pace_;
     Pace unit_pace_;  // of the current backup, which may be much larger than the others
     Pace::Time drawn_at_;
+    Pace::Time logged_at_;
 };
 
 }  // namespace hot_backup

@@ -7,6 +7,7 @@
 #include "sidecar/cli/output/summary_output.hpp"
 #include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/contents/foreign_storage.hpp"
+#include "sidecar/transfer/restore/backlogs.hpp"
 
 #include <algorithm>
 
@@ -94,8 +95,13 @@ void RestorePrinter::assessed(const TransferPlan& plan, const std::vector<Evicti
     print_evictions(evictions, output_);
 }
 
+void RestorePrinter::declaring(const WorkDone& work) {
+    output_.show_long_work("declare", work);
+    output_.report_status("declare", 0, 0);
+}
+
 void RestorePrinter::declared(const TransferPlan& plan, std::uint64_t definitions) {
-    progress_.begin(plan);
+    progress_.begin(delivery_order(plan, request_.keep_deadlines));
     const auto is_declared = [&](const DefinitionFinding& finding, const char* kind) {
         return finding.state == DefinitionFinding::State::missing && finding.kind == kind;
     };

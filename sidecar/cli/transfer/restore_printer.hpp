@@ -25,6 +25,7 @@ public:
     void predicted(const TransferPlan& plan,
                    const std::map<QueueName, ExpectedCount>& counts) override;
     void assessed(const TransferPlan& plan, const std::vector<Eviction>& evictions) override;
+    void declaring(const WorkDone& work) override;
     void declared(const TransferPlan& plan, std::uint64_t definitions) override;
     void progress(const PlannedQueue& queue, std::uint64_t, std::uint64_t bytes) override;
     void advanced(const PlannedQueue& queue, const WorkDone& work) override;

@@ -2,8 +2,8 @@
 
 namespace hot_backup {
 
-void RestoreProgress::begin(const TransferPlan& plan) {
-    for (const auto& queue : plan.queues) {
+void RestoreProgress::begin(const std::vector<PlannedQueue>& queues) {
+    for (const auto& queue : queues) {
         places_.emplace(queue.move.from, Place{places_.size() + 1, total_});
         if (const auto counted = counts_.find(queue.move.from); counted != counts_.end()) {
             total_ += counted->second.messages;
@@ -34,7 +34,7 @@ void RestoreProgress::show(const PlannedQueue& queue, WorkDone work, Output& out
     if (&queue != current_) {
         turn_to(queue);
     }
-    output.show_work(task_, offset_ ? WorkDone::messages(*offset_ + work.done, total_) : work);
+    output.show_long_work(task_, offset_ ? WorkDone::messages(*offset_ + work.done, total_) : work);
 }
 
 }  // namespace hot_backup

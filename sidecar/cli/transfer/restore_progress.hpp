@@ -9,8 +9,8 @@ namespace hot_backup {
 class RestoreProgress {
 public:
     void surveyed(const QueueSurvey& survey) { counts_ = survey.readable; }
-    // With the final plan. Unless every queue was counted, each has a total of its own.
-    void begin(const TransferPlan& plan);
+    // In delivery order. Unless every queue was counted, each has a total of its own.
+    void begin(const std::vector<PlannedQueue>& queues);
     void show(const PlannedQueue& queue, WorkDone work, Output& output);
 
 private:

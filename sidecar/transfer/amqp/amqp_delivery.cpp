@@ -166,11 +166,6 @@ void AmqpDelivery::end() {
     }
 }
 
-void AmqpDelivery::finish() {
-    await_confirms();
-    end();
-}
-
 void AmqpDelivery::await_confirms() {
     flush();
     if (!published_.empty()) {

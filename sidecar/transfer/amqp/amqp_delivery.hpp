@@ -32,8 +32,8 @@ public:
 
     std::string keep_routing_keys() override;
     void add(Message message) override;
+    void flush() override;
     void await_confirms() override;
-    void finish() override;
     void end() override;
     std::optional<DeliveryExtent> settle() override;
 
@@ -45,7 +45,6 @@ private:
     bool probe(const std::string& properties, std::size_t size);
     void add_alone(Message message);
     void pass_over(const std::string& reason);
-    void flush();
     void publish_batch();
     void await_confirms(std::uint64_t position);
     void note_confirms();

@@ -244,7 +244,9 @@ private:
 
     void deliver() {
         try {
-            delivery_.run(*this, "the input", audit_);
+            delivery_.send(*this, "the input", audit_);
+            delivery_.finish();
+            journal_.sync();
         } catch (const Error& error) {
             report_notices();
             if (!journal_.has_entries()) {

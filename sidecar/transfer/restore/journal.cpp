@@ -321,8 +321,13 @@ void Journal::forget(const QueueName& queue, Destination kind) {
 }
 
 void Journal::write(const QueueName& queue, const QueueJournal& entry, Destination kind) {
+    write_unsynced(queue, entry, kind);
+    sync();
+}
+
+void Journal::write_unsynced(const QueueName& queue, const QueueJournal& entry, Destination kind) {
     if (!ignores_positions_) {
-        append(to_line(to_json(queue, entry, kind)));
+        append_unsynced(to_line(to_json(queue, entry, kind)));
         entries_[{kind, queue}] = entry;
     } else if (entry.sent > 0 && !used_missing_) {
         append(to_line(OrderedJson{{"missing", true}}));
@@ -354,6 +359,11 @@ void Journal::write_left_out(const std::string& reason) {
 }
 
 void Journal::append(const std::string& line) {
+    append_unsynced(line);
+    sync();
+}
+
+void Journal::append_unsynced(const std::string& line) {
     if (!writable_) {
         return;
     }
@@ -366,7 +376,11 @@ void Journal::append(const std::string& line) {
         }
         rest.remove_prefix(written > 0 ? static_cast<std::size_t>(written) : 0);
     }
-    if (::fdatasync(file_.number()) != 0) {
+    needs_sync_ = true;
+}
+
+void Journal::sync() {
+    if (std::exchange(needs_sync_, false) && ::fdatasync(file_.number()) != 0) {
         fail("sync", path_);
     }
 }

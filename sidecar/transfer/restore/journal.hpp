@@ -131,6 +131,10 @@ public:
     // Durable when it returns.
     void write(const QueueName& queue, const QueueJournal& entry,
                Destination kind = Destination::queue);
+    // Survives the end of the process at once, and a power failure after any durable write or
+    // sync().
+    void write_unsynced(const QueueName& queue, const QueueJournal& entry, Destination kind);
+    void sync();
     // Of `restore --since`: its backups, and the first thing that a run could not read (or empty).
     const std::optional<Period>& period() const noexcept { return period_; }
     void write_period(const Period& period);
@@ -153,6 +157,7 @@ private:
     void parse_line(std::string_view text);
     void begin(const std::string& content, const std::string& header);
     void append(const std::string& line);
+    void append_unsynced(const std::string& line);
 
     std::string path_;
     Descriptor file_;  // holds the lock
@@ -160,6 +165,7 @@ private:
     Timestamp modified_;
     bool is_own_ = true;
     bool writable_ = false;
+    bool needs_sync_ = false;
     bool ignores_positions_ = false;
     bool used_missing_ = false;
     std::optional<JournalContext> context_;

@@ -52,8 +52,8 @@ void JournaledDelivery::record_doubt() {
     journal_.write(queue_, entry_, kind_);
 }
 
-void JournaledDelivery::run(MessageSource& messages, const std::string& source_name,
-                            QueueAudit& audit, StreamDelivery* stream) {
+void JournaledDelivery::send(MessageSource& messages, const std::string& source_name,
+                             QueueAudit& audit, StreamDelivery* stream) {
     try {
         skip_delivered(messages, source_name);
         while (auto message = messages.next()) {
@@ -75,7 +75,16 @@ void JournaledDelivery::run(MessageSource& messages, const std::string& source_n
         if (stream != nullptr) {
             stream->finish(current_.position);
         }
-        transport_->finish();
+        transport_->flush();
+    } catch (const Error&) {
+        record_failure();
+        throw;
+    }
+}
+
+void JournaledDelivery::finish() {
+    try {
+        transport_->await_confirms();
     } catch (const Error&) {
         record_failure();
         throw;
@@ -83,7 +92,9 @@ void JournaledDelivery::run(MessageSource& messages, const std::string& source_n
     entry_.done = true;
     entry_.sent = entry_.confirmed = current_.position;
     entry_.sum = current_.sum;
-    journal_.write(queue_, entry_, kind_);
+    // The target forgets the delivery when it ends, so the journal must know first.
+    journal_.write_unsynced(queue_, entry_, kind_);
+    transport_->end();
 }
 
 // The checksum at the last delivered batch proves that the source still has the same messages.

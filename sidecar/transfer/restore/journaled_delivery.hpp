@@ -45,14 +45,16 @@ public:
     const QueueJournal& entry() const { return entry_; }
     QueueDelivery& transport() const { return *transport_; }
 
-    // Whether run() would notice any change in the messages that it skips.
+    // Whether send() would notice any change in the messages that it skips.
     bool can_verify_source() const;
 
-    // Delivers the messages and waits for their confirms. Every attempt must pass the same
+    // Sends the messages, without waiting for the last confirms. Every attempt must pass the same
     // messages, from the first one; errors call them `source_name`. With `stream`, they are sent as
     // chunks.
-    void run(MessageSource& messages, const std::string& source_name, QueueAudit& audit,
-             StreamDelivery* stream = nullptr);
+    void send(MessageSource& messages, const std::string& source_name, QueueAudit& audit,
+              StreamDelivery* stream = nullptr);
+    // Waits for those confirms, and records the queue as done. The caller syncs the journal.
+    void finish();
 
 private:
     void begin();

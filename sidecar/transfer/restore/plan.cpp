@@ -12,6 +12,7 @@
 #include "sidecar/transfer/restore/transfer.hpp"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 namespace hot_backup {
@@ -184,6 +185,23 @@ void plan_plugin_state(TransferPlan& plan, Snapshot& backup, const DefinitionSet
     plan.starting_links = find_starting_links(plan.difference, theirs);
 }
 
+std::vector<Refusal> declare_with_progress(const std::vector<erlang::Term>& declarations,
+                                           TransferTarget& target, TransferListener& listener) {
+    constexpr std::size_t step = 100;
+    const auto total = declarations.size();
+    std::vector<Refusal> refusals;
+    for (std::size_t done = 0; done < total; done += step) {
+        if (total > step) {
+            listener.declaring({WorkDone::Unit::definitions, done, total});
+        }
+        const auto next = std::span(declarations).subspan(done, std::min(step, total - done));
+        for (auto& [number, reason] : target.declare({next.begin(), next.end()})) {
+            refusals.push_back({done + number, std::move(reason)});
+        }
+    }
+    return refusals;
+}
+
 }  // namespace
 
 TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version,
@@ -288,7 +306,7 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
 }
 
 Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* journal,
-                         DeclarationStage stage) {
+                         DeclarationStage stage, TransferListener& listener) {
     for (const auto& queue : plan.queues) {
         if (journal != nullptr && queue.to_declare && journal->find(queue.move.to).sent > 0) {
             journal->forget(queue.move.to);
@@ -311,7 +329,7 @@ Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* jo
         }
     }
     Failures failures;
-    for (const auto& [number, refusal] : target.declare(declarations)) {
+    for (const auto& [number, refusal] : declare_with_progress(declarations, target, listener)) {
         const auto reason = without_credentials(missing[number]->key, refusal);
         auto& finding = findings[missing[number]->finding];
         finding.state = DefinitionFinding::State::refused;

@@ -1,8 +1,8 @@
 #include "sidecar/transfer/restore/restore_job.hpp"
 
-#include "sidecar/base/plural.hpp"
 #include "sidecar/transfer/restore/amqp_limitations.hpp"
 #include "sidecar/transfer/restore/audit_log.hpp"
+#include "sidecar/transfer/restore/backlogs.hpp"
 #include "sidecar/transfer/restore/restore_forecast.hpp"
 #include "sidecar/transfer/restore/restore_source.hpp"
 #include "sidecar/transfer/restore/retained_messages.hpp"
@@ -326,36 +326,15 @@ private:
                 fail(comparison.failures);
             }
         }
-        const auto refusals = declare_missing(plan_, *target_, nullptr, DeclarationStage::links);
+        const auto refusals =
+            declare_missing(plan_, *target_, nullptr, DeclarationStage::links, listener_);
         result_.declared -= refusals.size();
         fail(refusals);
     }
 
     void apply_non_empty_policy() {
-        auto queues = plan_.queues;
-        std::erase_if(queues, [&](const PlannedQueue& queue) {
-            return !queue.there || queue.there->messages == 0 ||
-                   journal_->find(queue.move.to).sent > 0;
-        });
-        if (queues.empty() || only_missing() || source_->expects_backlog()) {
-            return;
-        }
-        if (request_.non_empty == NonEmptyPolicy::refuse) {
-            const auto others = queues.size() - 1;
-            throw Error(
-                ErrorCode::failed,
-                describe_backlog(queues.front()) +
-                    (others == 0 ? "" : ", and so have " + plural(others, "other", "others")),
-                "Nothing was restored. Use --missing to restore only missing messages. Without "
-                "--if-empty (rabbitmqctl: with --append) all messages are appended.");
-        }
-        for (const auto& queue : queues) {
-            listener_.appending_to(queue);
-        }
-        if (request_.non_empty == NonEmptyPolicy::ask && !listener_.confirm_append(poll_)) {
-            throw Error(
-                ErrorCode::failed, "cancelled: nothing was restored",
-                "Use --missing to avoid duplicates, or --as to restore under another name.");
+        if (!source_->expects_backlog()) {
+            check_backlogs(plan_, *journal_, request_.non_empty, listener_, poll_);
         }
     }
 
@@ -393,7 +372,8 @@ private:
         log_restore(*target_, backup_.id, plan_, request_,
                     routed_ ? &routed_->source_queue().from : nullptr);
         changed_target_ = true;
-        fail(declare_missing(plan_, *target_, journal_.get(), DeclarationStage::topology));
+        fail(declare_missing(plan_, *target_, journal_.get(), DeclarationStage::topology,
+                             listener_));
         for (const auto& text : plan_.unverified_bindings) {
             listener_.warning(text);
         }
@@ -527,14 +507,6 @@ private:
 RestoreResult restore_queues(const RestoreRequest& request, const RestoreEnvironment& environment,
                              RestoreListener& listener) {
     return RestoreJob(request, environment, listener).run();
-}
-
-std::string describe_backlog(const PlannedQueue& queue) {
-    const auto consumers = queue.there->consumers;
-    return describe(queue.move.to) + " has " +
-           plural(queue.there->messages, "message", "messages") +
-           (consumers == 0 ? "" : " and " + plural(consumers, "consumer", "consumers")) +
-           " already";
 }
 
 }  // namespace hot_backup

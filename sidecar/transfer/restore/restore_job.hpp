@@ -83,7 +83,4 @@ struct RestoreResult {
                                            const RestoreEnvironment& environment,
                                            RestoreListener& listener);
 
-// "queue q in vhost / has 3 messages already". The queue exists in the target.
-std::string describe_backlog(const PlannedQueue& queue);
-
 }  // namespace hot_backup

@@ -38,6 +38,7 @@
 namespace hot_backup {
 
 class SandboxSource;
+class TransferListener;
 
 // What is to come into the target.
 struct TransferRequest {
@@ -137,7 +138,7 @@ enum class DeclarationStage { topology, links };
 // are declared: a restore that is cut off right after would find the new ones. What the target
 // refuses is `refused` in the plan afterwards, and its queues are not in it any more.
 Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* journal,
-                         DeclarationStage stage);
+                         DeclarationStage stage, TransferListener& listener);
 
 // Finds out what waits in the source's exchanges, as far as it is wanted, and makes it readable.
 void copy_delayed_messages(TransferPlan& plan, SandboxSource& sandbox);
@@ -192,6 +193,8 @@ class TransferListener {
 public:
     virtual ~TransferListener() = default;
 
+    // Called only if the definitions take several requests.
+    virtual void declaring(const WorkDone&) {}
     // The totals of this run so far, over all queues.
     virtual void progress(const PlannedQueue&, std::uint64_t /*messages*/,
                           std::uint64_t /*bytes*/) {}
@@ -201,7 +204,10 @@ public:
     virtual void blocked(const std::vector<std::string>& /*alarms*/) {}
 };
 
-// Queue by queue. After an Error, also an interrupt, and with failures, it can be called again with
+std::vector<PlannedQueue> delivery_order(const TransferPlan& plan, bool keep_deadlines);
+
+// Queues are sent and finished in that order, but several may await their confirms at once.
+// After an Error, also an interrupt, and with failures, it can be called again with
 // the same journal and a source booted anew from the same backup, and goes on. A queue that was
 // declared for this and has got nothing is removed again.
 Failures transfer_messages(const TransferPlan& plan, const TransferSources& sources,

@@ -188,9 +188,14 @@ void Delivery::append(Message message, Term form, std::size_t form_size, std::ui
     send_parts(message.body);
     batch_bytes_ += message.size() + form_size;
     batch_messages_ += count;
-    batch_.push_back(erlang::tuple({erlang::Binary{std::move(message.exchange)},
-                                    erlang::Binary{std::move(message.routing_key)}, std::move(form),
-                                    erlang::Binary{std::move(message.body)}}));
+    // An initializer list would copy the body.
+    std::vector<Term> parts;
+    parts.reserve(4);
+    parts.emplace_back(erlang::Binary{std::move(message.exchange)});
+    parts.emplace_back(erlang::Binary{std::move(message.routing_key)});
+    parts.push_back(std::move(form));
+    parts.emplace_back(erlang::Binary{std::move(message.body)});
+    batch_.push_back(erlang::tuple(std::move(parts)));
     if (batch_.size() == messages_limit || batch_bytes_ >= batch_limit) {
         send_batch();
     }
@@ -278,20 +283,19 @@ void Delivery::throw_if_stalled() const {
     }
 }
 
-void Delivery::await_confirms() {
+void Delivery::flush() {
     if (!batch_.empty()) {
         send_batch();
     }
+}
+
+void Delivery::await_confirms() {
+    flush();
     progressed_ = Clock::now();
     while (confirmed_ < next_) {
         deliver(erlang::list({}));
         throw_if_stalled();
     }
-}
-
-void Delivery::finish() {
-    await_confirms();
-    end();
 }
 
 void Delivery::end() {

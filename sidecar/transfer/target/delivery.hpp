@@ -27,8 +27,8 @@ public:
              DeliveryCallbacks callbacks);
 
     void add(Message message) override;
+    void flush() override;
     void await_confirms() override;
-    void finish() override;
     void end() override;
 
     // Whether the target takes this stored form, or "chunk".

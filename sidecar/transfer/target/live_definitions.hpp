@@ -18,7 +18,7 @@ struct Refusal {
     std::string reason;
 };
 
-// Declares one after the other. One that is refused concerns no other, but for what needs it.
+// Dependencies must come first. One that is refused concerns no other, but for what needs it.
 std::vector<Refusal> declare(Broker& broker, const std::vector<erlang::Term>& declarations);
 // The same for any operation that takes `definitions` and answers with `refused`.
 std::vector<Refusal> submit_definitions(Broker& broker, const std::string& operation,

@@ -74,10 +74,10 @@ public:
     // publishers. Throws Error failed: the queue was deleted, rejects messages, or confirms none
     // for five minutes.
     virtual void add(Message message) = 0;
+    // Sends any partial batch.
+    virtual void flush() = 0;
     // Sends any partial batch, and waits until everything is confirmed.
     virtual void await_confirms() = 0;
-    // Sends what is left, waits until everything is confirmed and ends the delivery.
-    virtual void finish() = 0;
     // Ends the delivery: the target forgets it.
     virtual void end() = 0;
     // After an Error: waits briefly for outstanding confirms, and returns the delivery's progress.

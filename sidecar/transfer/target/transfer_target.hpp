@@ -30,7 +30,7 @@ public:
                                            const std::vector<QueueMove>& queues) = 0;
     // Call read_definitions() first.
     virtual DefinitionRules definition_rules() = 0;
-    // Declares in order. A rejected declaration affects only those that depend on it.
+    // Dependencies must come first. A rejected declaration affects only those that depend on it.
     virtual std::vector<Refusal> declare(const std::vector<erlang::Term>& declarations) = 0;
 
     // Returns each queue's occupancy, in the order of `queues`; nothing if a queue reports none.

@@ -1,0 +1,109 @@
+// Restores that declare and deliver several queues at once.
+#include "sidecar/transfer/target/live_definitions.hpp"
+#include "tests/harness/administration.hpp"
+#include "tests/harness/temp_dir.hpp"
+#include "tests/transfer/two_brokers.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace overlap_cases {
+namespace {
+
+using namespace transfer_tests;
+using hot_backup::Error;
+using hot_backup::ErrorCode;
+
+// Not an Error, so the restore ends without tidying up.
+struct Killed {};
+
+Callbacks at_messages(std::map<std::uint64_t, std::function<void()>> actions) {
+    return {.progress = [steps = std::move(actions)](std::uint64_t done) {
+        if (steps.contains(done)) {
+            steps.at(done)();
+        }
+    }};
+}
+
+erlang::Term classic_queue(const std::string& vhost, std::size_t number) {
+    return erlang::tuple({erlang::atom("queue"), erlang::binary(vhost),
+                          erlang::binary(std::to_string(number)), erlang::binary("classic"),
+                          erlang::atom("false"), erlang::list({})});
+}
+
+TEST_CASE("overlap: a queue is sent before the previous one confirms, and each fails alone") {
+    for (const auto* queue : {"overlap.a", "overlap.b", "overlap.c"}) {
+        fill(source_broker(), "/", queue, "classic", 1);
+    }
+    const auto& target = target_broker();
+    const auto suspend_first = [&] { harness::suspend_queue(target, "overlap.a"); };
+    const auto resume_first_and_delete_second = [&] {
+        harness::resume_queue(target, "overlap.a");
+        harness::AmqpClient(target.amqp_port()).delete_queue("overlap.b");
+    };
+    const auto done = transfer(
+        {"//overlap.*"},
+        {.callbacks = at_messages({{1, suspend_first}, {2, resume_first_and_delete_second}}),
+         .throws_if_incomplete = false});
+    REQUIRE(done.failures.size() == 1);
+    CHECK_THAT(done.failures[0].what(), Catch::Contains("overlap.b"));
+    REQUIRE(done.outcomes.size() == 2);
+    CHECK(done.outcomes[0].move.to.name == "overlap.a");
+    CHECK(done.outcomes[0].audit.counted == 1U);
+    CHECK(done.outcomes[1].audit.counted == 1U);
+}
+
+TEST_CASE("overlap: queues that awaited their confirms at an interruption get no duplicates") {
+    constexpr std::size_t messages = 5;
+    std::vector<std::string> queues;
+    for (int n = 10; n < 30; ++n) {
+        queues.push_back("several." + std::to_string(n));
+        fill(source_broker(), "/", queues.back(), n % 4 == 0 ? "quorum" : "classic", messages);
+    }
+    const harness::TempDir directory;
+    const auto attempt = [&](const Callbacks& callbacks) {
+        return transfer({"//several.*"},
+                        {.journal = directory / "journal", .callbacks = callbacks});
+    };
+    const auto kill = [] { throw Killed(); };
+    const auto interrupt = [] { throw Error(ErrorCode::interrupted, "interrupted"); };
+    CHECK_THROWS_AS(attempt(at_messages({{10 * messages + 1, kill}})), Killed);
+    CHECK_THROWS_WITH(attempt(at_messages({{5 * messages + 1, interrupt}})), "interrupted");
+    forget_deliveries();
+
+    const auto done = attempt({});
+    REQUIRE(done.outcomes.size() == queues.size());
+    for (std::size_t n = 0; n < queues.size(); ++n) {
+        CAPTURE(queues[n]);
+        const auto& outcome = done.outcomes[n];
+        CHECK(outcome.move.to.name == queues[n]);
+        CHECK(outcome.earlier == (n < 15 ? messages : 0));
+        CHECK(outcome.doubtful_begin == outcome.doubtful_end);
+        const auto received = consume_all(target_broker(), "/", queues[n]);
+        REQUIRE(received.size() == messages);
+        for (std::size_t position = 0; position < messages; ++position) {
+            CHECK(received[position].body == body(position));
+        }
+    }
+}
+
+TEST_CASE("overlap: concurrent declarations name the refused ones, and obey a vhost's limit") {
+    const auto& target = target_broker();
+    harness::add_vhost(target, "unlimited");
+    harness::add_vhost(target, "limited");
+    target.eval(R"(ok = rabbit_vhost_limit:set(<<"limited">>, [{<<"max-queues">>, 1}], <<>>).)");
+    std::vector<erlang::Term> declarations;
+    declarations.reserve(34);
+    for (std::size_t n = 0; n < 30; ++n) {
+        declarations.push_back(classic_queue(n == 17 ? "absent" : "unlimited", n));
+    }
+    for (std::size_t n = 30; n < 34; ++n) {
+        declarations.push_back(classic_queue("limited", n));
+    }
+    const auto refusals = connect_to(target)->declare(declarations);
+    std::vector<std::size_t> refused;
+    std::ranges::transform(refusals, std::back_inserter(refused), &hot_backup::Refusal::number);
+    CHECK(refused == std::vector<std::size_t>{17, 31, 32, 33});
+}
+
+}  // namespace
+}  // namespace overlap_cases
