@@ -75,7 +75,7 @@ void resolve_cluster_criteria(Options& arguments, Output& output) {
 
 template <class Options>
 CommandTraits query_traits(const Options&) {
-    return {.prints_data = true};
+    return {.prints_data = true, .scratch = {ScratchUse::after_rereading}};
 }
 
 // A command without repository options still gets its keys from the environment.

@@ -11,6 +11,7 @@
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/storage/disk_guard.hpp"
+#include "sidecar/storage/scratch_cache.hpp"
 #include "sidecar/storage/store_address.hpp"
 #include "sidecar/storage/store_settings.hpp"
 
@@ -84,6 +85,7 @@ ExitCode set_up_and_run(const Invocation& invocation, Output& output) {
     const auto& repository = *invocation.repository;
     const auto& destination = traits.copy_destination;
     guard_running_nodes(traits.node);
+    scratch_cache().configure(traits.scratch);
     if (traits.cache != CacheUse::none) {
         enable_object_cache(traits.cache == CacheUse::routine);
     }
@@ -124,7 +126,11 @@ ExitCode run_invocation(const Invocation& invocation, Output& output) {
     keys_at_hand() = key_source(repository.keys, invocation.json, output);
     const ClusterRepositoriesScope cluster_repositories;
     try {
-        return set_up_and_run(invocation, output);
+        const auto code = set_up_and_run(invocation, output);
+        if (const auto obstacle = scratch_cache().obstacle(); !obstacle.empty()) {
+            output.detail("scratch space was unavailable: " + obstacle);
+        }
+        return code;
     } catch (const Error& error) {
         if (error.code() != ErrorCode::interrupted) {
             throw_if_interrupted();  // an interrupted call can look like any other failure

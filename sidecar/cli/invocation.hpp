@@ -4,6 +4,7 @@
 #include "sidecar/cli/arguments.hpp"
 #include "sidecar/cli/output/exit_code.hpp"
 #include "sidecar/cli/output/output.hpp"
+#include "sidecar/storage/scratch_location.hpp"
 
 #include <functional>
 #include <memory>
@@ -28,6 +29,7 @@ struct CommandTraits {
     NodeArguments node = {};  // the node to ask for its repository
     std::string copy_destination = {};
     bool password_in_url = false;  // causes a warning
+    ScratchOptions scratch = {};
 };
 
 struct Invocation {

@@ -1,8 +1,10 @@
 #include "sidecar/contents/backup_directory.hpp"
 
+#include "sidecar/base/cache_size.hpp"
 #include "sidecar/message_log/slice_table.hpp"
 #include "sidecar/rabbitmq/queue/transient_export.hpp"
 #include "sidecar/rabbitmq/queue/wal_scan.hpp"
+#include "sidecar/storage/scratch_cache.hpp"
 
 #include <algorithm>
 #include <array>
@@ -13,7 +15,7 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::uint64_t most_kept_bytes = std::uint64_t{256} << 20;
+constexpr std::uint64_t most_kept_bytes = std::uint64_t{64} << 20;
 constexpr std::uint64_t most_kept_of_first_backup = std::uint64_t{8} << 20;
 
 std::string_view first_component(std::string_view path) {
@@ -254,8 +256,18 @@ std::string_view BackupDirectory::read_piece(const File& file, std::size_t numbe
             keep = 0;
         }
     }
+    const bool uses_scratch =
+        is_shared_by_queues(file.path) && !extents_.contains({file.entry, number});
+    if (uses_scratch) {
+        if (const auto bytes = read_scratch(file, number, offset, size)) {
+            return *bytes;
+        }
+    }
     window_ = {};
     const auto content = extents_.content_of({file.entry, number});
+    if (uses_scratch) {
+        scratch_cache().offer(extent.digest, content);
+    }
     window_ = {file.path, begin, content};
     excerpts_.fill(extent, content);
     if (keep > 0 && node_->files.lists == table_.lists &&
@@ -264,6 +276,32 @@ std::string_view BackupDirectory::read_piece(const File& file, std::size_t numbe
         node_->kept.emplace(extent.digest.bytes, content.substr(content.size() - keep));
     }
     return content.substr(offset, size);
+}
+
+// While reads are sequential, each fetches more than the one before.
+std::optional<std::string_view> BackupDirectory::read_scratch(const File& file, std::size_t number,
+                                                              std::uint64_t offset,
+                                                              std::uint64_t size) {
+    constexpr std::uint64_t bytes_between_reports = std::uint64_t{4} << 20;
+    constexpr std::uint64_t max_lead = std::uint64_t{128} << 10;
+    if (unreported_scratch_bytes_ >= bytes_between_reports) {
+        unreported_scratch_bytes_ = 0;
+        before_read_(0);
+    }
+    const auto& extent = file.entry->extents[number];
+    const auto begin = file.blocks[number].end - extent.size;
+    const auto last = std::exchange(window_, {});
+    const bool continues = last.path == file.path && begin + offset >= last.offset &&
+                           begin + offset <= last.offset + last.content.size();
+    sequential_bytes_ = continues ? sequential_bytes_ + last.content.size() : 0;
+    const auto lead = std::min({sequential_bytes_ / 8, max_lead, extent.size - offset - size});
+    const auto start = scratch_cache().read(extent.digest, {offset, size + lead}, scratch_pages_);
+    if (!start) {
+        return std::nullopt;
+    }
+    unreported_scratch_bytes_ += scratch_pages_.size();
+    window_ = {file.path, begin + *start, scratch_pages_};
+    return window_.content.substr(offset - *start, size);
 }
 
 // Messages continue in the file with the next number.
@@ -278,7 +316,9 @@ FileExtent BackupDirectory::successor_of(FileExtent read) const {
         }
         read.number = is_index_extent(read) ? 1 : 0;
     }
-    return read.number < read.file->extents.size() ? read : FileExtent();
+    const bool is_needed =
+        read.number < read.file->extents.size() && !scratch_cache().contains(read.extent().digest);
+    return is_needed ? read : FileExtent();
 }
 
 void BackupDirectory::count_read(FileExtent read) {
@@ -291,7 +331,7 @@ void BackupDirectory::count_read(FileExtent read) {
 }
 
 bool BackupDirectory::rereads() const noexcept {
-    return reread_bytes_ >= std::uint64_t{16} << 20;
+    return reread_bytes_ >= cache_size(std::uint64_t{16} << 20);
 }
 
 bool BackupDirectory::expect(const DataFile& file, std::uint64_t offset, std::uint64_t size) {

@@ -11,10 +11,14 @@
 
 namespace hot_backup {
 
+// Extents of the files that queues share are offered to the scratch cache, so that each queue can
+// read its part without another download or decompression.
+//
 // Memory: the list of the files, an ExtentCache, and ExtentExcerpts if expect() is used.
 class BackupDirectory final : public DataDirectory {
 public:
-    // Called with the size of each extent before it is read. May throw.
+    // Called with the size of each extent before it is read from the repository, and with 0 at
+    // intervals while the scratch cache is read. May throw.
     using BeforeRead = std::function<void(std::uint64_t bytes)>;
 
     // The repository and `node` outlive it. One directory at a time may use a NodeCache.
@@ -45,7 +49,7 @@ private:
         bool is_directory = false;
         mutable std::vector<FileBlock> blocks = {};  // its extents; filled on first use
     };
-    // The extent that was read last.
+    // The extent that was read last, or pages of it.
     struct Window {
         std::string_view path;
         std::uint64_t offset = 0;
@@ -63,6 +67,8 @@ private:
     FileExtent successor_of(FileExtent read) const;
     std::string_view read_piece(const File& file, std::size_t number, std::uint64_t offset,
                                 std::uint64_t size);
+    std::optional<std::string_view> read_scratch(const File& file, std::size_t number,
+                                                 std::uint64_t offset, std::uint64_t size);
 
     BeforeRead before_read_;
     NodeCache* node_;
@@ -75,6 +81,9 @@ private:
 
     // Caches and read counters for the files that queues share.
     ScanCache own_scans_;
+    std::string scratch_pages_;
+    std::uint64_t sequential_bytes_ = 0;  // read from the scratch cache without a gap
+    std::uint64_t unreported_scratch_bytes_ = 0;
     ExtentExcerpts excerpts_;
     std::map<const Extent*, int> times_read_;
     std::uint64_t reread_bytes_ = 0;

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <functional>
 #include <list>
+#include <mutex>
 
 namespace hot_backup {
 
@@ -20,7 +21,8 @@ struct FileExtent {
     bool operator==(const FileExtent&) const = default;
 };
 
-// Memory: 16 MiB, and a Decompressor.
+// Memory: 16 MiB, and a Decompressor. A command has one for each node of each open backup, so a
+// cache that stays idle while others work is reduced to its last extent.
 class ExtentCache {
 public:
     // Called before each extent is read from the repository. May throw.
@@ -28,13 +30,12 @@ public:
     // The extent that a sequential reader needs after this one, if any.
     using Successor = std::function<FileExtent(FileExtent)>;
 
-    ExtentCache(ExtentReader reader, BeforeRead before_read, Successor successor)
-        : reader_(std::move(reader)),
-          before_read_(std::move(before_read)),
-          successor_(std::move(successor)) {}
+    ExtentCache(ExtentReader reader, BeforeRead before_read, Successor successor);
+    ~ExtentCache();
 
     // The result is valid until the next call. Throws like ExtentReader, but only for this extent.
     std::string_view content_of(FileExtent wanted);
+    bool contains(FileExtent wanted) const;
 
 private:
     struct Cached {
@@ -46,7 +47,11 @@ private:
     void follow(FileExtent wanted);
     void read_ahead();
     std::string make_room(std::uint64_t size);
+    void shrink_idle_caches();
+    void shrink();
 
+    mutable std::mutex mutex_;    // a cache of another thread may shrink this one
+    std::uint64_t last_use_ = 0;  // the bytes that all caches had loaded by then
     ExtentReader reader_;
     BeforeRead before_read_;
     Successor successor_;
@@ -59,8 +64,7 @@ private:
     FileExtent next_ahead_;
     std::uint64_t ahead_end_ = 0;   // the value of run_bytes_ on reaching next_ahead_
     std::deque<FileExtent> ahead_;  // in the decompressor
-    // Decompression is at most a third of a reader's work, and each thread costs up to 9 MB.
-    Decompressor decompressor_{std::min(spare_cores(), 3U)};
+    std::optional<Decompressor> decompressor_;
 };
 
 }  // namespace hot_backup

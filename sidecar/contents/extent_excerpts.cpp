@@ -1,5 +1,7 @@
 #include "sidecar/contents/extent_excerpts.hpp"
 
+#include "sidecar/base/cache_size.hpp"
+
 #include <algorithm>
 
 namespace hot_backup {
@@ -7,7 +9,7 @@ namespace hot_backup {
 bool ExtentExcerpts::expect(const Extent& extent, std::uint64_t offset, std::uint64_t size) {
     constexpr std::uint64_t max_bytes = std::uint64_t{64} << 20;
     reserved_ += size + 2 * sizeof(Part);
-    if (reserved_ > max_bytes) {
+    if (reserved_ > cache_size(max_bytes)) {
         return false;
     }
     auto& [parts, bytes] = extents_[&extent];

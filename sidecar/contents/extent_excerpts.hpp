@@ -1,5 +1,5 @@
 // Extent excerpts: keeps the parts of extents that will be read later, so that one decompression
-// serves many queues.
+// serves many queues. Used only if the scratch cache has no room.
 #pragma once
 
 #include "sidecar/repository/format/file_entry.hpp"

@@ -16,7 +16,7 @@ struct NodeCache {
     std::shared_ptr<BackupMetadata::Parsed> metadata;
     ScanCache scans;
     // Data that the next backup would read again: extents of indexes, and the ends of large extents
-    // at which a file continues. At most 256 MiB, and 8 MiB for the first backup: most queues never
+    // at which a file continues. At most 64 MiB, and 8 MiB for the first backup: most queues never
     // change.
     Extents kept;
     std::uint64_t kept_bytes = 0;

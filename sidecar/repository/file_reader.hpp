@@ -17,6 +17,8 @@ public:
     std::string_view read(const std::string& path, const Extent& extent);
     // Its stored bytes, checked. Errors as of PackReader.
     std::string_view read_stored(const Extent& extent) { return pack_of(extent).read(extent); }
+    // Frees the open pack and its buffers, until the next read.
+    void close_pack() { pack_.reset(); }
 
 private:
     PackReader& pack_of(const Extent& extent);

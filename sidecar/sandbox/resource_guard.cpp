@@ -3,9 +3,7 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/sandbox/available_memory.hpp"
 #include "sidecar/storage/disk_guard.hpp"
-
-#include <linux/magic.h>
-#include <sys/vfs.h>
+#include "sidecar/storage/scratch_location.hpp"
 
 #include <algorithm>
 #include <string>
@@ -27,11 +25,6 @@ constexpr const char* disk_hint =
 constexpr const char* memory_hint =
     "Raise the memory limit of the container or service, or run this command on another machine "
     "that can read the repository.";
-
-bool is_in_memory(const Path& directory) {
-    struct statfs status {};
-    return ::statfs(directory.c_str(), &status) == 0 && status.f_type == TMPFS_MAGIC;
-}
 
 }  // namespace
 

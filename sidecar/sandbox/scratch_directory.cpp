@@ -1,6 +1,5 @@
 #include "sidecar/sandbox/scratch_directory.hpp"
 
-#include "sidecar/base/environment.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/storage/disk_guard.hpp"
 #include "sidecar/storage/target_file.hpp"
@@ -59,22 +58,6 @@ void remove_abandoned_scratch(const Path& parent) {
             }
         }
     }
-}
-
-Path default_scratch_parent() {
-    const auto variable = [](const char* name) {
-        return Path(environment_value(name).value_or(""));
-    };
-    if (auto chosen = variable("TMPDIR"); !chosen.empty()) {
-        return chosen;
-    }
-    for (const Path& place :
-         {Path("/var/tmp"), variable("RABBITMQ_MNESIA_BASE"), Path("/var/lib/rabbitmq/mnesia")}) {
-        if (!place.empty() && ::access(place.c_str(), W_OK | X_OK) == 0) {
-            return place;
-        }
-    }
-    return "/var/tmp";
 }
 
 ScratchDirectory::ScratchDirectory(const Path& parent, std::uint64_t needed) {

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "sidecar/base/descriptor.hpp"
-#include "sidecar/storage/file_system.hpp"
+#include "sidecar/storage/scratch_location.hpp"
 
 #include <cstdint>
 #include <string_view>
@@ -38,10 +38,5 @@ private:
 
 // Removes those below `parent` that killed processes have left, as far as it can.
 void remove_abandoned_scratch(const Path& parent);
-
-// The directory that the environment names for temporary files (TMPDIR), else /var/tmp, for /tmp is
-// often in memory. In a container whose root is read-only that is not writable: then where RabbitMQ
-// has the data directories of its nodes (RABBITMQ_MNESIA_BASE), beside them.
-Path default_scratch_parent();
 
 }  // namespace hot_backup

@@ -3,12 +3,18 @@
 #include "sidecar/backup/coverage_notices.hpp"
 #include "sidecar/standby/standby_operations.hpp"
 #include "sidecar/standby/stream_sync.hpp"
+#include "sidecar/storage/scratch_cache.hpp"
 
 #include <algorithm>
 #include <ranges>
 
 namespace hot_backup {
 namespace {
+
+// A follower runs for months, so it keeps scratch space for no longer than a round.
+struct ScratchOfRound {
+    ~ScratchOfRound() { scratch_cache().clear(); }
+};
 
 constexpr std::size_t most_problems = 20;
 
@@ -72,6 +78,7 @@ Replica::Replica(PluginTarget& target, const std::vector<Repository>& repositori
       definitions_(target, state.own, state.quorum, state.exclusion) {}
 
 Round Replica::apply(const std::string& backup, bool compare, const SourceChoice& choice) {
+    const ScratchOfRound scratch;
     const auto recorded = to_text(state_);
     const auto boots = activity_on_standby(standby_).boots;
     const bool is_chosen = choice.newest && choice.newest->id == backup;

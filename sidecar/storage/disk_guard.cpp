@@ -1,6 +1,7 @@
 #include "sidecar/storage/disk_guard.hpp"
 
 #include "sidecar/base/text.hpp"
+#include "sidecar/storage/scratch_cache.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -48,6 +49,9 @@ std::optional<std::string> DiskGuard::shortage(FileSystem& file_system, const Pa
     }
     if (space.available >= bytes && left >= reserve) {
         return std::nullopt;
+    }
+    if (scratch_cache().make_room_at(path)) {
+        return shortage(file_system, path, bytes);
     }
     return megabytes(space.available) + " are free" +
            (bytes > 0 ? ", " + megabytes(bytes) + " are needed" : "") +

@@ -25,7 +25,8 @@ public:
 
     std::vector<NodeLimits> nodes();
 
-    // Why `bytes` more do not fit at the existing `path`; nothing if they do.
+    // Why `bytes` more do not fit at the existing `path`; nothing if they do. Frees the scratch
+    // cache before it reports a shortage.
     std::optional<std::string> shortage(FileSystem& file_system, const Path& path,
                                         std::uint64_t bytes);
     // Throws SystemError ENOSPC: "there is not enough space PURPOSE: SHORTAGE".

@@ -255,7 +255,8 @@ void define_history(Commands& commands) {
         .bind = bind_history,
         .traits = [](const auto& arguments) -> CommandTraits {
             return {.prints_data = true,
-                    .cache = arguments.exact ? CacheUse::none : CacheUse::routine};
+                    .cache = arguments.exact ? CacheUse::none : CacheUse::routine,
+                    .scratch = {ScratchUse::after_rereading}};
         },
         .run = history_command,
     });

@@ -249,7 +249,8 @@ void define_verify(Commands& commands) {
         .validate = validate_backup_choice,
         .traits = [](const auto& arguments) -> CommandTraits {
             return {.cache = arguments.only_new ? CacheUse::routine : CacheUse::none,
-                    .node = arguments.peers.node};
+                    .node = arguments.peers.node,
+                    .scratch = {ScratchUse::at_once, arguments.sandbox.scratch}};
         },
         .prepare =
             [](auto& arguments, Output& output) {

@@ -384,10 +384,12 @@ void define_restore(Commands& commands) {
         .traits = [](const auto& arguments) -> CommandTraits {
             const bool needs_repository =
                 !arguments.if_lost || !has_node_data(arguments.target_dir);
+            const auto use = arguments.dry_run ? ScratchUse::after_rereading : ScratchUse::at_once;
             return {.prints_data = arguments.dry_run,
                     .setup = needs_repository ? RepositorySetup::locate : RepositorySetup::none,
                     .node = arguments.target.node(),
-                    .password_in_url = arguments.target.password_in_url};
+                    .password_in_url = arguments.target.password_in_url,
+                    .scratch = {use, arguments.sandbox.scratch}};
         },
         .run =
             [](const auto& arguments, Output& output) {

@@ -418,7 +418,8 @@ void define_standby(Commands& commands) {
         .traits = [](const auto& arguments) -> CommandTraits {
             return {.prints_data = arguments.action == "status" || arguments.dry_run,
                     .setup = RepositorySetup::validate,
-                    .node = arguments.node};
+                    .node = arguments.node,
+                    .scratch = {ScratchUse::at_once}};
         },
         .run = standby_command,
     });

@@ -205,10 +205,13 @@ void define_messages(Commands& commands) {
         .bind = bind_messages,
         .validate = validate_messages,
         .traits = [](const auto& arguments) -> CommandTraits {
+            const bool reads_few = arguments.count || arguments.page || arguments.serve;
+            const auto use = reads_few ? ScratchUse::after_rereading : ScratchUse::at_once;
             return {.prints_data = true,
                     .setup = arguments.directory.path.empty() ? RepositorySetup::locate
                                                               : RepositorySetup::none,
-                    .node = arguments.node};
+                    .node = arguments.node,
+                    .scratch = {use, arguments.sandbox.scratch}};
         },
         .run = messages_command,
     });

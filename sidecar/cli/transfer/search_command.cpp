@@ -204,7 +204,7 @@ void define_search(Commands& commands) {
         .bind = bind_search,
         .validate = validate_search,
         .traits = [](const auto& arguments) -> CommandTraits {
-            return {.prints_data = true, .node = arguments.node};
+            return {.prints_data = true, .node = arguments.node, .scratch = {ScratchUse::at_once}};
         },
         .run = search_command,
     });

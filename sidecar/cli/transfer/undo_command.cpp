@@ -255,7 +255,8 @@ void define_undo(Commands& commands) {
         .validate = validate_undo,
         .traits = [](const auto& arguments) -> CommandTraits {
             return {.prints_data = arguments.query.is_empty() || arguments.request.dry_run,
-                    .node = arguments.target.node()};
+                    .node = arguments.target.node(),
+                    .scratch = {ScratchUse::at_once, arguments.sandbox.scratch}};
         },
         .run = undo_command,
     });

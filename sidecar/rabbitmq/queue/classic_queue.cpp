@@ -9,6 +9,7 @@
 #include "sidecar/rabbitmq/queue/transient_export.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <deque>
 #include <limits>
 
@@ -26,6 +27,27 @@ struct QueueStoreScan {
         std::uint64_t end() const { return offset + queue_store_header + size; }
     };
     std::vector<Record> records;
+};
+
+// A Bloom filter with one hash. Each queue looks at every record of the shared store, and this
+// rejects most records of other queues without a search.
+class MessageIdFilter {
+public:
+    explicit MessageIdFilter(std::size_t ids)
+        : mask_(std::bit_ceil(32 * ids) - 1), bits_(mask_ + 1) {}
+
+    void add(const ClassicMessageId& id) { bits_[bit_of(id)] = true; }
+    bool may_contain(const ClassicMessageId& id) const { return bits_[bit_of(id)]; }
+
+private:
+    // RabbitMQ's IDs are pseudorandom already.
+    std::size_t bit_of(const ClassicMessageId& id) const {
+        const auto [first, second] = std::bit_cast<std::array<std::uint64_t, 2>>(id);
+        return (first + second) & mask_;
+    }
+
+    std::size_t mask_;
+    std::vector<bool> bits_;
 };
 
 class ClassicQueue final : public QueueContents {
@@ -226,18 +248,25 @@ private:
             return;
         }
         std::ranges::sort(shared, {}, &SharedMessage::id);
+        MessageIdFilter filter(shared.size());
+        for (const auto& message : shared) {
+            filter.add(message.id);
+        }
         std::size_t missing = shared.size();
         scan_shared_store(data_, store, [&](const DataFile& file, auto records) {
-            missing -= locate_in(file, records, shared);
+            missing -= locate_in(file, records, shared, filter);
             return missing > 0;
         });
     }
 
     // Returns the number of entries that got a location.
     std::size_t locate_in(const DataFile& file, std::span<const SharedRecord> records,
-                          const std::deque<SharedMessage>& shared) {
+                          const std::deque<SharedMessage>& shared, const MessageIdFilter& filter) {
         std::size_t found = 0;
         for (const auto& record : records) {
+            if (!filter.may_contain(record.id)) {
+                continue;
+            }
             for (const auto& message :
                  std::ranges::equal_range(shared, record.id, {}, &SharedMessage::id)) {
                 if (Location& location = locations_[message.position]; location.file == absent) {

@@ -9,9 +9,26 @@
 namespace hot_backup {
 namespace {
 
-// The messages of one file. Both functions continue after the last known record.
+// The messages of one file. A scan continues after the last known record.
 struct SharedStoreScan {
     std::vector<SharedRecord> records;
+    std::vector<FileBlock> scanned;  // the file's blocks when the records were last complete
+
+    // Holes may follow the last record, and must not be read again for each queue.
+    void complete(DataDirectory& data, const DataFile& file) {
+        const auto blocks = data.blocks(file);
+        if (!blocks.empty() && std::ranges::equal(blocks, scanned)) {
+            return;
+        }
+        scanned.clear();
+        if (file.path.ends_with(".sqs")) {
+            complete_v2(data, file);
+        } else {
+            complete_v1(data, file);
+        }
+        records.shrink_to_fit();
+        scanned.assign(blocks.begin(), blocks.end());
+    }
 
     void complete_v1(DataDirectory& data, const DataFile& file) {
         constexpr std::size_t length_size = 8;
@@ -66,11 +83,7 @@ void scan_shared_store(
             SharedStoreScan uncached;
             auto* cache = data.shared_scans();
             auto& scan = cache != nullptr ? cache->resume<SharedStoreScan>(data, file) : uncached;
-            if (suffix == ".sqs") {
-                scan.complete_v2(data, file);
-            } else {
-                scan.complete_v1(data, file);
-            }
+            scan.complete(data, file);
             if (!consume(file, scan.records)) {
                 return;
             }

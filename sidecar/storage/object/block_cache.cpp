@@ -1,5 +1,7 @@
 #include "sidecar/storage/object/block_cache.hpp"
 
+#include "sidecar/base/cache_size.hpp"
+
 #include <algorithm>
 
 namespace hot_backup {
@@ -45,7 +47,7 @@ BlockCache::Gap BlockCache::reserve(const StoredObject& object, std::uint64_t fi
     if (!gap.blocks.empty()) {
         gap.first_block = places_.at(id_of(object, first))->block;
     }
-    while (memory_ > most_memory && entries_.size() > gap.blocks.size()) {
+    while (memory_ > cache_size(most_memory) && entries_.size() > gap.blocks.size()) {
         forget(std::prev(entries_.end()));
     }
     return gap;

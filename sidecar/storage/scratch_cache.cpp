@@ -1,0 +1,154 @@
+#include "sidecar/storage/scratch_cache.hpp"
+
+#include "sidecar/base/cache_size.hpp"
+#include "sidecar/storage/disk_guard.hpp"
+#include "sidecar/storage/lease.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+// The headroom covers what other processes write between two checks.
+constexpr std::chrono::milliseconds scratch_check_interval{50};
+constexpr std::uint64_t scratch_headroom = std::uint64_t{128} << 20;
+
+std::string lack_of_space_in(const Path& directory) {
+    return "there is not enough free space in " + directory.string();
+}
+
+}  // namespace
+
+void ScratchCache::configure(const ScratchOptions& options) {
+    clear();
+    const std::lock_guard lock(mutex_);
+    options_ = options;
+    directory_.clear();
+}
+
+void ScratchCache::offer(const Digest& digest, std::string_view content) {
+    const std::lock_guard lock(mutex_);
+    if (!is_worth_storing(digest, content.size())) {
+        return;
+    }
+    try {
+        store(digest, content);
+    } catch (const Error& error) {
+        has_failed_ = true;
+        drop(error.what());
+    }
+}
+
+bool ScratchCache::is_worth_storing(const Digest& digest, std::uint64_t size) {
+    constexpr std::uint64_t negligible_bytes = std::uint64_t{4} << 20;
+    constexpr int reads_of_one_count = 2;  // the scan of a Raft log, and its replay
+    if (options_.use == ScratchUse::none || has_failed_ || entries_.contains(digest.bytes)) {
+        return false;
+    }
+    offered_bytes_ += size;
+    const bool is_needed_again =
+        options_.use == ScratchUse::at_once || ++times_offered_[digest.bytes] > reads_of_one_count;
+    return is_needed_again && offered_bytes_ > cache_size(negligible_bytes);
+}
+
+void ScratchCache::store(const Digest& digest, std::string_view content) {
+    if (directory_.empty()) {
+        directory_ = scratch_directory_on_disk(options_.directory);
+    }
+    // A restore writes as much again, often to the same disk.
+    const auto new_size = (file_ ? file_->size() : 0) + content.size();
+    if (spare_space() < content.size() + new_size + 2 * scratch_headroom) {
+        obstacle_ = lack_of_space_in(directory_);
+        return;
+    }
+    if (!watcher_.joinable()) {
+        watcher_ = repeat_in_background(scratch_check_interval, [this] {
+            watch_disk();
+            return true;
+        });
+    }
+    if (!file_) {
+        file_.emplace(directory_);
+    }
+    entries_.emplace(digest.bytes, file_->append(content));
+}
+
+// If no node has answered, one that this user cannot reach may still use the disk.
+std::uint64_t ScratchCache::spare_space() {
+    constexpr std::uint64_t max_assumed_reserve = std::uint64_t{16} << 30;
+    const auto nodes = guard_.nodes();
+    const auto space = posix_file_system().space(directory_);
+    auto reserve = nodes.empty() ? std::min(space.total / 10, max_assumed_reserve) : 0;
+    for (const auto& node : nodes) {
+        reserve = std::max(reserve, disk_reserve(node, directory_).bytes);
+    }
+    return space.available - std::min(space.available, reserve);
+}
+
+void ScratchCache::watch_disk() {
+    const std::lock_guard lock(mutex_);
+    try {
+        if (file_ && spare_space() < scratch_headroom) {
+            drop(lack_of_space_in(directory_));
+        }
+    } catch (const Error& error) {
+        drop(error.what());
+    }
+}
+
+bool ScratchCache::contains(const Digest& digest) {
+    const std::lock_guard lock(mutex_);
+    return entries_.contains(digest.bytes);
+}
+
+std::optional<std::uint64_t> ScratchCache::read(const Digest& digest, ByteRange range,
+                                                std::string& pages) {
+    const std::lock_guard lock(mutex_);
+    const auto entry = entries_.find(digest.bytes);
+    if (entry == entries_.end() || range.offset + range.size > entry->second.size) {
+        return std::nullopt;
+    }
+    try {
+        return file_->read(entry->second, range, pages);
+    } catch (const Error& error) {
+        has_failed_ = true;
+        drop(error.what());
+        return std::nullopt;
+    }
+}
+
+void ScratchCache::clear() {
+    const std::lock_guard lock(mutex_);
+    drop({});
+    has_failed_ = false;
+    offered_bytes_ = 0;
+    times_offered_.clear();
+}
+
+bool ScratchCache::make_room_at(const Path& path) {
+    const std::lock_guard lock(mutex_);
+    if (!file_ || !shares_space(directory_, path)) {
+        return false;
+    }
+    drop(lack_of_space_in(directory_));
+    return true;
+}
+
+std::string ScratchCache::obstacle() {
+    const std::lock_guard lock(mutex_);
+    return obstacle_;
+}
+
+void ScratchCache::drop(std::string reason) {
+    entries_.clear();
+    file_.reset();
+    obstacle_ = std::move(reason);
+}
+
+// The guard is constructed first, so it outlives the watcher.
+ScratchCache& scratch_cache() {
+    static ScratchCache cache(disk_guard());
+    return cache;
+}
+
+}  // namespace hot_backup
