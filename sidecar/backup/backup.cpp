@@ -328,6 +328,7 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
     broker.end_checkpoint();
     if (work.plan.has_census) {
         summary.coverage = queues.conclude(image.dead_letters_at_risk, counted, work.warnings);
+        flow.depths = queues.quorum_depths();
     } else {
         work.warnings.emplace_back(
             "the node runs an older plugin, which cannot flush classic queues: the backup has no "
@@ -343,11 +344,11 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
             work.warnings.push_back(*warning);
         }
     }
-    // A tenth of the time so far, and too little for the connection to time out.
+    // Half of the time so far, and too little for the connection to time out.
     const auto allowed =
-        std::min<Clock::duration>((Clock::now() - started) / 10, std::chrono::seconds(2));
+        std::min<Clock::duration>((Clock::now() - started) / 2, std::chrono::seconds(2));
     write_wal_indexes(work.writer, work.repository, work.parent_backup.backup().get(), files,
-                      Clock::now() + allowed);
+                      summary, Clock::now() + allowed);
     write_slices(work, files, summary);
     if (work.sharing != nullptr) {
         work.sharing->resolve(files);

@@ -7,6 +7,7 @@
 #include "sidecar/backup/census.hpp"
 #include "sidecar/backup/creation_log.hpp"
 #include "sidecar/backup/queue_statistics_file.hpp"
+#include "sidecar/contents/queue_flow.hpp"
 
 namespace hot_backup {
 
@@ -21,6 +22,8 @@ public:
     // `unsettled`: the dead letters at risk, if the pause has checked them.
     Coverage conclude(std::optional<std::uint64_t> unsettled, QueueStatisticsFile& statistics,
                       std::vector<std::string>& warnings) const;
+    // At the last flush, of the queues whose leaders were on this node throughout the pause.
+    std::map<QueueName, QuorumDepth> quorum_depths() const;
 
 private:
     void store_transient();

@@ -1,8 +1,9 @@
 #include "sidecar/backup/wal_indexes.hpp"
 
-#include "sidecar/contents/node/live_directory.hpp"
-#include "sidecar/rabbitmq/queue/wal_scan.hpp"
+#include "sidecar/backup/raft_image.hpp"
+#include "sidecar/rabbitmq/queue/ra_log.hpp"
 #include "sidecar/repository/file_reader.hpp"
+#include "sidecar/undo_log/raft_outline.hpp"
 
 #include <algorithm>
 
@@ -27,47 +28,50 @@ std::string earlier_wal_index(const Repository& repository, const ParentFiles* p
     return {};
 }
 
-// Nothing if the node has deleted the log meanwhile, or if it is unreadable.
-std::optional<std::string> index_live_wal(const Path& origin, std::uint64_t size,
-                                          std::string_view earlier,
-                                          std::chrono::steady_clock::time_point deadline) try {
-    LiveDirectory node({{"data", origin.parent_path()}});
-    const auto log = node.find(origin.filename().string());
-    if (!log || log->size < size) {
-        return std::nullopt;
-    }
-    return WalScan::build_index(node, {log->path, size}, earlier, [&](std::uint64_t scanned) {
-        return scanned < 2 * min_indexed_wal || std::chrono::steady_clock::now() < deadline;
-    });
+// Empty if the node has deleted a log meanwhile, or if that is unreadable.
+std::string try_indexing(const std::function<std::string()>& build) try {
+    return build();
 } catch (const Error&) {
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace
 
 void write_wal_indexes(BackupWriter& writer, const Repository& repository,
                        const ParentFiles* parent, const std::vector<FileEntry>& files,
-                       std::chrono::steady_clock::time_point deadline) {
-    constexpr std::string_view data = "data/";
-    std::map<std::string, const FileEntry*> logs;  // by the path of the index
-    for (const auto& file : files) {
-        const bool inside = file.path.starts_with(data);
-        const auto path = std::string_view(file.path).substr(inside ? data.size() : 0);
-        if (file.size > min_indexed_wal && path.starts_with("quorum") && path.ends_with(".wal")) {
-            // As for a reader, a separate disk replaces what is left in the data directory.
-            auto& log = logs[wal_index_path(path)];
-            log = inside && log != nullptr ? log : &file;
-        }
-    }
-    for (const auto& [path, log] : logs) {
-        if (const auto index =
-                index_live_wal(log->origin.value_or(Origin()).path, log->size,
-                               earlier_wal_index(repository, parent, path), deadline)) {
+                       const Summary& summary, std::chrono::steady_clock::time_point deadline) {
+    constexpr std::uint64_t always_scanned = std::uint64_t{64} << 20;
+    RaftImage image(files);
+    const auto goes_on = [&](std::uint64_t scanned) {
+        return scanned < always_scanned || std::chrono::steady_clock::now() < deadline;
+    };
+    const auto add = [&](const std::string& path, const auto& build) {
+        const auto earlier = earlier_wal_index(repository, parent, path);
+        if (const auto bytes = try_indexing([&] { return build(earlier); }); !bytes.empty()) {
             auto stored = writer.add_file(path, std::string(wal_index_kind));
-            stored.append(*index);
+            stored.append(bytes);
             stored.close();
         }
+    };
+    for (const auto& log : ra_write_ahead_logs(image, "quorum/" + summary.node)) {
+        if (log.size > min_indexed_wal) {
+            add(wal_index_path(log.path), [&](std::string_view earlier) {
+                return WalScan::build_index(image, log, earlier, goes_on);
+            });
+        }
     }
+    const auto is_unchanged = [&](const DataFile& segment) {
+        const auto& entry = image.entry_of(segment);
+        const auto* before = parent != nullptr ? parent->find(entry.path) : nullptr;
+        return before != nullptr && std::ranges::equal(before->extents, entry.extents, {},
+                                                       &Extent::digest, &Extent::digest);
+    };
+    add(std::string(raft_outline_path), [&](std::string_view earlier) {
+        const auto outline = build_raft_outline({image, summary.node, summary.identity.timeline,
+                                                 summary.instant, is_unchanged, goes_on},
+                                                parse_raft_outline(earlier));
+        return outline.members.empty() ? std::string() : encode_raft_outline(outline);
+    });
 }
 
 }  // namespace hot_backup

@@ -2,6 +2,7 @@
 
 #include "sidecar/rabbitmq/message/stored_form.hpp"
 #include "sidecar/rabbitmq/queue/classic_queue.hpp"
+#include "sidecar/rabbitmq/queue/member_choice.hpp"
 #include "sidecar/rabbitmq/queue/queue_members.hpp"
 #include "sidecar/rabbitmq/queue/quorum_queue.hpp"
 #include "sidecar/rabbitmq/queue/stream_queue.hpp"
@@ -141,7 +142,8 @@ std::vector<std::string> BackupQueues::electable_members(const QueueName& queue)
     std::size_t votes = 0;
     for (const auto& member : members) {
         for (auto* node : members_of({member, {member}, {}})) {
-            if (const auto log = node->quorum_queues.open(queue.vhost, queue.name)) {
+            if (const auto log =
+                    node->quorum_queues.open(queue.vhost, queue.name, RaSystem::Part::end)) {
                 by_last_entry[log->last()].push_back(member);
             } else {
                 ++votes;
@@ -201,7 +203,34 @@ std::optional<RaLog> BackupQueues::open_newest_log(const QueueName& queue) {
             nodes.push_back(&member->quorum_queues);
         }
     }
-    return newest_log(nodes, queue.vhost, queue.name);
+    return MemberChoice(nodes, queue.vhost, queue.name).next();
+}
+
+std::optional<RaLog> BackupQueues::open_newest_log(const std::set<std::string>& uids) {
+    std::pair<std::uint64_t, std::uint64_t> newest;
+    std::pair<RaSystem*, std::string> holder;
+    for (const auto& node : backup_.nodes) {
+        auto& system = open_node(node).quorum_queues;
+        for (const auto& uid : uids) {
+            if (const auto last = system.open_server(uid, RaSystem::Part::end).last();
+                last > newest) {
+                newest = last;
+                holder = {&system, uid};
+            }
+        }
+    }
+    if (holder.first == nullptr) {
+        return std::nullopt;
+    }
+    return holder.first->open_server(holder.second);
+}
+
+RaSystem& BackupQueues::raft_system(const std::string& node) {
+    return members_of({node, {node}, {}}).at(0)->quorum_queues;
+}
+
+void BackupQueues::share_logs(std::map<std::string, RaSystem::Shared>& shared) {
+    shared_logs_ = &shared;
 }
 
 QueueCounts BackupQueues::open_ahead(const QueueName& queue) {
@@ -298,8 +327,8 @@ Digest BackupQueues::fingerprint(const QueueName& queue, bool with_shared_store)
 }
 
 // Queues that share a write-ahead log or a message store may each need a little of every extent.
-// Once that shows, one pass over the extents serves this queue and as many of the following ones as
-// fit.
+// If the scratch cache has no room for those, one pass over the extents serves this queue and as
+// many of the following ones as fit into memory.
 void BackupQueues::plan_batch(const QueueName& first) {
     if ((batch_ && first >= batch_->first && first <= batch_->second) ||
         std::ranges::none_of(nodes_, [](auto& node) { return node.second.directory.rereads(); })) {
@@ -323,8 +352,10 @@ bool BackupQueues::expect_shared(const QueueName& queue, const Definition& defin
                            .expect(*place.file, place.offset, place.size);
     };
     if (definition.type == QueueType::quorum) {
-        for (auto* member : members_of(definition.placement)) {
-            member->quorum_queues.for_each_written_ahead(queue.vhost, queue.name, expect);
+        if (const auto log = open_newest_log(queue)) {
+            for (const auto& entry : log->entries().all()) {
+                expect(log->locate(entry.index));
+            }
         }
     } else if (definition.type == QueueType::classic) {
         const auto contents = open_contents(queue, definition);
@@ -372,7 +403,11 @@ std::vector<DataDirectory*> BackupQueues::directories() {
 BackupQueues::Node& BackupQueues::open_node(const BackedUpNode& node) {
     const auto& name = node.summary.node;
     auto* cache = caches_ != nullptr ? &(*caches_)[name] : nullptr;
-    return nodes_.try_emplace(name, node, before_read_, cache).first->second;
+    auto& opened = nodes_.try_emplace(name, node, before_read_, cache).first->second;
+    if (shared_logs_ != nullptr) {
+        opened.quorum_queues.share((*shared_logs_)[name]);
+    }
+    return opened;
 }
 
 std::unique_ptr<QueueContents> BackupQueues::open_contents(const QueueName& queue,

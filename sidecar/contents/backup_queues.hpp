@@ -95,8 +95,14 @@ public:
     std::set<std::string> member_uids(const QueueName& queue);
     // Opens the remaining Raft logs with these UIDs, even if their queue was deleted.
     std::vector<RaLog> open_logs(const std::set<std::string>& uids);
-    // Returns newest_log() of a quorum queue; nothing for any other type.
+    // Opens only the newest of them.
+    std::optional<RaLog> open_newest_log(const std::set<std::string>& uids);
+    // Returns the first log of a quorum queue's MemberChoice; nothing for any other type.
     std::optional<RaLog> open_newest_log(const QueueName& queue);
+    // The quorum queues of a node that the backup has.
+    RaSystem& raft_system(const std::string& node);
+    // As RaSystem::share(), by node.
+    void share_logs(std::map<std::string, RaSystem::Shared>& shared);
     // The node of a classic queue.
     const std::string& home_of(const QueueName& queue) {
         return definition_of(queue).placement.leader;
@@ -156,6 +162,7 @@ private:
     std::set<QueueName> read_from_minority_;
     BackupDirectory::BeforeRead before_read_;
     NodeCaches* caches_;
+    std::map<std::string, RaSystem::Shared>* shared_logs_ = nullptr;
     std::map<std::string, Node> nodes_;  // opened on demand
     BackupMetadata metadata_;
     std::optional<std::pair<QueueName, QueueName>> batch_;  // its first and last queue

@@ -36,6 +36,8 @@ void add_flow_line(const JsonValue& line, NodeFlow& flow) {
         flow.run = number("run");
     } else if (line.member("consumed")) {
         flow.channels[{text("vhost"), text("name")}] = {number("published"), number("consumed")};
+    } else if (line.member("index")) {
+        flow.depths[{text("vhost"), text("name")}] = {number("index"), number("messages")};
     } else if (line.member("process")) {
         auto& own = flow.own[{text("vhost"), text("name")}];
         own = {number("process"), number("arrivals"), number("messages")};
@@ -73,6 +75,9 @@ std::string format_flow(const NodeFlow& flow) {
             counters["unacknowledged"] = own.outflow->unacknowledged;
         }
         content += flow_line(queue, counters);
+    }
+    for (const auto& [queue, depth] : flow.depths) {
+        content += flow_line(queue, {{"index", depth.index}, {"messages", depth.messages}});
     }
     return content;
 }

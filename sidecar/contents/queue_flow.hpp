@@ -38,11 +38,21 @@ struct ChannelFlow {
     bool operator==(const ChannelFlow&) const = default;
 };
 
+// A quorum queue's messages after one entry of its log, without the dead letters that it holds.
+// Each later entry adds at most one.
+struct QuorumDepth {
+    std::uint64_t index = 0;
+    std::uint64_t messages = 0;
+
+    bool operator==(const QuorumDepth&) const = default;
+};
+
 struct NodeFlow {
     // Two readings of `channels` are comparable only if this is equal. None: they are unknown.
     std::optional<std::uint64_t> run = {};
     std::map<QueueName, ChannelFlow> channels = {};  // absent: zero
     std::map<QueueName, OwnFlow> own = {};           // absent: unknown
+    std::map<QueueName, QuorumDepth> depths = {};    // absent: unknown
 
     bool operator==(const NodeFlow&) const = default;
 };

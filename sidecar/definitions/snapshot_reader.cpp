@@ -155,6 +155,12 @@ Digest Snapshot::digest_of(Category category) {
     return sum.digest();
 }
 
+Digest Snapshot::digest_of_definitions() {
+    Checksum sum;
+    for_each_item(~bit_of(Category::other), [&](const Item& item) { sum.update(item.data); });
+    return sum.digest();
+}
+
 bool Snapshot::stands(const Item& item, std::uint64_t position) const {
     if (index_.last_deletions_.empty()) {
         return true;

@@ -76,6 +76,8 @@ public:
     void for_each(Category category, const std::function<void(const erlang::Term&)>& consume);
     // Equal for two snapshots only if they have the same records of the category. Decodes none.
     Digest digest_of(Category category);
+    // The same for all categories but `other`.
+    Digest digest_of_definitions();
     // By all calls so far. Whoever derives a result from the snapshot has to report them.
     const SkippedRecords& skipped() const noexcept { return skipped_; }
 

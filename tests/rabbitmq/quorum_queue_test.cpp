@@ -184,6 +184,74 @@ TEST_CASE("a new leader's entries replace the old ones, and its member is the on
           "ax");
 }
 
+TEST_CASE("the first member is read, and only the end of a newer one") {
+    Member lagging(7);
+    Member newest(7);
+    for (auto* member : {&lagging, &newest}) {
+        for (int number = 0; number < 100; ++number) {
+            member->apply({atom("garbage_collection"), binary(std::string(100'000, '.'))});
+        }
+        publish(*member, "ab");
+    }
+    publish(newest, "cd");
+    auto& files = newest.directory;
+    const auto log = files.find(wal_path).value();
+    files.files[hot_backup::wal_index_path(wal_path)] =
+        hot_backup::WalScan::build_index(files, log, {}, [](std::uint64_t) { return true; });
+    files.bytes_read = 0;
+    hot_backup::RaSystem first(lagging.directory, "rabbit@a");
+    hot_backup::RaSystem second(files, "rabbit@a");
+    CHECK(contents_of(*hot_backup::open_quorum_queue(std::array{&first, &second}, "/", "größe")) ==
+          "abcd");
+    CHECK(files.bytes_read < log.size / 4);
+
+    INFO("a corrupt first member is passed over");
+    const auto index = hot_backup::wal_index_path(wal_path);
+    lagging.directory.files[index] = files.files[index];
+    lagging.directory.files[wal_path][1000] ^= 1;
+    hot_backup::RaSystem corrupt(lagging.directory, "rabbit@a");
+    CHECK(contents_of(*hot_backup::open_quorum_queue(std::array{&corrupt, &second}, "/",
+                                                     "größe")) == "abcd");
+}
+
+TEST_CASE("at a hole, another member is read, but never one that would lack a message") {
+    Member sparse(7);
+    ++sparse.index;
+    publish(sparse, "bc");
+    const auto read_with = [&](const std::string& bodies) {
+        Member other(7);
+        publish(other, bodies);
+        hot_backup::RaSystem first(sparse.directory, "rabbit@a");
+        hot_backup::RaSystem second(other.directory, "rabbit@a");
+        return contents_of(
+            *hot_backup::open_quorum_queue(std::array{&first, &second}, "/", "größe"));
+    };
+    CHECK(read_with("abc") == "abc");
+    CHECK(read_with("a") == "abc");
+    CHECK_THROWS_WITH(read_with(""), Catch::Contains("lacks entry 2"));
+}
+
+TEST_CASE("the backups of a node share the scan of a log, in either order") {
+    Member earlier(7);
+    Member later(7);
+    for (auto* member : {&earlier, &later}) {
+        for (int number = 0; number < 60; ++number) {
+            member->apply({atom("garbage_collection"), binary(std::string(100'000, '.'))});
+        }
+    }
+    publish(later, "a");
+    for (const auto& order : {std::array{&earlier, &later}, std::array{&later, &earlier}}) {
+        hot_backup::RaSystem::Shared shared;
+        for (auto* member : order) {
+            member->directory.bytes_read = 0;
+            hot_backup::RaSystem system(member->directory, "rabbit@a");
+            system.share(shared);
+            CHECK(system.open_server("UID").size() == member->index);
+        }
+        CHECK(order[1]->directory.bytes_read < order[0]->directory.bytes_read / 4);
+    }
+}
+
 TEST_CASE("what the model does not know is declined") {
     CHECK_THROWS_AS(Member(10).open(), UnsupportedQueue);
     Member unknown(7);

@@ -1,4 +1,6 @@
 // `undo` on a broker without any log: what its counters prove, and what remains a guess.
+#include "sidecar/repository/repository.hpp"
+#include "sidecar/undo_log/raft_outline.hpp"
 #include "tests/cli/on_terminal.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/live_queues.hpp"
@@ -7,6 +9,7 @@
 
 #include <catch2/catch.hpp>
 
+#include <fstream>
 #include <future>
 
 namespace undo_without_log_cases {
@@ -126,6 +129,43 @@ struct Queue {
     AmqpClient client{node().amqp_port()};
     int published = 0;
 };
+
+std::string listed_in(const harness::CliResult& result) {
+    std::string text;
+    for (auto line : result.lines) {
+        line.erase("command");  // it names the repository
+        text += line.at("message_type") == "status" ? "" : line.dump() + '\n';
+    }
+    return text;
+}
+
+// The list of all events, from a copy of the repository in which the files with this ending are
+// corrupt.
+std::string list_without(std::string_view ending, const std::string& since) {
+    const auto copy = node().directory() / "corrupt";
+    std::filesystem::remove_all(copy);
+    std::filesystem::copy(node().repository(), copy, std::filesystem::copy_options::recursive);
+    const auto repository = hot_backup::Repository::open(hot_backup::posix_file_system(), copy);
+    std::size_t corrupted = 0;
+    for (const auto& id : repository.list()) {
+        auto manifest = repository.read_manifest(id);
+        while (const auto file = manifest.next_file()) {
+            if (!file->path.ends_with(ending)) {
+                continue;
+            }
+            for (const auto& extent : file->extents) {
+                std::fstream pack(repository.pack_path(extent.pack.text()));
+                REQUIRE(pack.seekp(static_cast<std::streamoff>(extent.offset)).put('?').good());
+                ++corrupted;
+            }
+        }
+    }
+    REQUIRE(corrupted > 0);
+    const auto result = harness::run_cli({"undo", "--node", node().node(), "--repository", copy,
+                                          "--no-backup", "--since", since, "--json"},
+                                         node().client_options());
+    return listed_in(result);
+}
 
 }  // namespace
 
@@ -377,6 +417,34 @@ TEST_CASE("undo asks only a person, and only about a guess") {
     CHECK(guess.drain().size() == 3);
     CHECK_THAT(run("", "guess --again", "n\n"), !Contains("[y/N]"));
     CHECK(guess.drain().size() == 3);
+}
+
+// As the last case, it also compares the events of all others.
+TEST_CASE("the list reads no log of a quiet queue, and is the same without the outlines") {
+    Queue quiet("outlined-quiet", "quorum");
+    Queue purged("outlined-purged", "quorum");
+    back_up();
+    purged.publish(12);
+    purged.purge();
+    roll_over();
+    const auto middle = harness::create_backup(node(), node().repository());
+    quiet.publish(15);
+    const auto last = harness::create_backup(node(), node().repository());
+    quiet.drain();
+    back_up();
+    const auto list = [](const std::string& since) {
+        return listed_in(undo(0, {"--no-backup", "--since", since}));
+    };
+    const std::string recently = last.line("summary").at("instant");
+    CHECK(list_without(".wal", recently) == list(recently));
+
+    const std::string day = "1 day ago";
+    const auto all = list(day);
+    CHECK_THAT(all, Contains(purged.name) && !Contains(quiet.name));
+    CHECK(list_without(hot_backup::raft_outline_path, day) == all);
+    const std::string id = middle.line("summary").at("backup");
+    REQUIRE(harness::run_cli({"delete", id, "--repository", node().repository()}).exit_code == 0);
+    CHECK(list_without(hot_backup::raft_outline_path, day) == list(day));
 }
 
 }  // namespace undo_without_log_cases

@@ -35,6 +35,37 @@ private:
     std::size_t next_ = 0;
 };
 
+// Each leader begins with a noop. Any other change of the term follows entries that a snapshot has
+// replaced.
+bool is_unbroken_after(const QueueLife& life, std::uint64_t start) {
+    std::optional<std::uint64_t> previous;
+    for (auto index = start + 1; index <= life.entries.last_index(); ++index) {
+        const auto* holder = life.entries.holder_of(index);
+        if (holder == nullptr) {
+            return false;
+        }
+        const auto term = holder->term_of(index);
+        if (previous && term != previous && !life.entry(index).is_record("noop")) {
+            return false;
+        }
+        previous = term;
+    }
+    return !life.after || !previous || previous >= life.after->last().first;
+}
+
+// Whether no further member could add anything to a replay.
+bool has_all_entries(const QueueLife& life) try {
+    const auto state = life.oldest_state();
+    const auto is_present = [&](std::uint64_t index) { return life.entries.has(index); };
+    return is_unbroken_after(life, state.index) &&
+           std::ranges::all_of(fifo::backlog_of(state).indexes, is_present);
+} catch (const Error& error) {
+    if (!is_about_backup(error)) {
+        throw;
+    }
+    return false;
+}
+
 // Members belong to one life if a backup has them together, or if they have the same first entry.
 class QueueLives {
 public:
@@ -68,14 +99,27 @@ public:
             add_slice(member.entries);
         }
         for (const auto& life : lives_) {
-            for (auto& member : interval_.later->files().open_logs(life->uids)) {
-                life->entries.add(std::make_shared<RaLog>(std::move(member)));
-            }
+            add_other_members(*life);
         }
         return lives_;
     }
 
 private:
+    void add_other_members(QueueLife& life) const {
+        auto& files = interval_.later->files();
+        if (auto remainder = life.after ? std::nullopt : files.open_newest_log(life.uids)) {
+            life.entries.add(std::make_shared<RaLog>(std::move(*remainder)));
+        }
+        const bool is_only_node = interval_.later->set().nodes.size() == 1 && life.uids.size() == 1;
+        const bool is_idle = life.before && life.entries.last_index() == life.last_index_before();
+        if (is_only_node || is_idle || has_all_entries(life)) {
+            return;
+        }
+        for (auto& member : files.open_logs(life.uids)) {
+            life.entries.add(std::make_shared<RaLog>(std::move(member)));
+        }
+    }
+
     QueueLife* find(const std::string& uid, Timestamp opened = {}) const {
         const auto life = std::ranges::find_if(lives_, [&](const auto& one) {
             return one->uids.contains(uid) || (opened != Timestamp() && one->opened == opened);

@@ -33,8 +33,8 @@ void add_undo_log(const BackupInterval& interval, FoundRemovals logged, FoundRem
 
 // An undo log without a gap saves reading the queue's Raft log. The message log is always asked,
 // because it also keeps old transient messages.
-FoundRemovals find_recorded_removals(const BackupInterval& interval) {
-    auto logged = find_logged_removals(interval);
+FoundRemovals find_recorded_removals(const BackupInterval& interval,
+                                     std::optional<FoundRemovals> logged) {
     if (logged && logged->unobserved.empty() && !interval.later->has_log(interval.queue)) {
         return std::move(*logged);
     }
@@ -59,9 +59,8 @@ FoundRemovals find_recorded_removals(const BackupInterval& interval) {
 // Follows all queues back through the backups.
 class BrokerRemovalSearch {
 public:
-    // RemovalEvent::locate may keep backups open.
-    BrokerRemovalSearch(BackupChain& chain, RemovalScope scope, bool keeps_locate)
-        : chain_(chain), scope_(std::move(scope)), keeps_locate_(keeps_locate) {}
+    BrokerRemovalSearch(BackupChain& chain, RemovalScope scope, SearchPurpose purpose)
+        : chain_(chain), scope_(std::move(scope)), purpose_(purpose) {}
 
     RemovalSurvey run(std::chrono::steady_clock::time_point deadline) {
         for (auto index = chain_.ids().size(); index-- > 0 && reached_ > scope_.since;) {
@@ -112,15 +111,16 @@ private:
     }
 
     void search_queue(const QueueName& queue, std::size_t index, bool reports_gaps) {
-        auto& search = searches_.try_emplace(queue, chain_, queue, scope_.since).first->second;
+        auto& search =
+            searches_.try_emplace(queue, chain_, queue, scope_.since, purpose_).first->second;
         auto found = search.before(index);
         std::uint64_t counted = 0;
         for (auto& removal : found.removals) {
             if (removal.kind == RemovalEvent::Kind::purge && !removal.is_recorded()) {
                 counted += removal.messages.value_or(0);
             }
-            if (!keeps_locate_) {
-                removal.locate = nullptr;
+            if (purpose_ == SearchPurpose::list) {
+                removal.locate = nullptr;  // it may keep backups open
             }
             if (is_worth_listing(removal, chain_.open(removal.before)->files().is_durable(queue))) {
                 survey_.removals.push_back(std::move(removal));
@@ -139,7 +139,7 @@ private:
 
     BackupChain& chain_;
     RemovalScope scope_;
-    bool keeps_locate_;
+    SearchPurpose purpose_;
     Timestamp reached_ = chain_.open(chain_.ids().size() - 1)->set().instant;
     std::map<QueueName, QueueRemovalSearch> searches_;
     std::set<std::string> failed_;
@@ -166,14 +166,19 @@ FoundRemovals QueueRemovalSearch::before(std::size_t backup) {
         }
         return {};
     }
+    auto interval = interval_before(chain_, queue_, backup);
+    interval.limit_changes = &limit_changes_;
+    searched_from_ = interval.before;
+    auto logged = find_logged_removals(interval);
+    const bool is_undecided = !logged || (logged->removals.empty() && !logged->unobserved.empty());
+    if (is_undecided && is_quiet_interval(interval, purpose_)) {
+        return {};
+    }
     // One pass over a long log saves opening it again in each backup.
     if (!is_first && later->undo_logs().empty() && later->set().instant < unpurged_since_) {
         unpurged_since_ = unpurged_since(*later, queue_, since_);
     }
-    auto interval = interval_before(chain_, queue_, backup);
-    interval.limit_changes = &limit_changes_;
-    searched_from_ = interval.before;
-    auto found = find_recorded_removals(interval);
+    auto found = find_recorded_removals(interval, std::move(logged));
     infer_removal(interval, found);
     std::erase_if(found.removals, [&](const RemovalEvent& removal) {
         return removal.to < since_ || !found_.insert(removal.id()).second;
@@ -237,7 +242,7 @@ RemovalList list_removals(BackupChain& chain, Timestamp since,
                           std::chrono::steady_clock::time_point deadline,
                           const std::function<void(const std::string&)>& warn) {
     const auto newest = chain.open(chain.ids().size() - 1)->set().instant;
-    BrokerRemovalSearch search(chain, {since}, false);
+    BrokerRemovalSearch search(chain, {since}, SearchPurpose::list);
     auto survey = search.run(deadline);
     std::ranges::for_each(survey.failures, warn);
     omit_trickles(survey.removals);
@@ -245,7 +250,7 @@ RemovalList list_removals(BackupChain& chain, Timestamp since,
 }
 
 RemovalSurvey survey_removals(BackupChain& chain, const RemovalScope& scope) {
-    return BrokerRemovalSearch(chain, scope, true)
+    return BrokerRemovalSearch(chain, scope, SearchPurpose::undo)
         .run(std::chrono::steady_clock::time_point::max());
 }
 

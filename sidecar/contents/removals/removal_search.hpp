@@ -1,6 +1,7 @@
 // Removal search: goes back through the backups of a broker, and finds its events.
 #pragma once
 
+#include "sidecar/contents/removals/quiet_intervals.hpp"
 #include "sidecar/contents/removals/quorum_discards.hpp"
 #include "sidecar/contents/removals/removal.hpp"
 
@@ -9,8 +10,9 @@ namespace hot_backup {
 // Follows one queue. The chain outlives it.
 class QueueRemovalSearch {
 public:
-    QueueRemovalSearch(BackupChain& chain, QueueName queue, Timestamp since = {})
-        : chain_(chain), queue_(std::move(queue)), since_(since) {}
+    QueueRemovalSearch(BackupChain& chain, QueueName queue, Timestamp since = {},
+                       SearchPurpose purpose = SearchPurpose::undo)
+        : chain_(chain), queue_(std::move(queue)), since_(since), purpose_(purpose) {}
 
     // What happened just before this backup, the last event first. Call it with descending indexes.
     // Throws like the queue readers.
@@ -20,6 +22,7 @@ private:
     BackupChain& chain_;
     QueueName queue_;
     Timestamp since_;
+    SearchPurpose purpose_;
     std::size_t searched_from_ = SIZE_MAX;  // the backup at which the searched time begins
     Timestamp unpurged_since_ = Timestamp::max();
     std::set<std::string> found_;

@@ -32,6 +32,7 @@ private:
     const std::vector<Repository>& repositories_;
     std::vector<std::string> ids_;
     BackupDirectory::BeforeRead before_read_;
+    std::map<std::string, RaSystem::Shared> shared_logs_;
     std::size_t most_open_ = 3;
     std::deque<std::pair<std::size_t, std::shared_ptr<LoggedBackup>>> open_;  // the last used first
 };

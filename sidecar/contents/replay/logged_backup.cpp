@@ -10,6 +10,9 @@ BackupQueues& LoggedBackup::files() {
     if (!files_) {
         files_.emplace(backup_, options_.before_read, options_.caches);
         files_->allow_minority(options_.minority);
+        if (options_.shared_logs != nullptr) {
+            files_->share_logs(*options_.shared_logs);
+        }
     }
     return *files_;
 }
@@ -119,6 +122,21 @@ const std::map<std::string, LoggedBackup::UndoLog>& LoggedBackup::undo_logs() {
     return undo_logs_.emplace(std::move(logs));
 }
 
+const std::map<std::string, RaftOutline>& LoggedBackup::outlines() {
+    if (outlines_) {
+        return *outlines_;
+    }
+    auto& all = outlines_.emplace();
+    for (std::size_t node = 0; node < backup_.nodes.size(); ++node) {
+        auto* data = files().directories().at(node);
+        const auto file = data->find(raft_outline_path);
+        if (auto outline = parse_raft_outline(file ? data->read(*file, 0, file->size) : "")) {
+            all.emplace(backup_.nodes[node].summary.node, std::move(*outline));
+        }
+    }
+    return all;
+}
+
 std::set<QueueName> LoggedBackup::logged_queues() {
     std::set<QueueName> queues;
     for (const auto& slice : slices()) {
@@ -139,6 +157,7 @@ std::set<QueueName> LoggedBackup::logged_queues() {
 void LoggedBackup::close() {
     routes_.reset();
     undo_logs_.reset();
+    outlines_.reset();
     logs_.clear();
     slices_.reset();
     files_.reset();

@@ -7,6 +7,7 @@
 #include "sidecar/contents/queue_result.hpp"
 #include "sidecar/contents/recorded_counts.hpp"
 #include "sidecar/message_log/slice_reader.hpp"
+#include "sidecar/undo_log/raft_outline.hpp"
 #include "sidecar/undo_log/undo_table.hpp"
 
 #include <list>
@@ -39,6 +40,7 @@ public:
         MinorityWarning minority = {};
         // Called if a slice's table is unreadable. The backup then counts as lacking that slice.
         std::function<void(const Error&)> unreadable = {};
+        std::map<std::string, RaSystem::Shared>* shared_logs = nullptr;
     };
 
     LoggedBackup(BackupSet backup, Options options)
@@ -62,6 +64,8 @@ public:
     bool is_continued_by(const Slice& slice) const;
     // By node. One whose table is unreadable counts as lacking it.
     const std::map<std::string, UndoLog>& undo_logs();
+    // By node, if it has a valid one. Error damaged.
+    const std::map<std::string, RaftOutline>& outlines();
     // The queues that either log names, even if no backup defines them.
     std::set<QueueName> logged_queues();
 
@@ -77,6 +81,7 @@ private:
     std::optional<DeadLetterRoutes> routes_;
     std::optional<std::list<Slice>> slices_;
     std::optional<std::map<std::string, UndoLog>> undo_logs_;
+    std::optional<std::map<std::string, RaftOutline>> outlines_;
     std::multimap<QueueName, std::pair<const Slice*, std::size_t>> logs_;
 };
 

@@ -2,6 +2,7 @@
 
 #include "erlang_port/external_term.hpp"
 #include "sidecar/base/big_endian.hpp"
+#include "sidecar/rabbitmq/queue/member_choice.hpp"
 #include "sidecar/rabbitmq/queue/scan_cache.hpp"
 
 #include <algorithm>
@@ -178,25 +179,30 @@ std::vector<std::uint64_t> QuorumMessages::removed_by(fifo::State state, std::ui
     return positions;
 }
 
-std::optional<RaLog> newest_log(std::span<RaSystem* const> nodes, const std::string& vhost,
-                                const std::string& name) {
-    std::optional<RaLog> best;
-    for (auto* node : nodes) {
-        if (auto log = node->open(vhost, name); log && (!best || log->last() > best->last())) {
-            best = std::move(log);
-        }
-    }
-    return best;
-}
-
 std::unique_ptr<QueueContents> open_quorum_queue(std::span<RaSystem* const> nodes,
                                                  const std::string& vhost,
                                                  const std::string& name) {
-    auto best = newest_log(nodes, vhost, name);
-    if (!best) {
-        throw UnsupportedQueue("its log is not in the backup");
+    MemberChoice members(nodes, vhost, name);
+    std::exception_ptr first_failure;
+    while (true) {
+        try {
+            auto log = members.next();
+            if (!log) {
+                break;
+            }
+            return std::make_unique<QuorumContents>(std::move(*log));
+        } catch (const Error& error) {
+            const bool is_unsupported = dynamic_cast<const UnsupportedQueue*>(&error) != nullptr;
+            if (!is_unsupported && error.code() != ErrorCode::damaged) {
+                throw;
+            }
+            first_failure = first_failure ? first_failure : std::current_exception();
+        }
     }
-    return std::make_unique<QuorumContents>(std::move(*best));
+    if (first_failure) {
+        std::rethrow_exception(first_failure);
+    }
+    throw UnsupportedQueue("its log is not in the backup");
 }
 
 }  // namespace hot_backup

@@ -12,12 +12,8 @@
 
 namespace hot_backup {
 
-// The log of the member that could win an election. Throws like RaSystem::open().
-std::optional<RaLog> newest_log(std::span<RaSystem* const> nodes, const std::string& vhost,
-                                const std::string& name);
-
-// Reads the member that newest_log() selects. It has every confirmed message if `nodes` include a
-// majority of the members. Throws UnsupportedQueue, and Error damaged.
+// Reads the first member of MemberChoice whose log has no hole. It has every confirmed message if
+// `nodes` include a majority of the members. Throws UnsupportedQueue, and Error damaged.
 std::unique_ptr<QueueContents> open_quorum_queue(std::span<RaSystem* const> nodes,
                                                  const std::string& vhost, const std::string& name);
 

@@ -9,6 +9,7 @@
 #include "sidecar/rabbitmq/zlib_checksums.hpp"
 
 #include <algorithm>
+#include <charconv>
 
 namespace hot_backup {
 namespace {
@@ -150,7 +151,7 @@ std::string_view RaLog::read(std::uint64_t index) const {
         throw UnsupportedQueue("its log lacks entry " + std::to_string(index));
     }
     const auto& file = files_[entry->file];
-    const auto bytes = data_->read(file, entry->offset, entry->size);
+    const auto bytes = holder_of(*entry)->read(file, entry->offset, entry->size);
     if (entry->crc32 != 0 && entry->crc32 != crc32_of(bytes)) {
         throw corrupt_file(file, entry->offset, "an entry does not match its checksum");
     }
@@ -159,7 +160,36 @@ std::string_view RaLog::read(std::uint64_t index) const {
 
 MessageLocation RaLog::locate(std::uint64_t index) const {
     const auto& entry = *entries_.find(index);
-    return {data_, &files_[entry.file], entry.offset, entry.size};
+    return {holder_of(entry), &files_[entry.file], entry.offset, entry.size};
+}
+
+DataDirectory* RaLog::holder_of(const RaEntry& entry) const {
+    return entry.file < own_files_ ? data_ : other_data_;
+}
+
+// Logs that end in the same term were written by the same leader.
+bool RaLog::continues(std::pair<std::uint64_t, std::uint64_t> other_last) const {
+    const auto [term, end] = last();
+    auto index = other_last.second;
+    while (index < end && has(index + 1) && term_of(index + 1) == term) {
+        ++index;
+    }
+    return other_last.first == term && index == end;
+}
+
+void RaLog::append(const RaLog& newer) {
+    own_files_ = files_.size();
+    other_data_ = newer.data_;
+    for (auto index = last().second + 1; index <= newer.last().second && newer.has(index);
+         ++index) {
+        const auto& entry = *newer.entries_.find(index);
+        const auto& file = newer.files_[entry.file];
+        if (files_.size() == own_files_ || files_.back().path != file.path) {
+            files_.push_back(file);
+        }
+        entries_.add(ra_entry(index, files_.size() - 1, entry.offset, entry.size, entry.crc32),
+                     newer.term_of(index));
+    }
 }
 
 // An incomplete entry was still being written: the write-ahead log still has it.
@@ -198,13 +228,13 @@ void RaLog::find_snapshot(const std::string& directory) {
 RaSystem::RaSystem(DataDirectory& data, std::string_view node, std::string_view system)
     : data_(data), directory_(std::string(system).append("/").append(node)) {}
 
-std::optional<RaLog> RaSystem::open(const std::string& vhost, const std::string& queue) {
+std::optional<RaLog> RaSystem::open(const std::string& vhost, const std::string& queue, Part part) {
     const auto* member = find_member(vhost, queue);
     if (member == nullptr) {
         return std::nullopt;
     }
     require_known_files(data_, member->directory, DirectoryKind::raft_member);
-    auto log = open_server(member->uid());
+    auto log = open_server(member->uid(), part);
     log.config_ = member->config;
     return log;
 }
@@ -214,11 +244,35 @@ std::optional<std::string> RaSystem::uid_of(const std::string& vhost, const std:
     return member != nullptr ? std::optional(member->uid()) : std::nullopt;
 }
 
-RaLog RaSystem::open_server(const std::string& uid) {
-    auto newest = written_ahead(uid);
+RaLog RaSystem::open_segments(const std::vector<DataFile>& segments) {
+    RaLog log(data_);
+    for (const auto& segment : segments) {
+        log.add_segment(segment);
+    }
+    return log;
+}
+
+std::uint64_t RaSystem::last_index(const std::string& uid, std::uint64_t last_entry) {
+    const auto snapshots = ra_snapshot_files(data_, directory_ + '/' + uid);
+    if (snapshots.empty()) {
+        return last_entry;
+    }
+    const auto& path = snapshots.front().path;
+    auto named = UINT64_MAX;
+    std::from_chars(&path[path.rfind('_') + 1], path.data() + path.size(), named, 16);
+    return named <= last_entry
+               ? last_entry
+               : std::max(last_entry, open_server(uid, Part::snapshot).stale_until());
+}
+
+RaLog RaSystem::open_server(const std::string& uid, Part part) {
+    auto newest = part == Part::snapshot ? RaEntries() : written_ahead(uid, part);
     RaLog log(data_);
     log.directory_ = directory_ + '/' + uid;
     log.find_snapshot(log.directory_);
+    if (part == Part::snapshot) {
+        return log;
+    }
     log.files_ = write_ahead_logs_;
     for (const auto& segment : numbered_files(data_, log.directory_, ".segment")) {
         log.add_segment(segment.file);
@@ -257,16 +311,6 @@ void RaSystem::add_fingerprint(Checksum& sum, const std::string& vhost, const st
     }
 }
 
-void RaSystem::for_each_written_ahead(const std::string& vhost, const std::string& queue,
-                                      const std::function<void(const MessageLocation&)>& consume) {
-    if (const auto* member = find_member(vhost, queue)) {
-        const auto entries = written_ahead(member->uid());
-        for (const auto& entry : entries.all()) {
-            consume({&data_, &write_ahead_logs_[entry.file], entry.offset, entry.size});
-        }
-    }
-}
-
 const RaSystem::Member* RaSystem::find_member(const std::string& vhost, const std::string& queue) {
     if (!members_) {
         members_ = find_members();
@@ -284,13 +328,16 @@ const RaSystem::Member* RaSystem::find_member(const std::string& vhost, const st
     return &member->second;
 }
 
-RaEntries RaSystem::written_ahead(const std::string& uid) {
+RaEntries RaSystem::written_ahead(const std::string& uid, Part part) {
+    // In a shared scan, the server's records in its last span may all be those of a later backup.
+    const std::size_t spans = part == Part::end ? 2 : SIZE_MAX;
     scan_write_ahead_logs();
     RaEntries entries;
     for (std::size_t number = 0; number < scans_.size(); ++number) {
-        scans_[number]->for_each(data_, write_ahead_logs_[number], uid, [&](const auto& record) {
+        const auto add = [&](const WalScan::Record& record) {
             entries.add(ra_entry(record.index, number, record.offset, record.size, 0), record.term);
-        });
+        };
+        scans_[number]->for_each(data_, write_ahead_logs_[number], uid, add, spans);
     }
     return entries;
 }
@@ -303,12 +350,13 @@ std::shared_ptr<const RaSystem::Members> RaSystem::find_members() {
                file.path.find('/', directory_.size() + 1) != file.path.rfind('/');
     });
     auto* cache = data_.scan_cache();
-    if (cache == nullptr) {
+    if (cache == nullptr && shared_ == nullptr) {
         return std::make_shared<Members>(parse_members(configs));
     }
     Checksum sum;
     hot_backup::add_fingerprint(sum, data_, configs);
-    auto& known = cache->value_of<std::shared_ptr<Members>>(directory_);
+    auto& known =
+        cache == nullptr ? shared_->members : cache->value_of<std::shared_ptr<Members>>(directory_);
     if (!known || known->unreadable || known->configs != sum.digest()) {
         known = std::make_shared<Members>(parse_members(configs));
         known->configs = sum.digest();
@@ -336,6 +384,21 @@ RaSystem::Members RaSystem::parse_members(const std::vector<DataFile>& configs) 
     return members;
 }
 
+std::shared_ptr<WalScan> RaSystem::scan(const DataFile& log) {
+    constexpr std::size_t most_shared = 2;  // those before and after a rollover
+    if (shared_ == nullptr) {
+        return WalScan::of(data_, log);
+    }
+    auto& known = shared_->scans;
+    const auto is_same = [&](const auto& one) { return one.first == log.path; };
+    const auto other = std::ranges::find_if(known, is_same);
+    auto own = WalScan::of(data_, log, other != known.end() ? other->second.get() : nullptr);
+    std::erase_if(known, is_same);
+    known.emplace_front(log.path, own);
+    known.resize(std::min(known.size(), most_shared));
+    return own;
+}
+
 void RaSystem::scan_write_ahead_logs() {
     if (scanned_) {
         return;
@@ -348,7 +411,7 @@ void RaSystem::scan_write_ahead_logs() {
     write_ahead_logs_ = ra_write_ahead_logs(data_, directory_);
     scans_.clear();
     for (const auto& file : write_ahead_logs_) {
-        scans_.push_back(WalScan::of(data_, file));
+        scans_.push_back(scan(file));
     }
     scanned_ = true;
 }

@@ -87,6 +87,11 @@ public:
     // The location of an entry, which must exist.
     MessageLocation locate(std::uint64_t index) const;
 
+    // Whether it has all entries that follow another member's last one, and that one is valid.
+    bool continues(std::pair<std::uint64_t, std::uint64_t> other_last) const;
+    // Adds the further entries of a log that continues this one.
+    void append(const RaLog& newer);
+
     DataDirectory& data() const noexcept { return *data_; }
     const std::string& directory() const noexcept { return directory_; }
 
@@ -94,6 +99,7 @@ private:
     friend class RaSystem;
     explicit RaLog(DataDirectory& data) : data_(&data) {}
 
+    DataDirectory* holder_of(const RaEntry& entry) const;
     void add_segment(const DataFile& file);
     void find_snapshot(const std::string& directory);
 
@@ -102,27 +108,44 @@ private:
     std::string config_;
     std::optional<RaSnapshot> snapshot_;
     std::vector<DataFile> files_;
+    // After append(), the files from this number on are another node's.
+    std::size_t own_files_ = SIZE_MAX;
+    DataDirectory* other_data_ = nullptr;
     RaEntries entries_;
 };
 
 // The servers of one Ra system of a node. The write-ahead logs are scanned once, for all of them.
 class RaSystem {
+    struct Members;
+
 public:
+    // How much of a log is opened. Its end suffices for RaLog::last().
+    enum class Part { snapshot, end, all };
+    // What the backups of one node have in common, in whichever order they are opened.
+    struct Shared {
+        std::shared_ptr<Members> members;
+        std::deque<std::pair<std::string, std::shared_ptr<WalScan>>> scans;  // the last used first
+    };
+
     RaSystem(DataDirectory& data, std::string_view node, std::string_view system = "quorum");
 
     const std::string& directory() const noexcept { return directory_; }
+    // Call it before the first log is opened. `shared` outlives this object.
+    void share(Shared& shared) noexcept { shared_ = &shared; }
 
     // Nothing if the node has no member of the queue. Throws UnsupportedQueue, and Error damaged.
-    std::optional<RaLog> open(const std::string& vhost, const std::string& queue);
+    std::optional<RaLog> open(const std::string& vhost, const std::string& queue,
+                              Part part = Part::all);
     // The UID of the queue's member on this node. Throws like open().
     std::optional<std::string> uid_of(const std::string& vhost, const std::string& queue);
     // Opens the remaining log of any server, without its config. Throws like open().
-    RaLog open_server(const std::string& uid);
+    RaLog open_server(const std::string& uid, Part part = Part::all);
+    // A log of only these files. Throws like open().
+    RaLog open_segments(const std::vector<DataFile>& segments);
+    // The last index of a server whose last entry is known: its snapshot may be later.
+    std::uint64_t last_index(const std::string& uid, std::uint64_t last_entry);
     // Adds a fingerprint that changes whenever the member's log does. Throws like open().
     void add_fingerprint(Checksum& sum, const std::string& vhost, const std::string& queue);
-    // Visits the locations of the member's entries in the write-ahead logs. Throws like open().
-    void for_each_written_ahead(const std::string& vhost, const std::string& queue,
-                                const std::function<void(const MessageLocation&)>& consume);
 
 private:
     struct Member {
@@ -139,12 +162,14 @@ private:
     const Member* find_member(const std::string& vhost, const std::string& queue);
     std::shared_ptr<const Members> find_members();
     Members parse_members(const std::vector<DataFile>& configs);
-    RaEntries written_ahead(const std::string& uid);
+    RaEntries written_ahead(const std::string& uid, Part part);
+    std::shared_ptr<WalScan> scan(const DataFile& log);
     void scan_write_ahead_logs();
 
     DataDirectory& data_;
     std::string directory_;
     std::shared_ptr<const Members> members_;
+    Shared* shared_ = nullptr;
     bool scanned_ = false;
     std::vector<DataFile> write_ahead_logs_;
     std::vector<std::shared_ptr<WalScan>> scans_;  // one for each write-ahead log

@@ -15,10 +15,10 @@ std::string wal_index_path(std::string_view log) {
 }
 
 // Only full spans are written, so the index of a longer log starts with that of the shorter one.
-std::string WalScan::encode_index() const {
+std::string WalScan::encode_index(std::uint64_t log_size) const {
     std::string bytes(wal_index_magic);
     for (const auto& span : spans_) {
-        if (!span.is_full()) {
+        if (!span.is_full() || span.end > log_size) {
             break;
         }
         append_big_endian(bytes, span.end, 5);

@@ -1,6 +1,7 @@
 #include "sidecar/rabbitmq/queue/wal_scan.hpp"
 
 #include "sidecar/rabbitmq/queue/scan_cache.hpp"
+#include "sidecar/rabbitmq/queue/scan_memo.hpp"
 #include "sidecar/rabbitmq/zlib_checksums.hpp"
 
 #include <algorithm>
@@ -11,12 +12,6 @@ namespace {
 WalScan::Record scanned_record(const WalRecord& record, std::uint32_t server) {
     return {record.index, record.term, record.entry_offset,
             static_cast<std::uint32_t>(record.end - record.entry_offset), server};
-}
-
-Digest wal_anchor(DataDirectory& data, const DataFile& file, std::uint64_t begin,
-                  std::uint64_t end) {
-    constexpr std::uint64_t anchor_bytes = 256;
-    return checksum(data.read(file, begin, std::min(anchor_bytes, end - begin)));
 }
 
 // Empty if it is absent or unreadable: the log itself has the same information.
@@ -45,13 +40,20 @@ bool has_valid_checksum(DataDirectory& data, const DataFile& file, const WalReco
                                                   record.end - record.checked_offset));
 }
 
+Digest wal_anchor(DataDirectory& data, const DataFile& file, std::uint64_t begin,
+                  std::uint64_t end) {
+    constexpr std::uint64_t anchor_bytes = 256;
+    return checksum(data.read(file, begin, std::min(anchor_bytes, end - begin)));
+}
+
 bool WalScan::Span::is_full() const noexcept {
     constexpr std::uint64_t max_bytes = std::uint64_t{1} << 20;
     constexpr std::size_t max_records = 2048;
-    return records.empty() || records.size() >= max_records || end - begin >= max_bytes;
+    return records->empty() || records->size() >= max_records || end - begin >= max_bytes;
 }
 
-std::shared_ptr<WalScan> WalScan::of(DataDirectory& data, const DataFile& file) {
+std::shared_ptr<WalScan> WalScan::of(DataDirectory& data, const DataFile& file,
+                                     const WalScan* other) {
     std::shared_ptr<WalScan> uncached;
     auto* cache = data.shared_scans();
     auto& scan = cache != nullptr ? cache->value_of<std::shared_ptr<WalScan>>(file.path) : uncached;
@@ -62,12 +64,16 @@ std::shared_ptr<WalScan> WalScan::of(DataDirectory& data, const DataFile& file) 
     if (!scan || !scan->matches(data, file)) {
         scan = std::make_shared<WalScan>();
     }
+    if (other != nullptr && scan->spans_.empty()) {
+        scan->adopt(data, file, other->encode_index(file.size));
+        scan->share_records(*other);
+    }
     if (file.size >= scan->end() + min_indexed_wal) {
         // The reader of an earlier backup may still use it, and its file lacks the new spans.
         scan = scan.use_count() > 1 ? std::make_shared<WalScan>(*scan) : scan;
         scan->adopt(data, file, read_wal_index(data, file));
     }
-    while (scan->scan_span(data, file)) {
+    while (scan->extend(data, file)) {
     }
     scan->blocks_.assign(blocks.begin(), blocks.end());
     return scan;
@@ -81,7 +87,7 @@ std::string WalScan::build_index(DataDirectory& data, const DataFile& file,
     const auto start = scan.end();
     try {
         while (goes_on(scan.end() - start) && scan.scan_span(data, file)) {
-            scan.spans_.back().records = std::vector<Record>();
+            *scan.spans_.back().records = std::vector<Record>();
         }
     } catch (const Error& error) {
         if (error.code() != ErrorCode::damaged) {
@@ -106,12 +112,59 @@ void WalScan::adopt(DataDirectory& data, const DataFile& file, std::string_view 
     if (!indexed || indexed->end() <= end() || !indexed->matches(data, file)) {
         return;
     }
-    for (std::size_t number = 0; number < std::min(spans_.size(), indexed->spans_.size()) &&
-                                 spans_[number].end == indexed->spans_[number].end;
-         ++number) {
-        indexed->spans_[number].records = std::move(spans_[number].records);
-    }
+    indexed->share_records(*this);
     *this = std::move(*indexed);
+}
+
+void WalScan::share_records(const WalScan& other) {
+    for (std::size_t number = 0; number < std::min(spans_.size(), other.spans_.size()) &&
+                                 spans_[number].end == other.spans_[number].end;
+         ++number) {
+        spans_[number].records = other.spans_[number].records;
+    }
+}
+
+// Like scan_span(), but through the ScanMemo.
+bool WalScan::extend(DataDirectory& data, const DataFile& file) {
+    const auto start = end();
+    const bool continues = !spans_.empty() && !spans_.back().is_full();
+    const auto old_records = continues ? spans_.back().records->size() : 0;
+    const auto old_bindings = continues ? spans_.back().bindings.size() : 0;
+    const ScanMemo::Slot<Span> slot(data, file, {start, old_records, old_bindings});
+    if (const auto* added = slot.find()) {
+        append(*added);
+        return spans_.back().is_full();
+    }
+    const bool is_full = scan_span(data, file);
+    if (end() > start) {
+        const auto& span = spans_.back();
+        const auto records = std::span(*span.records).subspan(old_records);
+        const auto bindings = std::span(span.bindings).subspan(old_bindings);
+        slot.keep(records.size(), [&] {
+            Span added{start, span.end, span.last_record, span.anchor};
+            added.bindings.assign(bindings.begin(), bindings.end());
+            added.records->assign(records.begin(), records.end());
+            return added;
+        });
+    }
+    return is_full;
+}
+
+void WalScan::append(const Span& added) {
+    if (spans_.empty() || spans_.back().is_full()) {
+        spans_.push_back({.begin = added.begin});
+    }
+    for (const auto& binding : added.bindings) {
+        bind(binding);
+    }
+    for (const auto& record : *added.records) {
+        add_server(record.server);
+    }
+    auto& span = spans_.back();
+    span.records->insert(span.records->end(), added.records->begin(), added.records->end());
+    span.end = added.end;
+    span.last_record = added.last_record;
+    span.anchor = added.anchor;
 }
 
 // Scans until a span is full. False: the log has ended, at zeros or at a torn last record.
@@ -143,7 +196,7 @@ bool WalScan::scan_span(DataDirectory& data, const DataFile& file) {
             record->uid_size ? bind({record->writer, at, std::move(uid)}) : known.value_or(0);
         add_server(server);
         auto& span = spans_.back();
-        span.records.push_back(scanned_record(*record, server));
+        span.records->push_back(scanned_record(*record, server));
         span.last_record = at;
         span.end = record->end;
         is_full = span.is_full();
@@ -151,12 +204,21 @@ bool WalScan::scan_span(DataDirectory& data, const DataFile& file) {
     if (end() > start) {
         spans_.back().anchor = wal_anchor(data, file, spans_.back().last_record, end());
     }
+    if (is_full) {
+        spans_.back().records->shrink_to_fit();
+    }
     return is_full;
 }
 
 const std::vector<WalScan::Record>& WalScan::records_of(DataDirectory& data, const DataFile& file,
                                                         Span& span) {
-    if (span.records.empty()) {
+    if (!span.records->empty()) {
+        return *span.records;
+    }
+    const ScanMemo::Slot<std::vector<Record>> slot(data, file, {span.begin, span.end});
+    if (const auto* known = slot.find()) {
+        *span.records = *known;
+    } else {
         std::vector<Record> records;
         for (auto at = span.begin; at < span.end;) {
             const auto record = wal_record_at(data, file, at);
@@ -168,18 +230,25 @@ const std::vector<WalScan::Record>& WalScan::records_of(DataDirectory& data, con
             records.push_back(scanned_record(*record, *server));
             at = record->end;
         }
-        span.records = std::move(records);
+        records.shrink_to_fit();
+        slot.keep(records.size(), [&] { return records; });
+        *span.records = std::move(records);
     }
-    return span.records;
+    return *span.records;
 }
 
 void WalScan::for_each(DataDirectory& data, const DataFile& file, const std::string& uid,
-                       const std::function<void(const Record&)>& consume) {
+                       const std::function<void(const Record&)>& consume, std::size_t spans) {
     const auto server = servers_.find(uid);
     if (server == servers_.end()) {
         return;
     }
-    for (const auto number : spans_of_[server->second]) {
+    std::span numbers(spans_of_[server->second]);
+    // The reader of a later backup may have continued the scan.
+    while (!numbers.empty() && spans_[numbers.back()].begin >= file.size) {
+        numbers = numbers.first(numbers.size() - 1);
+    }
+    for (const auto number : numbers.last(std::min(spans, numbers.size()))) {
         for (const auto& record : records_of(data, file, spans_[number])) {
             if (record.server == server->second && record.offset + record.size <= file.size) {
                 consume(record);

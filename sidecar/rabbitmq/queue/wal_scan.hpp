@@ -26,6 +26,9 @@ std::string wal_index_path(std::string_view log);
 std::optional<WalRecord> wal_record_at(DataDirectory& data, const DataFile& file,
                                        std::uint64_t offset);
 bool has_valid_checksum(DataDirectory& data, const DataFile& file, const WalRecord& record);
+// A digest of the start of the record in this range, which has the leader's time.
+Digest wal_anchor(DataDirectory& data, const DataFile& file, std::uint64_t begin,
+                  std::uint64_t end);
 
 class WalScan {
 public:
@@ -37,18 +40,21 @@ public:
         std::uint32_t server = 0;
     };
 
-    // Continues the directory's earlier scan of the file, or its index, if either is valid. Throws
-    // UnsupportedQueue, and Error damaged.
-    static std::shared_ptr<WalScan> of(DataDirectory& data, const DataFile& file);
+    // Continues the directory's earlier scan of the file, or its index, if either is valid. `other`
+    // may be a scan of the same log in an earlier or later backup: the two then share their common
+    // spans. Throws UnsupportedQueue, and Error damaged.
+    static std::shared_ptr<WalScan> of(DataDirectory& data, const DataFile& file,
+                                       const WalScan* other = nullptr);
     // The file's index, which continues `earlier` if that is valid. It ends before the first
     // corrupt record, or when `goes_on` returns false for the number of newly scanned bytes.
     static std::string build_index(DataDirectory& data, const DataFile& file,
                                    std::string_view earlier,
                                    const std::function<bool(std::uint64_t)>& goes_on);
 
-    // The server's records in the order of the file. Both throw Error damaged.
+    // The server's records in the order of the file, from its last `spans` spans. Both throw Error
+    // damaged.
     void for_each(DataDirectory& data, const DataFile& file, const std::string& uid,
-                  const std::function<void(const Record&)>& consume);
+                  const std::function<void(const Record&)>& consume, std::size_t spans = SIZE_MAX);
     std::optional<Record> last_of(DataDirectory& data, const DataFile& file,
                                   const std::string& uid);
 
@@ -63,21 +69,25 @@ private:
         std::uint64_t begin = 0;
         std::uint64_t end = 0;
         std::uint64_t last_record = 0;  // its offset
-        Digest anchor = {};             // of the start of that record, which has the leader's time
+        Digest anchor = {};             // of that record
         std::vector<Binding> bindings = {};
         std::vector<std::uint32_t> servers = {};
-        std::vector<Record> records = {};  // empty: only the index has described the span
+        // Empty: only the index has described the span. Scans of one log share them.
+        std::shared_ptr<std::vector<Record>> records = std::make_shared<std::vector<Record>>();
 
         bool is_full() const noexcept;
     };
 
     // In wal_index.cpp. Nothing: the bytes are not an index.
     static std::optional<WalScan> parse_index(std::string_view bytes);
-    std::string encode_index() const;
+    std::string encode_index(std::uint64_t log_size = UINT64_MAX) const;
 
     std::uint64_t end() const noexcept;
     bool matches(DataDirectory& data, const DataFile& file) const;
     void adopt(DataDirectory& data, const DataFile& file, std::string_view index);
+    void share_records(const WalScan& other);
+    bool extend(DataDirectory& data, const DataFile& file);
+    void append(const Span& added);
     bool scan_span(DataDirectory& data, const DataFile& file);
     const std::vector<Record>& records_of(DataDirectory& data, const DataFile& file, Span& span);
     std::optional<std::uint32_t> server_at(std::uint64_t writer, std::uint64_t offset) const;

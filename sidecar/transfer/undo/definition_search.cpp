@@ -39,6 +39,21 @@ std::optional<DefinitionState> read_definition_state(BackupChain& chain, std::si
     }
 }
 
+// Equal for two backups only if their definitions are. Empty: they cannot be compared.
+std::string definitions_fingerprint(BackupChain& chain, std::size_t index) try {
+    const auto backup = chain.open(index);
+    if (backup->set().with_metadata().summary.not_bootable) {
+        return {};
+    }
+    auto metadata = backup->files().metadata();
+    return backup->set().rabbitmq_version + metadata.digest_of_definitions().hex();
+} catch (const Error& error) {
+    if (!is_about_backup(error)) {
+        throw;
+    }
+    return {};
+}
+
 }  // namespace
 
 FoundDefinitionEvents find_definition_events(BackupChain& chain, const DefinitionSearch& search) {
@@ -54,21 +69,30 @@ FoundDefinitionEvents find_definition_events(BackupChain& chain, const Definitio
     for (auto index = end; index < ids.size() && !later; ++index) {
         later = read_definition_state(chain, index, uncovered);
     }
-    for (auto index = end; index-- > 0;) {
-        auto earlier = read_definition_state(chain, index, uncovered);
-        if (!earlier) {
-            continue;
-        }
+    const auto step_back_to = [&](DefinitionState earlier) {
         if (!later) {
             found.warnings = uncovered;
-        } else if (earlier->time < search.until) {
-            add_earlier_events(found.events, *earlier, *later);
-            std::ranges::move(warnings_of(uncompared_records(*earlier, *later),
+        } else if (earlier.time < search.until) {
+            add_earlier_events(found.events, earlier, *later);
+            std::ranges::move(warnings_of(uncompared_records(earlier, *later),
                                           "Its change or removal cannot be undone"),
                               std::back_inserter(found.warnings));
         }
-        uncovered.clear();
         later = std::move(earlier);
+    };
+    std::string later_fingerprint;
+    for (auto index = end; index-- > 0;) {
+        auto fingerprint = definitions_fingerprint(chain, index);
+        if (!fingerprint.empty() && fingerprint == later_fingerprint) {
+            later->backup = index;
+            later->time = chain.open(index)->set().instant;
+        } else if (auto earlier = read_definition_state(chain, index, uncovered)) {
+            step_back_to(std::move(*earlier));
+            later_fingerprint = std::move(fingerprint);
+        } else {
+            continue;
+        }
+        uncovered.clear();
         found.from = std::max(search.since, later->time);
         const bool has_enough =
             search.is_enough && std::ranges::any_of(found.events, search.is_enough);
