@@ -178,8 +178,11 @@ std::map<QueueName, QuorumDepth> QueueCapture::quorum_depths() const {
     std::map<QueueName, QuorumDepth> depths;
     for (const auto& [name, queue] : flushed_->queues) {
         const auto found = after_.queues.find(name);
-        const auto after = found != after_.queues.end() ? found->second.count : std::nullopt;
-        if (!queue.classic && queue.count && after && after->process == queue.count->process) {
+        if (queue.classic || !queue.count || found == after_.queues.end()) {
+            continue;
+        }
+        const auto& after = found->second.count;
+        if (after && after->process == queue.count->process) {
             depths[name] = {queue.count->arrivals, queue.count->persistent};
         }
     }
