@@ -4,6 +4,7 @@
 #include "sidecar/rabbitmq/queue/known_files.hpp"
 #include "sidecar/rabbitmq/queue/queue_contents.hpp"
 #include "sidecar/rabbitmq/queue/scan_cache.hpp"
+#include "sidecar/rabbitmq/queue/scan_memo.hpp"
 #include "sidecar/rabbitmq/stored_messages.hpp"
 
 namespace hot_backup {
@@ -21,13 +22,26 @@ struct SharedStoreScan {
             return;
         }
         scanned.clear();
+        extend(data, file);
+        records.shrink_to_fit();
+        scanned.assign(blocks.begin(), blocks.end());
+    }
+
+    void extend(DataDirectory& data, const DataFile& file) {
+        const auto old_records = records.size();
+        const auto begin = records.empty() ? 0 : records.back().end();
+        const ScanMemo::Slot<std::vector<SharedRecord>> slot(data, file, {begin});
+        if (const auto* known = slot.find()) {
+            records.insert(records.end(), known->begin(), known->end());
+            return;
+        }
         if (file.path.ends_with(".sqs")) {
             complete_v2(data, file);
         } else {
             complete_v1(data, file);
         }
-        records.shrink_to_fit();
-        scanned.assign(blocks.begin(), blocks.end());
+        const auto added = std::span(records).subspan(old_records);
+        slot.keep(added.size(), [&] { return std::vector(added.begin(), added.end()); });
     }
 
     void complete_v1(DataDirectory& data, const DataFile& file) {

@@ -1,5 +1,6 @@
 // The restore source for a period. A queue's count and gaps are unknown until it has been read, and
 // no sandbox can stand in for the readers.
+#include "sidecar/rabbitmq/queue/scan_memo.hpp"
 #include "sidecar/transfer/restore/restore_source.hpp"
 #include "sidecar/transfer/source/period_queues.hpp"
 
@@ -23,6 +24,9 @@ public:
     }
 
     QueueSurvey survey(const TransferPlan& plan) override {
+        if (plan.queues.size() > 1) {
+            scans_.emplace();
+        }
         QueueSurvey found;
         for (const auto& queue : plan.queues) {
             warn_of_omissions(queue.move.from);
@@ -112,6 +116,7 @@ private:
     }
 
     Period period_;
+    std::optional<ScanMemo> scans_;  // for several queues
     PeriodSource queues_;
     Failures log_gaps_;
     std::set<std::string> reported_;
