@@ -154,9 +154,8 @@ void write_repository(const harness::Broker& broker, const fs::path& repository,
                       const Options& options) {
     const harness::TempDir source;
     const bench::Replay replay{source.path(), "q1", options.backups};
-    for (std::size_t queue = 1; queue <= options.quorum_queues; ++queue) {
-        bench::fill(broker, 'q' + std::to_string(queue), "quorum", 500, replay.body_size);
-    }
+    bench::fill_in_turns(broker, bench::numbered_queues("q", options.quorum_queues), "quorum", 500,
+                         replay.body_size);
     create(broker, replay.source);
     bench::fill(broker, replay.queue, "quorum", replay.backups * replay.messages_per_backup,
                 replay.body_size);

@@ -112,16 +112,31 @@ void print_latency(const std::vector<Confirmed>& confirmed, const std::vector<Pe
 
 void fill(const harness::Broker& broker, const std::string& queue, const std::string& queue_type,
           std::size_t count, std::size_t body_size) {
-    declare(broker.amqp_port(), queue, queue_type);
+    fill_in_turns(broker, {queue}, queue_type, count, body_size);
+}
+
+void fill_in_turns(const harness::Broker& broker, const std::vector<std::string>& queues,
+                   const std::string& queue_type, std::size_t count, std::size_t body_size) {
+    for (const auto& queue : queues) {
+        declare(broker.amqp_port(), queue, queue_type);
+    }
     Publisher publisher(broker.amqp_port(), body_size);
-    for (std::size_t n = 0; n < count; ++n) {
+    for (std::size_t n = 0; n < count * queues.size(); ++n) {
         while (publisher.is_full()) {
             publisher.take_confirms(100ms, nullptr);
         }
         publisher.randomize_body();
-        publisher.send("", queue);
+        publisher.send("", queues[n % queues.size()]);
     }
     publisher.wait();
+}
+
+std::vector<std::string> numbered_queues(const std::string& prefix, std::size_t count) {
+    std::vector<std::string> queues;
+    while (queues.size() < count) {
+        queues.push_back(prefix + std::to_string(queues.size() + 1));
+    }
+    return queues;
 }
 
 }  // namespace bench

@@ -49,4 +49,12 @@ void print_latency(const std::vector<Confirmed>& confirmed, const std::vector<Pe
 void fill(const harness::Broker& broker, const std::string& queue, const std::string& queue_type,
           std::size_t count, std::size_t body_size);
 
+// The same for each of several queues, which take turns as they do in production. Filling one after
+// another would hide the cost of reading the files that they share.
+void fill_in_turns(const harness::Broker& broker, const std::vector<std::string>& queues,
+                   const std::string& queue_type, std::size_t count, std::size_t body_size);
+
+// PREFIX1, PREFIX2 and so on.
+std::vector<std::string> numbered_queues(const std::string& prefix, std::size_t count);
+
 }  // namespace bench

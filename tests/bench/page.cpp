@@ -74,10 +74,10 @@ void write_fixture(const harness::Broker& broker, const Options& options) {
                                .messages_per_backup = 40,
                                .interval = std::chrono::seconds(10),
                                .changes_every = 40};
-    for (std::size_t queue = 1; queue <= options.queues; ++queue) {
-        bench::fill(broker, 'q' + std::to_string(queue), queue == 1 ? "quorum" : "classic", 20,
-                    replay.body_size);
-    }
+    auto classic = bench::numbered_queues("q", options.queues);
+    std::erase(classic, replay.queue);
+    bench::fill_in_turns(broker, classic, "classic", 20, replay.body_size);
+    bench::fill(broker, replay.queue, "quorum", 20, replay.body_size);
     bench::check(harness::create_backup(broker, replay.source), "the backup");
     bench::fill(broker, replay.queue, "quorum", replay.backups + replay.messages_per_backup,
                 replay.body_size);

@@ -1,9 +1,11 @@
-// Measures the commands that read a backup, on two nodes: one with a million JSON messages of 1 KiB
-// in each of a classic queue, a quorum queue and a stream, and one with many quorum queues.
+// Measures the commands that read a backup, on two kinds of node: one with a million JSON messages
+// of 1 KiB in each of a classic queue, a quorum queue and a stream, and one with many queues. The
+// messages of the queues are interleaved.
 //
 // Exits with status 1 when a goal is missed.
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/text.hpp"
+#include "tests/bench/load.hpp"
 #include "tests/bench/publisher.hpp"
 #include "tests/bench/statistics.hpp"
 #include "tests/bench/steps.hpp"
@@ -24,14 +26,14 @@ using Words = std::vector<std::string>;
 struct Options {
     std::size_t messages = 1'000'000;
     std::size_t queues = 300;
+    std::size_t shared_megabytes = 0;
     int rounds = 5;
     std::string beside;
 };
 
-constexpr std::size_t body_size = 1024;
 constexpr double no_goal = std::numeric_limits<double>::infinity();
 
-std::string order(std::size_t number, std::mt19937_64& random) {
+std::string order(std::size_t number, std::size_t body_size, std::mt19937_64& random) {
     constexpr std::array items{"lamp",     "chair",  "table", "garden hose",
                                "notebook", "kettle", "cable", "winter coat"};
     auto text = R"({"order":)" + std::to_string(number) + R"(,"lines":[)";
@@ -51,9 +53,14 @@ public:
     const harness::Broker& broker() const noexcept { return broker_; }
     bool met_goals() const noexcept { return met_goals_; }
 
-    // The queues take turns, as they do in production.
-    void fill(const Words& queues, const std::string& type, std::size_t messages) {
+    // The queues take turns, as they do in production. The queue small.TYPE gets about 100 messages
+    // in between.
+    void fill(const Words& queues, const std::string& type, std::size_t messages,
+              std::size_t body_size) {
+        const auto small = "small." + type;
+        const auto small_interval = std::max<std::size_t>(messages * queues.size() / 100, 1);
         harness::AmqpClient client(broker_.amqp_port());
+        client.declare_queue(small, {.arguments = {{"x-queue-type", {type}}}});
         for (const auto& queue : queues) {
             client.declare_queue(queue, {.arguments = {{"x-queue-type", {type}}}});
         }
@@ -62,8 +69,11 @@ public:
             while (publisher.is_full()) {
                 publisher.take_confirms(std::chrono::milliseconds(100));
             }
-            publisher.set_body(order(number, random_));
+            publisher.set_body(order(number, body_size, random_));
             publisher.send("", queues[number % queues.size()]);
+            if (number % small_interval == 0) {
+                publisher.send("", small);
+            }
         }
         publisher.wait();
     }
@@ -126,8 +136,7 @@ bool measure_long_queues(const Options& options) {
     Node node(options);
     const Words types{"classic", "quorum", "stream"};
     for (const auto& type : types) {
-        node.fill({type}, type, options.messages);
-        node.fill({"small." + type}, type, 100);
+        node.fill({type}, type, options.messages, 1024);
     }
     node.measure_backup();
     node.run("tar -c -C " + node.broker().data_directory().string() + " . | zstd -1 -T0 > $R.zst");
@@ -138,7 +147,9 @@ bool measure_long_queues(const Options& options) {
     node.measure("$H verify latest -r $R", 2.2);
     for (const auto& type : types) {
         const auto messages = "$H messages latest -r $R --queue " + type;
-        node.measure("$H messages latest -r $R --count 1 --queue small." + type, 0.1);
+        // A quorum queue that is spread over the write-ahead log needs all of it.
+        node.measure("$H messages latest -r $R --count 1 --queue small." + type,
+                     type == "quorum" ? 1.5 : 0.1);
         node.measure(messages + (" --grep " + text), 1.5);
         node.measure(messages, 5);
         node.measure("$H restore latest -r $R --into $N --missing --queue " + type, 5, [&] {
@@ -151,18 +162,41 @@ bool measure_long_queues(const Options& options) {
     return node.met_goals();
 }
 
-bool measure_many_queues(const Options& options, std::size_t count) {
-    std::printf("%zu quorum queues with 500 messages each\n", count);
+bool measure_many_queues(const Options& options, const std::string& type, std::size_t count) {
+    // Classic queues share a store only for bodies over 4 kB.
+    const std::size_t kib = type == "classic" ? 5 : 1;
+    const auto messages = 500 / kib;
+    std::printf("%zu %s queues with %zu messages of %zu KiB each\n", count, type.c_str(), messages,
+                kib);
     Node node(options);
-    Words queues;
-    while (queues.size() < count) {
-        queues.push_back("q" + std::to_string(queues.size()));
-    }
-    node.fill(queues, "quorum", 500);
+    node.fill(bench::numbered_queues("q", count), type, messages, kib * 1024);
     node.measure_backup();
     node.measure("$H search -r $R absent", 4);
     node.measure("$H restore latest -r $R --into $N --all --missing", 4);
     return node.met_goals();
+}
+
+// The bytes read include those from the scratch file.
+void measure_shared_store(const Options& options) {
+    constexpr std::size_t count = 100;
+    constexpr std::size_t body_size = 16384;
+    const auto queues = bench::numbered_queues("q", count);
+    Node node(options);
+    node.fill(queues, "classic", options.shared_megabytes * 1'000'000 / count / body_size,
+              body_size);
+    node.run("$H create -n $N -r $R");
+    const auto delete_queues = [&] {
+        harness::AmqpClient client(node.broker().amqp_port());
+        client.delete_queue("small.classic");
+        for (const auto& queue : queues) {
+            client.delete_queue(queue);
+        }
+    };
+    const std::string restore = "$H restore latest -r $R --into $N --everything";
+    node.measure("$H verify latest -r $R", no_goal);
+    node.measure("$H search -r $R absent", no_goal);
+    node.measure(restore, no_goal, delete_queues);
+    node.measure("TMPDIR=$R.absent $H search -r $R absent", no_goal);
 }
 
 }  // namespace
@@ -174,13 +208,21 @@ int command(int argc, char** argv) {
         ->capture_default_str();
     app.add_option("--queues", options.queues, "Also measures a tenth of them; 0: neither")
         ->capture_default_str();
+    app.add_option("--shared", options.shared_megabytes,
+                   "Measures only a shared store of this many MB");
     app.add_option("--rounds", options.rounds)->capture_default_str();
     app.add_option("--beside", options.beside, "Another program to run on the long queues");
     CLI11_PARSE(app, argc, argv);
+    if (options.shared_megabytes > 0) {
+        measure_shared_store(options);
+        return 0;
+    }
     bool met = options.messages == 0 || measure_long_queues(options);
     options.beside.clear();
     for (const auto count : {options.queues / 10, options.queues}) {
-        met = (count == 0 || measure_many_queues(options, count)) && met;
+        for (const char* type : {"classic", "quorum"}) {
+            met = (count == 0 || measure_many_queues(options, type, count)) && met;
+        }
     }
     return met ? 0 : 1;
 }

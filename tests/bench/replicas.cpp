@@ -1,5 +1,5 @@
 // Measures what three nodes store in one repository: with shared replicas, with separate copies,
-// and in restic. `--queues` also runs a prototype that stores each Raft entry once.
+// and in restic. Several queues also run a prototype that stores each Raft entry once.
 #include "sidecar/base/checksum.hpp"
 #include "sidecar/rabbitmq/ra_segment.hpp"
 #include "sidecar/rabbitmq/wal_record.hpp"
@@ -26,7 +26,7 @@ namespace fs = std::filesystem;
 
 struct Options {
     std::size_t messages = 20'000;
-    std::size_t queues = 1;
+    std::size_t queues = 50;
     bool json = false;
     bool restart = false;
     int rounds = 3;
