@@ -191,7 +191,7 @@ case ${1:-} in
         tier=default
         # Other versions of clang-format lay out code differently. Ubuntu has Chromium only as a snap.
         packages="$packages $for_quickstart erlang-eunit erlang-tools lld catch2 xxhash openssl ca-certificates procps iproute2 jq e2fsprogs mount
-            zsh fish tzdata xz-utils python3-paho-mqtt python3-qpid-proton python3-stomp shellcheck clang-format-14| chromium-headless-shell|"
+            strace zsh fish tzdata xz-utils python3-paho-mqtt python3-qpid-proton python3-stomp shellcheck clang-format-14| chromium-headless-shell|"
         # Node.js often comes from elsewhere, with npm in it, and the two packages would conflict.
         command -v npm > /dev/null || packages="$packages nodejs npm"
         if [ "${1:-}" = extended ]; then

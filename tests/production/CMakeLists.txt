@@ -9,5 +9,11 @@ foreach(name dead_letters disk internals resources upgrade)
         SOURCES ${name}_test.cpp
         LIBRARIES integration_support retry_loop)
 endforeach()
+foreach(name growth memory)
+    add_hot_backup_test(production.${name}
+        LABEL integration
+        TIMEOUT 3600
+        SOURCES ${name}_test.cpp reading_scene.cpp)
+endforeach()
 suites_need(root production.disk production.upgrade)
 suites_cover("^plugin/src/.*dead_letter" production.dead_letters)
