@@ -12,6 +12,7 @@ add_executable(bench
     copies.cpp
     dead_letters.cpp
     encryption.cpp
+    everything.cpp
     flush.cpp
     full.cpp
     increments.cpp
@@ -30,6 +31,7 @@ add_executable(bench
     store.cpp
     transfer.cpp
     undo.cpp
+    undo_day.cpp
     undo_log.cpp
     main.cpp)
 target_link_libraries(bench

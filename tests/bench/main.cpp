@@ -14,6 +14,7 @@ namespace cluster_bench { Command command; }
 namespace copies_bench { Command command; }
 namespace encryption_bench { Command command; }
 namespace dead_letters_bench { Command command; }
+namespace everything_bench { Command command; }
 namespace flush_bench { Command command; }
 namespace full_bench { Command command; }
 namespace increments_bench { Command command; }
@@ -31,6 +32,7 @@ namespace start_bench { Command command; }
 namespace store_bench { Command command; }
 namespace transfer_bench { Command command; }
 namespace undo_bench { Command command; }
+namespace undo_day_bench { Command command; }
 namespace undo_log_bench { Command command; }
 // clang-format on
 
@@ -42,6 +44,7 @@ int main(int argc, char** argv) {
         {"copies", copies_bench::command},
         {"encryption", encryption_bench::command},
         {"dead-letters", dead_letters_bench::command},
+        {"everything", everything_bench::command},
         {"flush", flush_bench::command},
         {"full", full_bench::command},
         {"increments", increments_bench::command},
@@ -59,6 +62,7 @@ int main(int argc, char** argv) {
         {"store", store_bench::command},
         {"transfer", transfer_bench::command},
         {"undo", undo_bench::command},
+        {"undo_day", undo_day_bench::command},
         {"undo_log", undo_log_bench::command},
     };
     const auto found = commands.find(argc > 1 ? argv[1] : "");
