@@ -102,7 +102,12 @@ TEST_CASE("overlap: concurrent declarations name the refused ones, and obey a vh
     const auto refusals = connect_to(target)->declare(declarations);
     std::vector<std::size_t> refused;
     std::ranges::transform(refusals, std::back_inserter(refused), &hot_backup::Refusal::number);
-    CHECK(refused == std::vector<std::size_t>{17, 31, 32, 33});
+    // Older releases check the limit only in a client's channel.
+    if (target.version() >= hot_backup::RabbitmqVersion{3, 13, 7}) {
+        CHECK(refused == std::vector<std::size_t>{17, 31, 32, 33});
+    } else {
+        CHECK(refused.at(0) == 17);
+    }
 }
 
 }  // namespace
