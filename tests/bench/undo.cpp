@@ -4,7 +4,6 @@
 // Exits with status 1 if a median is above three seconds, or with --all above ten.
 #include "sidecar/base/timestamp.hpp"
 #include "tests/bench/load.hpp"
-#include "tests/bench/publisher.hpp"
 #include "tests/bench/statistics.hpp"
 #include "tests/bench/steps.hpp"
 #include "tests/harness/amqp_client.hpp"
@@ -86,33 +85,15 @@ struct Accident {
     std::vector<double> times = {};
 };
 
-// The queues take turns, so that their messages are interleaved in the files that they share.
-void fill_in_turns(const harness::Broker& broker, const std::vector<std::string>& queues,
-                   std::size_t messages_per_queue) {
-    bench::Publisher publisher(broker.amqp_port(), 1000);
-    for (std::size_t sent = 0; sent < messages_per_queue * queues.size(); ++sent) {
-        while (publisher.is_full()) {
-            publisher.take_confirms(std::chrono::milliseconds(100), nullptr);
-        }
-        publisher.randomize_body();
-        publisher.send("", queues[sent % queues.size()]);
-    }
-    publisher.wait();
-}
-
 // Half of the messages arrive after the last backup.
 double time_undo_all(const Accident& accident, const Options& options) {
     const harness::Broker broker({.configuration = "hot_backup.undo_log = true\n"});
     harness::AmqpClient client(broker.amqp_port());
-    std::vector<std::string> queues;
-    while (queues.size() < options.queues) {
-        queues.push_back("task." + std::to_string(queues.size()));
-        client.declare_queue(queues.back(), {.arguments = {{"x-queue-type", {accident.type}}}});
-    }
+    const auto queues = bench::numbered_queues("task.", options.queues);
     const auto late = options.messages_per_queue / 2;
-    fill_in_turns(broker, queues, options.messages_per_queue - late);
+    bench::fill_in_turns(broker, queues, accident.type, options.messages_per_queue - late, 1000);
     bench::check(harness::create_backup(broker, broker.repository()), "the backup");
-    fill_in_turns(broker, queues, late);
+    bench::fill_in_turns(broker, queues, accident.type, late, 1000);
     const auto since = hot_backup::to_text(hot_backup::now() - std::chrono::milliseconds(1));
     for (const auto& queue : queues) {
         if (accident.deletes) {
