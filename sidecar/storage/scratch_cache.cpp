@@ -1,6 +1,7 @@
 #include "sidecar/storage/scratch_cache.hpp"
 
 #include "sidecar/base/cache_size.hpp"
+#include "sidecar/base/quantity.hpp"
 #include "sidecar/storage/disk_guard.hpp"
 #include "sidecar/storage/lease.hpp"
 
@@ -13,6 +14,20 @@ namespace {
 constexpr std::chrono::milliseconds scratch_check_interval{50};
 constexpr std::uint64_t scratch_headroom = std::uint64_t{128} << 20;
 
+constexpr const char* scratch_limit_variable = "RABBITMQ_HOT_BACKUP_SCRATCH_LIMIT";
+
+std::uint64_t scratch_limit() {
+    const auto text = environment_value(scratch_limit_variable);
+    if (!text) {
+        return UINT64_MAX;
+    }
+    if (const auto bytes = parse_size(*text)) {
+        return *bytes;
+    }
+    throw Error(ErrorCode::usage, "invalid size \"" + *text + "\" in " + scratch_limit_variable,
+                "Specify a size such as 2GB, or 0 to use no scratch space.");
+}
+
 std::string lack_of_space_in(const Path& directory) {
     return "there is not enough free space in " + directory.string();
 }
@@ -20,6 +35,9 @@ std::string lack_of_space_in(const Path& directory) {
 }  // namespace
 
 void ScratchCache::configure(const ScratchOptions& options) {
+    if (options.use != ScratchUse::none) {
+        scratch_limit();  // reports an invalid value before the command starts
+    }
     clear();
     const std::lock_guard lock(mutex_);
     options_ = options;
@@ -55,8 +73,12 @@ void ScratchCache::store(const Digest& digest, std::string_view content) {
     if (directory_.empty()) {
         directory_ = scratch_directory_on_disk(options_.directory);
     }
-    // A restore writes as much again, often to the same disk.
     const auto new_size = (file_ ? file_->size() : 0) + content.size();
+    if (new_size > scratch_limit()) {
+        obstacle_ = std::string(scratch_limit_variable) + " is reached";
+        return;
+    }
+    // A restore writes as much again, often to the same disk.
     if (spare_space() < content.size() + new_size + 2 * scratch_headroom) {
         obstacle_ = lack_of_space_in(directory_);
         return;

@@ -25,6 +25,7 @@ constexpr std::uint64_t extent_size = mib + 77;
 constexpr std::uint64_t store_size = 32 * extent_size;
 constexpr std::uint64_t message_size = 50'001;
 constexpr std::uint64_t queues = 6;
+constexpr const char* limit_variable = "RABBITMQ_HOT_BACKUP_SCRATCH_LIMIT";
 
 std::uint64_t bytes_read_by_process() {
     std::string name;
@@ -75,6 +76,7 @@ struct Reader : SharedStore {
         scratch_cache().configure({ScratchUse::at_once, disk});
     }
     ~Reader() {
+        ::unsetenv(limit_variable);
         scratch_cache().configure({});
         disk_guard().protect({});
     }
@@ -173,6 +175,10 @@ TEST_CASE_METHOD(Reader, "scratch: without room, queues are read in batches") {
         leave_no_room();
         obstacle = "not enough free space";
     }
+    SECTION("with a limit of 0") {
+        ::setenv(limit_variable, "0", 1);
+        obstacle = limit_variable;
+    }
     SECTION("in memory") {
         scratch_cache().configure({ScratchUse::at_once, "/dev/shm"});
         obstacle = "is in memory";
@@ -185,6 +191,17 @@ TEST_CASE_METHOD(Reader, "scratch: without room, queues are read in batches") {
     CHECK_FALSE(scratch_file());
     CHECK(data.rereads());
     CHECK_THAT(scratch_cache().obstacle(), Catch::Contains(obstacle));
+}
+
+TEST_CASE_METHOD(Reader, "scratch: a limit keeps the part that fits") {
+    ::setenv(limit_variable, "24MiB", 1);
+    read_all_queues();
+    CHECK(fs::file_size(scratch_file().value()) <= 24 * mib);
+    CHECK(fetched < 2 * store_size);
+
+    ::setenv(limit_variable, "plenty", 1);
+    CHECK_THROWS_WITH(scratch_cache().configure({ScratchUse::at_once, disk}),
+                      Catch::Contains("invalid size"));
 }
 
 TEST_CASE_METHOD(Reader, "scratch: a failed write is only a cache miss") {
