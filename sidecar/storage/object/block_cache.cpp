@@ -2,14 +2,27 @@
 
 #include "sidecar/base/cache_size.hpp"
 
+#include <malloc.h>
 #include <algorithm>
+#include <atomic>
 
 namespace hot_backup {
 namespace {
 
-constexpr std::uint64_t most_memory = std::uint64_t{64} << 20;
+constexpr std::uint64_t most_memory = std::uint64_t{48} << 20;
 // The memory overhead of a cache entry.
 constexpr std::uint64_t entry_memory = 500;
+
+// An evicted block stays in the malloc arena of its thread, where other threads cannot reuse it.
+void return_evicted_memory([[maybe_unused]] std::uint64_t fetched_bytes) {
+#ifdef __GLIBC__
+    static std::atomic<std::uint64_t> since_trim = 0;
+    if ((since_trim += fetched_bytes) >= most_memory) {
+        since_trim = 0;
+        ::malloc_trim(0);
+    }
+#endif
+}
 
 }  // namespace
 
@@ -40,6 +53,7 @@ BlockCache::Gap BlockCache::reserve(const StoredObject& object, std::uint64_t fi
         }
         gap.blocks.emplace_back();
         const auto memory = entry_memory + std::min(block_size, object.size - number * block_size);
+        gap.buffers.emplace_back().reserve(memory - entry_memory);
         entries_.push_front({id, gap.blocks.back().get_future().share(), memory});
         memory_ += memory;
         places_.emplace(std::move(id), entries_.begin());
@@ -50,6 +64,7 @@ BlockCache::Gap BlockCache::reserve(const StoredObject& object, std::uint64_t fi
     while (memory_ > cache_size(most_memory) && entries_.size() > gap.blocks.size()) {
         forget(std::prev(entries_.end()));
     }
+    gap.response.reserve(gap.blocks.size() * block_size);
     return gap;
 }
 
@@ -60,13 +75,15 @@ void BlockCache::forget(std::list<Entry>::iterator entry) {
 }
 
 void BlockCache::read(Gap gap) {
+    return_evicted_memory(gap.blocks.size() * block_size);
     try {
-        std::string bytes(gap.blocks.size() * block_size, '\0');
+        auto& bytes = gap.response;
+        bytes.resize(gap.blocks.size() * block_size);
         bytes.resize(store_.read(gap.object.key, gap.first * block_size, bytes));
         for (std::size_t index = 0; index < gap.blocks.size(); ++index) {
             const auto begin = std::min<std::size_t>(index * block_size, bytes.size());
-            gap.blocks[index].set_value(
-                std::make_shared<const std::string>(bytes.substr(begin, block_size)));
+            auto& block = gap.buffers[index].assign(bytes, begin, block_size);
+            gap.blocks[index].set_value(std::make_shared<const std::string>(std::move(block)));
         }
     } catch (...) {
         {

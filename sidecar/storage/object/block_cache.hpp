@@ -34,6 +34,10 @@ public:
         std::uint64_t first = 0;
         std::vector<std::promise<Block>> blocks;
         std::shared_future<Block> first_block;
+        // Allocated by the thread that reserves. malloc has an arena for each thread that reads
+        // ahead, and each would grow to the size of the cache.
+        std::string response = {};
+        std::vector<std::string> buffers = {};
     };
     // Reserves up to `count` blocks from `first` on that are neither cached nor being fetched.
     // Reserves none if block `first` already is.
