@@ -41,6 +41,8 @@ start(_Type, _Arguments) ->
 -spec start() -> {ok, pid()}.
 start() ->
     ok = rabbit_hot_backup_settings:take_back(),
+    ok = rabbit_hot_backup_local_settings:load(),
+    ok = rabbit_hot_backup_local_changes:remove_trials(),
     ok = rabbit_hot_backup_approval:start(),
     ok = rabbit_hot_backup_identity:start(),
     ok = load_nap(),

@@ -96,6 +96,11 @@ std::string configured_node(const std::string& script) {
     return (is_evaluated_name(name) ? name : "rabbit") + '@' + host;
 }
 
+std::string with_default_host(const std::string& node) {
+    const bool has_host = node.find('@') != std::string::npos;
+    return has_host ? node : node + '@' + without_domain(kernel_host_name());
+}
+
 bool is_this_host(const std::string& host) {
     return host == "localhost" || without_domain(host) == without_domain(kernel_host_name());
 }

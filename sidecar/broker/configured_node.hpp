@@ -10,6 +10,9 @@ namespace hot_backup {
 // `hostname` is understood; a part of the name that depends on another one gets its default.
 std::string configured_node(const std::string& script);
 
+// Adds this machine's short host name to a node name that has none.
+std::string with_default_host(const std::string& node);
+
 // Whether `host` is localhost or this machine's host name, in any domain. Asks no name server.
 bool is_this_host(const std::string& host);
 

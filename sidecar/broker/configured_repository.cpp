@@ -4,8 +4,10 @@
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/conf_file.hpp"
+#include "sidecar/broker/configured_node.hpp"
 #include "sidecar/broker/setting_table.hpp"
 #include "sidecar/broker/shell_variables.hpp"
+#include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/storage/store_address.hpp"
 #include "sidecar/storage/store_settings.hpp"
@@ -95,6 +97,9 @@ public:
         } else if (is_word(key, "none")) {
             key_file.clear();
         }
+        if (auto names = value_of(setting_table::required_settings); !names.empty()) {
+            required = std::move(names);
+        }
         const auto path = value_of(setting_table::repository);
         if ((path.starts_with('/') || has_scheme(path)) &&
             (!is_conf || path.find("$(") == std::string::npos)) {
@@ -125,6 +130,7 @@ public:
     std::string copy_to;
     StoreVariables store;
     std::string key_file;
+    std::string required;
     fs::path from;
     std::vector<fs::path> unread;
     std::string unresolved;
@@ -211,6 +217,50 @@ std::vector<fs::path> fragments(const fs::path& place, Reader& reader) {
     }
     ::globfree(&found);
     return files;
+}
+
+// Where `setup` stores the settings of this machine's node: rabbit_hot_backup_local_settings.
+fs::path local_settings_directory(const std::string& script) {
+    auto variables = shell_variables(script);
+    const auto path = [&](const std::string& variable, const fs::path& otherwise) {
+        const auto prefixed = "RABBITMQ_" + variable;
+        const auto in_script = variables[variables[prefixed].empty() ? variable : prefixed];
+        const auto value = environment_value(prefixed.c_str()).value_or(in_script);
+        return value.empty() ? otherwise : fs::path(value);
+    };
+    const auto node = with_default_host(configured_node(script));
+    const auto usual = environment_value("SYS_PREFIX").value_or("") + "/var/lib/rabbitmq/mnesia";
+    const std::string data = path("MNESIA_DIR", path("MNESIA_BASE", usual) / node);
+    return data.substr(0, data.find_last_not_of('/') + 1) + "-backup_secrets";
+}
+
+void add_local_settings(Reader& reader) {
+    const auto directory = local_settings_directory(reader.script);
+    const auto stored = [&](const Setting& setting) {
+        const std::string_view name = setting.in_settings;
+        const auto file = directory / name.substr(name.find('.') + 1);
+        // RabbitMQ's user must not make root show another file through a link.
+        std::error_code error;
+        if (!fs::is_regular_file(fs::symlink_status(file, error))) {
+            return std::string();
+        }
+        return name.ends_with("_file") ? file.string() : read_optional_file(file).value_or("");
+    };
+    for (const auto& setting : setting_table::store_settings) {
+        if (const auto value = stored(setting); !value.empty()) {
+            reader.store.try_emplace(setting.variable, normalized(setting, value));
+        }
+    }
+    if (auto destination = stored(setting_table::copy_to); !destination.empty()) {
+        reader.copy_to = std::move(destination);
+    }
+    if (reader.key_file.empty()) {
+        reader.key_file = stored(setting_table::encryption_key_file);
+    }
+    const bool needs_key = reader.required.find("encryption.key_file") != std::string::npos;
+    if (needs_key && reader.key_file.empty()) {
+        reader.key_file = missing_key_file;
+    }
 }
 
 // ---- Erlang terms -------------------------------------------------------------------------------
@@ -355,6 +405,10 @@ ConfiguredRepository configured_repository() {
     }
     const auto terms_text = reader.read(terms);
     reader.look_into(terms, terms_text, &Setting::in_terms, value_in_terms);
+    // The plugin passes them to its own programs, or tests others in their place.
+    if (!environment_value("HOT_BACKUP_PORT_NODE")) {
+        add_local_settings(reader);
+    }
     const bool has_copy_settings = std::ranges::any_of(reader.store, [](const auto& variable) {
         return variable.first.starts_with(copy_variable_prefix);
     });

@@ -3,7 +3,8 @@
 //
 // It searches where RabbitMQ would: rabbitmq.conf, conf.d and advanced.config, or the files that
 // the environment or rabbitmq-env.conf names instead. rabbitmq-env.conf is a script: only its plain
-// assignments are parsed, and nothing is executed.
+// assignments are parsed, and nothing is executed. What `setup` has stored on the node fills the
+// gaps.
 #pragma once
 
 #include "sidecar/broker/store_environment.hpp"

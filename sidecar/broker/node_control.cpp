@@ -3,6 +3,7 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/base/sleep.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/broker/fields.hpp"
 
 #include <algorithm>
@@ -44,11 +45,22 @@ erlang::Map settings_term(const SettingValues& values) {
     return map;
 }
 
+erlang::Map local_changes_term(const LocalChanges& changes) {
+    erlang::Map map;
+    for (const auto& [name, content] : changes) {
+        map.pairs.emplace_back(erlang::binary(name),
+                               content ? erlang::binary(*content) : erlang::atom("null"));
+    }
+    return map;
+}
+
+// Missing required settings are what `setup` supplies.
 void throw_setting_problems(const std::string& member, const Json& answer) {
-    if (const auto& problems = answer.at("problems"); !problems.empty()) {
-        throw Error(ErrorCode::usage,
-                    member + ": " + problems.front().at("reason").get<std::string>(),
-                    "Correct that, and try again. Nothing was changed.");
+    for (const auto& problem : answer.at("problems")) {
+        if (problem.at("name") != "required_settings") {
+            throw Error(ErrorCode::usage, member + ": " + problem.at("reason").get<std::string>(),
+                        "Correct that, and try again. Nothing was changed.");
+        }
     }
 }
 
@@ -108,6 +120,7 @@ std::vector<MemberSettings> NodeControl::members() {
             const auto text = value.is_string() ? value.get<std::string>() : value.dump();
             if (setting.at("name") == "repository") {
                 member.repository = text;
+                member.has_runtime_repository = setting.at("source") == "parameter";
             } else if (setting.at("source") != "default" && !value.is_null() && text != "none" &&
                        text != "0") {
                 member.chosen[setting.at("name")] = text;
@@ -139,9 +152,66 @@ void NodeControl::read_capabilities(MemberSettings& member) {
     }
 }
 
+MemberLocalSettings NodeControl::local_settings_of(const std::string& member) {
+    const auto sources = as_json(call_on(member, "configuration", "sources"));
+    if (sources.contains("required_settings")) {
+        const auto names = as_json(call_on(member, "local_changes", "describe"));
+        return {.configured = names.at("configured"),
+                .stored = names.at("stored"),
+                .required = names.at("required")};
+    }
+    MemberLocalSettings older{.can_store = false};
+    for (const auto& [setting, source] : sources.items()) {
+        if (source == "configuration") {
+            older.configured.insert(setting);
+        }
+    }
+    return older;
+}
+
+LocalPlan NodeControl::propose_local(const LocalSettings& wanted) {
+    LocalMembers all;
+    for (const auto& node : as_json(ask("rabbit_hot_backup_compat", "members"))) {
+        const auto member = node.get<std::string>();
+        all[member] = local_settings_of(member);
+    }
+    const auto read = [this](const std::string& member, const std::string& setting) {
+        const auto answer = call_on(member, "local_changes", "content", {erlang::binary(setting)});
+        return MapFields("local setting", make_map({{"content", granted(answer)}})).text("content");
+    };
+    auto plan = plan_local_settings(all, wanted, read);
+    proposed_ = plan.by_member;
+    for (const auto& [member, local] : all) {
+        if (!local.stored.empty()) {
+            proposed_.try_emplace(member);
+        }
+    }
+    return plan;
+}
+
+void NodeControl::store_local(const std::string& copy_to) {
+    try {
+        for (const auto& [member, changes] : proposed_) {
+            granted(call_on(member, "local_changes", "store",
+                            {local_changes_term(changes), erlang::binary(copy_to)}));
+        }
+    } catch (const Error& error) {
+        throw Error(error, error.what(),
+                    "Some nodes may have the new settings already. Remove the cause, and repeat "
+                    "the command with the same files.");
+    }
+    proposed_.clear();
+}
+
 void NodeControl::test_settings(const std::string& member, const SettingValues& values) {
-    throw_setting_problems(member, as_json(call_on(member, "configuration", "check",
-                                                   {settings_term(values), erlang::atom("true")})));
+    const auto changes = settings_term(values);
+    const auto local = proposed_.find(member);
+    const auto answer =
+        local == proposed_.end()
+            ? call_on(member, "configuration", "check", {changes, erlang::atom("true")})
+            : call_on(member, "configuration", "test",
+                      {changes, local_changes_term(local->second)});
+    throw_setting_problems(member, as_json(granted(answer)));
 }
 
 void NodeControl::change_settings(const SettingValues& values, const std::string& user) {
@@ -151,13 +221,51 @@ void NodeControl::change_settings(const SettingValues& values, const std::string
 
 Json NodeControl::preview_retention(const std::string& member, const std::string& location,
                                     bool is_copy, const SettingValues& changes) {
+    const auto place = erlang::binary(location);
+    const auto rules = erlang::atom(is_copy ? "copy_retention" : "retention");
+    const auto local = proposed_.find(member);
     const auto answer =
-        call_on(member, "prune_options", "preview",
-                {erlang::binary(location), erlang::atom(is_copy ? "copy_retention" : "retention"),
-                 settings_term(changes)});
+        local == proposed_.end()
+            ? call_on(member, "prune_options", "preview", {place, rules, settings_term(changes)})
+            : call_on(member, "prune_options", "preview",
+                      {place, rules, settings_term(changes), local_changes_term(local->second)});
     return answer.is_atom("none") || is_refused_as(answer, "not_found")
                ? Json{{"kept", 0}, {"removed", Json::array()}}
                : as_json(granted(answer));
+}
+
+Json NodeControl::survey(const std::string& member, const std::vector<std::string>& locations) {
+    erlang::List places;
+    for (const auto& location : locations) {
+        places.elements.push_back(erlang::binary(replace_invalid_utf8(location)));
+    }
+    const auto request = erlang::map({{"node", erlang::binary(member)}, {"locations", places}});
+    const auto answer =
+        call_on(member, "program", "request",
+                {erlang::binary("survey"), request, erlang::list({}), erlang::integer(60'000)});
+    if (answer.is_atom("timeout")) {
+        throw Error(ErrorCode::failed, member + " did not read its files within a minute",
+                    "Check its mounts, and try again. Nothing was changed.");
+    }
+    return as_json(granted(answer));
+}
+
+std::vector<QueueName> NodeControl::queue_names() {
+    const auto answer = ask("rabbit_amqqueue", "list_names");
+    const auto* resources = answer.as<erlang::List>();
+    if (resources == nullptr) {
+        MapFields::throw_unexpected("answer", "list_names");
+    }
+    std::vector<QueueName> names;
+    for (const auto& resource : resources->elements) {  // {resource, VHost, queue, Name}
+        const auto text = [&](std::size_t index) {
+            const auto* element = resource.element(index);
+            const auto* binary = element != nullptr ? element->as<erlang::Binary>() : nullptr;
+            return binary != nullptr ? binary->bytes : "";
+        };
+        names.push_back({text(1), text(3)});
+    }
+    return names;
 }
 
 Json NodeControl::verdict() {

@@ -1,7 +1,9 @@
 // Node control: changes the settings of a running cluster, and runs its scheduled work on request.
 #pragma once
 
+#include "sidecar/broker/local_settings.hpp"
 #include "sidecar/broker/node_inquiry.hpp"
+#include "sidecar/rabbitmq/queue/queue_name.hpp"
 
 #include <functional>
 #include <map>
@@ -10,12 +12,11 @@
 
 namespace hot_backup {
 
-using SettingValues = std::map<std::string, std::string>;  // by name without `hot_backup.`
-
 struct MemberSettings {
     std::string node;
     std::string repository;
     SettingValues chosen;  // without defaults, and without `none` and 0
+    bool has_runtime_repository = false;
     bool is_before_3_13 = false;
     bool can_capture = true;     // the messages that enter its queues
     bool knows_undo_log = true;  // false for plugin 1.2.0
@@ -37,6 +38,11 @@ public:
 
     // Fails if a member is down or has invalid settings.
     std::vector<MemberSettings> members();
+    // Plans changes to the local settings, which test_settings() and preview_retention() then use.
+    LocalPlan propose_local(const LocalSettings& wanted);
+    // Stores them on all members. Call it before change_settings(), so that no node learns of a
+    // destination before it has the key. `copy_to`: the destination that will apply, if any.
+    void store_local(const std::string& copy_to);
     // Validates the values on that member, and writes to the locations among them.
     void test_settings(const std::string& member, const SettingValues& values);
     void change_settings(const SettingValues& values, const std::string& user);
@@ -44,6 +50,10 @@ public:
     // changed.
     Json preview_retention(const std::string& member, const std::string& location, bool is_copy,
                            const SettingValues& changes);
+
+    // Has the member run survey_machine(): diagnostics/setup_survey.hpp.
+    Json survey(const std::string& member, const std::vector<std::string>& locations);
+    std::vector<QueueName> queue_names();
 
     // The answer to GET /protection. Fails if the plugin has stopped.
     Json verdict();
@@ -55,6 +65,7 @@ public:
     void run_drill(const std::string& backup, const std::string& user, const Waiting& waiting);
 
 private:
+    MemberLocalSettings local_settings_of(const std::string& member);
     void read_capabilities(MemberSettings& member);
     erlang::Term call_on(const std::string& member, const std::string& module, const char* function,
                          std::vector<erlang::Term> values = {});
@@ -64,6 +75,9 @@ private:
                                  const std::vector<erlang::Term>& values, const Waiting& waiting);
     bool is_any_member_busy();
     void run_round_without_id(const Waiting& waiting);
+
+    std::map<std::string, LocalChanges>
+        proposed_;  // for each member that has or gets local settings
 };
 
 }  // namespace hot_backup

@@ -59,6 +59,11 @@ OpenedStore open_at(Place place, std::unique_ptr<ObjectStore> (*open)(const Plac
 }
 
 OpenedStore open_store(const std::string& address, const StoreConfig& config) {
+    if (const auto missing = config.for_location(address).value("HOT_BACKUP_MISSING_SETTINGS")) {
+        throw Error(ErrorCode::failed,
+                    "the node lacks required settings for " + address + ": " + *missing,
+                    "Run `rabbitmq-hot-backup setup`.");
+    }
     switch (store_kind(address).value()) {
         case StoreKind::azure:
             return open_at(azure_place_from_environment(address, config), open_azure_store);

@@ -1,7 +1,7 @@
 %% Settings API: reports and changes settings at runtime. Results follow docs/openapi.json.
 -module(rabbit_hot_backup_configuration).
 
--export([look/0, sources/0, problems/0, check/2, change/2]).
+-export([look/0, sources/0, problems/0, check/2, test/2, change/2]).
 
 -type json() :: #{atom() => term()}.
 
@@ -81,6 +81,18 @@ sentences(Problems) ->
 -spec check(rabbit_hot_backup_parameter:changes(), TestsStorage :: boolean()) -> json().
 %% Validates and previews changes without applying them. An invalid schedule has no runs.
 check(Changes, TestsStorage) ->
+    check(Changes, rabbit_hot_backup_local_settings:current(), TestsStorage).
+
+-spec test(rabbit_hot_backup_parameter:changes(), rabbit_hot_backup_local_changes:changes()) ->
+          json() | {error, rabbit_hot_backup_protocol:error()}.
+%% For `setup`: tests the storage, as if the local settings were changed too.
+test(Changes, Local) ->
+    rabbit_hot_backup_local_changes:with_trial(Local,
+                                               fun(Stored) -> check(Changes, Stored, true) end).
+
+-spec check(rabbit_hot_backup_parameter:changes(), rabbit_hot_backup_local_settings:stored(),
+            TestsStorage :: boolean()) -> json().
+check(Changes, Stored, TestsStorage) ->
     {Changed, Problems} = rabbit_hot_backup_parameter:changed(
                             Changes, rabbit_hot_backup_parameter:read()),
     Refused = [Name || {Name, _} <- Problems],
@@ -96,7 +108,8 @@ check(Changes, TestsStorage) ->
     {Tested, Unusable} = rabbit_hot_backup_storage_test:check(
                            [rabbit_hot_backup_parameter:setting_name(Name)
                             || Name <- maps:keys(Changes)],
-                           Values, TestsStorage),
+                           Values, rabbit_hot_backup_store:all_variables(Changed, Stored),
+                           TestsStorage),
     #{next_runs => times(Runs, utc), next_runs_local => times(Runs, time_zone(Changed)),
       periods => maps:from_list([{Name, rabbit_hot_backup_quantity:spell_out(Value)}
                                  || {#{name := Name, type := Type}, Value} <- Values,

@@ -1,18 +1,18 @@
 %% Tests a proposed repository and copy destination before they are saved.
 %%
-%% Only the locations come from the request. Endpoints and credentials are those of the node's
-%% files.
+%% An HTTP request supplies only the locations, never an endpoint or credentials.
 -module(rabbit_hot_backup_storage_test).
 
--export([check/3]).
+-export([check/4]).
 
 %% For each location, in seconds.
 -define(TIMEOUT, 15).
 
 -spec check(Changed :: [binary()], Valid :: [{rabbit_hot_backup_setting:setting(), term()}],
-            Writes :: boolean()) -> {Tested :: [binary()], [rabbit_hot_backup_parameter:problem()]}.
+            [rabbit_hot_backup_store:variable()], Writes :: boolean()) ->
+          {Tested :: [binary()], [rabbit_hot_backup_parameter:problem()]}.
 %% Tests only the changed locations, so that an outage of another one does not block the change.
-check(Changed, Valid, Writes) ->
+check(Changed, Valid, Variables, Writes) ->
     Places = [{Name, rabbit_hot_backup_compat:path(Value)}
               || {#{name := Name, key := Key}, Value} <- Valid,
                  Key =:= repository orelse Key =:= copy_to, Value =/= none],
@@ -22,9 +22,6 @@ check(Changed, Valid, Writes) ->
             {[], [{<<"copy_to">>,
                    <<"copy_to is the repository itself: use another machine or disk">>}]};
         _ ->
-            Repository = proplists:get_value(<<"repository">>, Places, <<>>),
-            Destination = proplists:get_value(<<"copy_to">>, Places, none),
-            Variables = rabbit_hot_backup_store:copy_variables(Repository, Destination),
             {[Name || Writes, {Name, _} <- Proposed],
              [{Name, unicode:characters_to_binary([Name, ": ", string:trim(Reason, trailing, ".")])}
               || Writes, {Name, Location} <- Proposed,

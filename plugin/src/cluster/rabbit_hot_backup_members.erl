@@ -60,6 +60,8 @@ is_allowed(Node, Allowed) -> lists:member(atom_to_binary(Node), Allowed).
 problem(Node, Running, About) ->
     Ours = rabbit_hot_backup_part:protocol_version(),
     case [Each || #{node := Known} = Each <- About, Known =:= Node] of
+        [#{obstacle := <<Reason/binary>>}] ->
+            [{Node, rabbit_hot_backup_protocol:error(failed, "~ts", [Reason])}];
         [#{version := Ours}] ->
             [];
         [#{version := Theirs}] ->

@@ -40,7 +40,9 @@
 
 -type about() :: #{node := node(), version := binary(), members := [node()], sees := [node()],
                    is_disc := boolean(), schedules_cluster => boolean(), makes_copies => boolean(),
-                   shares_lock => boolean(), shares_replicas => boolean()}.
+                   shares_lock => boolean(), shares_replicas => boolean(),
+                   obstacle => binary() | none}.
+%% `obstacle`: why the node cannot write a backup.
 
 -type attempt() :: rabbit_hot_backup_instant:attempt().
 
@@ -228,6 +230,7 @@ about() ->
       sees => [node() | nodes()],
       is_disc => rabbit_hot_backup_compat:is_disc_node(),
       schedules_cluster => rabbit_hot_backup_settings:schedules_cluster(),
+      obstacle => rabbit_hot_backup_settings:backup_obstacle(),
       makes_copies => rabbit_hot_backup_settings:copy_to() =/= none,
       shares_lock => program_has(shares_lock, Status),
       shares_replicas => program_has(shares_replicas, Status)

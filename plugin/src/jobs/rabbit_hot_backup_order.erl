@@ -13,6 +13,10 @@
         | {error, rabbit_hot_backup_protocol:error()}.
 %% Takes the slot for it and returns as soon as the program has accepted.
 request(Order, Arguments) ->
+    ok = case rabbit_hot_backup_jobs:current() of
+             none -> rabbit_hot_backup_port:renew();
+             _ -> ok
+         end,
     case rabbit_hot_backup_port:session() of
         {ok, Session} ->
             case rabbit_hot_backup_jobs:request(Session, Order, ?ACCEPT + ?BEGIN) of

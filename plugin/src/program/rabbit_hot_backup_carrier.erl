@@ -32,8 +32,7 @@
 open({stdio, Executable}) ->
     %% The program gets "/" as its directory: it must not hold the broker's.
     Settings = [{args, ["port"]}, stream, binary, exit_status, use_stdio, hide, {cd, "/"},
-                {env, rabbit_hot_backup_settings:environment()
-                          ++ rabbit_hot_backup_compat:data_dir_variable()
+                {env, rabbit_hot_backup_compat:data_dir_variable()
                           ++ rabbit_hot_backup_store:variables()}],
     try open_port({spawn_executable, Executable}, Settings) of
         Port -> {ok, identify(#stdio{port = Port, executable = Executable})}

@@ -6,9 +6,9 @@
 -module(rabbit_hot_backup_program).
 
 -export([check_id/1, of_type/2]).
--export([run/2, run_to_summary/2, run_all/3, print/2]).
+-export([run/2, run/3, run_to_summary/2, run_all/3, print/2]).
 -export([start/1, tell/2, received/2, error_of/1, exited/1, interrupt/1, leave/2, kill/1]).
--export([request/4]).
+-export([request/3, request/4]).
 -export([start_for_bytes/1, ask/1, receive_bytes/2]).
 
 -export_type([result/0, program/0, object/0]).
@@ -18,6 +18,8 @@
 
 -type object() :: #{binary() => term()}.
 %% A line that the program printed: `message_type` says what it is.
+
+-type variables() :: [rabbit_hot_backup_store:variable()].
 
 -record(program, {port :: port(),
                   relay :: pid(),
@@ -58,7 +60,13 @@ of_type(Type, Objects) ->
           {ok, [object()]} | {error, rabbit_hot_backup_protocol:error()}.
 %% Runs it to its end and returns what it printed, but for its progress.
 run(Arguments, Milliseconds) ->
-    case run_all(Arguments, Milliseconds, Milliseconds) of
+    run(Arguments, rabbit_hot_backup_store:all_variables(), Milliseconds).
+
+-spec run([iodata()], variables(), Milliseconds :: pos_integer()) ->
+          {ok, [object()]} | {error, rabbit_hot_backup_protocol:error()}.
+%% With other storage settings than those in effect.
+run(Arguments, Variables, Milliseconds) ->
+    case await(open(Arguments ++ ["--json"], lines, Variables), Milliseconds, Milliseconds) of
         {ok, Objects} -> {ok, Objects};
         {error, Error, _} -> {error, Error};
         {late, _} -> {error, not_in_time()}
@@ -84,19 +92,26 @@ run_to_summary(Arguments, Milliseconds) ->
 %% Like run/2, but its first line has to come earlier, and on failure also returns what was printed
 %% before. `late`: it was killed, which does not help while a disk does not answer it.
 run_all(Arguments, FirstLine, Milliseconds) ->
-    case start(Arguments) of
-        {ok, Program} ->
-            Now = erlang:monotonic_time(millisecond),
-            collect(Program, [], Now + FirstLine, Now + Milliseconds);
-        {error, Error} ->
-            {error, Error, []}
-    end.
+    await(start(Arguments), FirstLine, Milliseconds).
 
--spec request(Command :: string(), map(), CopyVariables :: [{string(), string()}], Milliseconds :: pos_integer()) ->
+-spec await({ok, program()} | {error, rabbit_hot_backup_protocol:error()},
+            FirstLine :: pos_integer(), Milliseconds :: pos_integer()) -> result().
+await({ok, Program}, FirstLine, Milliseconds) ->
+    Now = erlang:monotonic_time(millisecond),
+    collect(Program, [], Now + FirstLine, Now + Milliseconds);
+await({error, Error}, _, _) ->
+    {error, Error, []}.
+
+-spec request(Command :: string(), map(), Milliseconds :: pos_integer()) ->
           {ok, Summary :: object()} | {error, rabbit_hot_backup_protocol:error()} | timeout.
 %% Runs a command of sidecar/cli/plugin_requests.cpp.
-request(Command, Request, CopyVariables, Milliseconds) ->
-    case open([Command, "--json"], lines, CopyVariables) of
+request(Command, Request, Milliseconds) ->
+    request(Command, Request, rabbit_hot_backup_store:variables(), Milliseconds).
+
+-spec request(Command :: string(), map(), variables(), Milliseconds :: pos_integer()) ->
+          {ok, Summary :: object()} | {error, rabbit_hot_backup_protocol:error()} | timeout.
+request(Command, Request, Variables, Milliseconds) ->
+    case open([Command, "--json"], lines, Variables) of
         {ok, Program} ->
             ok = tell(Program, Request),
             Deadline = erlang:monotonic_time(millisecond) + Milliseconds,
@@ -196,20 +211,17 @@ start_for_bytes(Arguments) ->
 -spec open([iodata()], lines | bytes) ->
           {ok, program()} | {error, rabbit_hot_backup_protocol:error()}.
 open(Arguments, How) ->
-    open(Arguments, How, rabbit_hot_backup_store:copy_variables()).
+    open(Arguments, How, rabbit_hot_backup_store:all_variables()).
 
--spec open([iodata()], lines | bytes, CopyVariables :: [{string(), string()}]) ->
+-spec open([iodata()], lines | bytes, variables()) ->
           {ok, program()} | {error, rabbit_hot_backup_protocol:error()}.
-open(Arguments, How, CopyVariables) ->
+open(Arguments, How, Variables) ->
     Executable = rabbit_hot_backup_settings:executable(),
     Settings = [{args, [unicode:characters_to_binary(Argument) || Argument <- Arguments]},
                 use_stdio, hide, {cd, "/"},
                 {env, [{"RABBITMQ_ERLANG_COOKIE", atom_to_list(erlang:get_cookie())},
                        {"HOT_BACKUP_PORT_NODE", atom_to_list(node())}
-                       | rabbit_hot_backup_settings:environment()
-                       ++ rabbit_hot_backup_store:variables()
-                       ++ CopyVariables
-                       ++ rabbit_hot_backup_compat:variables()]}],
+                       | Variables ++ rabbit_hot_backup_compat:variables()]}],
     case rabbit_hot_backup_shared_port:open(Executable, Settings, How) of
         {ok, Relay, Port, Process} -> watched(Relay, Port, Process);
         {error, Reason} -> {error, rabbit_hot_backup_carrier:cannot_start(Executable, Reason)}

@@ -1,7 +1,7 @@
 %% Term files: the small state files that the plugin keeps beside the node's data directory.
 -module(rabbit_hot_backup_term_file).
 
--export([write/2, replace/2]).
+-export([write/2, replace/2, sync_parent/1]).
 
 -spec write(File :: binary(), [term()]) ->
           ok | {error, file:posix() | badarg | terminated | system_limit}.
@@ -18,7 +18,12 @@ replace(File, Bytes) ->
                  ok -> prim_file:rename(Temporary, File);
                  {error, Reason} -> {error, Reason}
              end,
-    %% Not every file system can sync a directory.
+    ok = sync_parent(File),
+    Result.
+
+-spec sync_parent(File :: binary()) -> ok.
+%% Not every file system can sync a directory.
+sync_parent(File) ->
     _ = [begin _ = file:sync(Directory), file:close(Directory) end
          || {ok, Directory} <- [file:open(filename:dirname(File), [raw, read, directory])]],
-    Result.
+    ok.

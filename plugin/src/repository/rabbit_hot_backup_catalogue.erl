@@ -15,7 +15,8 @@
 -export([start_link/0, start_link/1]).
 -export([list/0, view/1, view/2, index/1, fetch/2, space/0, is_encrypted/0, assessment/0, assess/2]).
 -export([show/1, show/2, part/3, part/4, definitions/1]).
--export([protect/2, unprotect/1, note/3, delete/1, delete/2, prune/2, plan_prune/3, own_backups/0]).
+-export([protect/2, unprotect/1, note/3, delete/1, delete/2, prune/2, own_backups/0]).
+-export([plan_prune/3, plan_prune/4]).
 -export([changed/0, changed_on_all/0, expire/1]).
 -export([init/1, handle_call/3, handle_cast/2]).
 
@@ -307,8 +308,16 @@ retry_lock(Milliseconds) ->
           {ok, [rabbit_hot_backup_program:object()]} | {error, rabbit_hot_backup_protocol:error()}.
 %% What the retention of a node with this identity and timeline would delete.
 plan_prune(Location, Rules, Identity) ->
+    plan_prune(Location, Rules, Identity, rabbit_hot_backup_store:all_variables()).
+
+-spec plan_prune(Location :: binary(), Rules :: [iodata()],
+                 rabbit_hot_backup_identity:identity() | none,
+                 [rabbit_hot_backup_store:variable()]) ->
+          {ok, [rabbit_hot_backup_program:object()]} | {error, rabbit_hot_backup_protocol:error()}.
+plan_prune(Location, Rules, Identity, Variables) ->
     rabbit_hot_backup_program:run(["prune", "--repository", Location, "--dry-run",
-                                   rabbit_hot_backup_assessment:option(Identity) | Rules], ?LOOK).
+                                   rabbit_hot_backup_assessment:option(Identity) | Rules],
+                                  Variables, ?LOOK).
 
 -spec own_backups() -> [iodata()].
 %% The options that restrict a command to the backups of this node's present data.

@@ -7,7 +7,7 @@
 
 -behaviour(gen_server).
 
--export([start_link/0, plan/2]).
+-export([start_link/0, restart_program/0, plan/2]).
 
 %% Called by other nodes.
 -export([location/0, serve/2]).
@@ -27,6 +27,11 @@
 -spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
     gen_server:start_link({local, ?MODULE}, ?MODULE, [], []).
+
+-spec restart_program() -> ok.
+%% The next request starts a process with the current settings.
+restart_program() ->
+    gen_server:cast(?MODULE, restart_program).
 
 -spec plan(relay | relay_locate, rabbit_hot_backup_protocol:details()) ->
           {later, fun(() -> {ok, map(), map()} | {error, rabbit_hot_backup_protocol:error()})}
@@ -114,6 +119,8 @@ handle_call({Repository, _, _} = Call, From, State) ->
     end.
 
 -spec handle_cast(term(), state()) -> {noreply, state(), timeout()}.
+handle_cast(restart_program, State) ->
+    {noreply, stop(State), infinity};
 handle_cast(_, State) ->
     {noreply, State, ?IDLE}.
 

@@ -10,7 +10,7 @@
 look() ->
     case is_clustered() andalso rabbit_hot_backup_settings:schedules_cluster() of
         true ->
-            first([Node || #{node := Node, schedules_cluster := true} <- about()]);
+            first([Each || #{schedules_cluster := true} = Each <- about()]);
         false ->
             ours
     end.
@@ -21,15 +21,18 @@ look() ->
 drill() ->
     case is_clustered() andalso rabbit_hot_backup_settings:schedule_scope() =:= cluster
         andalso rabbit_hot_backup_settings:is_drilled_together() of
-        true -> first([Node || #{node := Node} <- about()]);
+        true -> first(about());
         false -> ours
     end.
 
--spec first(Others :: [node()]) -> ours | {left_to, node()}.
+-spec first([rabbit_hot_backup_part:about()]) -> ours | {left_to, node()}.
+%% A node that lacks its settings comes last, so that the others' backups go on.
 first(Others) ->
-    case lists:min([node() | Others]) of
-        Node when Node =:= node() -> ours;
-        Node -> {left_to, Node}
+    Own = #{node => node(), obstacle => rabbit_hot_backup_settings:backup_obstacle()},
+    case lists:min([{maps:get(obstacle, Each, none) =/= none, Node}
+                    || #{node := Node} = Each <- [Own | Others]]) of
+        {_, First} when First =:= node() -> ours;
+        {_, First} -> {left_to, First}
     end.
 
 -spec is_whole() -> boolean().

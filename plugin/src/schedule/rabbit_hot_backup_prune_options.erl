@@ -2,7 +2,7 @@
 -module(rabbit_hot_backup_prune_options).
 
 %% Called by the command line.
--export([configured/0, preview/3]).
+-export([configured/0, preview/3, preview/4]).
 
 -spec configured() -> #{options := [binary()], tz => binary()} | #{obstacle := binary()}.
 configured() ->
@@ -33,19 +33,31 @@ with_time_zone(Answer) ->
           {ok, Summary :: map()} | none | {error, rabbit_hot_backup_protocol:error()}.
 %% What retention would delete after these changes. `none`: there would be no rule.
 preview(Location, Key, Changes) ->
+    preview(Location, Key, Changes, #{}).
+
+-spec preview(Location :: binary(), retention | copy_retention,
+              rabbit_hot_backup_parameter:changes(), rabbit_hot_backup_local_changes:changes()) ->
+          {ok, Summary :: map()} | none | {error, rabbit_hot_backup_protocol:error()}.
+preview(Location, Key, Changes, Local) ->
     Parameter = rabbit_hot_backup_parameter:read(),
     {Changed, []} = rabbit_hot_backup_parameter:changed(Changes, Parameter),
     Retention = rabbit_hot_backup_settings:retention(Key, Changed),
     case rabbit_hot_backup_settings:retention_options(Retention) of
-        [] -> none;
-        Rules -> dry_run(Location, Rules)
+        [] ->
+            none;
+        Rules ->
+            rabbit_hot_backup_local_changes:with_trial(
+              Local, fun(Stored) ->
+                             Variables = rabbit_hot_backup_store:all_variables(Changed, Stored),
+                             dry_run(Location, Rules, Variables)
+                     end)
     end.
 
--spec dry_run(Location :: binary(), Rules :: [iodata()]) ->
+-spec dry_run(Location :: binary(), Rules :: [iodata()], [rabbit_hot_backup_store:variable()]) ->
           {ok, Summary :: map()} | {error, rabbit_hot_backup_protocol:error()}.
-dry_run(Location, Rules) ->
+dry_run(Location, Rules, Variables) ->
     Identity = rabbit_hot_backup_identity:current(),
-    case rabbit_hot_backup_catalogue:plan_prune(Location, Rules, Identity) of
+    case rabbit_hot_backup_catalogue:plan_prune(Location, Rules, Identity, Variables) of
         {ok, Objects} ->
             [Summary | _] = rabbit_hot_backup_program:of_type(<<"summary">>, Objects),
             {ok, Summary};

@@ -8,7 +8,7 @@
 
 -behaviour(gen_server).
 
--export([start_link/0, session/0, status/0]).
+-export([start_link/0, session/0, renew/0, status/0]).
 -export([init/1, handle_continue/2, handle_call/3, handle_cast/2, handle_info/2]).
 
 -export_type([status/0]).
@@ -22,6 +22,8 @@
 %% `program` is what the program said of itself; `error` why the last one is gone, as long as none
 %% is up; `failures` counts since the last one that lived long enough.
 
+-type settings() :: {Revision :: integer(), [rabbit_hot_backup_store:variable()]}.
+
 -define(FIRST_PAUSE, 1000).
 -define(LONGEST_PAUSE, 60000).
 %% A program that has lived this long is a good one: what happens to it later is a new story.
@@ -32,6 +34,8 @@
                 %% What the monitor tells as `noproc` if the session ended before it was watched.
                 reason = noproc :: term(),
                 program = #{} :: rabbit_hot_backup_protocol:details(),
+                %% The settings that the program was started with.
+                settings :: settings() | undefined,
                 up_since = 0 :: integer(),
                 failures = 0 :: non_neg_integer(),
                 pause = ?FIRST_PAUSE :: pos_integer(),
@@ -50,7 +54,16 @@ start_link() ->
 %% A session with a program that has said hello. During a pause between attempts a new one is made
 %% at once: the caller may just have repaired what was wrong.
 session() ->
-    gen_server:call(?MODULE, session, infinity).
+    gen_server:call(?MODULE, {session, settings()}, infinity).
+
+-spec renew() -> ok.
+%% Replaces the program if its key or storage settings are outdated. No backup may be running.
+renew() ->
+    gen_server:call(?MODULE, {renew, settings()}, infinity).
+
+-spec settings() -> settings().
+settings() ->
+    {rabbit_hot_backup_local_settings:revision(), rabbit_hot_backup_store:variables()}.
 
 -spec status() -> status().
 status() ->
@@ -69,18 +82,31 @@ handle_continue(start, State) ->
         _ -> {noreply, start(State)}
     end.
 
--spec handle_call(session | status, gen_server:from(), #state{}) ->
+-spec handle_call({session | renew, settings()} | status, gen_server:from(), #state{}) ->
           {reply, term(), #state{}} | {noreply, #state{}}.
-handle_call(session, _, #state{state = up, session = {Session, _}} = State) ->
+handle_call({renew, Current}, _, #state{session = {Session, Monitor}, settings = Used} = State)
+  when Used =/= Current ->
+    true = erlang:demonitor(Monitor, [flush]),
+    _ = supervisor:terminate_child(rabbit_hot_backup_session_sup, Session),
+    {reply, ok, start(State#state{session = undefined})};
+handle_call({renew, _}, _, State) ->
+    {reply, ok, State};
+handle_call({session, Current}, _, #state{session = {_, _}, settings = Used} = State)
+  when Used =/= Current ->
+    Error = rabbit_hot_backup_protocol:error(
+              busy, "a backup is still running with the previous settings", [],
+              "Try again when it has ended."),
+    {reply, {error, Error}, State};
+handle_call({session, _}, _, #state{state = up, session = {Session, _}} = State) ->
     {reply, {ok, Session}, State};
-handle_call(session, _, #state{state = disabled} = State) ->
+handle_call({session, _}, _, #state{state = disabled} = State) ->
     Error = rabbit_hot_backup_protocol:error(
               failed, "the backup process is disabled on this node", [],
               "Set `port` of rabbitmq_hot_backup to true, or run rabbitmq-hot-backup create."),
     {reply, {error, Error}, State};
-handle_call(session, From, #state{state = starting, callers = Callers} = State) ->
+handle_call({session, _}, From, #state{state = starting, callers = Callers} = State) ->
     {noreply, State#state{callers = [From | Callers]}};
-handle_call(session, From, #state{state = waiting, callers = Callers} = State) ->
+handle_call({session, _}, From, #state{state = waiting, callers = Callers} = State) ->
     {noreply, start(State#state{callers = [From | Callers]})};
 handle_call(status, _, State) ->
     {reply, report(State), State}.
@@ -108,10 +134,11 @@ handle_info(_, State) ->
 -spec start(#state{}) -> #state{}.
 start(#state{timer = Timer} = State) ->
     _ = [erlang:cancel_timer(Timer) || Timer =/= undefined],
+    Settings = settings(),
     Options = #{target => {stdio, rabbit_hot_backup_settings:executable()}, manager => self()},
     case rabbit_hot_backup_child_sup:start_child(rabbit_hot_backup_session_sup, [Options]) of
         {ok, Session} ->
-            State#state{state = starting, timer = undefined, reason = noproc,
+            State#state{state = starting, timer = undefined, reason = noproc, settings = Settings,
                         session = {Session, erlang:monitor(process, Session)}};
         {error, Error} ->
             failed(Error, State)

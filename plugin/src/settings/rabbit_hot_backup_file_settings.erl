@@ -18,7 +18,15 @@ compare(Names, Values, AdvancedConfig) ->
     #{differences => [Difference#{name => Name}
                       || {#{name := Name} = Setting, _, _, _} = Running <- All,
                          Term <- written(Setting, Conf, Advanced),
+                         not defers_to_setup(Setting, Term),
                          Difference <- difference(Term, Running)]}.
+
+-spec defers_to_setup(rabbit_hot_backup_setting:setting(), Written :: term()) -> boolean().
+%% A file that spells out the default does not override a stored value.
+defers_to_setup(#{name := Name, default := Default} = Setting, Written) ->
+    is_map_key(Name, rabbit_hot_backup_local_settings:current())
+        andalso rabbit_hot_backup_setting:from_configuration(Setting, Written) =:= {ok, Default}
+        andalso rabbit_hot_backup_settings:local(Setting, #{}) =:= {default, Default}.
 
 -spec written(rabbit_hot_backup_setting:setting(), #{binary() => binary()}, list()) -> [term()].
 %% An entry of advanced.config takes precedence, and replaces a whole list of retention rules.

@@ -15,6 +15,7 @@
 %% Any administrator can change a `runtime' setting. Settings that run programs or expose secrets
 %% are restricted to the configuration `file'. So are `store' settings, which decide where
 %% credentials are sent; the program receives each of them in an environment variable.
+%% `setup' can also store some of them: rabbit_hot_backup_local_settings.
 
 -define(BOOLEAN, {one_of, [true, false]}).
 
@@ -98,7 +99,10 @@ rows() ->
       [{"secrets", ?BOOLEAN, false, file,
         "Include the certificates, keys and password files that the configuration names"},
        {"encryption.key_file", hook, none, file,
-        "Absolute path of the [encryption](encryption.md) key"}]},
+        "Absolute path of the [encryption](encryption.md) key"},
+       {"required_settings", tags, none, runtime,
+        "Names of the settings that [every node must have](#a-node-that-lacks-them), separated by "
+        "commas. `setup` maintains it"}]},
      {standby,
       [{"standby.repository", optional_place, none, file,
         "Repository that this broker follows as a warm standby. It is opened with "
@@ -155,6 +159,8 @@ s3() ->
       "Absolute path of a private CA certificate"},
      {"s3.profile", {storage, word}, none, {store, "AWS_PROFILE"},
       "[AWS profile](s3.md#credentials), if not `default`"},
+     {"s3.credentials_file", {storage, path}, none, {store, "AWS_SHARED_CREDENTIALS_FILE"},
+      "File with the [credentials](s3.md#credentials), if not `~/.aws/credentials`"},
      {"s3.sse", {storage, sse}, none, {store, "HOT_BACKUP_S3_SSE"},
       "[Server-side encryption](s3.md#server-side-encryption-and-storage-class): `AES256`, "
       "`aws:kms` or `aws:kms:dsse`"},
@@ -197,7 +203,7 @@ other_store_variables() ->
     [{"AWS_ENDPOINT_URL", word}, {"AWS_ENDPOINT_URL_STS", word}, {"AWS_DEFAULT_REGION", word},
      {"AWS_USE_FIPS_ENDPOINT", word}, {"AWS_USE_DUALSTACK_ENDPOINT", word},
      {"AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE", word},
-     {"AWS_CONFIG_FILE", path}, {"AWS_SHARED_CREDENTIALS_FILE", path}].
+     {"AWS_CONFIG_FILE", path}, {"HOT_BACKUP_MISSING_SETTINGS", word}].
 
 %% ------------------------------------------------------------------
 

@@ -1,6 +1,7 @@
 %% Settings: resolves the plugin's effective settings. The global runtime parameter `hot_backup` has
 %% the cluster-wide ones; the rest come from this node's configuration: `hot_backup.*` in
 %% rabbitmq.conf (docs/examples/hot-backup.conf), or the application environment in advanced.config.
+%% What `setup` has stored on the node fills the gaps of its configuration.
 %%
 %% An invalid value never stops the broker from booting. It is reported, and the next lower source
 %% applies, down to the default: a typo must not make a nightly backup fail. Where the default could
@@ -10,10 +11,13 @@
 -export([warn/0, problems/0, configuration_problems/1, log_problems/1]).
 
 %% All of them, and where each value comes from.
--export([all/1, configured/1, next_runs/2]).
+-export([all/1, local/2, next_runs/2]).
+
+%% Those that every node must have.
+-export([required/1, missing/2, backup_obstacle/0]).
 
 %% How backups are made.
--export([executable/0, environment/0, repository/0, key_file/0, max_pause/0, rate_limit/0,
+-export([executable/0, repository/0, key_file/0, key_file/2, max_pause/0, rate_limit/0,
          compression/0, secrets/0, share_replicas/0, transient_messages/0, stall_timeout/0,
          relay_rate_limit/0]).
 
@@ -27,7 +31,7 @@
 -export([kept_tags/1, retention/0, written_retention/0, retention_options/1]).
 
 %% The copies elsewhere.
--export([copy_to/0, copy_retention/0]).
+-export([copy_to/0, locations/1, copy_retention/0]).
 
 %% The message log.
 -export([message_log/1, undo_log/1]).
@@ -55,6 +59,8 @@
 
 -define(STALL_TIMEOUT, 60000).
 -define(RUNS, 5).
+%% In place of a required key's path. The program knows it: missing_key_file in key_source.hpp.
+-define(MISSING_KEY, <<"missing:/">>).
 %% In milliseconds: the longest pacing, and the default of keep_within with a frequent schedule.
 -define(LONGEST_PACING, 30000).
 -define(RECENT, 600000).
@@ -84,7 +90,46 @@ problems() ->
     Parameter = rabbit_hot_backup_parameter:read(),
     rabbit_hot_backup_parameter:problems(Parameter)
         ++ rabbit_hot_backup_parameter:unconfirmed()
-        ++ configuration_problems(Parameter).
+        ++ configuration_problems(Parameter)
+        ++ [{<<"required_settings">>, lack(Names)}
+            || [_ | _] = Names <- [missing(Parameter, rabbit_hot_backup_local_settings:current())]].
+
+-spec required(rabbit_hot_backup_parameter:parameter()) -> [Name :: binary()].
+%% The parameter adds to the names in the configuration, and cannot remove them.
+required(Parameter) ->
+    lists:usort([Name || Source <- [Parameter, #{}],
+                         <<Names/binary>> <- [holds(required_settings, Source)],
+                         Name <- binary:split(Names, <<",">>, [global])]).
+
+-spec missing(rabbit_hot_backup_parameter:parameter(), rabbit_hot_backup_local_settings:stored()) ->
+          [Name :: binary()].
+%% The required settings that this node lacks. A misspelled name is always among them.
+missing(Parameter, Stored) ->
+    Required = required(Parameter),
+    Required -- [Name || Required =/= [],
+                         #{name := Name} = Setting <- rabbit_hot_backup_setting_table:all(),
+                         lists:member(Name, Required),
+                         {configuration, _} <- [local(Setting, Stored)]].
+
+-spec backup_obstacle() -> Reason :: binary() | none.
+%% Whether the node lacks a required setting of its repository.
+backup_obstacle() ->
+    Missing = missing(rabbit_hot_backup_parameter:read(),
+                      rabbit_hot_backup_local_settings:current()),
+    IsNeeded = fun({ok, #{key := encryption_key_file}}) -> true;
+                  ({ok, #{variable := {repository, _}}}) ->
+                       filename:pathtype(repository()) =/= absolute;
+                  (_) -> false
+               end,
+    case lists:any(IsNeeded, [rabbit_hot_backup_setting:find(Name) || Name <- Missing]) of
+        true -> lack(Missing);
+        false -> none
+    end.
+
+-spec lack(Names :: [binary()]) -> Reason :: binary().
+lack(Names) ->
+    iolist_to_binary([atom_to_binary(node()), " lacks required settings (", lists:join(", ", Names),
+                      "): run `rabbitmq-hot-backup setup`"]).
 
 -spec configuration_problems(rabbit_hot_backup_parameter:parameter()) ->
           [rabbit_hot_backup_parameter:problem()].
@@ -164,20 +209,19 @@ program_path(Executable) ->
         _ -> filename:join(code:priv_dir(rabbitmq_hot_backup), Executable)
     end.
 
--spec environment() -> [{Variable :: string(), Value :: string()}].
-%% What it is told with its environment: which key opens the repositories that it works in.
-environment() ->
-    case key_file() of
-        none -> [];
-        Path -> [{"RABBITMQ_HOT_BACKUP_KEY_FILE", unicode:characters_to_list(Path)}]
-    end.
-
 -spec key_file() -> binary() | none.
 %% The file with the key that backups are encrypted with. The command line asks for it, too. A value
 %% that makes no sense does not mean that there is none: the program refuses it, and writes nothing.
 key_file() ->
-    {ok, Setting} = rabbit_hot_backup_setting:find(encryption_key_file),
-    case configured(Setting, application:get_env(rabbitmq_hot_backup, encryption_key_file, none)) of
+    key_file(rabbit_hot_backup_parameter:read(), rabbit_hot_backup_local_settings:current()).
+
+-spec key_file(rabbit_hot_backup_parameter:parameter(),
+               rabbit_hot_backup_local_settings:stored()) -> binary() | none.
+key_file(Parameter, Stored) ->
+    {ok, #{name := Name} = Setting} = rabbit_hot_backup_setting:find(encryption_key_file),
+    IsRequired = lists:member(Name, required(Parameter)),
+    case local(Setting, Stored) of
+        {_, none} when IsRequired -> ?MISSING_KEY;
         {_, none} -> none;
         {_, Path} -> rabbit_hot_backup_compat:path(Path)
     end.
@@ -415,10 +459,17 @@ text(Text) -> Text.
 -spec copy_to() -> binary() | none.
 %% Where scheduled backups are copied to: a directory, or a place in a store.
 copy_to() ->
-    case holds(copy_to) of
-        none -> none;
-        Path -> rabbit_hot_backup_compat:path(Path)
-    end.
+    location(holds(copy_to)).
+
+-spec locations(rabbit_hot_backup_parameter:parameter()) ->
+          {Repository :: binary(), Destination :: binary() | none}.
+locations(Parameter) ->
+    {rabbit_hot_backup_compat:path(holds(repository, Parameter)),
+     location(holds(copy_to, Parameter))}.
+
+-spec location(unicode:chardata() | none) -> binary() | none.
+location(none) -> none;
+location(Path) -> rabbit_hot_backup_compat:path(Path).
 
 -spec copy_retention() -> retention().
 %% As retention/0, of the copies there.
@@ -517,8 +568,17 @@ look(Setting, Parameter) ->
 
 -spec configured(rabbit_hot_backup_setting:setting()) -> {configuration | default, term()}.
 %% Ignores the runtime parameter, so it never waits for the metadata store.
-configured(#{key := Key} = Setting) ->
-    configured(Setting, term(Key)).
+configured(Setting) ->
+    local(Setting, rabbit_hot_backup_local_settings:current()).
+
+-spec local(rabbit_hot_backup_setting:setting(), rabbit_hot_backup_local_settings:stored()) ->
+          {configuration | default, term()}.
+%% The value in the configuration, or else the stored one.
+local(#{name := Name, key := Key} = Setting, Stored) ->
+    case {configured(Setting, term(Key)), Stored} of
+        {{default, _}, #{Name := Text}} -> configured(Setting, Text);
+        {Configured, _} -> Configured
+    end.
 
 -spec configured(rabbit_hot_backup_setting:setting(), term()) -> {configuration | default, term()}.
 configured(#{default := Default} = Setting, Term) ->

@@ -2,29 +2,49 @@
 %% them from its environment, as other S3 tools do. The variables of the copy destination are
 %% described in sidecar/storage/store_settings.hpp.
 %%
-%% Credentials are not a setting. The program finds them through the node's environment, or in the
-%% credentials file of RabbitMQ's user.
+%% No variable holds a secret. The key and the credentials are in files, or the program inherits
+%% them from the node's environment.
 -module(rabbit_hot_backup_store).
 
--export([variables/0, copy_variables/0, copy_variables/2, told/0]).
+-export([variables/0, all_variables/0, all_variables/2, told/0]).
+
+-export_type([variable/0]).
 
 -type variable() :: {Name :: string(), Value :: string()}.
+-type parameter() :: rabbit_hot_backup_parameter:parameter().
+-type stored() :: rabbit_hot_backup_local_settings:stored().
 
 -define(COPY_PREFIX, "HOT_BACKUP_COPY_").
+%% The program opens no store that has this variable, because it would use another endpoint.
+-define(MISSING, "HOT_BACKUP_MISSING_SETTINGS").
 
 -spec variables() -> [variable()].
-%% The variables configured for the repository. Others are inherited from the node's environment.
+%% The variables of the repository and its key. Others are inherited from the node's environment.
 variables() ->
-    configured(repository).
+    variables(rabbit_hot_backup_parameter:read(), rabbit_hot_backup_local_settings:current()).
 
--spec copy_variables() -> [variable()].
+-spec variables(parameter(), stored()) -> [variable()].
+variables(Parameter, Stored) ->
+    [{"RABBITMQ_HOT_BACKUP_KEY_FILE", unicode:characters_to_list(Path)}
+     || <<Path/binary>> <- [rabbit_hot_backup_settings:key_file(Parameter, Stored)]]
+        ++ configured(repository, Stored)
+        ++ missing(repository, ?MISSING, Parameter, Stored).
+
+-spec all_variables() -> [variable()].
+%% Also those of the copy destination.
+all_variables() ->
+    all_variables(rabbit_hot_backup_parameter:read(), rabbit_hot_backup_local_settings:current()).
+
+-spec all_variables(parameter(), stored()) -> [variable()].
+all_variables(Parameter, Stored) ->
+    variables(Parameter, Stored) ++ copy_variables(Parameter, Stored).
+
+-spec copy_variables(parameter(), stored()) -> [variable()].
 %% The copy destination's variables and location. Empty unless it has settings of its own.
-copy_variables() ->
-    copy_variables(rabbit_hot_backup_settings:repository(), rabbit_hot_backup_settings:copy_to()).
-
--spec copy_variables(Repository :: binary(), Destination :: binary() | none) -> [variable()].
-copy_variables(Repository, Destination) ->
-    Set = configured(copy),
+copy_variables(Parameter, Stored) ->
+    {Repository, Destination} = rabbit_hot_backup_settings:locations(Parameter),
+    Missing = rabbit_hot_backup_setting_table:copy_variable(?MISSING),
+    Set = configured(copy, Stored) ++ missing(copy, Missing, Parameter, Stored),
     case Set =/= []
         orelse lists:any(fun(Entry) -> lists:prefix(?COPY_PREFIX, Entry) end, os:getenv()) of
         true -> with_destination(Repository, Destination, Set);
@@ -43,15 +63,22 @@ with_destination(Repository, Destination, Set) ->
         false -> [{?COPY_PREFIX "TO", unicode:characters_to_list(Destination)} | Set]
     end.
 
--spec configured(repository | copy) -> [variable()].
-configured(Role) ->
+-spec missing(repository | copy, Variable :: string(), parameter(), stored()) -> [variable()].
+missing(Role, Variable, Parameter, Stored) ->
+    Names = [Name || Name <- rabbit_hot_backup_settings:missing(Parameter, Stored),
+                     {ok, #{variable := {Owner, _}}} <- [rabbit_hot_backup_setting:find(Name)],
+                     Owner =:= Role],
+    [{Variable, unicode:characters_to_list(lists:join(", ", Names))} || Names =/= []].
+
+-spec configured(repository | copy, stored()) -> [variable()].
+configured(Role, Stored) ->
     [{Name, Value}
      || #{variable := {Owner, Name}} = Setting <- rabbit_hot_backup_setting_table:all(),
-        Owner =:= Role, Value <- written(Setting)].
+        Owner =:= Role, Value <- written(Setting, Stored)].
 
--spec written(rabbit_hot_backup_setting:setting()) -> [string()].
-written(Setting) ->
-    case element(2, rabbit_hot_backup_settings:configured(Setting)) of
+-spec written(rabbit_hot_backup_setting:setting(), stored()) -> [string()].
+written(Setting, Stored) ->
+    case element(2, rabbit_hot_backup_settings:local(Setting, Stored)) of
         Unset when Unset =:= none; Unset =:= false -> [];
         Choice when is_atom(Choice) -> [atom_to_list(Choice)];
         Text -> [unicode:characters_to_list(Text)]
@@ -71,4 +98,4 @@ told() ->
                              filelib:is_regular(Path)],
     %% The first value of a name counts.
     [{unicode:characters_to_binary(Name), unicode:characters_to_binary(Value)}
-     || {Name, Value} <- lists:ukeysort(1, variables() ++ copy_variables() ++ Inherited ++ Files)].
+     || {Name, Value} <- lists:ukeysort(1, all_variables() ++ Inherited ++ Files)].

@@ -33,6 +33,11 @@ NoKey::NoKey(const Path& repository)
       repository_(repository) {}
 
 Secret read_key_file(const Path& path) {
+    if (path == missing_key_file) {
+        throw Error(ErrorCode::failed, "the node lacks the required encryption key",
+                    "Run `rabbitmq-hot-backup setup`. If no other node has the key, add "
+                    "--key-file FILE.");
+    }
     const std::string text = read_key_text(path);
     try {
         return key_from_text(text);

@@ -41,6 +41,9 @@ private:
     Path repository_;
 };
 
+// The key file of a node that must encrypt and has no key. Reading it fails.
+inline constexpr const char* missing_key_file = "missing:/";
+
 // Reads a key file. Error failed: it is invalid or cannot be read, each with its own message.
 Secret read_key_file(const Path& path);
 // Creates a key file that only its owner may read. Error failed: it already exists.

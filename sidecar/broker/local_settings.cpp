@@ -1,0 +1,163 @@
+#include "sidecar/broker/local_settings.hpp"
+
+#include "sidecar/base/error.hpp"
+#include "sidecar/base/text.hpp"
+#include "sidecar/repository/encryption/key_text.hpp"
+
+#include <algorithm>
+#include <vector>
+
+namespace hot_backup {
+namespace {
+
+constexpr const char* local_key_name = "encryption.key_file";
+
+Error local_refusal(const std::string& message, const std::string& hint) {
+    return {ErrorCode::usage, message, hint + " Nothing was changed."};
+}
+
+bool is_same_local_content(const std::string& name, const std::string& one,
+                           const std::string& other) {
+    if (name != local_key_name) {
+        return trimmed(one, " \t\r\n") == trimmed(other, " \t\r\n");
+    }
+    try {
+        return key_to_text(key_from_text(one)) == key_to_text(key_from_text(other));
+    } catch (const BadKeyText&) {
+        return false;
+    }
+}
+
+class LocalPlanner {
+public:
+    LocalPlanner(const LocalMembers& members, const ReadLocalContent& read)
+        : members_(members), read_(read) {
+        for (const auto& [node, member] : members) {
+            required_before_.insert(member.required.begin(), member.required.end());
+            required_.insert(member.stored.begin(), member.stored.end());
+        }
+        required_.insert(required_before_.begin(), required_before_.end());
+    }
+
+    void set(const std::string& name, const std::string& content) {
+        for (const auto& [node, member] : members_) {
+            if (!member.has(name)) {
+                change(node, name, content);
+            } else if (!is_same_local_content(name, read_(node, name), content)) {
+                require_changeable(node, name);
+                plan_.replaced.insert(name);
+                change(node, name, content);
+            }
+        }
+        required_.insert(name);
+    }
+
+    void remove(const std::string& name) {
+        for (const auto& [node, member] : members_) {
+            if (member.has(name)) {
+                require_changeable(node, name);
+                change(node, name, std::nullopt);
+            }
+        }
+        if (required_.erase(name) == 0) {
+            throw local_refusal("setup has not stored " + name,
+                                "hot_backup.required_settings lists the names.");
+        }
+    }
+
+    LocalPlan finish() {
+        for (const auto& name : required_) {
+            if (!plan_.changed.contains(name)) {
+                copy_where_missing(name);
+            }
+        }
+        if (required_ != required_before_) {
+            plan_.runtime_changes["required_settings"] =
+                required_.empty() ? "none" : joined({required_.begin(), required_.end()}, ",");
+        }
+        const auto has_key = [](const auto& member) { return member.second.has(local_key_name); };
+        plan_.is_encrypted =
+            required_.contains(local_key_name) || std::ranges::all_of(members_, has_key);
+        return plan_;
+    }
+
+private:
+    void require_changeable(const std::string& node, const std::string& name) const {
+        if (name == local_key_name) {
+            throw local_refusal(
+                node + " already has a key, which setup never replaces or removes",
+                "Omit the option to keep that key. To change it, use `key add`, and set "
+                "hot_backup.encryption.key_file in the configuration file.");
+        }
+        if (members_.at(node).configured.contains(name)) {
+            throw local_refusal(
+                "hot_backup." + name + " is set in the configuration file of " + node,
+                "The file has precedence. Omit the option, or edit the file and restart the node.");
+        }
+    }
+
+    void change(const std::string& node, const std::string& name,
+                const std::optional<std::string>& content) {
+        plan_.by_member[node][name] = content;
+        plan_.changed.insert(name);
+    }
+
+    // A value in a configuration file may be meant for that node only, so it is not copied.
+    void copy_where_missing(const std::string& name) {
+        const auto source = std::ranges::find_if(
+            members_, [&](const auto& member) { return member.second.stored.contains(name); });
+        for (const auto& [node, member] : members_) {
+            if (member.has(name)) {
+                continue;
+            }
+            if (source == members_.end()) {
+                throw local_refusal(
+                    node + " lacks the required setting " + name + ", and no node has stored it",
+                    "Repeat setup with its original options and files. If the setting is no "
+                    "longer wanted, add --unset " +
+                        name + '.');
+            }
+            change(node, name, read_(source->first, name));
+        }
+    }
+
+    const LocalMembers& members_;
+    const ReadLocalContent& read_;
+    std::set<std::string> required_before_;
+    std::set<std::string> required_;
+    LocalPlan plan_;
+};
+
+void require_storing_plugins(const LocalMembers& members, const LocalSettings& wanted) {
+    const bool is_in_use = std::ranges::any_of(members, [](const auto& member) {
+        return !member.second.stored.empty() || !member.second.required.empty();
+    });
+    for (const auto& [node, member] : members) {
+        if (!member.can_store && (is_in_use || !wanted.empty())) {
+            throw local_refusal(node + " runs plugin 1.2.0, which cannot store these settings",
+                                "Upgrade the plugin there, or use the configuration files.");
+        }
+    }
+}
+
+}  // namespace
+
+LocalPlan plan_local_settings(const LocalMembers& members, const LocalSettings& wanted,
+                              const ReadLocalContent& read) {
+    require_storing_plugins(members, wanted);
+    LocalPlanner planner(members, read);
+    for (const auto* contents : {&wanted.values, &wanted.files}) {
+        for (const auto& [name, content] : *contents) {
+            if (wanted.removed.contains(name)) {
+                throw local_refusal(name + " is both set and unset", "Omit one of the options.");
+            }
+            planner.set(name, content);
+        }
+    }
+    for (const auto& name : wanted.removed) {
+        planner.remove(name);
+    }
+    return planner.finish();
+}
+
+}  // namespace hot_backup

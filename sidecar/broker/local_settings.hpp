@@ -1,0 +1,62 @@
+// Local settings: storage settings, credentials, the key and the notification URL, which `setup`
+// stores on each node instead of in the global parameter. docs/settings.md has the rules.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+namespace hot_backup {
+
+using SettingValues = std::map<std::string, std::string>;  // by name without `hot_backup.`
+
+// Changes to `encryption.key_file`, `notify.url`, and `s3.*`, `azure.*` and `gs.*`, also under
+// `copy_to`.
+struct LocalSettings {
+    SettingValues values = {};  // never a secret
+    // Contents, which may be secret. The node saves each in a file, and the setting is its path.
+    SettingValues files = {};
+    std::set<std::string> removed = {};
+
+    bool empty() const { return values.empty() && files.empty() && removed.empty(); }
+};
+
+// The names of the settings that are in effect on a member.
+struct MemberLocalSettings {
+    std::set<std::string> configured = {};  // in its configuration files
+    std::set<std::string> stored = {};
+    std::set<std::string> required = {};  // hot_backup.required_settings
+    bool can_store = true;                // false for plugin 1.2.0
+
+    bool has(const std::string& name) const {
+        return configured.contains(name) || stored.contains(name);
+    }
+};
+
+using LocalMembers = std::map<std::string, MemberLocalSettings>;
+
+// Values and file contents by name. None removes the setting.
+using LocalChanges = std::map<std::string, std::optional<std::string>>;
+
+// Fetches a value or a file's content from a member. Called only where the plan depends on it.
+using ReadLocalContent =
+    std::function<std::string(const std::string& member, const std::string& name)>;
+
+struct LocalPlan {
+    std::map<std::string, LocalChanges> by_member;  // only the members that change
+    std::set<std::string> changed;                  // names that some member gets or loses
+    std::set<std::string> replaced;                 // those that had another value
+    SettingValues runtime_changes;                  // `required_settings`, if it changes
+    bool is_encrypted = false;                      // every member will have a key
+};
+
+// Also gives each member the stored settings that it lacks and another member has.
+//
+// Error usage: it would replace or remove a key or a value of a configuration file, a member
+// cannot store settings, or a required setting would still be missing.
+LocalPlan plan_local_settings(const LocalMembers& members, const LocalSettings& wanted,
+                              const ReadLocalContent& read);
+
+}  // namespace hot_backup
