@@ -86,7 +86,7 @@ function with_code(text,    parts, count, i) {
     return text
 }
 function flush(    shared) {
-    shared = common && label !~ /--node /
+    shared = common && label !~ /--node[ ,]/
     if (label != "" && (name == "" ? shared : !shared)) {
         gsub(/[|]/, "\\|", label)
         rows[section] = rows[section] "| `" label "` | " with_code(description) " |\n"

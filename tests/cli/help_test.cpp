@@ -7,6 +7,7 @@
 
 #include <catch2/catch.hpp>
 
+#include <algorithm>
 #include <fstream>
 #include <set>
 #include <sstream>
@@ -56,6 +57,23 @@ Words long_options(const std::string& command) {
         }
     }
     return names;
+}
+
+// The label and description of each option in a help text, with single spaces.
+std::vector<std::string> option_entries(const std::string& help) {
+    std::vector<std::string> entries;
+    bool is_in_entry = false;
+    for (const auto& line : lines_of(help)) {
+        if (line.starts_with("  -")) {
+            entries.emplace_back();
+        }
+        is_in_entry = line.starts_with("  -") || (is_in_entry && line.starts_with("   "));
+        std::istringstream words(is_in_entry ? line : "");
+        for (std::string word; words >> word;) {
+            entries.back() += word + ' ';
+        }
+    }
+    return entries;
 }
 
 // Each driver gets the script and then command lines. For each line it prints the candidates, one
@@ -181,6 +199,40 @@ TEST_CASE("-h fits one screen, and has its examples first") {
     }
     CHECK_THAT(run_cli({"restore", "orders"}).error_output, Contains("undo orders"));
     CHECK(run_cli({"history", "orders", "-r", "/nonexistent"}).exit_code == 10);
+}
+
+TEST_CASE("no help repeats an option, shortens a description or hides an argument") {
+    auto names = commands();
+    names.insert("--json");  // without a command: the help of the program
+    for (const auto& name : names) {
+        const auto help = run_cli({name, "--help"}).output;
+        CAPTURE(name);
+        const auto entries = option_entries(help);
+        Words listed;
+        for (const auto& entry : entries) {
+            CAPTURE(entry);
+            CHECK(listed.insert(entry.substr(0, entry.find_first_of(", "))).second);
+        }
+        for (const auto& entry : option_entries(run_cli({name, "-h"}).output)) {
+            CAPTURE(entry);
+            const auto whole = std::ranges::find_if(
+                entries, [&](const std::string& other) { return other.starts_with(entry); });
+            REQUIRE(whole != entries.end());
+            CHECK_THAT(whole->substr(entry.size()),
+                       Catch::Matches("(Requires \\S+ )?(Required\\. )?(Default: \\S+ )?"));
+        }
+        const auto command = "rabbitmq-hot-backup " + name + ' ';
+        for (const auto& example : lines_of(help.substr(help.find("Examples:")))) {
+            const auto at = example.find(command);
+            if (at != std::string::npos && example.at(at + command.size()) != '-') {
+                CHECK_THAT(help, Contains("Usage: " + command + "[OPTIONS] "));
+            }
+        }
+    }
+    CHECK_THAT(run_cli({"restore", "-h"}).output, Contains("whole vhost"));
+    CHECK_THAT(run_cli({"--help"}).output, Contains("Key of an encrypted repository"));
+    CHECK(run_cli({"--into", "rabbit@localhost", "undo", "-h"}).output ==
+          run_cli({"undo", "-h"}).output);
 }
 
 TEST_CASE("the manual page and the option reference match the help") {

@@ -72,10 +72,20 @@ KnownCommand known_command(const CLI::App& command) {
         (option->nonpositional() ? known.options : known.arguments)
             .push_back(known_option(*option));
     }
+    // In a command that opens no repository, --key-file has a meaning of its own.
+    for (auto& option : known.options) {
+        if (option.names.back() == "--key-file" && known.find("--repository") == nullptr) {
+            option.common = false;
+        }
+    }
     return known;
 }
 
 }  // namespace
+
+const std::string& KnownOption::long_name() const {
+    return *std::ranges::find_if(names, [](const auto& name) { return name.starts_with("--"); });
+}
 
 const KnownOption* KnownCommand::find(std::string_view option_name) const {
     const auto found = std::ranges::find_if(options, [&](const KnownOption& option) {

@@ -23,6 +23,8 @@ struct KnownOption {
     bool common = false;  // shared by many commands, and accepted before the command too
 
     bool takes_value() const { return !value.empty(); }
+    // The first name with two dashes. Not for an argument.
+    const std::string& long_name() const;
 };
 
 struct KnownCommand {

@@ -20,9 +20,11 @@ constexpr std::string_view exit_codes =
 constexpr std::size_t help_width = 100;
 constexpr std::size_t screen_width = 80;
 constexpr std::ptrdiff_t screen_lines = 23;
+constexpr std::ptrdiff_t closing_lines = 2;  // "More:" and "All options:"
 constexpr std::size_t main_commands = 6;
 constexpr std::size_t command_column = 15;
 constexpr std::size_t option_column = 30;
+constexpr std::size_t short_option_column = 24;
 
 // `label`, then `text` wrapped between `column` and the right margin.
 std::string help_entry(const std::string& label, std::size_t column, const std::string& text,
@@ -110,6 +112,26 @@ std::string command_help(const KnownCommand& command) {
            command.footer + '\n';
 }
 
+// As many names as fit on one line.
+std::string more_options_line(std::span<const KnownOption> options) {
+    constexpr std::string_view dots = " ...";
+    std::string line = "More:";
+    for (const auto& option : options) {
+        const auto longer = line + ' ' + option.long_name();
+        if (longer.size() + dots.size() > screen_width) {
+            line += dots;
+            break;
+        }
+        line = longer;
+    }
+    return line + '\n';
+}
+
+// A description is never shortened, because any of its sentences may be the one that matters.
+std::string short_entry(const KnownOption& option) {
+    return help_entry(option_label(option), short_option_column, option.description, screen_width);
+}
+
 }  // namespace
 
 std::string help_footer(std::string_view examples) {
@@ -138,13 +160,14 @@ std::string short_help_for(const CommandTree& tree, const std::string& name) {
                "\nAll commands: " + program_name + " --help\n";
     }
     text += usage_line(subject);
-    for (const auto& option : options_by_importance(subject)) {
-        const auto& about = option.description;
-        const auto longer =
-            text + help_entry(option_label(option), 24,
-                              about.substr(0, std::min(about.find(". "), about.size()) + 1),
-                              screen_width);
-        if (std::ranges::count(longer, '\n') >= screen_lines) {
+    for (const auto& argument : subject.arguments) {
+        text += argument.required ? short_entry(argument) : "";
+    }
+    const auto options = options_by_importance(subject);
+    for (auto option = options.begin(); option != options.end(); ++option) {
+        const auto longer = text + short_entry(*option);
+        if (std::ranges::count(longer, '\n') + closing_lines > screen_lines) {
+            text += more_options_line({option, options.end()});
             break;
         }
         text = longer;

@@ -40,14 +40,12 @@ constexpr std::array<OptionTask, 12> option_tasks{{
 }};
 
 constexpr std::string_view important_options =
-    "copy-to to queue vhost exchange at since missing as into target-dir keep-within keep-daily "
-    "configured dry-run transient grep";
+    "copy-to to queue vhost exchange target-dir keep-within keep-daily configured dry-run grep at "
+    "since missing as into transient key-file generate-key credentials-file endpoint";
 
 // npos if it is not in the list.
 std::size_t place_in(std::string_view list, const KnownOption& option) {
-    const auto name =
-        std::ranges::find_if(option.names, [](const auto& one) { return one.starts_with("--"); });
-    return (' ' + std::string(list) + ' ').find(' ' + name->substr(2) + ' ');
+    return (' ' + std::string(list) + ' ').find(' ' + option.long_name().substr(2) + ' ');
 }
 
 bool is_common(const KnownOption& option) {
@@ -57,7 +55,11 @@ bool is_common(const KnownOption& option) {
 }  // namespace
 
 std::vector<OptionSection> sections_of(const KnownCommand& command) {
-    auto rest = command.options;
+    // The program repeats a common option for each alias that one of its commands adds.
+    std::vector<KnownOption> rest;
+    std::ranges::copy_if(command.options, std::back_inserter(rest), [&](const KnownOption& option) {
+        return command.find(option.names.front()) == &option;
+    });
     OptionSection common{"Common options:", {}};
     std::ranges::copy_if(rest, std::back_inserter(common.options), is_common);
     std::erase_if(rest, is_common);

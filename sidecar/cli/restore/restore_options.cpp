@@ -147,9 +147,8 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
     auto* into = add_value(
         restore, "-n,--into,--node", "NODE|URL", arguments.target.into,
         "Restore queues and messages into this running broker. Either a node with the plugin, or "
-        "any broker as amqp[s]://USER@HOST:PORT/VHOST. Default with --queue, --vhost or --all: the "
-        "local "
-        "node.");
+        "any broker as amqp[s]://USER@HOST:PORT/VHOST. Default with --queue, --vhost, --all or "
+        "--everything: the local node.");
     into->excludes("--target-dir")->excludes("--force");
     into->excludes("--salvage")->excludes("--owner")->excludes("--part");
     into->excludes("--beside-cluster", "--assume-down", "--require-down", "--single-directory",
@@ -179,16 +178,19 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
     with_into(restore
                   .add_option_function<std::vector<std::string>>(
                       "--vhost", select(scope.selection.vhosts),
-                      "The vhost of --queue NAME. Without --queue, restore the whole vhost. "
+                      "Restore this whole vhost. With --queue NAME: the vhost of that queue. "
                       "May be repeated.")
                   ->type_name("VHOST")
                   ->expected(1)
                   ->take_all());
-    with_into(restore.add_flag("--all", scope.selection.all, "Restore all queues.")
-                  ->each([default_to_local](const std::string&) { default_to_local(); }));
+    with_into(restore.add_flag("--all", scope.selection.all, "Restore all queues."));
     with_into(add_value(restore, "--as", "NAME", scope.as,
                         "Restore a single queue under this name, without bindings."));
     add_scope(restore, scope, into);
+    for (const auto* flag : {"--all", "--everything"}) {
+        restore.get_option(flag)->each(
+            [default_to_local](const std::string&) { default_to_local(); });
+    }
     with_into(add_value(restore, "--with", "DIR", arguments.repository.with,
                         "Additional repositories that hold parts of a cluster backup."));
     with_into(restore.add_flag("--delayed", scope.delayed,
