@@ -115,6 +115,7 @@ ExitCode set_up_and_run(const Invocation& invocation, Output& output) {
 ExitCode run_invocation(const Invocation& invocation, Output& output) {
     const auto& repository = *invocation.repository;
     output.set_verbosity(invocation.verbosity);
+    output.lead_with_verdict(invocation.traits.leads_with_verdict);
     if (repository.given) {
         output.detail("repository " + hide_password(repository.path, repository.path));
     }

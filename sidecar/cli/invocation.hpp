@@ -24,6 +24,7 @@ enum class CacheUse { none, occasional, routine };
 
 struct CommandTraits {
     bool prints_data = false;  // the output is the result, not a report, so --quiet keeps it
+    bool leads_with_verdict = false;
     RepositorySetup setup = RepositorySetup::locate;
     CacheUse cache = CacheUse::none;
     NodeArguments node = {};  // the node to ask for its repository

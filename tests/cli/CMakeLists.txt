@@ -21,7 +21,8 @@ add_hot_backup_test(cli.output
         ${PROJECT_SOURCE_DIR}/sidecar/cli/output/progress_line.cpp
         ${PROJECT_SOURCE_DIR}/sidecar/cli/output/terminal_layout.cpp
         ${PROJECT_SOURCE_DIR}/sidecar/cli/completion/bash_words.cpp
-    LIBRARIES hot_backup_backup)
+        ${PROJECT_SOURCE_DIR}/sidecar/cli/maintenance/verdict_text.cpp
+    LIBRARIES hot_backup_transfer)
 
 add_hot_backup_test(cli.quantity
     LABEL unit
@@ -63,7 +64,7 @@ add_hot_backup_test(cli.check_broker
 # A packaged node describes its directories differently.
 also_on_debian(cli.check_broker)
 
-foreach(name IN ITEMS absent_parts archive at check tag cluster cluster_verdict copy coverage diff history identity verdict key list annotations pins prune relative_paths relay released released_1_0 released_1_1 released_1_2 dry_run setup_plan terminal)
+foreach(name IN ITEMS absent_parts archive at check tag cluster cluster_verdict copy coverage diff history identity verdict key list local_settings annotations pins problem_codes prune relative_paths relay released released_1_0 released_1_1 released_1_2 dry_run setup_plan setup_storage terminal)
     add_hot_backup_test(cli.${name}
         LABEL unit
         SOURCES ${name}_test.cpp samples.cpp
@@ -75,3 +76,4 @@ add_hot_backup_test(cli.file_server
     LABEL unit
     SOURCES file_server_test.cpp samples.cpp
     LIBRARIES hot_backup_backup snapshot_builder repository_test_support)
+suites_cover("^(docs/monitoring[.]md|sidecar/diagnostics/)" cli.problem_codes)

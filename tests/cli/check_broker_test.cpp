@@ -1,5 +1,6 @@
 // `check`, `status` and `create --tag` with a real broker, and with real object storage.
 #include "tests/cli/check_items.hpp"
+#include "tests/cli/on_terminal.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/s3_server.hpp"
 #include "tests/harness/skip.hpp"
@@ -9,7 +10,9 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <fstream>
+#include <sstream>
 
 namespace check_broker_cases {
 
@@ -40,6 +43,30 @@ TEST_CASE("check follows a broker from its first backup to a restart that would 
     CHECK(first.exit_code == 0);
     CHECK_THAT(check_item(first, "backup"), StartsWith("warning"));
 
+    // Also asserts that only a single path or command exceeds the terminal's width.
+    const auto shown = [&](const std::vector<std::string>& arguments) {
+        auto result =
+            cli_test::on_terminal(cli_test::shell_command(arguments), {.environment = environment});
+        std::erase(result.output, '\r');
+        std::istringstream lines(result.output);
+        for (std::string line; std::getline(lines, line);) {
+            if (line.size() > 80 && !line.starts_with("  rabbitmqctl ")) {
+                CHECK_THAT(line, Catch::Matches(R"(.{0,21}(\S+|`[^`]+`\S*))"));
+            }
+        }
+        return result;
+    };
+    const std::vector<std::string> check_words{"check", "--rabbitmq-home", rabbitmq_home()};
+    broker.eval("application:set_env(rabbitmq_hot_backup, schedule, none).");
+    for (const auto& words : {check_words, {"status"}}) {
+        const auto text = shown(words).output;
+        CHECK_THAT(text, StartsWith("Not protected. Backups are not set up.\n") &&
+                             Contains(" setup --copy-to"));
+        CHECK(std::ranges::count(text, '`') == 2);
+    }
+    CHECK(shown({"status"}).exit_code == run({"status"}).exit_code);
+    broker.eval(R"(application:set_env(rabbitmq_hot_backup, schedule, "@yearly").)");
+
     const auto created = run({"create", "--tag", "nightly", "--tag", "audit"}).line("summary");
     CHECK(created["tags"] == std::vector<std::string>{"audit", "nightly"});
     CHECK(run({"list", "--tag", "audit"}).line("summary")["backup"] == created["backup"]);
@@ -53,6 +80,13 @@ TEST_CASE("check follows a broker from its first backup to a restart that would 
     const auto status = run({"status"}).line("summary");
     CHECK(status["node"]["reachable"] == true);
     CHECK(status["node"]["next_backup"].is_string());
+    for (const auto& words : {check_words, {"status"}}) {
+        CHECK_THAT(shown(words).output,
+                   StartsWith("Needs attention. Backup ") &&
+                       (Contains("\nverdict: warning\n") || Contains("\nverdict      warning\n")));
+    }
+    CHECK_THAT(run_cli({"status"}, {.environment = environment}).output,
+               StartsWith("repository   ") && Catch::EndsWith("\nverdict      warning\n"));
 
     if (broker.version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
         const auto requirement = Contains("the message log requires RabbitMQ 3.13 or later");
@@ -91,7 +125,15 @@ TEST_CASE("check follows a broker from its first backup to a restart that would 
     CHECK_THAT(check_item(bad, "repository"), StartsWith("failed") && Contains("is missing"));
     CHECK_THAT(check_item(bad, "hooks"), StartsWith("failed"));
 
+    broker.eval("application:stop(rabbitmq_hot_backup).");
+    const std::vector<std::string> status_words{"status", "-r", files / "unmounted"};
+    const auto disabled = shown(status_words);
+    CHECK(disabled.exit_code == 0);
+    CHECK_THAT(disabled.output, StartsWith("Not protected.\n") && Contains("plugins enable"));
+    CHECK(run(status_words).line("summary")["node"]["protection"]["verdict"] == "unprotected");
+
     broker.stop();
+    CHECK_THAT(shown(status_words).output, StartsWith("Status unknown."));
     std::ofstream(files / "rabbitmq.conf")
         << "hot_backup.repository = " << (files / "unmounted").string() << '\n';
     std::ofstream(files / "advanced.config") << "[{rabbit, []}\n";

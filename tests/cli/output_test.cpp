@@ -1,7 +1,9 @@
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/base/unicode.hpp"
 #include "sidecar/cli/completion/bash_words.hpp"
+#include "sidecar/cli/maintenance/verdict_text.hpp"
 #include "sidecar/cli/output/terminal_layout.hpp"
+#include "sidecar/diagnostics/protection_outcome.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -160,6 +162,41 @@ TEST_CASE("random text is fitted, and quoted for bash, without loss") {
         std::erase(rejoined, ' ');
         REQUIRE(rejoined == text);
     }
+}
+
+TEST_CASE("wrapping at words keeps paths and commands whole") {
+    using Lines = std::vector<std::string>;
+    CHECK(wrap_words("ab ", "one two three", 10) == Lines{"ab one two", "   three"});
+    CHECK(wrap_words("", "in /a/very/long/path now", 8) == Lines{"in", "/a/very/long/path", "now"});
+    CHECK(wrap_words("", "Run `a b c d`, or not", 8) == Lines{"Run", "`a b c d`,", "or not"});
+    CHECK(wrap_words("", "a`b c d", 3) == Lines{"a`b", "c d"});
+    CHECK(wrap_words("", "注文 注文", 8) == Lines{"注文", "注文"});
+    CHECK(wrap_words("label ", "a b", 2) == Lines{"label a", "      b"});
+    CHECK(wrap_words("label", "", 80) == Lines{"label"});
+}
+
+TEST_CASE("a verdict takes one line, and only an unconfigured broker is sent to setup") {
+    using Catch::Contains;
+    Json report{{"verdict", "unprotected"}, {"outcome", describe_protection({})}};
+    for (const auto* code : {"no_backup", "no_schedule", "no_copy", "space_low"}) {
+        report["problems"].push_back(
+            {{"code", code}, {"severity", "warning"}, {"message", "a\nb"}, {"hint", "Act."}});
+    }
+    const auto text = [&] { return joined(verdict_lines(report, 80), "\n"); };
+    CHECK_THAT(text(), Catch::StartsWith("Not protected. Backups are not set up.\n") &&
+                           Contains("(space_low)\n         Fix: Act.") && !Contains("(no_") &&
+                           Contains("setup --copy-to") && !Contains("a\nb"));
+
+    report["verdict"] = "warning";
+    report["outcome"].update({{"queue_loss_seconds", 600},
+                              {"machine_loss_seconds", 1200},
+                              {"restore_proven", to_text(now() - std::chrono::minutes(30))}});
+    CHECK(verdict_lines(report, 80).front() ==
+          "Needs attention. Backup 10 min ago, off-site copy 20 min ago, drill 30 min ago.");
+    CHECK_THAT(text(), Contains("(no_copy)") && !Contains("setup"));
+
+    report = {{"verdict", "protected"}, {"standby", true}, {"problems", Json::array()}};
+    CHECK(text() == "Ready to take over.");
 }
 
 }  // namespace output_cases

@@ -51,11 +51,14 @@ void define_check(Commands& commands) {
     commands.add<CheckArguments>({
         .name = "check",
         .description = "Check the node, settings, repository and last backup.",
-        .examples = "  sudo rabbitmq-hot-backup check\n",
+        .examples = "  sudo rabbitmq-hot-backup check\n"
+                    "  sudo rabbitmq-hot-backup check --verbose\n",
         .bind = bind_check,
         // It reports an invalid repository as one of its findings.
         .traits = [](const auto&) -> CommandTraits {
-            return {.setup = RepositorySetup::none, .cache = CacheUse::routine};
+            return {.leads_with_verdict = true,
+                    .setup = RepositorySetup::none,
+                    .cache = CacheUse::routine};
         },
         .run = check_command,
     });

@@ -1,5 +1,8 @@
 #include "sidecar/cli/maintenance/check_report.hpp"
 #include "sidecar/base/program_path.hpp"
+#include "sidecar/cli/maintenance/verdict_text.hpp"
+#include "sidecar/diagnostics/problem_codes.hpp"
+#include "sidecar/diagnostics/protection_report.hpp"
 
 #include <algorithm>
 #include <set>
@@ -8,8 +11,20 @@ namespace hot_backup {
 namespace {
 
 void print_outcome(const Json& outcome, Output& output) {
-    for (const auto& line : outcome.is_object() ? outcome.at("lines") : Json()) {
-        output.line(printable(line.get<std::string>()));
+    if (!outcome.is_object()) {
+        return;
+    }
+    for (const auto& warning : outcome.value("warnings", Json())) {
+        output.labelled("WARNING: ", printable(warning.get<std::string>()));
+    }
+    for (const auto& line : outcome.at("lines")) {
+        output.labelled("", printable(line.get<std::string>()));
+    }
+}
+
+void print_verdict_lines(const Json& report, Output& output) {
+    for (const auto& line : verdict_lines(report, *output.width())) {
+        output.line(line);
     }
 }
 
@@ -30,10 +45,12 @@ void CheckReport::add(const char* name, const CheckResult& result) {
     ++counts_.at(status);
     constexpr std::array labels{"ok", "WARNING", "FAILED", "skipped"};
     constexpr std::array keys{"ok", "warning", "failed", "skipped"};
-    output_.line(pad(is_accepted ? "accepted" : labels.at(status), 9) + pad(name, 12) +
-                 printable(result.message));
-    if (!result.fix.empty() && !is_accepted) {
-        output_.line(pad("", 21) + "Fix: " + printable(with_program_path(result.fix)));
+    if (!is_brief_report(output_)) {
+        output_.labelled(pad(is_accepted ? "accepted" : labels.at(status), 9) + pad(name, 12),
+                         printable(result.message));
+        if (!result.fix.empty() && !is_accepted) {
+            output_.labelled(pad("", 21), "Fix: " + printable(with_program_path(result.fix)));
+        }
     }
     output_.message({{"message_type", "check"},
                      {"check", name},
@@ -44,22 +61,64 @@ void CheckReport::add(const char* name, const CheckResult& result) {
                      {"accepted", std::move(accepted)}});
 }
 
-ExitCode CheckReport::finish(const OrderedJson& outcome, bool is_strict) {
-    print_outcome(Json(outcome), output_);
-    if (std::string_view(verdict_.name()) == "warning") {
-        std::set<std::string> codes;
-        for (const auto* list : {&verdict_.accepted(), &verdict_.problems()}) {
-            std::ranges::transform(*list, std::inserter(codes, codes.end()), &CheckResult::code);
-        }
-        output_.line(
-            "If these warnings are intended: rabbitmqctl set_hot_backup accepted_warnings " +
-            joined({codes.begin(), codes.end()}, ","));
+std::string CheckReport::acceptance_command() const {
+    if (std::string_view(verdict_.name()) != "warning") {
+        return {};
     }
+    std::set<std::string> codes;
+    for (const auto& problem : verdict_.problems()) {
+        if (acceptance_of(problem) != Acceptance::never) {
+            codes.insert(problem.code);
+        }
+    }
+    if (codes.empty()) {
+        return {};
+    }
+    std::ranges::transform(verdict_.accepted(), std::inserter(codes, codes.end()),
+                           &CheckResult::code);
+    return "rabbitmqctl set_hot_backup accepted_warnings " +
+           joined({codes.begin(), codes.end()}, ",");
+}
+
+std::string CheckReport::totals() const {
+    return std::to_string(counts_[CheckResult::ok]) + " ok, " +
+           plural(counts_[CheckResult::warning], "warning", "warnings") + ", " +
+           std::to_string(failed_.size()) + " failed, " +
+           std::to_string(counts_[CheckResult::skipped]) + " skipped";
+}
+
+void CheckReport::print_ending(const OrderedJson& outcome) {
+    print_outcome(Json(outcome), output_);
+    if (const auto command = acceptance_command(); !command.empty()) {
+        output_.line("If these warnings are intended: " + command);
+    }
+}
+
+void CheckReport::print_brief(const OrderedJson& outcome) {
+    ProtectionReport report;
+    report.verdict = verdict_;
+    report.is_standby = outcome.is_null();
+    report.outcome = outcome;
+    const Json json(protection_json(report));
+    print_verdict_lines(json, output_);
+    if (is_unconfigured(json)) {
+        return;
+    }
+    if (const auto command = acceptance_command(); !command.empty()) {
+        output_.line("If these warnings are intended:");
+        output_.command(command);
+    }
+}
+
+ExitCode CheckReport::finish(const OrderedJson& outcome, bool is_strict) {
+    if (is_brief_report(output_)) {
+        print_brief(outcome);
+    } else {
+        print_ending(outcome);
+    }
+    // Scripts may read these lines, and have a terminal under `ssh -t`.
     output_.line(std::string("verdict: ") + verdict_.name());
-    output_.line(std::to_string(counts_[CheckResult::ok]) + " ok, " +
-                 plural(counts_[CheckResult::warning], "warning", "warnings") + ", " +
-                 std::to_string(failed_.size()) + " failed, " +
-                 std::to_string(counts_[CheckResult::skipped]) + " skipped");
+    output_.line(totals());
     output_.summary({{"ok", counts_[CheckResult::ok]},
                      {"warnings", counts_[CheckResult::warning]},
                      {"failed", failed_.size()},
@@ -68,7 +127,8 @@ ExitCode CheckReport::finish(const OrderedJson& outcome, bool is_strict) {
                      {"outcome", outcome}});
     if (failed_.empty() && is_strict && !verdict_.problems().empty()) {
         const auto& first = verdict_.problems().front();
-        output_.error(Error(ErrorCode::failed, "not protected: " + first.message, first.fix));
+        output_.error(Error(ErrorCode::failed, "not protected: " + first.message,
+                            is_brief_report(output_) ? "" : first.fix));
         return exit_failed;
     }
     if (failed_.empty()) {
@@ -79,11 +139,20 @@ ExitCode CheckReport::finish(const OrderedJson& outcome, bool is_strict) {
     return exit_failed;
 }
 
+bool is_brief_report(const Output& output) {
+    return output.width() && !output.is_verbose();
+}
+
 void print_protection(const Json& report, Output& output) {
     const auto print = [&](const char* label, const Json& text, const std::string& suffix = {}) {
-        output.line(pad(label, 13) +
-                    printable(with_program_path(text.get<std::string>() + suffix)));
+        output.labelled(pad(label, 13),
+                        printable(with_program_path(text.get<std::string>() + suffix)));
     };
+    if (is_brief_report(output)) {
+        print_verdict_lines(report, output);
+        print("verdict", report.at("verdict"));  // for scripts that have a terminal
+        return;
+    }
     for (const auto& problem : report.at("problems")) {
         print(problem.at("severity") == "failed" ? "FAILED" : "WARNING", problem.at("message"),
               " (" + problem.at("code").get<std::string>() + ')');

@@ -1,4 +1,5 @@
 // Check report: prints one line for each item of `check` as soon as it is known, and counts them.
+// A terminal gets only the verdict and the problems, at the end.
 #pragma once
 
 #include "sidecar/cli/output/exit_code.hpp"
@@ -18,11 +19,20 @@ public:
     ExitCode finish(const OrderedJson& outcome, bool is_strict);
 
 private:
+    void print_ending(const OrderedJson& outcome);
+    void print_brief(const OrderedJson& outcome);
+    // Empty if no warning can be accepted.
+    std::string acceptance_command() const;
+    std::string totals() const;
+
     Output& output_;
     std::array<std::uint64_t, 4> counts_{};  // by status
     std::vector<std::string> failed_;
     ProtectionVerdict verdict_;
 };
+
+// Whether a report begins with its verdict: on a terminal, without --verbose.
+bool is_brief_report(const Output& output);
 
 // Prints the plugin's answer to GET /protection.
 void print_protection(const Json& report, Output& output);

@@ -22,6 +22,11 @@ bool is_output_a_file() {
     return ::fstat(STDOUT_FILENO, &status) == 0 && S_ISREG(status.st_mode);
 }
 
+std::vector<std::string> labelled_lines(const std::string& label, const std::string& text,
+                                        std::optional<std::size_t> width) {
+    return width ? wrap_words(label, text, *width) : std::vector{label + text};
+}
+
 }  // namespace
 
 Output::Output(bool json)
@@ -36,7 +41,7 @@ Output::Output(bool json)
 
 void Output::name_repository(const std::string& path, std::string_view reason) {
     repository_ = path;
-    if (terminal_ || verbosity_ == Verbosity::verbose) {
+    if ((terminal_ && !leads_with_verdict_) || verbosity_ == Verbosity::verbose) {
         const auto text = printable("repository " + path + " (" + std::string(reason) + ")");
         const auto columns = terminal_width(STDERR_FILENO);
         for (const auto& piece : columns ? wrap_to(text, *columns) : std::vector{text}) {
@@ -142,6 +147,12 @@ void Output::line(std::string_view text) {
     std::cout << escape_controls(text) << '\n';
 }
 
+void Output::labelled(const std::string& label, const std::string& text) {
+    for (const auto& piece : labelled_lines(label, text, width_)) {
+        line(piece);
+    }
+}
+
 void Output::command(std::string_view text) {
     line("  " + printable(with_program_path(text)));
 }
@@ -232,9 +243,13 @@ void Output::error(const Error& error) {
     clear_progress();
     print_held_lines();
     std::cout << std::flush;
-    std::cerr << "ERROR: " << printable(error.what()) << '\n';
+    const auto columns = leads_with_verdict_ ? terminal_width(STDERR_FILENO) : std::nullopt;
+    const auto print = [&](const char* label, const std::string& text) {
+        std::cerr << joined(labelled_lines(label, printable(text), columns), "\n") << '\n';
+    };
+    print("ERROR: ", error.what());
     if (!error.hint().empty()) {
-        std::cerr << "HINT: " << printable(with_program_path(error.hint())) << '\n';
+        print("HINT: ", with_program_path(error.hint()));
     }
 }
 

@@ -35,6 +35,8 @@ public:
     bool is_verbose() const noexcept { return verbosity_ == Verbosity::verbose; }
     // While this is set, line() prints only with --verbose.
     void treat_lines_as_details(bool are_details) noexcept { lines_are_details_ = are_details; }
+    // On a terminal, no note on the repository then precedes the result, and errors are wrapped.
+    void lead_with_verdict(bool leads) noexcept { leads_with_verdict_ = leads; }
     // Prints the lines that Verbosity::silent held back. They explain a failure.
     void print_held_lines();
 
@@ -59,6 +61,8 @@ public:
     void line(std::string_view text);
     // The same, wrapped on a terminal. Not for a command that is meant to be copied.
     void paragraph(std::string_view text);
+    // `label` and `text` on one line. On a terminal, see wrap_words().
+    void labelled(const std::string& label, const std::string& text);
     // An indented command to copy, in a form that works where it is printed.
     void command(std::string_view text);
     // A line for programs; nothing without --json. Adds "message_type":"summary".
@@ -101,6 +105,7 @@ private:
     std::optional<EscapingFilter>
         terminal_filter_;  // for commands that write to std::cout directly
     bool lines_are_details_ = false;
+    bool leads_with_verdict_ = false;
     bool progress_shown_ = false;
     std::string repository_;
     std::vector<std::string> warnings_;

@@ -35,6 +35,16 @@ std::size_t fitting_prefix(std::string_view text, std::size_t width) {
     return size;
 }
 
+// The end of the first word after `begin`. Spaces between two backquotes do not end a word.
+std::size_t end_of_word(std::string_view text, std::size_t begin) {
+    auto end = text.find_first_of(" `", text.find_first_not_of(' ', begin));
+    while (end != std::string_view::npos && text[end] == '`') {
+        const auto closing = text.find('`', end + 1);
+        end = text.find_first_of(" `", (closing == std::string_view::npos ? end : closing) + 1);
+    }
+    return std::min(end, text.size());
+}
+
 std::size_t natural_width(const FittedColumn& column) {
     std::size_t width = 0;
     for (std::size_t row = 1; row < column.cells.size(); ++row) {
@@ -103,6 +113,23 @@ std::vector<std::string> wrap_to(std::string_view text, std::size_t width) {
             size = std::max(std::min(text.rfind(' ', size), size), end_of_character(text, 0));
         }
         lines.push_back(indent + std::string(trimmed(text.substr(0, size))));
+        text = trimmed(text.substr(size));
+    } while (!text.empty());
+    return lines;
+}
+
+std::vector<std::string> wrap_words(std::string_view label, std::string_view text,
+                                    std::size_t width) {
+    const std::string indent(display_width(label), ' ');
+    std::vector<std::string> lines;
+    do {
+        const auto room = fitting_prefix(text, width - std::min(width, indent.size()));
+        auto size = end_of_word(text, 0);
+        while (size < text.size() && end_of_word(text, size) <= room) {
+            size = end_of_word(text, size);
+        }
+        lines.push_back(lines.empty() ? std::string(label) : indent);
+        lines.back() += text.substr(0, size);
         text = trimmed(text.substr(size));
     } while (!text.empty());
     return lines;

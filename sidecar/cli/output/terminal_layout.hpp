@@ -15,6 +15,10 @@ std::optional<std::size_t> terminal_width(int descriptor);
 std::string shorten_to(std::string_view text, std::size_t width);
 // Breaks at spaces, and within words that are wider than a line. Every line keeps the indentation.
 std::vector<std::string> wrap_to(std::string_view text, std::size_t width);
+// `label`, then `text` in a column of its own. A word or a `command` is never broken, so that it
+// can be copied: one that is too wide gets a line that exceeds the width.
+std::vector<std::string> wrap_words(std::string_view label, std::string_view text,
+                                    std::size_t width);
 
 struct FittedColumn {
     std::vector<std::string> cells;  // the heading first
