@@ -40,28 +40,48 @@ function verdict_title(protection) {
     return titles[protection.verdict];
 }
 
-// By the code of a problem: an action, or the setting to change ('' for the whole form).
+// By the code of a problem: an action, a page, or the setting to change ('' for the whole form). The first
+// one that applies is offered. A problem that only a shell can fix has just its hint.
 var fixes = [
-    {codes: /^(never_copied|backup_overdue|copy_(overdue|too_old|unchecked|incomplete|failing))$/, action: 'run_now', text: 'Run now'},
-    {codes: /^(no_backup$|backup_)/, action: 'create', text: 'Back up now'},
+    {codes: /^(never_copied|backup_overdue|(retention|notify)_failing|copy_(overdue|too_old|unchecked|incomplete|failing))$/, action: 'run_now', text: 'Run now'},
+    {codes: /^(messages_omitted|uncounted_queues)$/, setting: 'transient_messages', text: 'Include transient messages', if_off: true},
+    {codes: /^(no_backup$|backup_|messages_omitted$|uncounted_queues$)/, action: 'create', text: 'Back up now'},
     {codes: /^(not_verified|verify_failing)$/, action: 'verify', text: 'Verify now'},
     {codes: /^(no_drill|drill_failed)$/, action: 'drill', text: 'Run a restore drill'},
     {codes: /^(no_schedule|schedule_rare)$/, setting: 'schedule', text: 'Set a schedule', replaces_hint: true},
     {codes: /^(no_retention|short_history)$/, setting: 'retention.keep_within', text: 'Set retention', replaces_hint: true},
-    {codes: /^(no_copy|copy_is_repository|copy_on_same_disk)$/, setting: 'copy_to', text: 'Set a destination', replaces_hint: true},
+    {codes: /^(no_copy|only_local_backup|copy_is_repository|copy_on_same_disk)$/, setting: 'copy_to', text: 'Set a destination', replaces_hint: true},
     {codes: /^needs_all_nodes$/, setting: 'schedule.allow_missing', text: 'Open settings'},
     {codes: /^space_low$/, setting: 'retention.keep_within', text: 'Change retention'},
-    {codes: /^(settings_|only_local_backup$|repository_problem$)/, setting: '', text: 'Open settings'}
+    {codes: /^undo_log_/, setting: 'undo_log.max_spool', text: 'Open settings'},
+    {codes: /^message_log_/, setting: 'message_log.max_spool', text: 'Open settings'},
+    {codes: /^non_durable_messages$/, link: '#/queues', text: 'Show the queues'},
+    {codes: /^member_/, link: '#/', text: 'Show the nodes'},
+    {codes: /^(settings_|repository_problem$)/, setting: '', text: 'Open settings'}
 ];
 
 function is_of_other_members(view, problem) {
     return view.status.ok && Boolean(problem.nodes) && !problem.nodes.includes(view.status.body.node);
 }
 
-// A verification reads only this node's repository.
+function current_setting(view, name) {
+    var setting = view.settings.ok && setting_of(view.settings.body.settings, name);
+    return setting_text(setting ? setting.value : null);
+}
+
+function is_applicable(view, fix, problem) {
+    if (fix.if_off) return current_setting(view, fix.setting) !== 'true';
+    // A verification reads only this node's repository.
+    if (fix.action === 'verify' && is_of_other_members(view, problem)) return false;
+    return !['verify', 'drill'].includes(fix.action) || Boolean(view.protection.body.last_backup);
+}
+
 function fix_of(view, problem) {
-    var found = fixes.find(function(fix) { return fix.codes.test(problem.code); });
-    return found && found.action === 'verify' && is_of_other_members(view, problem) ? undefined : found;
+    return fixes.find(function(fix) { return fix.codes.test(problem.code) && is_applicable(view, fix, problem); });
+}
+
+function fix_link(fix) {
+    return fix.link || '#/hot-backup/settings' + (fix.setting && '/' + fix.setting);
 }
 
 // A hint is omitted where it only names the command for what the button does.
@@ -71,9 +91,10 @@ function hint_of(view, problem) {
     return fix.replaces_hint || /^(no_backup|no_drill|not_verified|never_copied)$/.test(problem.code) ? '' : problem.hint;
 }
 
-// Without those that have a notice with buttons below the verdict.
+// Without those that have a notice with buttons, or the setup form, below the verdict.
 function listed_problems(view) {
     return view.protection.body.problems.filter(function(problem) {
+        if (is_unconfigured(view) && codes_solved_by_setup.includes(problem.code)) return false;
         return !view.status.ok || is_of_other_members(view, problem) ||
             !/^(identity_changed|timeline_changed|standby_stopped)$/.test(problem.code);
     });

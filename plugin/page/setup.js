@@ -1,18 +1,42 @@
 // The setup form of a broker without a schedule, and the acceptance of warnings.
 
-function needs_setup(view) {
+// The terminal has the same list, in sidecar/cli/maintenance/verdict_text.cpp.
+var codes_solved_by_setup = ['no_backup', 'no_schedule', 'no_copy', 'never_copied', 'only_local_backup', 'needs_all_nodes'];
+
+function has_problem(view, code) {
     return view.protection.ok && view.protection.body.problems.some(function(problem) {
-        return problem.code === 'no_schedule';
+        return problem.code === code;
     });
 }
 
-// Consent covers only a retention that the preview has shown.
+function needs_setup(view) {
+    return has_problem(view, 'no_schedule');
+}
+
+function is_unconfigured(view) {
+    return needs_setup(view) && has_problem(view, 'no_backup') && !view.protection.body.last_backup;
+}
+
+// The value that the form would replace, or ''.
+function replaced_value(view, name) {
+    var value = current_setting(view, name);
+    return ['copy_to', 'message_log.queues'].includes(name) && is_on(value) ? value : '';
+}
+
+// Markup for a note or warning of the plan, without the options of the command line.
+function setup_text(text) {
+    return with_code(sentence(text.replace(/ \(--.*?\)/g, '')));
+}
+
+// Consent covers only a retention and a replacement that the preview has shown.
 function request_setup(view, dry_run) {
     var edits = view.setup_edits;
+    var replaces = replaced_value(view, 'copy_to') || replaced_value(view, 'message_log.queues');
+    if (dry_run) view.setup_replaces = replaces ? true : undefined;
     return send('POST', '/setup', {
         copy_to: $('#hb-setup-copy').val().trim(), message_log: $('#hb-setup-log').val().trim(),
         transient: $('#hb-setup-transient').prop('checked'),
-        undo_log: $('#hb-setup-undo').prop('checked'), dry_run: dry_run,
+        undo_log: $('#hb-setup-undo').prop('checked'), dry_run: dry_run, replace: view.setup_replaces,
         yes: !dry_run && view.setup.retention.length > 0
     }).then(function(answer) {
         view.setup = answer.ok && view.setup_edits === edits ? answer.body : undefined;
@@ -24,6 +48,7 @@ function request_setup(view, dry_run) {
 function draw_list(view) {
     redraw_page(view);
     $('#hb-setup').prop('hidden', !needs_setup(view));
+    $('.hb-create').toggleClass('hb-secondary', is_unconfigured(view));
 }
 
 function listen_to_setup() {
@@ -34,7 +59,9 @@ function listen_to_setup() {
     });
 }
 
+// A node with version 1.2.0 answers without `acceptance`.
 function can_accept(problem) {
+    if (problem.acceptance) return problem.acceptance !== 'never';
     return problem.severity === 'warning' && !/^(no_backup|standby_waiting)$/.test(problem.code);
 }
 

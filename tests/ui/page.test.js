@@ -68,7 +68,7 @@ test('the page is found by its tab, and is empty at first', async () => {
 });
 
 test('a backup shows its progress and can be cancelled', () => slowly(async () => {
-    await admin.page.click('[data-code=no_backup] button');
+    await admin.button('create').click();
     const job = admin.page.locator('.hb-job[data-running=backup]');
     await job.waitFor();
     assert.ok(await admin.button('create').isDisabled());

@@ -58,6 +58,17 @@ function counted(messages) {
         (await broker.api('GET', '/queues/shop')).every(queue => queue.messages === messages));
 }
 
+test('the setup form', async () => {
+    await broker.api('PUT', '/hot-backup/settings', {schedule: 'none'});
+    await admin.openList();
+    await admin.page.fill('#hb-setup-copy', offsite);
+    await admin.button('plan_setup').click();
+    await admin.button('set_up').waitFor();
+    await screenshot('ui-setup');
+    await broker.api('PUT', '/hot-backup/settings', {schedule: null});
+    await admin.openSettings();
+});
+
 test('a list of backups', async () => {
     let messages = 0;
     for (let round = 0; round < 6; ++round) {

@@ -99,6 +99,10 @@ test('an exchange and a virtual host are undone', async () => {
     await accept_offer('done');
     assert.equal((await broker.api('GET', '/exchanges/sales/events')).type, 'topic');
     assert.equal(await broker.messagesIn('sales', 'orders'), 3);
+    await admin.page.click('.hb-tabs a:text-is("Undo")');
+    const rows = admin.page.locator('.hb-events tr', {hasText: 'sales'});
+    await rows.filter({hasText: 'exchange events'}).getByText('undone').waitFor();
+    assert.equal(await rows.filter({hasText: 'deletion'}).getByRole('checkbox').count(), 0);
     assert_no_complaints(admin, refused(404));
 });
 
