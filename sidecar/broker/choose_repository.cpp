@@ -74,6 +74,13 @@ ChosenRepository choose_configured_repository() {
             configured.key_file};
 }
 
+bool backs_up_into(NodeInquiry& node, const std::string& location) {
+    const auto configured = node.text_setting("repository");
+    std::error_code error;
+    return !configured.empty() && (is_same_location(configured, location) ||
+                                   std::filesystem::equivalent(configured, location, error));
+}
+
 void use_key_of(const ChosenRepository& chosen) {
     if (!keys_at_hand().is_given()) {
         keys_at_hand().key_file = chosen.key_file;

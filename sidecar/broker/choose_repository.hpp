@@ -13,6 +13,8 @@
 
 namespace hot_backup {
 
+class NodeInquiry;
+
 struct ChosenRepository {
     std::string path;
     std::string reason;  // "as rabbit@broker-1 is configured"
@@ -30,6 +32,9 @@ ChosenRepository choose_repository(const NodeCredentials& credentials, const std
 
 // Reads only the configuration files.
 ChosenRepository choose_configured_repository();
+
+// Whether the location is the node's repository.
+bool backs_up_into(NodeInquiry& node, const std::string& location);
 
 // Uses the node's key for encrypted repositories, unless another one was given.
 void use_key_of(const ChosenRepository& chosen);

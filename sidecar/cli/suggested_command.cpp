@@ -1,11 +1,30 @@
 #include "sidecar/cli/suggested_command.hpp"
 
 #include "sidecar/base/environment.hpp"
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/shell_word.hpp"
+#include "sidecar/broker/choose_repository.hpp"
+#include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/cli/given_keys.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
 
 namespace hot_backup {
+namespace {
+
+// False if the node is on another machine, or does not answer.
+bool is_known_to_back_up_elsewhere(const std::string& node, const std::string& location) try {
+    const auto access = local_node_access({}, node);
+    if (!access) {
+        return false;
+    }
+    NodeInquiry inquiry(*access);
+    return !backs_up_into(inquiry, location);
+} catch (const Error&) {
+    throw_if_interrupted();
+    return false;
+}
+
+}  // namespace
 
 std::string into_options(const std::string& node) {
     return " --into " + shell_word(node) +
@@ -43,8 +62,9 @@ std::string undo_queue_argument(const QueueName& queue) {
 
 std::string undo_command_line(const QueueName& queue, const std::string& node,
                               const RepositoryArguments& repository) {
+    const bool is_copy = repository.given && is_known_to_back_up_elsewhere(node, repository.path);
     return "rabbitmq-hot-backup undo " + undo_queue_argument(queue) + other_node_options(node) +
-           repository_options(repository);
+           repository_options(repository) + (is_copy ? " --no-backup" : "");
 }
 
 }  // namespace hot_backup

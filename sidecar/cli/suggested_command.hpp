@@ -12,6 +12,7 @@ std::string other_node_options(const std::string& node);  // empty for the local
 std::string repository_options(const RepositoryArguments& repository);
 
 std::string undo_queue_argument(const QueueName& queue);
+// It has --no-backup if the repository is not that of the node, which is asked.
 std::string undo_command_line(const QueueName& queue, const std::string& node,
                               const RepositoryArguments& repository);
 

@@ -1,13 +1,16 @@
 // `recover-cluster`: continues a cluster without its lost nodes. docs/restore.md.
 #include "sidecar/backup/delegated_backup.hpp"
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/broker/node_access.hpp"
+#include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/rabbitmq/node_name.hpp"
 #include "sidecar/recovery/cluster_recovery.hpp"
 #include "sidecar/recovery/fence.hpp"
+#include "sidecar/repository/lineage/backup_origin.hpp"
 #include "sidecar/repository/tags.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
 
@@ -81,19 +84,50 @@ OrderedJson report_queue_health(const std::vector<cluster_recovery::QueueHealth>
     return entries;
 }
 
-OrderedJson report_lost_queues(const std::vector<QueueName>& queues, const std::string& node,
-                               Output& output) {
+bool has_lost_parts(const cluster_recovery::Request& request) try {
+    const auto repository = request.open_repository();
+    const auto manifests = repository.list_manifests();
+    return std::ranges::all_of(request.lost, [&](const std::string& node) {
+        bool has_part = false;
+        visit_recent_backups(repository, manifests, node, [&](const BackupOrigin&) {
+            has_part = true;
+            return false;
+        });
+        return has_part;
+    });
+} catch (const Error&) {
+    throw_if_interrupted();
+    return false;
+}
+
+// The node's `copy_to`. Empty if it has none, or if a shared repository has the parts, which may be
+// newer.
+std::string copy_with_lost_parts(const NodeArguments& node,
+                                 const cluster_recovery::Request& request) try {
+    const auto copy =
+        NodeInquiry(node_access(node.credentials, node.name)).settings().value("copy_to");
+    return copy.empty() || has_lost_parts(request) ? "" : copy;
+} catch (const Error&) {
+    throw_if_interrupted();
+    return "";  // the plugin is not running
+}
+
+OrderedJson report_lost_queues(const std::vector<QueueName>& queues, const NodeArguments& node,
+                               const cluster_recovery::Request& request, Output& output) {
     auto entries = OrderedJson::array();
     if (queues.empty()) {
         return entries;
     }
+    const auto copy = copy_with_lost_parts(node, request);
     output.line(plural(queues.size(), "queue", "queues") +
-                " existed only on the lost nodes. If you have their parts of a backup, run this. "
-                "For their off-site copies, add --repository. If the latest backup lacks those "
+                " existed only on the lost nodes. If you have their parts of a backup, run this. " +
+                (copy.empty() ? "For their off-site copies, add --repository. " : "") +
+                "If the latest backup lacks those "
                 "nodes, `history --queue NAME` finds the right one:");
     for (const auto& queue : queues) {
-        const auto command = "rabbitmq-hot-backup restore latest --into " + shell_word(node) +
-                             " --queue " + shell_word(queue_argument(queue));
+        const auto command = "rabbitmq-hot-backup restore latest --into " + shell_word(node.name) +
+                             " --queue " + shell_word(queue_argument(queue)) +
+                             (copy.empty() ? "" : " --repository " + shell_word(copy));
         output.command(command);
         entries.push_back({{"vhost", queue.vhost}, {"name", queue.name}, {"restore", command}});
     }
@@ -203,7 +237,8 @@ ExitCode recover_command(const RecoverArguments& arguments, Output& output) {
             "Fenced nodes cannot connect until they start empty. Keep clients away from them: they "
             "may still accept messages.");
     }
-    summary["lost_queues"] = report_lost_queues(outcome.lost_queues, arguments.node.name, output);
+    summary["lost_queues"] =
+        report_lost_queues(outcome.lost_queues, arguments.node, request, output);
     summary["warnings"] = output.warnings();
     output.summary(std::move(summary));
     if (!outcome.problems.empty()) {

@@ -3,6 +3,7 @@
 #include "sidecar/backup/delegated_backup.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/moment.hpp"
+#include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/transfer/transfer_ends.hpp"
@@ -140,13 +141,6 @@ PeriodArguments catch_up_for_restore(const RestoreArguments& arguments,
     }
     return arguments.dry_run ? announce_log_backlog(*backlog, period, output)
                              : store_log_backlog(*backlog, period, output);
-}
-
-bool backs_up_into(NodeInquiry& node, const std::string& location) {
-    const auto configured = node.text_setting("repository");
-    std::error_code error;
-    return !configured.empty() && (is_same_location(configured, location) ||
-                                   std::filesystem::equivalent(configured, location, error));
 }
 
 Timestamp back_up_now(const erlang::NodeOptions& node, const std::string& location,

@@ -22,9 +22,7 @@ PeriodArguments catch_up_for_reading(const RepositoryArguments& repository,
 PeriodArguments catch_up_for_restore(const RestoreArguments& arguments,
                                      const RestoreRequest& request, Output& output);
 
-// Whether the node's backups go to this repository.
-bool backs_up_into(NodeInquiry& node, const std::string& location);
-// Has the node create a backup there, and returns its point in time.
+// Has the node create a backup in its repository, and returns its point in time.
 Timestamp back_up_now(const erlang::NodeOptions& node, const std::string& location,
                       const std::vector<std::string>& tags, Output& output);
 

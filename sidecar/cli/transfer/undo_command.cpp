@@ -2,6 +2,7 @@
 #include "sidecar/backup/delegated_backup.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/moment.hpp"
+#include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/cli/confirmation.hpp"
 #include "sidecar/cli/output/advice.hpp"
 #include "sidecar/cli/suggested_command.hpp"
