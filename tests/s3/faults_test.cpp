@@ -77,7 +77,7 @@ TEST_CASE("what will not get better is not tried again, and is said plainly") {
     CHECK_THAT(error_with(refusal(403, "AccessDenied", "<Message>Access Denied.</Message>")),
                Contains("(403 AccessDenied, Access Denied)") && Contains("bucket permissions"));
     CHECK_THAT(error_with(refusal(403, "SignatureDoesNotMatch")),
-               Contains("Check AWS_SECRET_ACCESS_KEY"));
+               Contains("Check the secret access key"));
     CHECK_THAT(error_with(refusal(404, "NoSuchBucket")), Contains("Create the bucket"));
     CHECK_THAT(error_with({.status = 403, .body = "<html>no"}), Contains("(403)"));
 

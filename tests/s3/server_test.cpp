@@ -162,7 +162,7 @@ TEST_CASE("who is not who he says is refused at once") {
         FAIL("a wrong secret was taken");
     } catch (const Error& error) {
         CHECK_THAT(error.what(), Contains("SignatureDoesNotMatch"));
-        CHECK_THAT(error.hint(), Contains("AWS_SECRET_ACCESS_KEY"));
+        CHECK_THAT(error.hint(), Contains("Check the secret access key"));
     }
 }
 

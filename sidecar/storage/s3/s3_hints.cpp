@@ -49,12 +49,12 @@ std::string refusal_hint(const S3Place& place, const S3Request& request, unsigne
         {"AuthorizationHeaderMalformed",
          "Set " + variable_for(place.config.role(), "AWS_REGION") + " to the bucket's region."},
         {"ExpiredToken", "Get a new session token."},
-        {"InvalidAccessKeyId", "Check AWS_ACCESS_KEY_ID: the access key is unknown."},
+        {"InvalidAccessKeyId", "Check the access key ID: this endpoint does not know it."},
         {"InvalidStorageClass", "The provider does not support the storage class in " +
                                     setting_name(place.config.role(), "storage_class") + '.'},
-        {"InvalidToken", "AWS_SESSION_TOKEN does not belong to this access key."},
+        {"InvalidToken", "The session token does not belong to this access key."},
         {"NoSuchBucket", "Create the bucket, or check its name and the endpoint."},
-        {"SignatureDoesNotMatch", "Check AWS_SECRET_ACCESS_KEY."},
+        {"SignatureDoesNotMatch", "Check the secret access key."},
     };
     if (const auto found = hints.find(code); found != hints.end()) {
         return found->second;
