@@ -24,7 +24,7 @@ answer(post, run, #{body := Body, actor := Actor}) ->
     end;
 answer(post, setup, #{body := Body, actor := Actor}) ->
     Types = #{copy_to => text, message_log => text, transient => boolean, undo_log => boolean,
-              dry_run => boolean, yes => boolean},
+              replace => boolean, dry_run => boolean, yes => boolean},
     Fields = rabbit_hot_backup_mgmt_body:fields(Body, Types),
     Arguments = arguments(Fields, Actor),
     Plan = plan(Arguments),
@@ -46,12 +46,15 @@ arguments(Fields, #{user := User}) ->
     Options = lists:flatmap(fun option/1, maps:to_list(Fields)),
     ["setup", ["--node=", atom_to_binary(node())], ["--user=", User] | Options].
 
+%% Endpoints, credentials, the key and the notification URL have no field: only the machine's
+%% administrator may set them.
 -spec option({Field :: atom(), Value :: binary() | boolean()}) -> [iodata()].
 option({_, <<>>}) -> [];
 option({copy_to, Location}) -> [["--copy-to=", Location]];
 option({message_log, Pattern}) -> [["--message-log=", Pattern]];
 option({transient, true}) -> ["--transient"];
 option({undo_log, false}) -> ["--no-undo-log"];
+option({replace, true}) -> ["--replace"];
 option({yes, true}) -> ["--yes"];
 option(_) -> [].
 

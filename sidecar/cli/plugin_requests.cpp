@@ -7,6 +7,7 @@
 #include "sidecar/diagnostics/cached_check.hpp"
 #include "sidecar/diagnostics/check_storage.hpp"
 #include "sidecar/diagnostics/notification.hpp"
+#include "sidecar/diagnostics/setup_survey.hpp"
 #include "sidecar/restore/running_node.hpp"
 #include "sidecar/undo_log/sweep/sweep.hpp"
 
@@ -31,9 +32,21 @@ ExitCode protection_command(Output& output) {
     return exit_done;
 }
 
+ExitCode acceptance_command(Output& output) {
+    output.summary(review_acceptance(read_plugin_request()));
+    return exit_done;
+}
+
 ExitCode probe_command(Output& output) {
     test_proposed_location(read_plugin_request().at("location"));
     output.summary(OrderedJson::object());
+    return exit_done;
+}
+
+ExitCode survey_command(Output& output) {
+    const auto request = read_plugin_request();
+    NodeInquiry node(node_access({}, request.at("node")));
+    output.summary(survey_machine(node, request.at("locations")));
     return exit_done;
 }
 
@@ -87,7 +100,9 @@ void define_plugin_requests(Commands& commands) {
         .run = port_command,
     });
     commands.add(plugin_request<protection_command>("protection"));
+    commands.add(plugin_request<acceptance_command>("acceptance"));
     commands.add(plugin_request<probe_command>("probe"));
+    commands.add(plugin_request<survey_command>("survey"));
     commands.add(plugin_request<notify_command>("notify"));
     commands.add(plugin_request<sweep_command>("sweep"));
 }

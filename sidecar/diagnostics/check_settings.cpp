@@ -238,22 +238,28 @@ SettingsFiles find_settings_files(NodeInquiry* node) {
     return files;
 }
 
+std::string value_in_files(const SettingsFiles& files, const std::string& in_settings,
+                           const std::string& in_terms) {
+    std::string value;
+    const auto override_with = [&](const std::string& found) {
+        value = found.empty() ? value : found;
+    };
+    for (const auto& file : files.conf) {
+        override_with(value_in_settings(concatenated(read_conf_sections(file)), in_settings));
+    }
+    for (const auto& file : files.terms) {
+        override_with(value_in_terms(text_of_file(file), in_terms));
+    }
+    return value;
+}
+
 EffectiveSettings read_settings(const SettingsFiles& files) {
     EffectiveSettings settings;
-    for (std::string name :
+    for (const std::string name :
          {"copy_to", "hook.before", "hook.after", "min_free_space", "standby.repository"}) {
-        auto& value = settings.values[name];
-        const auto override_with = [&](const std::string& found) {
-            value = found.empty() ? value : found;
-        };
-        for (const auto& file : files.conf) {
-            override_with(
-                value_in_settings(concatenated(read_conf_sections(file)), "hot_backup." + name));
-        }
-        std::ranges::replace(name, '.', '_');
-        for (const auto& file : files.terms) {
-            override_with(value_in_terms(text_of_file(file), name));
-        }
+        auto in_terms = name;
+        std::ranges::replace(in_terms, '.', '_');
+        settings.values[name] = value_in_files(files, "hot_backup." + name, in_terms);
     }
     return settings;
 }

@@ -18,6 +18,10 @@ struct SettingsFiles {
 // The existing configuration files. If `node` is null, the environment names them.
 SettingsFiles find_settings_files(NodeInquiry* node);
 
+// The value of a setting, by its names in the two formats. Empty if no file has it.
+std::string value_in_files(const SettingsFiles& files, const std::string& in_settings,
+                           const std::string& in_terms);
+
 // The settings that `check` needs, for a node that cannot be asked.
 EffectiveSettings read_settings(const SettingsFiles& files);
 

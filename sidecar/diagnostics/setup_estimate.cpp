@@ -10,32 +10,22 @@
 namespace hot_backup {
 namespace {
 
-// Empty if the setting has its default.
-std::string planned_value(const SetupPlan& plan, const std::string& name) {
-    for (const auto* values : {&plan.changes, &plan.kept}) {
-        if (const auto found = values->find(name); found != values->end()) {
-            return found->second;
-        }
-    }
-    return {};
-}
-
 // The most scheduled backups that the rules with this prefix keep; 0 if that is unknown.
 std::uint64_t most_retained(const SetupPlan& plan, const std::string& prefix) {
     // The message log has its own retention, and its size depends on the traffic.
-    if (!planned_value(plan, "message_log.queues").empty()) {
+    if (!plan.value("message_log.queues").empty()) {
         return 0;
     }
     std::uint64_t backups = 0;
-    if (const auto period = parse_duration(planned_value(plan, prefix + "keep_within"), {})) {
-        if (planned_value(plan, "schedule") != "@hourly") {
+    if (const auto period = parse_duration(plan.value(prefix + "keep_within"), {})) {
+        if (plan.value("schedule") != "@hourly") {
             return 0;
         }
         const auto hours = std::chrono::ceil<std::chrono::hours>(*period);
         backups = static_cast<std::uint64_t>(hours.count());
     }
     for (const char* rule : {"last", "hourly", "daily", "weekly", "monthly", "yearly"}) {
-        backups += parse_size(planned_value(plan, prefix + "keep_" + rule)).value_or(0);
+        backups += parse_size(plan.value(prefix + "keep_" + rule)).value_or(0);
     }
     return backups;
 }

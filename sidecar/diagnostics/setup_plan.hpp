@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sidecar/broker/node_control.hpp"
+#include "sidecar/diagnostics/setup_storage.hpp"
 
 #include <string>
 #include <vector>
@@ -13,6 +14,13 @@ struct SetupWishes {
     std::string message_log;  // a pattern
     bool transient = false;
     bool no_undo_log = false;
+    bool replaces = false;
+    std::string repository;
+    StorageWishes storage;
+    std::string key_file;
+    std::string key_text;
+    std::string notify_url;
+    std::vector<std::string> unset;
 };
 
 // Existing backups that come under a retention rule.
@@ -27,18 +35,30 @@ struct RetentionEffect {
 struct SetupPlan {
     SettingValues changes;
     SettingValues kept;
+    LocalSettings wanted;   // what the options ask each node to store
+    SettingValues sources;  // the operator's files from which `wanted.files` come
+    LocalPlan local;
+    std::set<std::string> abandoned;       // locations that are replaced
     std::vector<RetentionEffect> effects;  // they need consent
     std::string undo_note;
     std::uint64_t undo_spool_bytes = 0;  // its limit; 0: the undo log stays off
     std::uint64_t members = 1;
     bool is_before_3_13 = false;  // any member
 
+    // Of `changes` or `kept`. Empty if neither has it.
+    std::string value(const std::string& name) const;
+    MemberSettings applied_to(MemberSettings member) const;
+    // For rabbitmq.conf. Of the stored settings they have only the names, in `required_settings`.
+    std::vector<std::string> configuration_lines() const;
+
     // Drops the rules that need consent. Error usage: an existing rule would delete backups.
     void withhold_retention();
 };
 
+using SetupWarning = std::function<void(const std::string& text)>;
+
 // Tests the storage from every member, and changes nothing. Error usage: a wish is invalid, or
-// contradicts an existing setting.
-SetupPlan plan_setup(NodeControl& node, const SetupWishes& wishes);
+// contradicts an existing setting, or a configured key is not in effect.
+SetupPlan plan_setup(NodeControl& node, const SetupWishes& wishes, const SetupWarning& warn);
 
 }  // namespace hot_backup

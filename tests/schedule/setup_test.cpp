@@ -1,14 +1,18 @@
 // `setup`, and the evidence behind the verdict, on a node and on a cluster.
+#include "sidecar/base/text.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/plugin_settings.hpp"
+#include "tests/harness/s3_server.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/schedule/other_disk.hpp"
 #include "tests/schedule/runs.hpp"
 #include "tests/schedule/verdicts.hpp"
+#include "tests/tools/document.hpp"
 
 #include <catch2/catch.hpp>
 
+#include <fstream>
 #include <future>
 
 namespace setup_cases {
@@ -28,6 +32,18 @@ json summary_of(const Broker& broker, const std::vector<std::string>& words) {
     INFO(result.output << result.error_output);
     REQUIRE(result.exit_code == 0);
     return result.line("summary");
+}
+
+// Returns both outputs, that for errors first.
+std::string typed(const Broker& broker, const std::string& line, int exit_code = 0) {
+    const auto result = broker.shell(line, std::chrono::minutes(8));
+    INFO(line << '\n' << result.output << result.error_output);
+    REQUIRE(result.exit_code == exit_code);
+    return result.error_output + result.output;
+}
+
+std::string recipe(const std::string& heading, const tools::Names& names = {}) {
+    return hot_backup::joined(tools::commands_below("restore.md", heading, names).at(0), " && ");
 }
 
 Codes problems_of(const Broker& broker) {
@@ -92,6 +108,24 @@ struct NewBroker {
         CHECK_FALSE(fs::exists(copy));
     }
 
+    void warn_of_mistakes() const {
+        const auto link = broker.directory() / "link";
+        fs::create_directory_symlink(broker.data_directory(), link);
+        const auto plan = summary_of(broker, {"setup", "--dry-run", "--copy-to", link / "copy"});
+        CHECK_THAT(plan["warnings"].dump(), Catch::Contains("inside the data directory"));
+        CHECK(plan["encrypted"] == false);
+        CHECK_THAT(plan["notes"].dump(), Catch::Contains("NOT encrypted"));
+        if (has_undo_log()) {
+            AmqpClient(broker.amqp_port()).declare_queue("kept");
+            const auto warnings = [&](const std::string& pattern) {
+                return summary_of(broker,
+                                  {"setup", "--dry-run", "--message-log", pattern})["warnings"];
+            };
+            CHECK_THAT(warnings("kept,lost").dump(), Catch::Contains("matches no queue"));
+            CHECK(warnings("kept|lost").empty());
+        }
+    }
+
     void set_up() const {
         postpone_schedule(broker);
         CHECK(
@@ -114,23 +148,29 @@ struct NewBroker {
         AmqpClient client(broker.amqp_port());
         client.declare_queue("kept");
         client.declare_queue("lost", {.durable = false, .exclusive = true});
-        for (const auto* queue : {"kept", "lost", "lost"}) {
-            client.publish("", queue, "m");
+        const auto round_with = [&](std::uint64_t messages) {
+            wait_for("the statistics", [&] {
+                return broker.eval(
+                           "lists:sum([element(4, R) || R <- "
+                           "ets:tab2list(queue_coarse_metrics)]).") == erlang::integer(messages);
+            });
+            return summary_of(broker, {"run-now"})["protection"];
+        };
+        client.publish("", "kept", "m");
+        client.publish("", "lost", "a reply on its way");
+        CHECK(round_with(2)["verdict"] == "protected");
+        for (int message = 0; message < 10; ++message) {
+            client.publish("", "lost", "a backlog");
         }
-        wait_for("the statistics", [&] {
-            return broker.eval(
-                       "lists:sum([element(4, R) || R <- ets:tab2list(queue_coarse_metrics)]).") ==
-                   erlang::integer(3);
-        });
-        summary_of(broker, {"run-now"});
+        CHECK(round_with(12)["verdict"] == "warning");
         CHECK(backups(broker.repository()).back()["messages"]["ready"] == 1);
         for (const auto& report : {page_of(broker), summary_of(broker, {"check"}),
                                    summary_of(broker, {"status"})["node"]["protection"]}) {
             CHECK(report["outcome"]["messages_covered"] == 1);
-            CHECK(report["outcome"]["messages_total"] == 3);
+            CHECK(report["outcome"]["messages_total"] == 12);
             CHECK(report["outcome"]["machine_loss_seconds"].is_number());
             CHECK_THAT(report["outcome"]["lines"].dump(),
-                       Catch::Contains("if the backup volume survives"));
+                       Catch::Contains("if " + copy + " survives"));
         }
         CHECK(run_on(broker, {"check", "--strict"}).exit_code == 1);
         set_hot_backup(broker, "accepted_warnings", "non_durable_messages,backup_bad");
@@ -182,6 +222,115 @@ struct NewBroker {
     }
 };
 
+// A broker with an unencrypted repository and copy.
+struct MoveToBucket {
+    S3Server server{S3Product::minio};
+    Port closed;  // a request that lacks the endpoint must not leave this machine
+    Environment offline{{"AWS_EC2_METADATA_DISABLED", "true"},
+                        {"HTTPS_PROXY", "http://127.0.0.1:" + std::to_string(closed.number())},
+                        {"NO_PROXY", "localhost"}};
+    Broker broker{{.configuration = base_configuration, .environment = offline}};
+    fs::path old_copy = broker.directory() / "old-copy";
+    fs::path key = broker.directory() / "backup.key";
+    std::string setup = "rabbitmq-hot-backup setup";
+    std::string bucket = " --copy-to s3://backups/copies --endpoint " + server.endpoint() +
+                         " --ca-file " + server.ca_file().string();
+    std::string encrypted = " --key-file backup.key --generate-key";
+    std::string moved = " --backup-to " + (broker.directory() / "encrypted").string();
+    std::string complete = setup + bucket + " --credentials-file credentials" + encrypted + moved;
+
+    MoveToBucket() {
+        std::ofstream(broker.directory() / "credentials")
+            << "[default]\naws_access_key_id = " << S3Server::access_key
+            << "\naws_secret_access_key = " << S3Server::secret_key << '\n';
+        AmqpClient client(broker.amqp_port());
+        client.declare_queue("salaries");
+        client.publish("", "salaries", "confidential");
+        postpone_schedule(broker);
+        set_hot_backup(broker, "copy_to", old_copy);
+        summary_of(broker, {"run-now"});
+    }
+
+    void undo_from_copy() const {
+        AmqpClient(broker.amqp_port()).delete_queue("salaries");
+        summary_of(broker, {"run-now"});
+        const auto advice = [&](const fs::path& repository) {
+            const auto text = typed(
+                broker, "rabbitmq-hot-backup history --queue salaries -r " + repository.string());
+            const auto start = text.find("rabbitmq-hot-backup undo");
+            REQUIRE(start != std::string::npos);
+            return text.substr(start, text.find('\n', start) - start);
+        };
+        CHECK_THAT(advice(broker.repository()), !Catch::Contains("--no-backup"));
+        typed(broker, advice(old_copy), 1);  // without a log, it is not proven complete
+    }
+
+    void follow_diff_and_erasure_recipes() const {
+        AmqpClient client(broker.amqp_port());
+        client.declare_exchange("billing", "direct");
+        summary_of(broker, {"create"});
+        const std::string before = backups(broker.repository()).back()["id"];
+        client.delete_exchange("billing");
+        client.declare_queue("people");
+        for (const std::string name : {"erased", "kept", "erased", "kept"}) {
+            client.publish("", "people", name, {.headers = {{"customer", {name}}}});
+        }
+        client.publish("", "people", "unknown");
+        CHECK_THAT(
+            typed(broker, recipe("Find out what changed", {{"--at \"2 hours ago\"", before}})),
+            Catch::Contains("- exchange billing in /\n") && Catch::Contains("+ queue people"));
+
+        client.delete_queue("people");
+        client.delete_queue("salaries");
+        typed(broker,
+              "echo erased > erased.txt && " + recipe("Keep an erased person out of a restore"));
+        CHECK(client.queue_length("people") == 3);
+        for (const auto* body : {"kept", "kept", "unknown"}) {
+            CHECK(client.get("people") == body);
+        }
+    }
+
+    void refuse_pending_key() const {
+        typed(broker, "echo 'hot_backup.encryption.key_file = $(HOME)/key' >> rabbitmq.conf");
+        CHECK_THAT(typed(broker, setup + " --yes", 2), Catch::Contains("would not be encrypted"));
+        typed(broker, "sed -i /encryption.key_file/d rabbitmq.conf");
+    }
+
+    void refuse_incomplete_commands() const {
+        CHECK_THAT(typed(broker, setup + " --key-file backup.key", 2),
+                   Catch::Contains("--generate-key"));
+        CHECK_THAT(typed(broker, setup + encrypted, 2), Catch::Contains("with --backup-to"));
+        CHECK_THAT(typed(broker, setup + encrypted + moved, 2), Catch::Contains("with --copy-to"));
+        CHECK_THAT(typed(broker, complete, 2), Catch::Contains("add --replace"));
+        CHECK_THAT(typed(broker, setup + bucket + " --replace", 2),
+                   Catch::Contains("--credentials-from-env"));
+        typed(broker, complete + " --replace --dry-run");
+        CHECK_FALSE(fs::exists(key));
+    }
+
+    void restore_as_printed(const std::string& printed, const std::string& configuration) const {
+        const Broker replacement({.configuration = configuration, .environment = offline});
+        for (const auto& file : {key, broker.directory() / "credentials", server.ca_file()}) {
+            CHECK_THAT(printed, Catch::Contains(": " + file.string() + '\n'));
+            fs::copy(file, replacement.directory());
+        }
+        const auto command = printed.substr(printed.rfind("\n  "));
+        const auto without_key = command.substr(0, command.find(" --key-file"));
+        CHECK_THAT(replacement.shell(without_key, default_deadline).error_output,
+                   Catch::Contains("is encrypted"));
+        typed(replacement, command);
+        AmqpClient client(replacement.amqp_port());
+        CHECK(client.get("salaries") == "confidential");
+
+        client.delete_queue("salaries");
+        const tools::Names names{{"https://s3.example.com:9000", server.endpoint()},
+                                 {"BUCKET/PREFIX", "backups/copies"}};
+        typed(replacement,
+              "export AWS_CA_BUNDLE=ca.pem && " + recipe("Restore from a bucket", names));
+        CHECK(client.get("salaries") == "confidential");
+    }
+};
+
 void fail_copy_of_member(const Broker& coordinator, const Broker& member) {
     const auto program = member.directory() / "cannot-copy";
     write_hook(program, "[ \"$1\" != copy ] && exec " + cli_path().string() + " \"$@\"");
@@ -213,6 +362,7 @@ void fail_copy_of_member(const Broker& coordinator, const Broker& member) {
 TEST_CASE_METHOD(NewBroker, "setup protects a node, and keeps its settings and backups") {
     run_as_cron();
     change_nothing();
+    warn_of_mistakes();
     set_up();
     count_non_durable_messages();
     keep_undo_log_off();
@@ -226,6 +376,31 @@ TEST_CASE_METHOD(NewBroker, "setup protects a node, and keeps its settings and b
     CHECK(problems_of(broker).contains("short_history"));
     CHECK_THAT(broker.log(), !Catch::Contains("s3/cret"));
     stop_during_round();
+}
+
+TEST_CASE("setup moves a broker to an encrypted bucket, and prints the command that restores it") {
+    S3Server::skip_unless_installed(S3Product::minio);
+    MoveToBucket site;
+    site.undo_from_copy();
+    site.follow_diff_and_erasure_recipes();
+    site.refuse_pending_key();
+    site.refuse_incomplete_commands();
+    const auto printed = typed(site.broker, site.complete + " --replace");
+    CHECK_THAT(printed, Catch::Contains("local backups are encrypted") &&
+                            !Catch::Contains(S3Server::secret_key));
+    CHECK(backups(site.old_copy).size() == 2);
+
+    const auto again = json::parse(typed(site.broker, site.complete + " --dry-run --json"));
+    CHECK(again["set"].empty());
+    CHECK(again["stored"].empty());
+    CHECK_THAT(printed, Catch::Contains(again["recovery"]["command"].get<std::string>()));
+
+    const auto configuration = typed(site.broker, site.setup + " --print-config");
+    CHECK_THAT(configuration, Catch::Contains("hot_backup.copy_to = s3://backups/copies\n") &&
+                                  Catch::Contains("hot_backup.required_settings = "));
+    site.broker.kill9();
+    fs::remove_all(site.broker.directory() / "encrypted");
+    site.restore_as_printed(printed, configuration);
 }
 
 TEST_CASE("setup on one node protects a cluster, which is restored from the copy alone") {
@@ -258,9 +433,13 @@ TEST_CASE("setup on one node protects a cluster, which is restored from the copy
     cluster.at(2).stop();
     CHECK(codes_in(page_of(cluster.at(0))["problems"]).contains("member_down"));
     CHECK(run_on(cluster.at(0), {"setup"}).exit_code == 12);
+    const auto recovered = summary_of(
+        cluster.at(0), {"recover-cluster", "--no-backup", "--lost", cluster.at(2).node()});
+    typed(cluster.at(0), recovered["lost_queues"].at(0)["restore"]);
+    CHECK(AmqpClient(cluster.at(0).amqp_port()).get("classic") == "first");
     cluster.kill9();
     const Broker replacement;
-    summary_of(replacement, {"restore", "latest", "--all", "-r", disk.path});
+    typed(replacement, summary["recovery"]["command"]);
     for (const auto* queue : {"classic", "quorum"}) {
         CHECK(AmqpClient(replacement.amqp_port()).get(queue) == "first");
     }

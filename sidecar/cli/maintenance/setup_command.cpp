@@ -1,15 +1,15 @@
 // The commands `setup` and `run-now`.
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/base/plural.hpp"
-#include "sidecar/base/text.hpp"
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/confirmation.hpp"
 #include "sidecar/cli/maintenance/check_report.hpp"
+#include "sidecar/cli/maintenance/setup_report.hpp"
 #include "sidecar/cli/output/printable.hpp"
-#include "sidecar/diagnostics/setup_estimate.hpp"
 #include "sidecar/diagnostics/setup_plan.hpp"
 #include "sidecar/rabbitmq/file_rules.hpp"
+#include "sidecar/repository/encryption/key_source.hpp"
+#include "sidecar/repository/encryption/secret_input.hpp"
 
 #include <filesystem>
 
@@ -23,6 +23,9 @@ struct RoundArguments {
 
 struct SetupArguments : RoundArguments {
     SetupWishes wishes;
+    bool generates_key = false;
+    std::string notify_url_file;
+    bool prints_configuration = false;
     bool dry_run = false;
     bool yes = false;
     bool is_job = false;  // the plugin runs it, and ends a program that stays silent
@@ -34,11 +37,45 @@ void bind_round(CLI::App& command, RoundArguments& arguments) {
     add_json(command, "Print JSON, one object per line.");
 }
 
+void bind_setup_storage(CLI::App& command, StorageWishes& wishes) {
+    add_value(command, "--endpoint", "URL", wishes.endpoint, "Endpoint of the object storage.");
+    add_value(command, "--region", "NAME", wishes.region, "Region of the S3 bucket.");
+    add_value(command, "--account", "NAME", wishes.account, "Azure storage account.");
+    add_value(command, "--ca-file", "FILE", wishes.ca_file,
+              "Certificate of the endpoint's private CA.");
+    add_value(command, "--credentials-file", "FILE", wishes.credentials_file,
+              "An AWS credentials file, an Azure key or SAS, or a Google key.");
+    command
+        .add_flag("--credentials-from-env", wishes.credentials_from_environment,
+                  "Take the credentials from the provider's variables, such as AWS_ACCESS_KEY_ID.")
+        ->excludes("--credentials-file");
+}
+
+void bind_setup_secrets(CLI::App& command, SetupArguments& arguments) {
+    auto& wishes = arguments.wishes;
+    add_value(command, "--key-file", "FILE", wishes.key_file,
+              "Encrypt backups and copies with this key.");
+    command
+        .add_flag("--generate-key", arguments.generates_key,
+                  "Create the key file if it does not exist.")
+        ->needs("--key-file");
+    add_value(
+        command, "--notify-url", "URL", wishes.notify_url,
+        "URL to call after each scheduled backup. Other users can see it in the process list.");
+    add_value(command, "--notify-url-file", "FILE", arguments.notify_url_file,
+              "A file with that URL, which keeps it secret.")
+        ->excludes("--notify-url");
+}
+
 void bind_setup(CLI::App& command, SetupArguments& arguments) {
     auto& wishes = arguments.wishes;
     add_value(command, "--copy-to", "DIR", wishes.copy_to,
               "Where backups are copied to: a directory on another machine's storage, or an object "
               "storage URL.");
+    bind_setup_storage(command, wishes.storage);
+    bind_setup_secrets(command, arguments);
+    add_value(command, "--backup-to", "DIR", wishes.repository,
+              "Make this the repository of every node. Existing backups stay where they are.");
     add_value(command, "--message-log", "PATTERN", wishes.message_log,
               "Also log every message of the queues that match this regular expression, so that "
               "consumed messages can be replayed.");
@@ -46,6 +83,12 @@ void bind_setup(CLI::App& command, SetupArguments& arguments) {
                      "Do not turn on the undo log, which makes `undo` exact.");
     command.add_flag("--transient", wishes.transient,
                      "Also back up the transient messages of durable classic queues.");
+    command.add_flag("--replace", wishes.replaces,
+                     "Let the other options replace existing values, such as a wrong destination.");
+    add_value(command, "--unset", "NAME", wishes.unset,
+              "Remove a setting that setup has stored on the nodes, such as notify.url.");
+    command.add_flag("--print-config", arguments.prints_configuration,
+                     "Print only the settings, as lines for rabbitmq.conf, and change nothing.");
     command.add_flag("--dry-run", arguments.dry_run, "Show what would be set, and change nothing.");
     command.add_flag("-y,--yes", arguments.yes,
                      "Agree that retention applies to existing backups.");
@@ -77,79 +120,6 @@ NodeDataSize size_of_node_data(NodeControl& node) {
         data.log += is_log ? size : 0;
     }
     return data;
-}
-
-std::vector<std::string> setup_notes(const SetupPlan& plan, const NodeDataSize& data) {
-    const auto has = [&](const char* name) {
-        return plan.changes.contains(name) || plan.kept.contains(name);
-    };
-    std::vector<std::string> notes{describe_disk_use(plan, data), plan.undo_note};
-    if (!has("retention.keep_within")) {
-        notes.emplace_back(
-            "The existing retention may delete the backup that an undo needs. To keep it, run "
-            "`rabbitmqctl set_hot_backup retention.keep_within 1d`.");
-    }
-    if (has("message_log.queues")) {
-        notes.emplace_back(
-            "The message log adds the size of every logged message; twice that for a quorum "
-            "queue.");
-    } else if (!plan.is_before_3_13) {
-        notes.emplace_back(
-            "Backups do not keep a message that arrives and is consumed between two of them. The "
-            "message log (--message-log PATTERN) keeps those too.");
-    }
-    if (plan.is_before_3_13) {
-        notes.emplace_back(
-            "Transient messages cannot be backed up before RabbitMQ 3.13. Publish them as "
-            "persistent.");
-    } else if (!has("transient_messages")) {
-        notes.emplace_back(
-            "Transient messages are not backed up unless you include them (--transient).");
-    }
-    return notes;
-}
-
-OrderedJson report_setup_plan(const SetupPlan& plan, const NodeDataSize& data, Output& output) {
-    for (const auto& [label, values] :
-         {std::pair{"keep  ", &plan.kept}, {"set   ", &plan.changes}}) {
-        for (const auto& [name, value] : *values) {
-            output.line(label + name + " = " + printable(value));
-        }
-    }
-    const auto notes = setup_notes(plan, data);
-    for (const auto& note : notes) {
-        output.paragraph(note);
-    }
-    auto effects = OrderedJson::array();
-    for (const auto& effect : plan.effects) {
-        output.paragraph(
-            printable("In " + effect.location + " of " + effect.node) + ", retention deletes " +
-            plural(effect.removed.size(), "existing backup", "existing backups") + " now, and " +
-            std::to_string(effect.kept) + " more when they expire, unless they are protected.");
-        for (const auto& id : effect.removed) {
-            output.line("  " + printable(id));
-        }
-        effects.push_back({{"node", effect.node},
-                           {"location", effect.location},
-                           {"removed", effect.removed},
-                           {"kept", effect.kept}});
-    }
-    return {{"set", plan.changes},
-            {"kept", plan.kept},
-            {"data_bytes", data.total},
-            {"notes", notes},
-            {"retention", effects}};
-}
-
-void print_configuration_lines(const SetupPlan& plan, Output& output) {
-    output.paragraph(
-        "A broker that loses its data also loses its runtime settings. To keep these, add to "
-        "rabbitmq.conf:");
-    for (const auto* values : {&plan.kept, &plan.changes}) {
-        for (const auto& [name, value] : *values) {
-            output.line("  hot_backup." + name + " = " + printable(value));
-        }
-    }
 }
 
 // Returns the summary's `round`.
@@ -185,30 +155,77 @@ ExitCode round_command(const RoundArguments& arguments, Output& output) {
     return end_with_verdict(node, std::move(summary), output);
 }
 
-ExitCode setup_command(const SetupArguments& arguments, Output& output) {
-    NodeControl node(node_access(arguments.node.credentials, arguments.node.name));
-    auto plan = plan_setup(node, arguments.wishes);
-    auto summary = report_setup_plan(plan, size_of_node_data(node), output);
-    summary["dry_run"] = arguments.dry_run;
-    if (arguments.dry_run) {
-        output.line("dry run: nothing was changed");
-        output.summary(std::move(summary));
-        return exit_done;
+// The key is saved only after the plan is accepted, so a refusal leaves no file.
+std::optional<Secret> key_to_generate(const SetupArguments& arguments) {
+    const auto& file = arguments.wishes.key_file;
+    if (file.empty() || is_standard_input(file) || posix_file_system().status(file)) {
+        return std::nullopt;
     }
-    if (!plan.effects.empty() && !arguments.yes &&
-        !(is_interactive(output) &&
-          confirm("Apply retention to these existing backups?", throw_if_interrupted))) {
-        plan.withhold_retention();
-        summary["set"] = plan.changes;
-        output.warning(
-            "retention was not set where backups exist. To agree to it, repeat the command with "
-            "--yes");
+    if (!arguments.generates_key) {
+        throw Error(ErrorCode::usage, "the key file " + file + " does not exist",
+                    "Check its path, or add --generate-key to create it.");
     }
-    summary["warnings"] = output.warnings();
-    if (!plan.changes.empty()) {
-        node.change_settings(plan.changes, arguments.user);
+    if (!own_access(std::filesystem::absolute(file).parent_path()).writable) {
+        throw Error(ErrorCode::usage, "cannot create the key file " + file,
+                    "Choose an existing directory that this user can write to.");
     }
-    print_configuration_lines(plan, output);
+    return Secret::random();
+}
+
+SetupWishes wishes_with_secrets(const SetupArguments& arguments,
+                                const std::optional<Secret>& new_key) {
+    auto wishes = arguments.wishes;
+    if (!wishes.key_file.empty()) {
+        wishes.key_text = key_file_text(new_key ? *new_key : read_key_file(wishes.key_file));
+    }
+    if (!arguments.notify_url_file.empty()) {
+        wishes.notify_url = read_option_file("--notify-url-file", arguments.notify_url_file);
+    }
+    return wishes;
+}
+
+void seek_retention_consent(const SetupArguments& arguments, SetupPlan& plan, Output& output) {
+    if (plan.effects.empty() || arguments.yes) {
+        return;
+    }
+    const bool can_ask = !arguments.prints_configuration && is_interactive(output);
+    if (can_ask && confirm("Apply retention to these existing backups?", throw_if_interrupted)) {
+        return;
+    }
+    plan.withhold_retention();
+    output.warning(
+        "retention was not set where backups exist. To agree to it, repeat the command with --yes");
+}
+
+ExitCode print_setup_configuration(const SetupPlan& plan, Output& output) {
+    const auto lines = plan.configuration_lines();
+    for (const auto& line : lines) {
+        output.line(printable(line));
+    }
+    output.summary({{"configuration", lines}, {"warnings", output.warnings()}});
+    return exit_done;
+}
+
+// Names the operator's own files where there are any, and otherwise those of the node.
+RecoveryInstructions recovery_after(const SetupPlan& plan, NodeControl& node) {
+    auto members = node.members();
+    std::ranges::stable_partition(
+        members, [&](const MemberSettings& member) { return member.node == node.name(); });
+    for (auto& member : members) {
+        member = plan.applied_to(member);
+    }
+    for (const auto& [name, file] : plan.sources) {
+        std::error_code error;
+        const bool is_descriptor = is_standard_input(file) || file.starts_with("/dev/fd/");
+        if (!is_descriptor && std::filesystem::is_regular_file(file, error)) {
+            members.front().chosen[name] = std::filesystem::absolute(file).string();
+        }
+    }
+    return recovery_instructions(members, node.store_variables());
+}
+
+void prove_setup(const SetupArguments& arguments, NodeControl& node, OrderedJson summary,
+                 Output& output) {
     const char* phase = "backup and copy";
     const auto waiting = [&] {
         if (arguments.is_job) {
@@ -222,7 +239,53 @@ ExitCode setup_command(const SetupArguments& arguments, Output& output) {
         phase = "restore drill";
         node.run_drill(backup.at("id"), arguments.user, waiting);
     }
-    return end_with_verdict(node, std::move(summary), output);
+    end_with_verdict(node, std::move(summary), output);
+}
+
+ExitCode setup_command(const SetupArguments& arguments, Output& output) {
+    const auto new_key = key_to_generate(arguments);
+    const auto wishes = wishes_with_secrets(arguments, new_key);
+    NodeControl node(node_access(arguments.node.credentials, arguments.node.name));
+    auto plan =
+        plan_setup(node, wishes, [&](const std::string& text) { output.warning(printable(text)); });
+    if (arguments.prints_configuration) {
+        seek_retention_consent(arguments, plan, output);
+        return print_setup_configuration(plan, output);
+    }
+    auto summary = report_setup_plan(plan, size_of_node_data(node), output);
+    if (!arguments.dry_run) {
+        seek_retention_consent(arguments, plan, output);
+    }
+    summary["set"] = plan.changes;
+    summary["dry_run"] = arguments.dry_run;
+    summary["warnings"] = output.warnings();
+    summary["configuration"] = plan.configuration_lines();
+    if (arguments.dry_run) {
+        if (plan.local.changed.empty()) {
+            summary["recovery"] = recovery_json(recovery_after(plan, node));
+        }
+        output.line("dry run: nothing was changed");
+        output.summary(std::move(summary));
+        return exit_done;
+    }
+    if (new_key) {
+        make_key_file(wishes.key_file, *new_key);
+        output.line("key " + key_name(*new_key) + " written to " + printable(wishes.key_file));
+    }
+    node.store_local(plan.value("copy_to"));
+    if (!plan.changes.empty()) {
+        node.change_settings(plan.changes, arguments.user);
+    }
+    const auto recovery = recovery_after(plan, node);
+    summary["recovery"] = recovery_json(recovery);
+    try {
+        prove_setup(arguments, node, std::move(summary), output);
+    } catch (const Error&) {
+        print_recovery_instructions(recovery, output);  // the schedule already uses the key
+        throw;
+    }
+    print_recovery_instructions(recovery, output);
+    return exit_done;
 }
 
 }  // namespace
@@ -232,7 +295,8 @@ void define_setup(Commands& commands) {
         .name = "setup",
         .description = "Protect a broker: set up backups, copies and drills, and test them.",
         .examples = "  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite --dry-run\n"
-                    "  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite --transient\n",
+                    "  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite --transient\n"
+                    "  sudo rabbitmq-hot-backup setup --print-config\n",
         .bind = bind_setup,
         .traits = [](const auto&) -> CommandTraits {
             return {.prints_data = true, .setup = RepositorySetup::none};

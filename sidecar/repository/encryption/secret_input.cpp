@@ -14,9 +14,6 @@
 namespace hot_backup {
 namespace {
 
-// Far more than a key with many comments has.
-constexpr std::size_t max_secret_size = std::size_t{64} << 10;
-
 // False at the end of the input.
 bool append_next_byte(int descriptor, const Path& name, std::string& bytes) {
     constexpr int poll_interval_ms = 200;
@@ -94,6 +91,10 @@ std::string read_secret(int descriptor, const Path& name) {
     while (bytes.size() < max_secret_size && append_next_byte(descriptor, name, bytes)) {
     }
     return bytes;
+}
+
+std::string read_secret_file(const Path& path) {
+    return read_secret(open_secret(path).number(), path);
 }
 
 std::string read_key_text(const Path& path) {

@@ -8,11 +8,16 @@
 
 namespace hot_backup {
 
+// Far more than a key with many comments has.
+inline constexpr std::size_t max_secret_size = std::size_t{64} << 10;
+
 // Whether the path is "-" or /dev/stdin.
 bool is_standard_input(const Path& path);
 
 // Reads to the end of the input, at most 64 KiB. Throws SystemError, which names `name`.
 std::string read_secret(int descriptor, const Path& name);
+// The same for a file, a pipe or standard input.
+std::string read_secret_file(const Path& path);
 
 // The text of a key file. A regular file is read on every call, since it may have been replaced; a
 // pipe is read once in a process. Thread-safe. Error failed: it cannot be read.

@@ -4,6 +4,7 @@
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/base/unicode.hpp"
 
 #include <fcntl.h>
 
@@ -37,10 +38,21 @@ std::string read_profile_file(ProfileFile& file) {
     for (auto size = retry(read_more); size > 0; size = retry(read_more)) {
         text.append(buffer.data(), static_cast<std::size_t>(size));
     }
-    return text;
+    return decode_text_file(text);
 }
 
-std::map<std::string, std::string> read_section(std::string_view text, std::string_view section) {
+StoreConfig profile_owner(const StoreConfig& config) {
+    return config.owner_of({"AWS_PROFILE", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"});
+}
+
+bool has_own_profile(const StoreConfig& config) {
+    return profile_owner(config).role() == config.role();
+}
+
+}  // namespace
+
+std::map<std::string, std::string> read_profile_section(std::string_view text,
+                                                        std::string_view section) {
     std::map<std::string, std::string> settings;
     bool is_inside = false;
     std::string parent;  // a setting without a value: those that are indented more belong to it
@@ -74,16 +86,6 @@ std::map<std::string, std::string> read_section(std::string_view text, std::stri
     return settings;
 }
 
-StoreConfig profile_owner(const StoreConfig& config) {
-    return config.owner_of({"AWS_PROFILE", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"});
-}
-
-bool has_own_profile(const StoreConfig& config) {
-    return profile_owner(config).role() == config.role();
-}
-
-}  // namespace
-
 Profile::Profile(const StoreConfig& config) : name_("default") {
     if (const auto named = profile_owner(config).own_setting("AWS_PROFILE")) {
         name_ = named->value;
@@ -100,14 +102,14 @@ Profile::Profile(const StoreConfig& config, std::string name)
 void Profile::read(const StoreConfig& config) {
     credentials_file_ = locate_profile_file(config, "AWS_SHARED_CREDENTIALS_FILE", "credentials");
     config_file_ = locate_profile_file(config, "AWS_CONFIG_FILE", "config");
-    credentials_ = read_section(read_profile_file(credentials_file_), name_);
+    credentials_ = read_profile_section(read_profile_file(credentials_file_), name_);
     const std::string text = read_profile_file(config_file_);
-    config_ = read_section(text, "profile " + name_);
+    config_ = read_profile_section(text, "profile " + name_);
     if (name_ == "default") {
-        config_.merge(read_section(text, name_));
+        config_.merge(read_profile_section(text, name_));
     }
     if (const std::string services = (*this)["services"]; !services.empty()) {
-        config_.merge(read_section(text, "services " + services));
+        config_.merge(read_profile_section(text, "services " + services));
     }
 }
 

@@ -18,6 +18,10 @@ struct ProfileFile {
     struct stat status {};  // of the file that was read
 };
 
+// The settings of one section of such a file, by their names in lower case.
+std::map<std::string, std::string> read_profile_section(std::string_view text,
+                                                        std::string_view section);
+
 class Profile {
 public:
     // Loads the profile that AWS_PROFILE names for the role, or the default profile.

@@ -1,0 +1,128 @@
+#include "sidecar/diagnostics/setup_recovery.hpp"
+
+#include "sidecar/base/shell_word.hpp"
+#include "sidecar/broker/setting_table.hpp"
+#include "sidecar/storage/store_address.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace hot_backup {
+namespace {
+
+constexpr std::string_view storage_credentials = "the storage credentials";
+constexpr std::string_view storage_certificate = "the storage's CA certificate";
+
+// A variable that reading needs.
+struct ReaderVariable {
+    StoreKind kind;
+    std::string_view name;
+    std::string_view file = {};  // what is in it; empty: the value is not a path
+
+    bool selects_credentials() const {
+        return file == storage_credentials || name == "AWS_PROFILE";
+    }
+};
+
+constexpr auto reader_variables = std::to_array<ReaderVariable>({
+    {StoreKind::s3, "AWS_ENDPOINT_URL_S3"},
+    {StoreKind::s3, "AWS_ENDPOINT_URL"},
+    {StoreKind::s3, "AWS_REGION"},
+    {StoreKind::s3, "AWS_DEFAULT_REGION"},
+    {StoreKind::s3, "HOT_BACKUP_S3_PATH_STYLE"},
+    {StoreKind::s3, "AWS_PROFILE"},
+    {StoreKind::s3, "AWS_SHARED_CREDENTIALS_FILE", storage_credentials},
+    {StoreKind::s3, "AWS_CONFIG_FILE", "the AWS configuration"},
+    {StoreKind::s3, "AWS_CA_BUNDLE", storage_certificate},
+    {StoreKind::azure, "AZURE_STORAGE_ACCOUNT"},
+    {StoreKind::azure, "HOT_BACKUP_AZURE_ENDPOINT"},
+    {StoreKind::azure, "AZURE_CLIENT_ID"},
+    {StoreKind::azure, "HOT_BACKUP_AZURE_KEY_FILE", storage_credentials},
+    {StoreKind::azure, "HOT_BACKUP_AZURE_SAS_FILE", storage_credentials},
+    {StoreKind::azure, "HOT_BACKUP_AZURE_CA_FILE", storage_certificate},
+    {StoreKind::google, "HOT_BACKUP_GS_ENDPOINT"},
+    {StoreKind::google, "HOT_BACKUP_GS_HMAC_FILE", storage_credentials},
+    {StoreKind::google, "GOOGLE_APPLICATION_CREDENTIALS", storage_credentials},
+    {StoreKind::google, "HOT_BACKUP_GS_CA_FILE", storage_certificate},
+});
+
+// Returns the file's word in the command.
+std::string keep_file(std::string_view what, const Path& file, RecoveryInstructions& recovery) {
+    const bool is_name_taken = std::ranges::any_of(recovery.keep, [&](const RecoveryItem& item) {
+        return Path(item.file).filename() == file.filename();
+    });
+    recovery.keep.push_back({std::string(what), file.string()});
+    return shell_word(is_name_taken ? file : file.filename());
+}
+
+void add_reader_variables(StoreKind kind, StoreRole role, const StoreVariables& variables,
+                          RecoveryInstructions& recovery) {
+    const auto has_own = [&](const ReaderVariable& variable) {
+        return variables.contains(variable_for(role, variable.name));
+    };
+    const bool has_own_credentials =
+        std::ranges::any_of(reader_variables, [&](const ReaderVariable& variable) {
+            return variable.kind == kind && variable.file == storage_credentials &&
+                   has_own(variable);
+        });
+    for (const auto& variable : reader_variables) {
+        const bool inherits =
+            !has_own(variable) && !(has_own_credentials && variable.selects_credentials());
+        const auto found =
+            variables.find(variable_for(inherits ? StoreRole::repository : role, variable.name));
+        if (variable.kind != kind || found == variables.end() || found->second == "none") {
+            continue;
+        }
+        const auto word = variable.file.empty() ? shell_word(found->second)
+                                                : keep_file(variable.file, found->second, recovery);
+        recovery.command += std::string(variable.name) + '=' + word + ' ';
+    }
+    if (std::ranges::count(recovery.keep, storage_credentials, &RecoveryItem::what) == 0) {
+        recovery.keep.push_back({"access to the storage: the node's role or variables", ""});
+    }
+}
+
+}  // namespace
+
+RecoveryInstructions recovery_instructions(const std::vector<MemberSettings>& members,
+                                           StoreVariables variables) {
+    std::vector<std::string> locations;
+    for (const auto& member : members) {
+        const auto copy = member.chosen.find("copy_to");
+        const auto& location = copy != member.chosen.end() ? copy->second : member.repository;
+        if (std::ranges::count(locations, location) == 0) {
+            locations.push_back(location);
+        }
+    }
+    const auto& settings = members.front().chosen;
+    for (const auto& setting : setting_table::store_settings) {
+        const std::string name = setting.in_settings;
+        const auto found = settings.find(name.substr(name.find('.') + 1));
+        if (found != settings.end() && found->second != "false") {
+            variables[setting.variable] = found->second;
+        }
+    }
+
+    RecoveryInstructions recovery;
+    std::string key_option;
+    if (const auto key = settings.find("encryption.key_file"); key != settings.end()) {
+        key_option = " --key-file " +
+                     keep_file("the key, without which no backup opens", key->second, recovery);
+    }
+    if (const auto kind = store_kind(locations.front())) {
+        const auto role = settings.contains("copy_to") ? StoreRole::copy : StoreRole::repository;
+        add_reader_variables(*kind, role, variables, recovery);
+    }
+    recovery.command += "rabbitmq-hot-backup restore latest --everything --keep-deadlines";
+    for (const auto& location : locations) {
+        recovery.command += location == locations.front() ? " --repository " : " --with ";
+        recovery.command += shell_word(location);
+        if (!store_kind(location)) {
+            recovery.keep.push_back({"the backups in " + location + ", to mount at that path", ""});
+        }
+    }
+    recovery.command += key_option;
+    return recovery;
+}
+
+}  // namespace hot_backup

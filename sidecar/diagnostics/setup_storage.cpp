@@ -1,0 +1,218 @@
+#include "sidecar/diagnostics/setup_storage.hpp"
+
+#include "sidecar/base/environment.hpp"
+#include "sidecar/base/text.hpp"
+#include "sidecar/base/unicode.hpp"
+#include "sidecar/repository/encryption/secret_input.hpp"
+#include "sidecar/storage/azure/connection_string.hpp"
+#include "sidecar/storage/http/http_url.hpp"
+#include "sidecar/storage/s3/profile.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+// Here, settings are named without their prefix, and an empty value is not set.
+
+std::string first_exported(std::initializer_list<const char*> variables) {
+    for (const char* variable : variables) {
+        if (const auto value = environment_value(variable)) {
+            return *value;
+        }
+    }
+    return "";
+}
+
+bool is_one_ascii_word(const std::string& text) {
+    return !text.empty() &&
+           std::ranges::all_of(text, [](char letter) { return letter > ' ' && letter < '\x7f'; });
+}
+
+Error not_exported(const std::string& variables) {
+    return {ErrorCode::usage, "--credentials-from-env needs " + variables,
+            "`sudo` removes variables unless you add --preserve-env. Or use --credentials-file."};
+}
+
+std::string aws_credentials_text(const std::string& id, const std::string& secret,
+                                 const std::string& session_token) {
+    if (!session_token.empty()) {
+        throw Error(ErrorCode::usage, "the credentials have a session token, so they will expire",
+                    "Use a permanent access key, or give the machines a role and omit the option.");
+    }
+    for (const auto& half : {id, secret}) {
+        if (!is_one_ascii_word(half) || half.starts_with('"') || half.starts_with('\'')) {
+            throw Error(ErrorCode::usage,
+                        "the access key is quoted, or has spaces or non-ASCII characters",
+                        "Write each value without quotes, and without a comment after it.");
+        }
+    }
+    return "[default]\naws_access_key_id = " + id + "\naws_secret_access_key = " + secret + '\n';
+}
+
+// Other profiles stay on this machine.
+SettingValues credentials_in_file(StoreKind kind, const std::string& path) {
+    const auto text = read_option_file("--credentials-file", path);
+    if (kind == StoreKind::azure) {
+        return {{parse_sas(text) ? "sas_file" : "key_file", text}};
+    }
+    if (kind == StoreKind::google) {
+        return {{text.starts_with('{') ? "credentials_file" : "hmac_file", text}};
+    }
+    auto profile = read_profile_section(text, "default");
+    if (profile["aws_access_key_id"].empty() || profile["aws_secret_access_key"].empty()) {
+        throw Error(ErrorCode::usage, path + " has no access key in a [default] section",
+                    "Expected three lines: `[default]`, `aws_access_key_id = KEY` and "
+                    "`aws_secret_access_key = SECRET`. For variables, use --credentials-from-env.");
+    }
+    return {{"credentials_file",
+             aws_credentials_text(profile["aws_access_key_id"], profile["aws_secret_access_key"],
+                                  profile["aws_session_token"])}};
+}
+
+// The endpoint belongs to the key: without it, the requests would go to AWS.
+LocalSettings exported_for_s3() {
+    const auto id = environment_value("AWS_ACCESS_KEY_ID");
+    const auto secret = environment_value("AWS_SECRET_ACCESS_KEY");
+    if (!id || !secret) {
+        throw not_exported("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+    }
+    const auto text = aws_credentials_text(*id, *secret, first_exported({"AWS_SESSION_TOKEN"}));
+    return {.values = {{"endpoint", first_exported({"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"})},
+                       {"region", first_exported({"AWS_REGION", "AWS_DEFAULT_REGION"})}},
+            .files = {{"credentials_file", text}}};
+}
+
+LocalSettings exported_for_azure() {
+    const ConnectionString separate{.account = first_exported({"AZURE_STORAGE_ACCOUNT"}),
+                                    .endpoint = first_exported({"HOT_BACKUP_AZURE_ENDPOINT"}),
+                                    .key = first_exported({"AZURE_STORAGE_KEY"}),
+                                    .sas = first_exported({"AZURE_STORAGE_SAS_TOKEN"})};
+    const auto text = environment_value("AZURE_STORAGE_CONNECTION_STRING");
+    const auto found =
+        text ? parse_connection_string(*text).value_or(ConnectionString()) : separate;
+    if (found.key.empty() && found.sas.empty()) {
+        throw not_exported(
+            "AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN, or an AZURE_STORAGE_CONNECTION_STRING "
+            "with one of them");
+    }
+    return {.values = {{"account", found.account}, {"endpoint", found.endpoint}},
+            .files = found.key.empty() ? SettingValues{{"sas_file", found.sas}}
+                                       : SettingValues{{"key_file", found.key}}};
+}
+
+LocalSettings exported_for_google() {
+    LocalSettings found{.values = {{"endpoint", first_exported({"HOT_BACKUP_GS_ENDPOINT"})}}};
+    const auto id = environment_value("GS_ACCESS_KEY_ID");
+    const auto secret = environment_value("GS_SECRET_ACCESS_KEY");
+    if (id && secret) {
+        found.files["hmac_file"] = *id + ':' + *secret;
+    } else if (const auto file = environment_value("GOOGLE_APPLICATION_CREDENTIALS")) {
+        found.files["credentials_file"] = read_option_file("GOOGLE_APPLICATION_CREDENTIALS", *file);
+    } else {
+        throw not_exported(
+            "GOOGLE_APPLICATION_CREDENTIALS, or GS_ACCESS_KEY_ID and GS_SECRET_ACCESS_KEY");
+    }
+    return found;
+}
+
+LocalSettings wished_credentials(const StorageWishes& wishes, StoreKind kind) {
+    if (!wishes.credentials_file.empty()) {
+        return {.files = credentials_in_file(kind, wishes.credentials_file)};
+    }
+    if (!wishes.credentials_from_environment) {
+        return {};
+    }
+    if (kind == StoreKind::s3) {
+        return exported_for_s3();
+    }
+    return kind == StoreKind::azure ? exported_for_azure() : exported_for_google();
+}
+
+std::string storage_prefix(StoreKind kind) {
+    if (kind == StoreKind::s3) {
+        return "s3.";
+    }
+    return kind == StoreKind::azure ? "azure." : "gs.";
+}
+
+std::string other_credentials(StoreKind kind, const std::string& name) {
+    if (kind == StoreKind::azure) {
+        return name == "key_file" ? "sas_file" : "key_file";
+    }
+    return name == "hmac_file" ? "credentials_file" : "hmac_file";
+}
+
+void check_storage_options(const StorageWishes& wishes, std::optional<StoreKind> kind) {
+    if (!kind) {
+        throw Error(ErrorCode::usage, "an option is for object storage, but no location is there",
+                    "Add --copy-to s3://BUCKET/PREFIX, or an azure:// or gs:// URL.");
+    }
+    if (!wishes.region.empty() && kind != StoreKind::s3) {
+        throw Error(ErrorCode::usage, "--region is only for s3://", "Omit it.");
+    }
+    if (!wishes.account.empty() && kind != StoreKind::azure) {
+        throw Error(ErrorCode::usage, "--account is only for azure://", "Omit it.");
+    }
+}
+
+}  // namespace
+
+StorageSettings storage_settings(const StorageWishes& wishes, const std::string& repository,
+                                 const std::string& copy_to) {
+    if (wishes == StorageWishes()) {
+        return {};
+    }
+    const bool is_copy = store_kind(copy_to).has_value();
+    const auto kind = store_kind(is_copy ? copy_to : repository);
+    check_storage_options(wishes, kind);
+    const auto prefix = (is_copy ? "copy_to." : "") + storage_prefix(*kind);
+    const auto credentials = wished_credentials(wishes, *kind);
+    const SettingValues options{
+        {"endpoint", wishes.endpoint}, {"region", wishes.region}, {"account", wishes.account}};
+
+    StorageSettings result;
+    for (const auto* values : {&credentials.values, &options}) {
+        for (const auto& [name, value] : *values) {
+            if (!value.empty()) {
+                result.settings.values[prefix + name] = value;
+            }
+        }
+    }
+    for (const auto& [name, text] : credentials.files) {
+        result.settings.files[prefix + name] = text;
+        result.sources[prefix + name] = wishes.credentials_file;
+        if (kind != StoreKind::s3) {
+            result.superseded = prefix + other_credentials(*kind, name);
+        }
+    }
+    if (!wishes.ca_file.empty()) {
+        result.settings.files[prefix + "ca_file"] =
+            read_option_file("--ca-file", wishes.ca_file) + '\n';
+        result.sources[prefix + "ca_file"] = wishes.ca_file;
+    }
+    return result;
+}
+
+std::string read_option_file(const std::string& option, const std::string& path) try {
+    const auto bytes = read_secret_file(path);
+    std::string text(trimmed(decode_text_file(bytes), " \t\r\n"));
+    if (text.empty() || bytes.size() >= max_secret_size) {
+        throw Error(ErrorCode::usage,
+                    option + ": " + path + (text.empty() ? " is empty" : " has 64 KiB or more"),
+                    "Check that it is the right file.");
+    }
+    return text;
+} catch (const SystemError& error) {
+    throw Error(ErrorCode::usage, option + ": " + error.what(),
+                "Name a file or a pipe that this user can read.");
+}
+
+void check_notification_url(const std::string& url) {
+    if (!is_one_ascii_word(url) || !parse_http_url(url)) {
+        throw Error(ErrorCode::usage, "invalid notification URL",
+                    "Expected one https:// or http:// URL, without quotes, spaces or comments.");
+    }
+}
+
+}  // namespace hot_backup

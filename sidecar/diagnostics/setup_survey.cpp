@@ -1,0 +1,48 @@
+#include "sidecar/diagnostics/setup_survey.hpp"
+
+#include "sidecar/broker/setting_table.hpp"
+#include "sidecar/diagnostics/check_settings.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+std::vector<std::string> written_storage_settings(const SettingsFiles& files) {
+    std::vector<std::string> names;
+    const auto add_if_written = [&](const setting_table::Setting& setting) {
+        const std::string name = setting.in_settings;
+        const auto value = value_in_files(files, name, setting.in_terms);
+        if (!value.empty() && value != "none" && value != "false") {
+            names.push_back(name.substr(name.find('.') + 1));
+        }
+    };
+    add_if_written(setting_table::encryption_key_file);
+    std::ranges::for_each(setting_table::store_settings, add_if_written);
+    return names;
+}
+
+std::string path_without_links(const Path& path) {
+    std::error_code error;
+    const auto resolved = std::filesystem::weakly_canonical(path, error);
+    return error ? path.string() : resolved.string();
+}
+
+}  // namespace
+
+Json survey_machine(NodeInquiry& node, const std::vector<std::string>& locations) {
+    const auto directories = node.limits().value_or(NodeLimits()).directories;
+    std::vector<std::string> inside;
+    for (const auto& location : locations) {
+        const auto contains_it = [&](const Path& directory) {
+            return is_within(path_without_links(location), path_without_links(directory));
+        };
+        if (location.starts_with('/') && std::ranges::any_of(directories, contains_it)) {
+            inside.push_back(location);
+        }
+    }
+    return {{"written", written_storage_settings(find_settings_files(&node))},
+            {"in_data_directory", inside}};
+}
+
+}  // namespace hot_backup
