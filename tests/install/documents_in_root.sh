@@ -19,6 +19,7 @@ why_not() {
         *" dnf "*) echo "needs an RPM database: install.systemd" ;;
         "docker "* | "kubectl "* | "skopeo "*) echo "needs an engine: install.dockerfile" ;;
         *message_log.* | *--as-of*) echo "needs RabbitMQ 3.13: replay.node" ;;
+        *erased.txt*) echo "needs messages with that header: schedule.setup" ;;
         *amqps://*) echo "wants a broker with TLS: transfer.amqp" ;;
         *s3://* | aws_* | "rclone "*) echo "wants a store: storage.s3" ;;
         *azure://* | *gs://*) echo "wants a store: clouds.azurite, clouds.stand_ins" ;;
