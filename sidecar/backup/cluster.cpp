@@ -120,7 +120,7 @@ ClusterManifest compose(const MapFields& publish, const PartOrder& order) {
     whole.finished = now();
     whole.started = whole.finished;
     whole.stop = stop_summary(stop);
-    whole.coverage = Coverage{.dead_letters_validated = true};
+    whole.coverage = Coverage{.dead_letters_validated = true, .included = 0};
     std::vector<DataIdentity> identities;
     std::vector<PartSlice> slices;
     for (const auto& part : publish.maps("parts")) {

@@ -65,8 +65,10 @@ std::vector<Notice> coverage_notices(const std::optional<Coverage>& coverage) {
             {"uncounted_queues", false,
              counted_noun(coverage->uncounted_queues, "idle queue") +
                  " may hold transient messages that were neither counted nor backed up",
-             "To count them, enable the management or Prometheus plugin, or set collect_statistics "
-             "= coarse. To back them up, use --transient."});
+             std::string("To count them, enable the management or Prometheus plugin, or set "
+                         "collect_statistics = coarse. To back them up, ") +
+                 (coverage->transient_requested ? "declare the queues as durable."
+                                                : "use --transient.")});
     }
     if (coverage->dead_letters_at_risk > 0) {
         notices.push_back(

@@ -37,6 +37,21 @@ std::optional<std::uint64_t> unless_zero(std::uint64_t number) {
     return number > 0 ? std::optional(number) : std::nullopt;
 }
 
+// A queue that hibernated again after the export of its transient messages was counted by that.
+QueueStatisticsFile::OwnCounts count_included(const Census& flushed,
+                                              const std::map<QueueName, OwnCount>& exported) {
+    QueueStatisticsFile::OwnCounts counts;
+    for (const auto& [name, queue] : flushed.queues) {
+        auto& count = counts[name];
+        if (const auto found = exported.find(name); found != exported.end()) {
+            count = queue.count.value_or(found->second).persistent + found->second.transient;
+        } else if (queue.count) {
+            count = queue.count->persistent;
+        }
+    }
+    return counts;
+}
+
 }  // namespace
 
 void QueueCapture::flush() {
@@ -160,6 +175,7 @@ Coverage QueueCapture::conclude(std::optional<std::uint64_t> unsettled,
             coverage.transient_included += count.transient;
         }
     }
+    coverage.included = statistics.total_with(count_included(*flushed_, transient_stored_));
     coverage.unflushed_queues = unflushed.size();
     if (!unflushed.empty()) {
         warnings.push_back(describe_some(unflushed) +

@@ -108,6 +108,7 @@ QueueStatistics queue_statistics(const MapFields& fields) {
     queue.first_offset = fields.optional_count("first_offset");
     queue.last_offset = fields.optional_count("last_offset");
     queue.non_durable = fields.find("non_durable") != nullptr;
+    queue.in_use = fields.find("in_use") != nullptr;
     return queue;
 }
 

@@ -32,6 +32,7 @@ struct QueueStatistics {
     std::optional<std::uint64_t> expected_transient = {};
     bool unflushed = false;    // it did not respond in time
     bool non_durable = false;  // or exclusive: no backup has its messages. Not stored
+    bool in_use = false;       // non-durable, and exclusive, auto-delete or consumed. Not stored
     bool operator==(const QueueStatistics&) const = default;
 };
 

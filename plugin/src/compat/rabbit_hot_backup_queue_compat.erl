@@ -65,13 +65,22 @@ is_local(Pid) -> is_pid(Pid) andalso node(Pid) =:= node().
 stored() ->
     lists:filter(fun is_stored/1, all()).
 
--spec non_durable() -> [rabbit_hot_backup_compat:queue()].
+-spec non_durable() -> [{rabbit_hot_backup_compat:queue(), temporary | non_durable}].
 %% This node's queues that no backup contains. Statistics must not fail a backup.
 non_durable() ->
     try
-        [name(Queue) || Queue <- all(), not is_stored(Queue), is_local(amqqueue:get_pid(Queue))]
+        [{name(Queue), lifetime(Queue)}
+         || Queue <- all(), not is_stored(Queue), is_local(amqqueue:get_pid(Queue))]
     catch
         error:_ -> []
+    end.
+
+-spec lifetime(term()) -> temporary | non_durable.
+%% A temporary queue ends with its clients.
+lifetime(Queue) ->
+    case amqqueue:is_auto_delete(Queue) orelse amqqueue:get_exclusive_owner(Queue) =/= none of
+        true -> temporary;
+        false -> non_durable
     end.
 
 -spec all() -> [term()].

@@ -13,7 +13,7 @@
 -spec run(rabbit_hot_backup_stream:hand_over()) -> ok | {error, term()}.
 %% Hands over an item for each queue that something is known of.
 run(HandOver) ->
-    NonDurable = [{Queue, non_durable} || Queue <- rabbit_hot_backup_queue_compat:non_durable()],
+    NonDurable = rabbit_hot_backup_queue_compat:non_durable(),
     Offsets = maps:merge(rabbit_hot_backup_compat:stream_offsets(), maps:from_list(NonDurable)),
     Sink = rabbit_hot_backup_metadata:sink(HandOver),
     case counted(Offsets, Sink) of
@@ -106,8 +106,16 @@ named({VHost, Name} = Queue, Offsets) ->
     Named = #{vhost => VHost, name => Name},
     case Offsets of
         #{Queue := {First, Last}} -> Named#{first_offset => First, last_offset => Last};
-        #{Queue := non_durable} -> Named#{non_durable => true};
+        #{Queue := temporary} -> Named#{non_durable => true, in_use => true};
+        #{Queue := non_durable} -> mark_if_consumed(Named#{non_durable => true});
         _ -> Named
+    end.
+
+-spec mark_if_consumed(map()) -> map().
+mark_if_consumed(#{vhost := VHost, name := Name} = Item) ->
+    case proplists:get_value(consumers, properties(VHost, Name)) of
+        Consumers when is_integer(Consumers), Consumers > 0 -> Item#{in_use => true};
+        _ -> Item
     end.
 
 -spec details([{atom(), term()}]) -> [{atom(), term()}].

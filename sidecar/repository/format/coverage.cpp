@@ -30,6 +30,12 @@ void Coverage::add(const Coverage& other) {
         rank_backlog(largest_omitted, queue);
     }
     non_durable += other.non_durable;
+    in_transit += other.in_transit;
+    if (included && other.included) {
+        *included += *other.included;
+    } else {
+        included.reset();
+    }
     unflushed_queues += other.unflushed_queues;
     uncounted_queues += other.uncounted_queues;
     dead_letters_at_risk += other.dead_letters_at_risk;

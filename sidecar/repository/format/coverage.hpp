@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,9 @@ struct Coverage {
     std::uint64_t dead_letters_at_risk = 0;
     bool dead_letters_validated = false;  // the pause has proven that there are none
     std::uint64_t non_durable = 0;        // messages in non-durable or exclusive queues
+    std::uint64_t in_transit = 0;         // those of them that are no backlog, such as RPC requests
+    // The messages in the backup. Unlike the statistics, this does not lag. None: unknown.
+    std::optional<std::uint64_t> included = {};
 
     void add_omitted(const TransientBacklog& queue);
     // Adds another node of the same cluster backup.

@@ -59,6 +59,12 @@ OrderedJson to_json(const Coverage& coverage) {
     if (coverage.non_durable > 0) {
         json["non_durable_messages"] = coverage.non_durable;
     }
+    if (coverage.in_transit > 0) {
+        json["non_durable_in_transit"] = coverage.in_transit;
+    }
+    if (coverage.included) {
+        json["included_messages"] = *coverage.included;
+    }
     return json;
 }
 
@@ -181,6 +187,12 @@ Coverage read_coverage(const Fields& fields) {
         fields.has("dead_letters_validated") && fields.boolean("dead_letters_validated");
     coverage.non_durable =
         fields.has("non_durable_messages") ? fields.number("non_durable_messages") : 0;
+    if (fields.has("non_durable_in_transit")) {
+        coverage.in_transit = fields.number("non_durable_in_transit");
+    }
+    if (fields.has("included_messages")) {
+        coverage.included = fields.number("included_messages");
+    }
     return coverage;
 }
 
