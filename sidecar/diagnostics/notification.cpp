@@ -6,6 +6,8 @@
 #include "sidecar/broker/conf_file.hpp"
 #include "sidecar/storage/http/http_client.hpp"
 
+#include <cctype>
+
 namespace hot_backup {
 namespace {
 
@@ -66,6 +68,32 @@ HttpRequest notification_request(std::string address, const Json& event) {
     return request;
 }
 
+// `@` and `_` have no meaning within a word, as in rabbit@host and hot_backup.
+bool has_chat_markup(std::string_view text) {
+    for (std::size_t at = 0; at < text.size(); ++at) {
+        const bool starts_word =
+            at == 0 || std::isalnum(static_cast<unsigned char>(text[at - 1])) == 0;
+        if (starts_word && (text[at] == '@' || text[at] == '_')) {
+            return true;
+        }
+    }
+    return text.find_first_of("<>[*~|#\\\r\n") != text.npos || text.find("://") != text.npos;
+}
+
+// A message can contain names that any client has chosen. The chats share no escape character, but
+// all display a code span literally. Only Slack reads angle brackets even there.
+std::string literal_in_chat(const std::string& message) {
+    auto text = message.substr(0, longest_chat_text);
+    if (!has_chat_markup(text)) {
+        return text;
+    }
+    for (const auto& [markup, harmless] :
+         {std::pair{"`", "'"}, {"<", "\u2039"}, {">", "\u203a"}, {"\r", " "}, {"\n", " "}}) {
+        replace_every(text, markup, harmless);
+    }
+    return '`' + text + '`';
+}
+
 // A successful backup is no heartbeat while the node is unprotected or its copies fail.
 Json judged_event(Json event, const Json& protection) {
     const auto field = [&](const char* key) { return event.at(key).get<std::string>(); };
@@ -76,19 +104,20 @@ Json judged_event(Json event, const Json& protection) {
         return field("verdict") == "unprotected" || problem.at("code") == "copy_failing";
     });
     if (field("outcome") != "done") {
-        text += " failed: " + field("error");
+        text += " failed: " + literal_in_chat(field("error"));
     } else if (failure != problems.end()) {
         event["outcome"] = "failed";
         event["error"] = failure->at("message");
-        text += " ran, but the node is not protected: " + field("error");
+        text += " ran, but the node is not protected: " + literal_in_chat(field("error"));
     } else {
         text +=
             ' ' + field("backup") + " is done" +
             (problems.empty() ? ""
-                              : ". Warning: " + problems.front().at("message").get<std::string>());
+                              : ". Warning: " + literal_in_chat(problems.front().at("message")));
     }
     // Slack and Mattermost display `text`, and Discord displays `content`.
-    event["text"] = event["content"] = text.substr(0, longest_chat_text);
+    event["text"] = event["content"] = text;
+    event["allowed_mentions"]["parse"] = Json::array();  // for Discord
     return event;
 }
 

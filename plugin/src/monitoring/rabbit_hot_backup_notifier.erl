@@ -98,7 +98,7 @@ notify(Event, Reported) ->
     Protection = rabbit_hot_backup_protection:report(),
     Settings = rabbit_hot_backup_settings:notification(),
     Request = Settings#{event => Event, previous => Reported, protection => Protection},
-    rabbit_hot_backup_program:request("notify", Request, [], ?TIMEOUT * 1000).
+    rabbit_hot_backup_program:request("notify", Request, ?TIMEOUT * 1000).
 
 -spec sent(Result :: term(), #state{}) -> #state{}.
 sent({ok, #{<<"sent">> := <<>>}}, State) ->
