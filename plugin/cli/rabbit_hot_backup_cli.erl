@@ -199,12 +199,22 @@ change_setting(Options, Name, Value) ->
             %% What was in the parameter and is no setting is gone from it.
             Changed = [Setting || #{name := Known} = Setting <- Settings, Known =:= Name]
                 ++ [#{name => Name, value => null}],
-            {setting, (hd(Changed))#{next_runs => next_runs(Name, Runs)}};
+            {setting, with_warnings((hd(Changed))#{next_runs => next_runs(Name, Runs)}, Options)};
         {answer, {error, Error}} ->
             failure(Error);
         Other ->
             Other
     end.
+
+-spec with_warnings(Setting :: map(), options()) -> map().
+with_warnings(#{name := <<"accepted_warnings">>, value := Value} = Setting, Options)
+  when is_binary(Value), Value =/= <<"none">> ->
+    case call(Options, rabbit_hot_backup_acceptance, warnings, [Value]) of
+        {answer, [_ | _] = Warnings} -> Setting#{warnings => Warnings};
+        _ -> Setting
+    end;
+with_warnings(Setting, _) ->
+    Setting.
 
 -spec next_runs(Name :: binary(), #{atom() => [binary()]}) -> [binary()].
 next_runs(Name, Runs) ->
@@ -219,7 +229,9 @@ setting_output({setting, #{name := Name, value := Value, next_runs := Runs} = Se
         false ->
             NextRun = [[", next at ", time_text(Next)] || [Next | _] <- [Runs]],
             Period = [[": ", Words] || #{period := Words} <- [Setting]],
-            {ok, text("~ts is ~ts on this node~ts", [Name, value_text(Value), Period ++ NextRun])}
+            Warnings = [["\nWARNING: ", Warning] || Warning <- maps:get(warnings, Setting, [])],
+            {ok, text("~ts is ~ts on this node~ts",
+                      [Name, value_text(Value), Period ++ NextRun ++ Warnings])}
     end;
 setting_output(Other, Options) ->
     'Elixir.RabbitMQ.CLI.DefaultOutput':output(Other, Options).

@@ -48,6 +48,7 @@ init([]) ->
                 worker(rabbit_hot_backup_standby_runner),
                 worker(rabbit_hot_backup_copies),
                 worker(rabbit_hot_backup_notifier),
+                worker(rabbit_hot_backup_acceptance),
                 worker(rabbit_hot_backup_schedule),
                 worker(rabbit_hot_backup_fence)],
     {ok, {Flags, Children}}.

@@ -212,6 +212,7 @@ PluginFacts NodeInquiry::plugin_facts() {
         }
     }
     facts.verifies = !ask_plugin("settings", "verify_after_backup").is_atom("false");
+    facts.includes_transient = ask_plugin("settings", "transient_messages").is_atom("true");
     const auto metrics = ask_plugin("monitor", "metrics");
     if (const auto* map = metrics.element(1); map != nullptr && map->as<erlang::Map>() != nullptr) {
         add_job_facts(MapFields("metrics", *map->as<erlang::Map>()), facts);

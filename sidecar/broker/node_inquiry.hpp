@@ -60,6 +60,7 @@ struct PluginFacts {
     std::vector<std::string> features_off;          // each with its reason
     std::map<std::string, std::int64_t> retention;  // by rule; keep_within in milliseconds
     bool verifies = true;
+    bool includes_transient = false;
     // By kind of job, or "notify". No success has followed them.
     std::map<std::string, JobFailure> failures;
     DrillFact drill;  // since the plugin started; retention may have deleted its backup

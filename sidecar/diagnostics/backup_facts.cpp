@@ -32,10 +32,10 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupFacts, last_good, last_checked, failure
                                    other_timelines, has_foreign_backup, drill, logged_period,
                                    format, messages, is_shared, log_pattern, logged_queues,
                                    manual_copy, corrupt, oldest, usual_interval, inspection,
-                                   is_counted, covered_messages, omitted_messages, parts)
+                                   is_counted, covered_messages, omitted_messages, parts,
+                                   transient_messages, unavailable_queues)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(MemberFacts, backups, drill, is_logging, accepted_warnings,
-                                   own_copy, copied, off_site, is_remote, is_exposed,
-                                   overrules_peers)
+                                   own_copy, copied, off_site, volume, is_exposed, overrules_peers)
 
 namespace {
 
@@ -49,6 +49,11 @@ CheckResult check_coverage(const std::optional<Coverage>& coverage) {
     }
     CheckResult all;
     for (const auto& notice : notices) {
+        if (notice.kind == "non_durable_messages" &&
+            coverage->in_transit == coverage->non_durable) {
+            all.add({CheckResult::ok, notice.message + ", but no backlog"});
+            continue;
+        }
         const bool is_harmless = notice.kind == "dead_letters_at_risk";
         all.add({is_harmless ? CheckResult::ok : CheckResult::warning, notice.message, notice.hint,
                  notice.is_warning ? "messages_omitted" : notice.kind});
@@ -58,11 +63,15 @@ CheckResult check_coverage(const std::optional<Coverage>& coverage) {
 
 void add_message_facts(const BackupSummary& summary, BackupFacts& facts) {
     facts.messages = check_coverage(summary.coverage);
-    if (const auto covered = estimate_messages(summary); covered && summary.coverage) {
+    if (!summary.coverage) {
+        return;
+    }
+    const auto& coverage = *summary.coverage;
+    facts.transient_messages = coverage.transient_included;
+    if (const auto covered = coverage.included ? coverage.included : estimate_messages(summary)) {
         facts.is_counted = true;
         facts.covered_messages = *covered;
-        facts.omitted_messages =
-            summary.coverage->transient_omitted + summary.coverage->non_durable;
+        facts.omitted_messages = coverage.transient_omitted + coverage.non_durable;
     }
 }
 
@@ -88,6 +97,9 @@ void add_manifest_facts(const Repository& repository, const BackupOrigin& newest
         if (newest.of_cluster) {
             const auto manifest = repository.read_cluster(newest.id);
             add_message_facts(manifest.summary, facts);
+            for (const auto& queue : manifest.affected) {
+                facts.unavailable_queues += queue.effect == "degraded" ? 0U : 1U;
+            }
             facts.is_shared =
                 std::ranges::count(manifest.parts, repository.id(), &ClusterPart::repository) > 1;
             if (repository.version_when_opened() < sharing_repository_version &&
@@ -199,7 +211,10 @@ std::string encode_backup_facts(const BackupFacts& facts) {
 
 std::optional<BackupFacts> decode_backup_facts(const std::string& text) try {
     auto json = Json::parse(text);
-    json.emplace("parts", PartFacts());  // version 1.2.0 has none
+    // Version 1.2.0 lacks these.
+    json.emplace("parts", PartFacts());
+    json.emplace("transient_messages", 0);
+    json.emplace("unavailable_queues", 0);
     return json.get<BackupFacts>();
 } catch (const Json::exception&) {
     return std::nullopt;

@@ -50,8 +50,10 @@ struct BackupFacts {
     bool is_counted = false;
     std::uint64_t covered_messages = 0;
     std::uint64_t omitted_messages = 0;
-    bool is_shared = false;   // the repository has the parts of several nodes
-    std::string log_pattern;  // empty: it has no message log
+    std::uint64_t transient_messages = 0;  // among the covered ones
+    std::uint64_t unavailable_queues = 0;  // not counted, because nodes were missing
+    bool is_shared = false;                // the repository has the parts of several nodes
+    std::string log_pattern;               // empty: it has no message log
     std::uint64_t logged_queues = 0;
 
     const BackupSketch& last_complete() const {
@@ -74,7 +76,7 @@ struct MemberFacts {
     std::string own_copy;  // the newest backup whose part it has copied; empty after a failure
     PartBackups copied;
     PartBackups off_site;          // known to be restorable after the loss of the machine
-    bool is_remote = false;        // of `off_site`, as in OffsiteBackup
+    std::string volume;            // of `off_site`, as in OffsiteBackup
     bool is_exposed = false;       // its copy is on its own disk, whatever that is for the others
     bool overrules_peers = false;  // what they have seen of its part does not count
 };

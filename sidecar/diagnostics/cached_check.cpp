@@ -2,6 +2,7 @@
 
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/diagnostics/check_storage.hpp"
+#include "sidecar/diagnostics/problem_codes.hpp"
 #include "sidecar/diagnostics/protection_rules.hpp"
 #include "sidecar/repository/format/names.hpp"
 
@@ -117,6 +118,19 @@ OrderedJson check_from_cache(const Json& cache) {
     // Plugin 1.2.0 would show the extra key to its users.
     if (cache.value("as_member", false) && rules.shares_verdict()) {
         json["member"] = encode_member_facts(rules.member_facts());
+    }
+    return json;
+}
+
+OrderedJson review_acceptance(const Json& request) {
+    const auto accepted = classify_accepted_codes(request.at("accepted"));
+    OrderedJson json{{"outages", accepted.outages}, {"warnings", accepted.warnings}};
+    if (request.contains("members")) {
+        auto resolved = accepted.outages;
+        for (const auto& problem : ClusterVerdict(request.at("members")).problems()) {
+            std::erase(resolved, problem.code);
+        }
+        json["resolved"] = resolved;
     }
     return json;
 }

@@ -10,4 +10,8 @@ namespace hot_backup {
 // the cluster if `cache` has the reports of its members.
 OrderedJson check_from_cache(const Json& cache);
 
+// For rabbit_hot_backup_acceptance: the `outages` and `warnings` of the setting in `accepted`. With
+// the reports of the `members`, also those outages that are `resolved`.
+OrderedJson review_acceptance(const Json& request);
+
 }  // namespace hot_backup

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/diagnostics/problem_codes.hpp"
 
 #include <algorithm>
 
@@ -54,10 +55,12 @@ void CheckResult::accept(const std::string& item, const std::string& codes) {
     for (auto& finding : findings) {
         finding.accept(item, codes);
     }
-    is_accepted =
-        findings.empty() && status == warning &&
-        rank_of_problem(*this) > ProblemRank::nothing_to_restore &&
-        (',' + codes + ',').find(',' + problems(item).front().code + ',') != std::string::npos;
+    if (findings.empty() && status == warning) {
+        const auto problem = problems(item).front();
+        const bool is_listed =
+            (',' + codes + ',').find(',' + problem.code + ',') != std::string::npos;
+        is_accepted = is_listed && acceptance_of(problem) != Acceptance::never;
+    }
 }
 
 void run_check_item(const char* item, const std::function<CheckResult()>& check,

@@ -13,7 +13,7 @@ struct CheckResult {
     Status status = ok;
     std::string message;
     std::string fix = {};
-    std::string code = {};  // of a problem: docs/openapi.json. Empty: ITEM_problem
+    std::string code = {};  // of a problem: problem_codes.hpp. Empty: ITEM_problem
     std::vector<CheckResult> findings = {};
     bool is_accepted = false;
     std::vector<std::string> nodes = {};  // the cluster members that report this problem

@@ -29,6 +29,11 @@ MemberFacts facts_in_report(const std::string& node, const Json& report) {
     const auto outcome = report.value("outcome", Json());
     if (outcome.is_object() && outcome.at("machine_loss_seconds").is_number()) {
         facts.off_site = facts.copied;
+        // Its report has the condition only in words.
+        const std::string volume = "the backup volume";
+        if (to_line(outcome).find(volume) != std::string::npos) {
+            facts.volume = volume;
+        }
     }
     return facts;
 }
@@ -105,17 +110,21 @@ CheckResult ClusterVerdict::check_others(const std::string& node) const {
     return result;
 }
 
-std::vector<CheckResult> ClusterVerdict::problems() const {
+std::string ClusterVerdict::accepted_warnings() const {
     std::string accepted;
     for (const auto& member : members_) {
         accepted += member.second.accepted_warnings + ',';
     }
+    return accepted;
+}
+
+std::vector<CheckResult> ClusterVerdict::problems() const {
     auto all = unanswered_;
     if (auto incomplete = check_completeness(); incomplete.status != CheckResult::ok) {
         all.push_back(std::move(incomplete));
     }
     for (auto& problem : all) {
-        problem.accept("members", accepted);
+        problem.accept("members", accepted_warnings());
     }
     all.insert(all.end(), reported_.begin(), reported_.end());
     return all;
@@ -164,7 +173,8 @@ OutcomeFacts ClusterVerdict::outcome_facts() const {
     OutcomeFacts merged;
     merged.is_of_cluster = true;
     merged.is_logging = true;
-    bool is_remote = true;
+    merged.accepted_warnings = accepted_warnings();
+    std::string volume;
     bool is_exposed = false;
     for (const auto& member : members_) {
         const auto& facts = member.second;
@@ -177,11 +187,13 @@ OutcomeFacts ClusterVerdict::outcome_facts() const {
             merged.drill = facts.drill;
         }
         merged.is_logging = merged.is_logging && facts.is_logging;
-        is_remote = is_remote && (facts.is_remote || facts.off_site.empty());
+        if (volume.empty()) {
+            volume = facts.volume;
+        }
         is_exposed = is_exposed || facts.is_exposed;
     }
     if (const auto off_site = covering_all(&MemberFacts::off_site); off_site && !is_exposed) {
-        merged.elsewhere = {off_site.instant, is_remote};
+        merged.elsewhere = {off_site.instant, volume};
     }
     return merged;
 }

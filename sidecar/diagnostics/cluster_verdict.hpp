@@ -17,12 +17,14 @@ public:
     void refresh(const std::string& node, MemberFacts facts);
 
     ProtectionReport report() const;
+    // Including the accepted ones.
+    std::vector<CheckResult> problems() const;
     // The item of `check` on that node, with the problems that the node does not have itself. It
     // never fails, but its findings can make the verdict "unprotected".
     CheckResult check_others(const std::string& node) const;
 
 private:
-    std::vector<CheckResult> problems() const;
+    std::string accepted_warnings() const;
     CheckResult check_completeness() const;
     BackupSketch covering_all(PartBackups MemberFacts::*parts) const;
     OutcomeFacts outcome_facts() const;

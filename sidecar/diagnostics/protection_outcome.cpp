@@ -1,6 +1,8 @@
 #include "sidecar/diagnostics/protection_outcome.hpp"
 
+#include "sidecar/base/plural.hpp"
 #include "sidecar/diagnostics/backup_description.hpp"
+#include "sidecar/diagnostics/problem_codes.hpp"
 
 #include <algorithm>
 
@@ -16,8 +18,14 @@ std::string coverage_sentence(const BackupFacts& backups) {
     if (!backups.is_counted) {
         return "The messages in the last backup were not counted.";
     }
-    return "The last backup covers about " + std::to_string(backups.covered_messages) + " of " +
-           std::to_string(backups.covered_messages + backups.omitted_messages) + " messages.";
+    const auto covered =
+        "The last backup covers about " + std::to_string(backups.covered_messages) + " of " +
+        std::to_string(backups.covered_messages + backups.omitted_messages) + " messages";
+    if (backups.unavailable_queues == 0) {
+        return covered + '.';
+    }
+    return covered + ", not counting " + plural(backups.unavailable_queues, "queue", "queues") +
+           " on missing nodes.";
 }
 
 }  // namespace
@@ -36,6 +44,8 @@ OrderedJson describe_protection(const OutcomeFacts& facts) {
     if (const auto& backups = facts.backups; is_restorable(backups)) {
         if (backups.is_counted) {
             json["messages_covered"] = backups.covered_messages;
+        }
+        if (backups.is_counted && backups.unavailable_queues == 0) {
             json["messages_total"] = backups.covered_messages + backups.omitted_messages;
         }
         const auto age = elapsed_since(backups.last_good.instant);
@@ -52,8 +62,9 @@ OrderedJson describe_protection(const OutcomeFacts& facts) {
     if (facts.elsewhere) {
         const auto age = elapsed_since(facts.elsewhere->instant);
         json["machine_loss_seconds"] = age.count();
+        const auto& volume = facts.elsewhere->volume;
         lines.push_back("Losing " + machines + " loses the last " + format_age(age) +
-                        (facts.elsewhere->is_remote ? "." : ", if the backup volume survives."));
+                        (volume.empty() ? "." : ", if " + volume + " survives."));
     } else {
         lines.push_back("No backup is known to survive the loss of " + machines + '.');
     }
@@ -65,6 +76,7 @@ OrderedJson describe_protection(const OutcomeFacts& facts) {
         lines.emplace_back("No restore is proven.");
     }
     json["lines"] = lines;
+    json["warnings"] = classify_accepted_codes(facts.accepted_warnings).warnings;
     return json;
 }
 

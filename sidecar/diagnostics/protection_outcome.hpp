@@ -11,7 +11,7 @@ namespace hot_backup {
 // The newest restorable backup that is not on the node's own file systems.
 struct OffsiteBackup {
     Timestamp instant;
-    bool is_remote = false;  // otherwise it may be on another disk of the same machine
+    std::string volume;  // its directory, if that may be another disk of the same machine
 };
 
 struct OutcomeFacts {
@@ -19,6 +19,7 @@ struct OutcomeFacts {
     std::optional<OffsiteBackup> elsewhere;
     DrillFact drill;
     bool is_logging = false;
+    std::string accepted_warnings;
     bool is_of_cluster = false;
 };
 

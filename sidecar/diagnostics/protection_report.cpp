@@ -1,5 +1,7 @@
 #include "sidecar/diagnostics/protection_report.hpp"
 
+#include "sidecar/diagnostics/problem_codes.hpp"
+
 namespace hot_backup {
 namespace {
 
@@ -16,7 +18,8 @@ OrderedJson problems_json(const std::vector<CheckResult>& problems) {
         json.push_back({{"code", problem.code},
                         {"severity", problem.status == CheckResult::failed ? "failed" : "warning"},
                         {"message", problem.message},
-                        {"hint", problem.fix}});
+                        {"hint", problem.fix},
+                        {"acceptance", name_of(acceptance_of(problem))}});
         if (!problem.nodes.empty()) {
             json.back()["nodes"] = problem.nodes;
         }

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "sidecar/base/json.hpp"
+#include "sidecar/diagnostics/backup_places.hpp"
 #include "sidecar/diagnostics/check_cluster.hpp"
 #include "sidecar/diagnostics/check_message_log.hpp"
 #include "sidecar/diagnostics/check_settings.hpp"
@@ -65,11 +66,7 @@ public:
     OrderedJson outcome() const;
 
 private:
-    // The repository or the copy that survives the loss of the machine.
-    struct OffsitePlace {
-        const BackupFacts& facts;
-        bool is_remote = false;
-    };
+    static constexpr const char* run_schedule_now = "Run `rabbitmq-hot-backup run-now`.";
 
     CheckResult shared_disk(const Path& directory) const;
     CheckResult backup() const;
@@ -94,7 +91,7 @@ private:
     CheckResult overdue(const std::string& kind, Timestamp newest, std::chrono::minutes grace);
     bool is_elsewhere() const { return is_remote || (backups && backups->is_shared); }
     bool is_logging() const;
-    std::optional<OffsitePlace> off_site() const;
+    BackupPlaces places() const;
     std::uint64_t min_free_bytes(std::uint64_t total);
     std::chrono::seconds longest_interval() const;
     std::chrono::seconds max_age() const;
@@ -103,9 +100,7 @@ private:
     bool has_own_files_ = false;
     SettingsFiles files_;
     EffectiveSettings settings_;
-    JudgedRepository copy_;
-    bool is_copy_off_site_ = false;
-    bool is_copy_remote_ = false;
+    BackupPlace copy_;
     std::optional<ClusterVerdict> cluster_;
     std::optional<Error> members_error_;
 };

@@ -1,5 +1,7 @@
 // How the reports of a cluster's members become one verdict.
 #include "sidecar/diagnostics/cluster_verdict.hpp"
+#include "sidecar/diagnostics/backup_places.hpp"
+#include "sidecar/diagnostics/cached_check.hpp"
 #include "sidecar/diagnostics/check_copy.hpp"
 
 #include <catch2/catch.hpp>
@@ -123,6 +125,31 @@ TEST_CASE_METHOD(ThreeMembers, "check finds a part that was deleted after all ha
     cluster.refresh("a", having_seen(5, 4));
     CHECK(cluster.report().last_copy.id == "4");
     CHECK(cluster.check_others("a").findings.at(0).code == "copy_incomplete");
+}
+
+TEST_CASE_METHOD(ThreeMembers, "an accepted outage is resolved when no member has it") {
+    const auto resolved = [&] {
+        const Json request{{"accepted", "no_drill,copy_failing,member_down"}, {"members", reports}};
+        return review_acceptance(request).at("resolved").dump();
+    };
+    CHECK(resolved() == R"(["copy_failing","member_down"])");
+    reports["c"] = "down";
+    CHECK(resolved() == R"(["copy_failing"])");
+    CheckResult failing{CheckResult::warning, "failed", "Copy.", "copy_failing"};
+    failing.is_accepted = true;
+    reports["b"] = report_of(having_seen(5, 5), failing);
+    CHECK(resolved() == "[]");
+}
+
+TEST_CASE("a remote copy counts before a shared volume, which may be on this machine") {
+    BackupPlaces places{{{}, "/shared", true, false}, {{}, "s3://bucket", true, true}};
+    places.repository.facts.last_good = numbered(5);
+    CHECK(find_offsite_backup(places).value().volume == "/shared");
+    places.copy.facts.last_good = numbered(4);
+    CHECK(find_offsite_backup(places).value().volume.empty());
+    CHECK(gather_member_facts("a", places).off_site.at("a").id == "4");
+    places.repository.is_remote = true;
+    CHECK(find_offsite_backup(places).value().instant == numbered(5).instant);
 }
 
 TEST_CASE("the age limit of a copy applies to its newest complete backup") {

@@ -92,6 +92,22 @@ TEST_CASE(
     CHECK_THAT(noted.check(), StartsWith("warning: 2 idle queues"));
 }
 
+TEST_CASE("only a backlog in non-durable queues is a warning") {
+    CHECK_THAT(Covered(Coverage{.non_durable = 2, .in_transit = 2}).check(),
+               StartsWith("ok") && Contains("2 messages"));
+    CHECK_THAT(Covered(Coverage{.non_durable = 3, .in_transit = 2}).check(), StartsWith("warning"));
+}
+
+TEST_CASE("the verdict prefers the queues' own counts to the statistics") {
+    CHECK_THAT(Covered(Coverage{.included = 7}).run({"check", "--offline"}).output,
+               Contains("7 of 7 messages"));
+    Coverage cluster{.included = 7};
+    cluster.add({.included = 1});
+    CHECK(cluster.included == 8U);
+    cluster.add({});
+    CHECK_FALSE(cluster.included);
+}
+
 TEST_CASE("a complete backup has no notices, and an older one claims nothing") {
     const Covered complete(Coverage{});
     CHECK(complete.json("show").at("notices").empty());

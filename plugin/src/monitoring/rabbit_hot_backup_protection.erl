@@ -57,7 +57,7 @@ peer_report(_) -> down.
 
 -spec judge(Request :: map()) -> map().
 judge(Request) ->
-    case rabbit_hot_backup_program:request("protection", Request, [], ?TIMEOUT) of
+    case rabbit_hot_backup_program:request("protection", Request, ?TIMEOUT) of
         {ok, Report} ->
             Report;
         {error, #{message := Message, hint := Hint}} ->

@@ -19,6 +19,7 @@ await(#{failures := [], backup := Backup}, Members, Schedule) ->
     OfCopy = await_copy(),
     OfMembers = lists:flatmap(fun(Request) -> await_member(Request, Schedule) end, Requests),
     ok = rabbit_hot_backup_monitor:sync(),
+    ok = rabbit_hot_backup_acceptance:round_ended(),
     OfCopy ++ OfMembers;
 await(#{failures := Failures}, _, _) ->
     ok = rabbit_hot_backup_monitor:sync(),
