@@ -269,11 +269,12 @@ struct MoveToBucket {
         AmqpClient client(broker.amqp_port());
         client.declare_exchange("billing", "direct");
         summary_of(broker, {"create"});
-        const std::string before = backups(broker.repository()).back()["id"];
+        const std::string before = backups(broker.repository()).back()["backup"];
         client.delete_exchange("billing");
         client.declare_queue("people");
         for (const std::string name : {"erased", "kept", "erased", "kept"}) {
-            client.publish("", "people", name, {.headers = {{"customer", {name}}}});
+            client.send("", "people", name, {.headers = {{"customer", {name}}}});
+            REQUIRE(client.next_event(default_deadline));
         }
         client.publish("", "people", "unknown");
         CHECK_THAT(
