@@ -5,6 +5,7 @@
 #include "sidecar/repository/encryption/key_text.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <vector>
 
 namespace hot_backup {
@@ -34,7 +35,9 @@ public:
         : members_(members), read_(read) {
         for (const auto& [node, member] : members) {
             required_before_.insert(member.required.begin(), member.required.end());
-            required_.insert(member.stored.begin(), member.stored.end());
+            // What only some members have may stem from another cluster, and must not spread.
+            std::ranges::copy_if(member.stored, std::inserter(required_, required_.end()),
+                                 [this](const std::string& name) { return all_have(name); });
         }
         required_.insert(required_before_.begin(), required_before_.end());
     }
@@ -59,7 +62,7 @@ public:
                 change(node, name, std::nullopt);
             }
         }
-        if (required_.erase(name) == 0) {
+        if (required_.erase(name) == 0 && !plan_.changed.contains(name)) {
             throw local_refusal("setup has not stored " + name,
                                 "hot_backup.required_settings lists the names.");
         }
@@ -75,13 +78,16 @@ public:
             plan_.runtime_changes["required_settings"] =
                 required_.empty() ? "none" : joined({required_.begin(), required_.end()}, ",");
         }
-        const auto has_key = [](const auto& member) { return member.second.has(local_key_name); };
-        plan_.is_encrypted =
-            required_.contains(local_key_name) || std::ranges::all_of(members_, has_key);
+        plan_.is_encrypted = required_.contains(local_key_name) || all_have(local_key_name);
         return plan_;
     }
 
 private:
+    bool all_have(const std::string& name) const {
+        return std::ranges::all_of(members_,
+                                   [&](const auto& member) { return member.second.has(name); });
+    }
+
     void require_changeable(const std::string& node, const std::string& name) const {
         if (name == local_key_name) {
             throw local_refusal(

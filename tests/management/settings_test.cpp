@@ -118,7 +118,8 @@ TEST_CASE("a change of settings is taken whole or not at all") {
 
     for (const std::string name :
          {"hook.before", "secrets", "hook.timeout", "s3.profile", "copy_to.s3.profile",
-          "copy_to.s3.endpoint", "standby.repository", "standby.delay", "standby.queue_type"}) {
+          "copy_to.s3.credentials_file", "encryption.key_file", "notify.url", "copy_to.s3.endpoint",
+          "standby.repository", "standby.delay", "standby.queue_type"}) {
         const auto reason = call(client, "PUT", "/settings", 400, {{name, "/bin/true"}})["reason"];
         CHECK_THAT(reason.get<std::string>(),
                    Catch::StartsWith(name + " can only be set in the configuration file"));

@@ -98,14 +98,14 @@ what_makes_no_sense_is_not_taken() ->
 %% Whoever wants backups encrypted gets no others, also when the path makes no sense.
 a_key_is_never_forgotten() ->
     ?assertEqual({none, []}, {rabbit_hot_backup_settings:key_file(),
-                              rabbit_hot_backup_settings:environment()}),
+                              rabbit_hot_backup_store:variables()}),
     set([{encryption_key_file, "/etc/rabbitmq/\x{fc}.key"}]),
     ?assertEqual({<<"/etc/rabbitmq/\x{fc}.key"/utf8>>,
                   [{"RABBITMQ_HOT_BACKUP_KEY_FILE", "/etc/rabbitmq/\x{fc}.key"}]},
-                 {rabbit_hot_backup_settings:key_file(), rabbit_hot_backup_settings:environment()}),
+                 {rabbit_hot_backup_settings:key_file(), rabbit_hot_backup_store:variables()}),
     [begin
          set([{encryption_key_file, Value}]),
-         ?assertMatch([{_, [_ | _]}], rabbit_hot_backup_settings:environment()),
+         ?assertMatch([{_, [_ | _]}], rabbit_hot_backup_store:variables()),
          ?assertMatch([_ | _], rabbit_hot_backup_settings:problems())
      end || Value <- ["backup.key", <<>>, [], true, undefined, {file, "/k"}]].
 

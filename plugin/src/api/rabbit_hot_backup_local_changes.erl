@@ -187,4 +187,4 @@ file_failure(Verb, Path, Reason) ->
     throw({?MODULE, rabbit_hot_backup_protocol:error(
                       failed, "~ts cannot ~ts ~ts: ~ts",
                       [node(), Verb, Path, file:format_error(Reason)],
-                      "Check the disk and the access of RabbitMQ's user, and repeat the command.")}).
+                      "Check the disk, and the permissions of RabbitMQ's user.")}).

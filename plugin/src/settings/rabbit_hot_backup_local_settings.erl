@@ -1,8 +1,8 @@
 %% Local settings: those that `setup` has stored on this node, one file each. They apply where the
 %% configuration has no value. rabbit_hot_backup_local_changes writes them.
 %%
-%% They are beside the data directory, because the metadata is exported, the data directory is backed
-%% up, and /etc may be read-only. The value of a secret is its file's path, so no process holds one.
+%% They are beside the data directory, because the metadata is exported, the data directory is
+%% backed up, and /etc may be read-only. A secret's value is its file's path, so no state holds one.
 -module(rabbit_hot_backup_local_settings).
 
 -export([load/0, current/0, revision/0]).
