@@ -26,8 +26,7 @@ TEST_CASE("check follows a broker from its first backup to a restart that would 
     const auto hook = files / "hook";
     std::ofstream(hook) << "#!/bin/sh\n";
     std::filesystem::permissions(hook, std::filesystem::perms::owner_all);
-    Broker broker({.configuration = "hot_backup.schedule = @yearly\nhot_backup.hook.before = " +
-                                    hook.string() + "\n"});
+    Broker broker({.configuration = "hot_backup.hook.before = " + hook.string() + "\n"});
     auto environment = broker.client_environment();
     environment.merge(
         Environment{{"RABBITMQ_NODENAME", broker.node()}, {"SYS_PREFIX", files.path()}});
@@ -57,15 +56,17 @@ TEST_CASE("check follows a broker from its first backup to a restart that would 
         return result;
     };
     const std::vector<std::string> check_words{"check", "--rabbitmq-home", rabbitmq_home()};
-    broker.eval("application:set_env(rabbitmq_hot_backup, schedule, none).");
     for (const auto& words : {check_words, {"status"}}) {
         const auto text = shown(words).output;
+        INFO(text);
         CHECK_THAT(text, StartsWith("Not protected. Backups are not set up.\n") &&
                              Contains(" setup --copy-to"));
         CHECK(std::ranges::count(text, '`') == 2);
     }
     CHECK(shown({"status"}).exit_code == run({"status"}).exit_code);
-    broker.eval(R"(application:set_env(rabbitmq_hot_backup, schedule, "@yearly").)");
+    broker.eval(
+        "{ok, _} = rabbit_hot_backup:change_settings("
+        R"(#{<<"schedule">> => <<"@yearly">>}, #{user => <<"guest">>}).)");
 
     const auto created = run({"create", "--tag", "nightly", "--tag", "audit"}).line("summary");
     CHECK(created["tags"] == std::vector<std::string>{"audit", "nightly"});

@@ -203,7 +203,7 @@ TEST_CASE("-h fits one screen, and has its examples first") {
 
 TEST_CASE("no help repeats an option, shortens a description or hides an argument") {
     auto names = commands();
-    names.insert("--json");  // without a command: the help of the program
+    names.insert("--quiet");  // without a command: the help of the program
     for (const auto& name : names) {
         const auto help = run_cli({name, "--help"}).output;
         CAPTURE(name);
