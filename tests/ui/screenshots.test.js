@@ -21,7 +21,7 @@ let broker, browser, admin;
 
 before(async () => {
     broker = await Broker.start({configuration: [
-        'hot_backup.schedule = 30 2 * * *', 'hot_backup.retention.keep_last = 7',
+        'hot_backup.retention.keep_within = 1d', 'hot_backup.retention.keep_last = 7',
         'hot_backup.retention.keep_daily = 30', 'hot_backup.retention.keep_monthly = 12',
         'hot_backup.time_zone = Europe/Berlin'
     ]});
@@ -59,13 +59,12 @@ function counted(messages) {
 }
 
 test('the setup form', async () => {
-    await broker.api('PUT', '/hot-backup/settings', {schedule: 'none'});
     await admin.openList();
     await admin.page.fill('#hb-setup-copy', offsite);
     await admin.button('plan_setup').click();
     await admin.button('set_up').waitFor();
     await screenshot('ui-setup');
-    await broker.api('PUT', '/hot-backup/settings', {schedule: null});
+    await broker.api('PUT', '/hot-backup/settings', {schedule: '30 2 * * *'});
     await admin.openSettings();
 });
 
