@@ -1,5 +1,6 @@
 // The verdict of `check` and of the page, the storage test, and notifications, on one broker.
 #include "sidecar/base/timestamp.hpp"
+#include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/plugin_settings.hpp"
@@ -97,6 +98,7 @@ struct WatchedNode {
         expect("protected", {});
         const auto request = webhook.next();
         CHECK(request.target == "/s3cret/0?is=up");
+        CHECK(json::parse(request.body)["verdict"] == "protected");  // it waited for the first copy
         CHECK(json::parse(request.body)["backup"] == backups(broker.repository()).back()["backup"]);
     }
 
@@ -173,6 +175,77 @@ struct WatchedNode {
         CHECK_THAT(request.target, Contains("status=down"));
     }
 
+    // Returns its notification.
+    json run_round() {
+        run_on(broker, {"run-now"});
+        const std::string id = backups(broker.repository()).back()["backup"];
+        auto event = json::parse(webhook.next().body);
+        while (event["backup"] != id) {
+            event = json::parse(webhook.next().body);
+        }
+        return event;
+    }
+
+    void accept_one_outage() {
+        const auto mount = [&](const char* from, const char* to) {
+            std::filesystem::remove(files / to);
+            std::filesystem::rename(files / from, files / to);
+            std::filesystem::create_directory(files / from);
+        };
+        mount("copies", "away");
+        set_hot_backup(broker, "accepted_warnings",
+                       "schedule_rare,no_drill,copy_on_same_disk,copy_failing,never_copied");
+        CHECK(run_round()["outcome"] == "failed");
+        CHECK(page()["problems"] == json::array());
+        mount("away", "copies");
+        CHECK(run_round()["outcome"] == "done");
+        mount("copies", "away");
+        CHECK(run_round()["verdict"] == "warning");
+        CHECK(codes_in(page()["problems"]) == Codes{"copy_failing", "never_copied"});
+        mount("away", "copies");
+        CHECK(run_round()["verdict"] == "protected");
+    }
+
+    void end_acceptance_between_rounds() {
+        const std::string choices = "copy_on_same_disk,no_drill,schedule_rare";
+        const auto after_timer = [&] {
+            broker.eval("S = rabbit_hot_backup_acceptance, S ! review, sys:get_state(S, 60000).");
+            return ask("rabbit_hot_backup_parameter:read()")["accepted_warnings"];
+        };
+        set(broker, "accepted_warnings", "\"space_low\"");  // as in the file, so it stays
+        set_hot_backup(broker, "accepted_warnings", choices + ",space_low,member_down");
+        CHECK(after_timer() == choices + ",space_low,member_down");
+        // The change is no longer recent.
+        broker.eval("rabbit_hot_backup_approval:set({0, rabbit_hot_backup_parameter:read()}).");
+        CHECK(after_timer() == choices + ",space_low");
+        set(broker, "accepted_warnings", "none");
+    }
+
+    void omit_a_transient_message() {
+        const std::string queue = "` <!channel> @everyone [a](b)";
+        broker.eval("application:set_env(rabbit, collect_statistics, coarse).");
+        AmqpClient client(broker.amqp_port());
+        client.declare_queue(queue);
+        client.publish("", queue, "persistent");
+        client.send("", queue, "transient", {.persistent = false});
+        wait_for("the confirm", [&] { return client.next_event(1s); });
+        const auto event = run_round();
+        for (const auto* field : {"text", "content"}) {
+            CHECK_THAT(event[field].get<std::string>(),
+                       Contains("Warning: `the backup omits") &&
+                           Catch::EndsWith("' \u2039!channel\u203a @everyone [a](b) (1)`"));
+        }
+        CHECK(event.at("allowed_mentions").at("parse") == json::array());
+        CHECK(page()["outcome"]["lines"][0] == "The last backup covers about 1 of 2 messages.");
+
+        // As "Back up first" does.
+        const auto id = run_on(broker, {"create", "--transient"}).line("summary")["backup"];
+        wait_for("that backup", [&] { return page()["last_backup"]["id"] == id; });
+        CHECK(codes_in(page()["problems"]).contains("messages_omitted"));
+        client.delete_queue(queue);
+        CHECK(run_round()["verdict"] == "protected");
+    }
+
     void report_the_repaired_copy() {
         set(broker, "notify_on", "success");
         std::filesystem::create_directory(files / "unmounted");
@@ -221,6 +294,9 @@ struct WatchedNode {
 TEST_CASE_METHOD(WatchedNode, "a node becomes protected, and reports its runs to a secret URL") {
     test_storage();
     become_protected();
+    accept_one_outage();
+    end_acceptance_between_rounds();
+    omit_a_transient_message();
     CHECK_THROWS(set_hot_backup(broker, "notify.url", webhook.origin() + "/s3cret"));
     report_failures();
     outlast_a_hanging_server();
