@@ -1,5 +1,5 @@
 # The ordinary broker (site.hpp): what users get from the README's commands. Each kind of accident is a suite.
-add_library(ordinary_site STATIC application.cpp history.cpp ledger.cpp nodes.cpp services.cpp site.cpp)
+add_library(ordinary_site STATIC application.cpp history.cpp ledger.cpp nodes.cpp services.cpp site.cpp ../s3/stand_in.cpp)
 target_link_libraries(ordinary_site PUBLIC test_tools)
 
 add_hot_backup_test(ordinary.ledger LABEL unit SOURCES ledger_test.cpp ledger.cpp)

@@ -1,6 +1,9 @@
-// Without an accident, the ordinary broker reports none. This case must run before any accident.
+// Without an accident, the ordinary broker reports none. These cases must run before any accident.
+#include "tests/harness/plugin_settings.hpp"
 #include "tests/harness/soak.hpp"
 #include "tests/ordinary/site.hpp"
+#include "tests/schedule/verdicts.hpp"
+#include "tests/schedule/webhook.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -31,6 +34,25 @@ void exceed_the_spool(Site& site) {
     }
 }
 
+void eval_on_all(Site& site, const std::string& expression) {
+    for (std::size_t number = 0; number < site.nodes().size(); ++number) {
+        site.nodes().at(number).eval(expression);
+    }
+}
+
+// While it sends, the notifier is linked to a process besides its supervisor.
+void await_notifier(const harness::Broker& node) {
+    harness::wait_for("the notification", [&] {
+        return node
+            .eval(R"(
+            sys:get_state(rabbit_hot_backup_schedule),
+            sys:get_state(rabbit_hot_backup_notifier),
+            {links, Links} = process_info(whereis(rabbit_hot_backup_notifier), links),
+            length(Links) =:= 1.)")
+            .is_atom("true");
+    });
+}
+
 }  // namespace
 
 TEST_CASE("healthy traffic causes no event and no extra backup") {
@@ -56,6 +78,47 @@ TEST_CASE("healthy traffic causes no event and no extra backup") {
     for (const std::string type : {"event", "discard", "definition_event"}) {
         CHECK_THAT(list.output, Catch::Contains('"' + type + "s\":0"));
     }
+}
+
+TEST_CASE("healthy rounds give green verdicts, and no notification of a change") {
+    using namespace schedule_tests;
+    auto& site = shared_site();
+    CAPTURE(harness::seed());
+    // Without root, there is no second disk.
+    if (codes_in(page_of(site.nodes().at(0))["problems"]).contains("copy_on_same_disk")) {
+        harness::set_hot_backup(site.nodes().at(0), "accepted_warnings", "copy_on_same_disk");
+    }
+    const Webhook webhook;
+    eval_on_all(site,
+                "application:set_env(rabbitmq_hot_backup, notify_on, change), "
+                "application:set_env(rabbitmq_hot_backup, notify_url, \"" +
+                    webhook.origin() + "/\").");
+
+    const int rounds = harness::is_soak() ? 100 : 3;
+    for (int round = 1; round <= rounds; ++round) {
+        site.live_through({});
+        if (round % 20 == 0) {
+            site.live_through({Routine::rollover, Routine::leader_change});
+        }
+        const auto& node = site.any_node();
+        const auto report = lines_of_command(node, "run-now", "summary").at(0).at("protection");
+        CAPTURE(round, report);
+        CHECK(report.at("verdict") == "protected");
+        await_notifier(node);
+    }
+    eval_on_all(site, "application:set_env(rabbitmq_hot_backup, notify_url, none).");
+    CHECK(site.audit() == "");
+
+    // Each node reports the first round that it coordinates.
+    std::set<std::string> senders;
+    for (const auto& request : webhook.received()) {
+        const auto event = nlohmann::json::parse(request.body);
+        CAPTURE(event);
+        CHECK(event.at("outcome") == "done");
+        CHECK(event.at("verdict") == "protected");
+        CHECK(senders.insert(event.at("node").get<std::string>()).second);
+    }
+    CHECK_FALSE(senders.empty());
 }
 
 }  // namespace healthy_cases

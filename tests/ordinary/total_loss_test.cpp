@@ -46,9 +46,7 @@ protected:
         CAPTURE(verdict);
         CHECK(stated_time(verdict) > began);
         auto codes = schedule_tests::codes_in(verdict.at("problems"));
-        codes.erase("copy_on_same_disk");     // without root, there is no second disk
-        codes.erase("non_durable_messages");  // a reply may have been in its queue
-        codes.erase("uncounted_queues");      // or that queue may have been idle
+        codes.erase("copy_on_same_disk");  // without root, there is no second disk
         CHECK(codes == Codes());
     }
 
@@ -59,6 +57,10 @@ protected:
         CAPTURE(verdict);
         CHECK(stated_time(verdict) < began);
         CHECK(has_problem(verdict, problem));
+        if (problem == "member_down") {
+            CHECK(verdict["outcome"]["messages_total"].is_null());
+            CHECK_THAT(verdict["outcome"]["lines"].dump(), Catch::Contains("on missing nodes"));
+        }
     }
 
     void restart_one() {
