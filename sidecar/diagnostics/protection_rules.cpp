@@ -67,9 +67,10 @@ CheckResult ProtectionRules::settings() {
     }
     const bool needs_setup = settings_.problems.front().ends_with("`rabbitmq-hot-backup setup`");
     return {CheckResult::failed, joined(settings_.problems, "; "),
-            needs_setup ? "Setup copies them from another node. If no node has them, repeat it "
-                          "with its original options and files."
-                        : "Correct it in the configuration file, or with `rabbitmqctl set_hot_backup`.",
+            needs_setup
+                ? "Setup copies them from another node. If no node has them, repeat it "
+                  "with its original options and files."
+                : "Correct it in the configuration file, or with `rabbitmqctl set_hot_backup`.",
             "settings_invalid"};
 }
 
