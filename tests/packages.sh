@@ -199,7 +199,7 @@ case ${1:-} in
             shift
             # clang-tidy 22 skips the libraries' headers, which makes it several times faster.
             packages="$packages erlang-dialyzer clang-19 libclang-rt-19-dev clang-tidy-22|clang-tidy-19 cppcheck git yq
-                python3-celery php-cli php-amqp php-symfony-amqp-messenger php-symfony-messenger lintian skopeo umoci $for_release $for_platforms"
+                python3-celery python3-pika php-cli php-amqp php-symfony-amqp-messenger php-symfony-messenger lintian skopeo umoci $for_release $for_platforms"
             # For the test of the alerting rules. Before Debian 13, promtool is in the package of the server.
             command -v promtool > /dev/null || packages="$packages promtool|prometheus"
         fi
