@@ -4,6 +4,7 @@
 #include "sidecar/cli/transfer/event_output.hpp"
 #include "sidecar/contents/removals/episodes.hpp"
 #include "sidecar/contents/removals/removal_search.hpp"
+#include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
 #include "sidecar/transfer/undo/accidents.hpp"
 #include "sidecar/transfer/undo/definition_search.hpp"
@@ -41,6 +42,7 @@ public:
         const bool has_drop = count("kind", "drop") > 0;
         const auto total = plural(rows_.size(), "event", "events") + " in the backups from " +
                            moment_text(from_) + " to " + moment_text(to_) + '.' +
+                           (is_cut_short_ ? " The search stopped at its time limit." : "") +
                            (has_drop ? " A drop may be a purge, or the work of consumers." : "");
         output_.paragraph(total + " --since looks further back.");
         if (rows_.empty()) {
@@ -75,11 +77,13 @@ private:
 
     void search() {
         const auto warn = [&](const std::string& text) { output_.warning(printable(text)); };
-        auto list = list_removals(past_.chain, arguments_.recent_start(), deadline(), warn);
+        const auto end = deadline();
+        auto list = list_removals(past_.chain, arguments_.recent_start(), end, warn);
         auto found = find_definition_events(past_.chain, {list.from, Timestamp::max(), deadline()});
         std::ranges::for_each(found.warnings, warn);
         from_ = std::max(list.from, std::min(found.from, list.to));
         to_ = list.to;
+        is_cut_short_ = std::chrono::steady_clock::now() > end && has_unsearched_backups();
         auto repairs = find_changes_back(found.events);
         repairs.merge(find_withdrawn_limits(found.events));
         std::erase_if(found.events, [](const DefinitionEvent& event) {
@@ -96,6 +100,12 @@ private:
         }
         std::ranges::stable_sort(rows_, std::greater(),
                                  [](const ListedEvent& event) { return event.time.to; });
+    }
+
+    bool has_unsearched_backups() const {
+        const auto& ids = past_.chain.ids();
+        return from_ > arguments_.recent_start() && ids.size() > 1 &&
+               from_ >= time_of_backup(ids[1]);
     }
 
     // Whether it removed or changed a policy whose limit had caused an earlier loss.
@@ -273,6 +283,7 @@ private:
     DefinitionSet live_;
     Timestamp from_;  // the time that was searched
     Timestamp to_;
+    bool is_cut_short_ = false;
     std::string command_;  // the last that was suggested
 };
 
