@@ -258,11 +258,12 @@ private:
             return;
         }
         if (const long verdict = SSL_get_verify_result(handle); verdict != X509_V_OK) {
-            throw HttpFailure("the certificate of " + server_.origin() +
-                                  " is not trusted: " + X509_verify_cert_error_string(verdict),
-                              false,
-                              "Set " + std::string(options_.ca_variable) +
-                                  " to a file with the certificate of its CA.");
+            throw HttpFailure(
+                "the certificate of " + server_.origin() +
+                    " is not trusted: " + X509_verify_cert_error_string(verdict),
+                false,
+                "Set " + std::string(options_.ca_variable) +
+                    " to a file with the certificate of its CA. With `setup`, use --ca-file.");
         }
         if (error.category() == asio::error::get_ssl_category()) {
             const int reason = ERR_GET_REASON(static_cast<unsigned long>(error.value()));
