@@ -5,6 +5,7 @@
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/text.hpp"
 
 #include <poll.h>
 #include <sys/socket.h>
@@ -99,13 +100,13 @@ std::string ask_for_port(const std::string& name, const std::string& host,
     return answer;
 }
 
-// "name rabbit at port 25672" lines, after epmd's own port, as "rabbit, other".
-std::string known_nodes(const std::string& answer) {
-    std::string names;
+// "name rabbit at port 25672" lines, after epmd's own port.
+std::vector<std::string> known_nodes(const std::string& answer) {
+    std::vector<std::string> names;
     constexpr std::string_view before = "name ";
     for (auto at = answer.find(before, 4); at != std::string::npos; at = answer.find(before, at)) {
         at += before.size();
-        names += (names.empty() ? "" : ", ") + answer.substr(at, answer.find(' ', at) - at);
+        names.push_back(answer.substr(at, answer.find(' ', at) - at));
     }
     return names;
 }
@@ -121,7 +122,7 @@ std::uint16_t epmd_port_of(const std::string& name, const std::string& host,
         const auto names = known_nodes(ask({names_request}, host, addresses, patience));
         throw Error(ErrorCode::unreachable,
                     "node " + name + " is not running on " + host + ": epmd lists " +
-                        (names.empty() ? "no node" : "only " + names),
+                        (names.empty() ? "no node" : "only " + hot_backup::joined(names, ", ")),
                     "Start the broker, or specify the node name that `rabbitmqctl status` prints.");
     }
     if (answer.size() < port_response_length) {
@@ -136,6 +137,16 @@ bool is_registered(const std::string& name, const std::string& host, const Addre
         return ask_for_port(name, host, addresses, {deadline, interrupt})[1] == 0;
     } catch (const NoEpmd&) {
         return false;
+    }
+}
+
+std::vector<std::string> local_node_names(Clock::time_point deadline,
+                                          const std::function<void()>& interrupt) {
+    try {
+        return known_nodes(
+            ask({names_request}, "localhost", loopback_addresses(), {deadline, interrupt}));
+    } catch (const NoEpmd&) {
+        return {};
     }
 }
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 namespace erlang {
 
@@ -21,5 +22,9 @@ std::uint16_t epmd_port_of(const std::string& name, const std::string& host,
 // (unreachable) when nobody can tell.
 bool is_registered(const std::string& name, const std::string& host, const Addresses& addresses,
                    Clock::time_point deadline, const std::function<void()>& interrupt = {});
+
+// The nodes of this machine's epmd, without their host; none if no epmd listens. Throws as above.
+std::vector<std::string> local_node_names(Clock::time_point deadline,
+                                          const std::function<void()>& interrupt = {});
 
 }  // namespace erlang

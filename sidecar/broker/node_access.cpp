@@ -184,4 +184,11 @@ std::optional<erlang::NodeOptions> local_node_access(const NodeCredentials& cred
     return with_accepted_cookie(std::move(access), cookie_candidates(credentials.cookie_file));
 }
 
+std::vector<std::string> possible_local_brokers() {
+    auto names =
+        erlang::local_node_names(erlang::Clock::now() + local_node_timeout, throw_if_interrupted);
+    std::erase_if(names, [](const std::string& name) { return name.starts_with("rabbitmqcli"); });
+    return names;
+}
+
 }  // namespace hot_backup

@@ -30,4 +30,7 @@ erlang::NodeOptions node_access(const NodeCredentials& credentials, const std::s
 std::optional<erlang::NodeOptions> local_node_access(const NodeCredentials& credentials,
                                                      const std::string& node);
 
+// The Erlang nodes of this machine that may be brokers, without their host.
+std::vector<std::string> possible_local_brokers();
+
 }  // namespace hot_backup

@@ -68,14 +68,15 @@ void guard_running_nodes(const NodeArguments& given) {
         disk_guard().protect(std::move(*told));
         return;
     }
-    disk_guard().inquire_by([given](const std::string& node) -> std::optional<NodeLimits> {
+    const auto ask_for_limits = [given](const std::string& node) -> std::optional<NodeLimits> {
         try {
             const auto access = local_node_access(given.credentials, node);
             return access ? NodeInquiry(*access).limits() : std::nullopt;
         } catch (const Error&) {
             return std::nullopt;  // it is down, or this user may not connect
         }
-    });
+    };
+    disk_guard().inquire_by(ask_for_limits, possible_local_brokers);
     disk_guard().name_node(default_node());
     disk_guard().name_node(given.name);
 }
@@ -85,7 +86,7 @@ ExitCode set_up_and_run(const Invocation& invocation, Output& output) {
     const auto& repository = *invocation.repository;
     const auto& destination = traits.copy_destination;
     guard_running_nodes(traits.node);
-    scratch_cache().configure(traits.scratch);
+    scratch_cache().configure(traits.scratch, [&output](const auto& text) { output.note(text); });
     if (traits.cache != CacheUse::none) {
         enable_object_cache(traits.cache == CacheUse::routine);
     }

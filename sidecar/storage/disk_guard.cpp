@@ -12,12 +12,14 @@ namespace hot_backup {
 void DiskGuard::protect(NodeLimits node) {
     const std::lock_guard lock(mutex_);
     inquiry_ = {};
+    lister_ = {};
     nodes_ = {std::move(node)};
 }
 
-void DiskGuard::inquire_by(Inquiry inquiry) {
+void DiskGuard::inquire_by(Inquiry inquiry, NodeLister lister) {
     const std::lock_guard lock(mutex_);
     inquiry_ = std::move(inquiry);
+    lister_ = std::move(lister);
 }
 
 void DiskGuard::name_node(const std::string& node) {
@@ -30,11 +32,31 @@ void DiskGuard::name_node(const std::string& node) {
 std::vector<NodeLimits> DiskGuard::nodes() {
     const std::lock_guard lock(mutex_);
     for (const auto& name : std::exchange(unasked_, {})) {
-        if (auto node = inquiry_ ? inquiry_(name) : std::nullopt) {
-            nodes_.push_back(std::move(*node));
-        }
+        ask(name);
     }
     return nodes_;
+}
+
+std::optional<std::string> DiskGuard::find_unguarded_node() {
+    nodes();  // a named node may answer only to its full name
+    const std::lock_guard lock(mutex_);
+    std::optional<std::string> unguarded;
+    for (const auto& name : lister_ ? lister_() : std::vector<std::string>()) {
+        if (!answered_.contains(name) && !ask(name)) {
+            unguarded = name;
+        }
+    }
+    return unguarded;
+}
+
+bool DiskGuard::ask(const std::string& node) {
+    auto limits = inquiry_ ? inquiry_(node) : std::nullopt;
+    if (!limits) {
+        return false;
+    }
+    nodes_.push_back(std::move(*limits));
+    answered_.insert(node.substr(0, node.find('@')));
+    return true;
 }
 
 std::optional<std::string> DiskGuard::shortage(FileSystem& file_system, const Path& path,

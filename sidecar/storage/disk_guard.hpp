@@ -16,14 +16,18 @@ class DiskGuard {
 public:
     // Returns nothing unless the node runs on this machine and answers.
     using Inquiry = std::function<std::optional<NodeLimits>(const std::string& node)>;
+    // Returns the names of this machine's nodes, without their host.
+    using NodeLister = std::function<std::vector<std::string>()>;
 
     // For a command that works for one node: protects only that one from now on.
     void protect(NodeLimits node);
     // For other commands: each named node is asked once, when the answer is first needed.
-    void inquire_by(Inquiry inquiry);
+    void inquire_by(Inquiry inquiry, NodeLister lister = {});
     void name_node(const std::string& node);
 
     std::vector<NodeLimits> nodes();
+    // Also asks the nodes that were not named, and returns one whose limits remain unknown.
+    std::optional<std::string> find_unguarded_node();
 
     // Why `bytes` more do not fit at the existing `path`; nothing if they do. Frees the scratch
     // cache before it reports a shortage.
@@ -36,10 +40,14 @@ public:
     void before_write(const Path& file, std::uint64_t bytes);
 
 private:
+    bool ask(const std::string& node);
+
     std::mutex mutex_;
     Inquiry inquiry_;
+    NodeLister lister_;
     std::set<std::string> named_;
     std::vector<std::string> unasked_;
+    std::set<std::string> answered_;  // without their host
     std::vector<NodeLimits> nodes_;
     std::atomic<std::uint64_t> unchecked_bytes_ = 0;
 };

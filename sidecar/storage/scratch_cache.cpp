@@ -6,6 +6,7 @@
 #include "sidecar/storage/lease.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace hot_backup {
 namespace {
@@ -28,54 +29,81 @@ std::uint64_t scratch_limit() {
                 "Specify a size such as 2GB, or 0 to use no scratch space.");
 }
 
-std::string lack_of_space_in(const Path& directory) {
-    return "there is not enough free space in " + directory.string();
+Error lack_of_space_in(const Path& directory) {
+    return {ErrorCode::failed, "there is not enough free space in " + directory.string(),
+            "Set TMPDIR to a directory on a larger disk."};
 }
 
 }  // namespace
 
-void ScratchCache::configure(const ScratchOptions& options) {
+void ScratchCache::configure(const ScratchOptions& options, Notice notice) {
     if (options.use != ScratchUse::none) {
         scratch_limit();  // reports an invalid value before the command starts
     }
     clear();
     const std::lock_guard lock(mutex_);
     options_ = options;
-    directory_.clear();
+    notice_ = std::move(notice);
+    notice_thread_ = std::this_thread::get_id();
 }
 
 void ScratchCache::offer(const Digest& digest, std::string_view content) {
+    constexpr int reads_of_one_count = 2;  // the scan of a Raft log, and its replay
     const std::lock_guard lock(mutex_);
-    if (!is_worth_storing(digest, content.size())) {
+    if (options_.use == ScratchUse::none || entries_.contains(digest.bytes)) {
         return;
     }
+    offered_bytes_ += content.size();
+    const bool is_reread = ++times_offered_[digest.bytes] > reads_of_one_count;
     try {
-        store(digest, content);
+        if (is_worth_storing(is_reread)) {
+            store(digest, content);
+        }
     } catch (const Error& error) {
         has_failed_ = true;
-        drop(error.what());
+        drop(error);
+    }
+    if (is_reread) {
+        count_rereading(content.size());
     }
 }
 
-bool ScratchCache::is_worth_storing(const Digest& digest, std::uint64_t size) {
+bool ScratchCache::is_worth_storing(bool is_reread) const {
     constexpr std::uint64_t negligible_bytes = std::uint64_t{4} << 20;
-    constexpr int reads_of_one_count = 2;  // the scan of a Raft log, and its replay
-    if (options_.use == ScratchUse::none || has_failed_ || entries_.contains(digest.bytes)) {
-        return false;
+    const bool is_needed_again = options_.use == ScratchUse::at_once || is_reread;
+    return !has_failed_ && is_needed_again && offered_bytes_ > cache_size(negligible_bytes);
+}
+
+void ScratchCache::count_rereading(std::uint64_t size) {
+    constexpr std::uint64_t notable_bytes = std::uint64_t{100} << 20;
+    reread_bytes_ += size;
+    const bool can_tell = notice_ && std::this_thread::get_id() == notice_thread_;
+    if (obstacle_ && can_tell && reread_bytes_ > notable_bytes) {
+        const auto notice = std::exchange(notice_, {});
+        notice("Reading is slow without scratch space: " + std::string(obstacle_->what()) + ". " +
+               obstacle_->hint());
     }
-    offered_bytes_ += size;
-    const bool is_needed_again =
-        options_.use == ScratchUse::at_once || ++times_offered_[digest.bytes] > reads_of_one_count;
-    return is_needed_again && offered_bytes_ > cache_size(negligible_bytes);
+}
+
+// With a limit, the user has said how much space is safe to take.
+void ScratchCache::require_known_reserves() {
+    const auto node = guard_.find_unguarded_node();
+    if (node && !environment_value(scratch_limit_variable)) {
+        throw Error(ErrorCode::failed, "the disk limit of the local node " + *node + " is unknown",
+                    "Run the command as root with the plugin enabled there, or set " +
+                        std::string(scratch_limit_variable) + " to a size that is safe to use.");
+    }
 }
 
 void ScratchCache::store(const Digest& digest, std::string_view content) {
     if (directory_.empty()) {
+        require_known_reserves();
         directory_ = scratch_directory_on_disk(options_.directory);
     }
     const auto new_size = (file_ ? file_->size() : 0) + content.size();
     if (new_size > scratch_limit()) {
-        obstacle_ = std::string(scratch_limit_variable) + " is reached";
+        obstacle_ = Error(ErrorCode::failed, std::string(scratch_limit_variable) + " is reached",
+                          "Raise it if the disk has room.");
         return;
     }
     // A restore writes as much again, often to the same disk.
@@ -95,7 +123,7 @@ void ScratchCache::store(const Digest& digest, std::string_view content) {
     entries_.emplace(digest.bytes, file_->append(content));
 }
 
-// If no node has answered, one that this user cannot reach may still use the disk.
+// If no node has answered, one in another container may still use the disk.
 std::uint64_t ScratchCache::spare_space() {
     constexpr std::uint64_t max_assumed_reserve = std::uint64_t{16} << 30;
     const auto nodes = guard_.nodes();
@@ -114,7 +142,7 @@ void ScratchCache::watch_disk() {
             drop(lack_of_space_in(directory_));
         }
     } catch (const Error& error) {
-        drop(error.what());
+        drop(error);
     }
 }
 
@@ -134,14 +162,18 @@ std::optional<std::uint64_t> ScratchCache::read(const Digest& digest, ByteRange 
         return file_->read(entry->second, range, pages);
     } catch (const Error& error) {
         has_failed_ = true;
-        drop(error.what());
+        drop(error);
         return std::nullopt;
     }
 }
 
 void ScratchCache::clear() {
     const std::lock_guard lock(mutex_);
-    drop({});
+    entries_.clear();
+    file_.reset();
+    obstacle_.reset();
+    directory_.clear();
+    reread_bytes_ = 0;
     has_failed_ = false;
     offered_bytes_ = 0;
     times_offered_.clear();
@@ -158,13 +190,13 @@ bool ScratchCache::make_room_at(const Path& path) {
 
 std::string ScratchCache::obstacle() {
     const std::lock_guard lock(mutex_);
-    return obstacle_;
+    return obstacle_ ? obstacle_->what() : "";
 }
 
-void ScratchCache::drop(std::string reason) {
+void ScratchCache::drop(const Error& reason) {
     entries_.clear();
     file_.reset();
-    obstacle_ = std::move(reason);
+    obstacle_ = reason;
 }
 
 // The guard is constructed first, so it outlives the watcher.

@@ -1,11 +1,13 @@
 // Scratch cache: keeps content that this process will read again in a scratch file, by its digest.
 //
 // It takes at most half of the free space above the reserve of the running nodes, and frees all of
-// it as soon as the disk runs short, even while the process is idle. A failure of its file is only
-// a cache miss. Thread-safe.
+// it as soon as the disk runs short, even while the process is idle. Beside a node whose reserve is
+// unknown, it takes only what the user allows. A failure of its file is only a cache miss.
+// Thread-safe.
 #pragma once
 
 #include "sidecar/base/checksum.hpp"
+#include "sidecar/base/error.hpp"
 #include "sidecar/storage/scratch_file.hpp"
 #include "sidecar/storage/scratch_location.hpp"
 
@@ -19,8 +21,11 @@ class DiskGuard;
 
 class ScratchCache {
 public:
-    // It is off until this is called.
-    void configure(const ScratchOptions& options);
+    using Notice = std::function<void(const std::string& text)>;
+
+    // It is off until this is called. If a lack of space causes much rereading, `notice` gets the
+    // reason and the remedy: once, and only in the calling thread.
+    void configure(const ScratchOptions& options, Notice notice = {});
 
     // Called each time `content` was read from its source. Stores it if that pays and it fits.
     void offer(const Digest& digest, std::string_view content);
@@ -42,19 +47,24 @@ private:
     friend ScratchCache& scratch_cache();
     explicit ScratchCache(DiskGuard& guard) : guard_(guard) {}
 
-    bool is_worth_storing(const Digest& digest, std::uint64_t size);
+    bool is_worth_storing(bool is_reread) const;
     void store(const Digest& digest, std::string_view content);
+    void require_known_reserves();
+    void count_rereading(std::uint64_t size);
     std::uint64_t spare_space();
     void watch_disk();
-    void drop(std::string reason);
+    void drop(const Error& reason);
 
     DiskGuard& guard_;
     std::mutex mutex_;
     ScratchOptions options_;
+    Notice notice_;
+    std::thread::id notice_thread_;
     Path directory_;  // chosen when it is first needed
     bool has_failed_ = false;
-    std::string obstacle_;
+    std::optional<Error> obstacle_;
     std::uint64_t offered_bytes_ = 0;
+    std::uint64_t reread_bytes_ = 0;
     std::map<Key, int> times_offered_;
     std::optional<ScratchFile> file_;
     std::map<Key, ScratchFile::Entry> entries_;

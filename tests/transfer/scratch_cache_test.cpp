@@ -71,14 +71,27 @@ struct Reader : SharedStore {
                              ++polls;
                          }};
 
+    std::vector<std::string> notices;
+
     Reader() {
         disk_guard().protect({});
-        scratch_cache().configure({ScratchUse::at_once, disk});
+        keep_scratch_in(disk);
     }
     ~Reader() {
         ::unsetenv(limit_variable);
         scratch_cache().configure({});
         disk_guard().protect({});
+    }
+
+    void keep_scratch_in(const std::string& place) {
+        scratch_cache().configure({ScratchUse::at_once, place},
+                                  [this](const std::string& text) { notices.push_back(text); });
+    }
+
+    static void add_local_node(const std::string& name, const std::optional<NodeLimits>& limits) {
+        disk_guard().inquire_by(
+            [=](const std::string& asked) { return asked == name ? limits : std::nullopt; },
+            [=] { return std::vector{name}; });
     }
 
     void read_queue(BackupDirectory& from, std::uint64_t queue) const {
@@ -118,6 +131,7 @@ TEST_CASE_METHOD(Reader, "scratch: interleaved queues read the backup and the sc
     CHECK(fetched <= store_size * 12 / 10);
     CHECK(bytes_read_by_process() - before <= store_size * 12 / 10);
     CHECK_FALSE(data.rereads());
+    CHECK(notices.empty());
 
     BackupDirectory reopened(repository, id, [](std::uint64_t bytes) { CHECK(bytes == 0); });
     CHECK((reopened.read(file, 0, store_size) == content));
@@ -175,25 +189,35 @@ TEST_CASE_METHOD(Reader, "scratch: without room, queues are read in batches") {
         leave_no_room();
         obstacle = "not enough free space";
     }
+    SECTION("within the reserve of a node that the command does not name") {
+        add_local_node("other", NodeLimits{posix_file_system().space(disk).total - 1, 0, {disk}});
+        obstacle = "not enough free space";
+    }
+    SECTION("beside a node that does not answer") {
+        add_local_node("silent", std::nullopt);
+        obstacle = "local node silent is unknown";
+    }
     SECTION("with a limit of 0") {
         ::setenv(limit_variable, "0", 1);
         obstacle = limit_variable;
     }
     SECTION("in memory") {
-        scratch_cache().configure({ScratchUse::at_once, "/dev/shm"});
+        keep_scratch_in("/dev/shm");
         obstacle = "is in memory";
     }
     SECTION("without the directory") {
         obstacle = directory / "absent";
-        scratch_cache().configure({ScratchUse::at_once, obstacle});
+        keep_scratch_in(obstacle);
     }
     read_all_queues();
     CHECK_FALSE(scratch_file());
     CHECK(data.rereads());
-    CHECK_THAT(scratch_cache().obstacle(), Catch::Contains(obstacle));
+    REQUIRE(notices.size() == 1);
+    CHECK_THAT(notices[0], Catch::Contains(obstacle));
 }
 
-TEST_CASE_METHOD(Reader, "scratch: a limit keeps the part that fits") {
+TEST_CASE_METHOD(Reader, "scratch: a limit keeps the part that fits, also beside a silent node") {
+    add_local_node("silent", std::nullopt);
     ::setenv(limit_variable, "24MiB", 1);
     read_all_queues();
     CHECK(fs::file_size(scratch_file().value()) <= 24 * mib);
