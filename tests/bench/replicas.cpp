@@ -1,9 +1,6 @@
 // Measures what three nodes store in one repository: with shared replicas, with separate copies,
-// and in restic. Several queues also run a prototype that stores each Raft entry once.
-#include "sidecar/base/checksum.hpp"
-#include "sidecar/rabbitmq/ra_segment.hpp"
-#include "sidecar/rabbitmq/wal_record.hpp"
-#include "sidecar/repository/format/codec.hpp"
+// and in restic.
+#include "sidecar/base/big_endian.hpp"
 #include "sidecar/storage/file_system.hpp"
 #include "tests/bench/statistics.hpp"
 #include "tests/bench/steps.hpp"
@@ -16,7 +13,6 @@
 
 #include <fstream>
 #include <random>
-#include <set>
 
 namespace replicas_bench {
 namespace {
@@ -35,72 +31,6 @@ struct Options {
 double size_of(const Path& directory) {
     return std::stod(bench::checked("sh", {"-c", "sync; du -s -B1 \"$0\"", directory}).output);
 }
-
-// The prototype: each distinct entry once, and each member's record headers, from which a restore
-// would rebuild its files. It omits the index that a real format needs.
-class EntryStore {
-public:
-    void add(const Path& directory) {
-        for (const auto& file : fs::recursive_directory_iterator(directory)) {
-            if (file.path().extension() == ".wal") {
-                add_log(read_whole(posix_file_system(), file), ends_[file]);
-            } else if (file.path().extension() == ".segment") {
-                add_segment(read_whole(posix_file_system(), file), ends_[file]);
-            }
-        }
-    }
-
-    double size() {
-        for (auto* pending : {&entries_, &headers_}) {
-            for (std::size_t at = 0; at < pending->size(); at += extent) {
-                const auto piece = std::string_view(*pending).substr(at, extent);
-                const auto packed = compress(piece).size();
-                size_ += static_cast<double>(packed > 0 ? packed : piece.size());
-            }
-            pending->clear();
-        }
-        return size_;
-    }
-
-private:
-    static constexpr std::size_t extent = std::size_t{256} << 10;
-
-    void add_entry(std::string_view header, std::string_view entry) {
-        headers_ += header;
-        entries_ += known_.insert(checksum(entry).bytes).second ? entry : "";
-    }
-
-    void add_log(std::string_view log, std::uint64_t& end) {
-        const auto read = [&](std::size_t at, std::size_t size) {
-            return log.substr(std::min(at, log.size()), size);
-        };
-        end = std::max(end, wal_magic.size());
-        while (const auto record = read_wal_record(read, end)) {
-            add_entry(read(end, record->entry_offset - end),
-                      read(record->entry_offset, record->end - record->entry_offset));
-            end = record->end;
-        }
-    }
-
-    void add_segment(std::string_view segment, std::uint64_t& slots) {
-        for (const auto header = parse_ra_segment_header(segment); header && slots < header->slots;
-             ++slots) {
-            const auto bytes =
-                segment.substr(ra_segment_header + slots * ra_slot_size(2), ra_slot_size(2));
-            if (bytes.size() < ra_slot_size(2) || parse_ra_slot(bytes).offset == 0) {
-                return;
-            }
-            add_entry(bytes,
-                      segment.substr(parse_ra_slot(bytes).offset, parse_ra_slot(bytes).size));
-        }
-    }
-
-    std::map<Path, std::uint64_t> ends_;
-    std::set<decltype(Digest::bytes)> known_;
-    std::string entries_;
-    std::string headers_;
-    double size_ = 0;
-};
 
 class Comparison {
 public:
@@ -267,22 +197,14 @@ private:
         create("separate", false);
         create("shared", true);
         restic("restic", with_directories({"backup"}));
-        std::vector sizes{size_of(files_ / "shared"), size_of(files_ / "separate"),
-                          size_of(files_ / "restic")};
-        if (options_.queues > 1) {
-            for (const Path directory : with_directories({})) {
-                entries_.add(directory / "quorum");
-            }
-            sizes.push_back(entries_.size());
-        }
-        return sizes;
+        return {size_of(files_ / "shared"), size_of(files_ / "separate"),
+                size_of(files_ / "restic")};
     }
 
     const Options options_;
     harness::TempDir files_;
     harness::Cluster cluster_;
     std::mt19937_64 random_{1};
-    EntryStore entries_;
 };
 
 }  // namespace
@@ -302,8 +224,7 @@ int command(int argc, char** argv) {
     CLI11_PARSE(app, argc, argv);
 
     Comparison comparison(options);
-    std::printf("%-28s %9s %9s %9s %9s\n", "bytes for each message", "shared", "separate", "restic",
-                options.queues > 1 ? "prototype" : "");
+    std::printf("%-28s %9s %9s %9s\n", "bytes for each message", "shared", "separate", "restic");
     if (options.queues == 1) {
         comparison.measure_growth("stream", "stream", "stream", false);
     }
