@@ -145,7 +145,8 @@ done
 
 if [ -n "$carried" ] && is_selected upgrade; then
     run "upgrade from 1.0.0 on Debian's RabbitMQ" sh "$matrix/upgrade.sh" be909c6
-    run "upgrade from 1.1.0 on the default RabbitMQ" env -u HOT_BACKUP_TEST_RABBITMQ sh "$matrix/upgrade.sh"
+    run "upgrade from 1.1.0 on the default RabbitMQ" env -u HOT_BACKUP_TEST_RABBITMQ sh "$matrix/upgrade.sh" ee350c0
+    run "upgrade from the last release" env -u HOT_BACKUP_TEST_RABBITMQ sh "$matrix/upgrade.sh"
 fi
 
 if [ -n "$carried" ] && is_selected compare; then
