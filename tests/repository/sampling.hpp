@@ -6,12 +6,14 @@
 
 namespace sampling {
 
-inline bool is_enabled() {
 #ifdef HOT_BACKUP_SANITIZE
-    return !harness::is_soak();
+inline constexpr bool is_sanitized = true;
 #else
-    return false;
+inline constexpr bool is_sanitized = false;
 #endif
+
+inline bool is_enabled() {
+    return is_sanitized && !harness::is_soak();
 }
 
 // The step of an exhaustive loop.

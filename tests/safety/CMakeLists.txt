@@ -10,7 +10,7 @@ add_hot_backup_test(safety.pins
 add_hot_backup_test(safety.cost
     LABEL unit
     SOURCES cost_test.cpp)
-# With HOT_BACKUP_SOAK=1 it plays a hundred times the seeds.
+# With HOT_BACKUP_SOAK=1 the release build plays a hundred times the seeds.
 add_hot_backup_test(safety.model
     LABEL unit
     TIMEOUT 7200

@@ -16,7 +16,9 @@ template <class Play>
 void play_seeds(unsigned usual_count, std::initializer_list<const char*> situations, Play play) {
     const char* only = std::getenv("HOT_BACKUP_SEED");
     const unsigned first = only != nullptr ? static_cast<unsigned>(std::stoul(only)) : 0;
-    const unsigned seeds = only != nullptr ? 1 : usual_count * (harness::is_soak() ? 100 : 1);
+    // With sanitizers, a hundred times the seeds would take half a day.
+    const bool plays_more = harness::is_soak() && !sampling::is_sanitized;
+    const unsigned seeds = only != nullptr ? 1 : usual_count * (plays_more ? 100 : 1);
     Situations coverage;
     for (unsigned seed = first; seed < first + seeds; seed += sampling::stride(5)) {
         const auto storage = std::array{Storage::disk, Storage::object_storage,
