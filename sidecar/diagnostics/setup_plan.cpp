@@ -3,6 +3,8 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/diagnostics/setup_survey.hpp"
 #include "sidecar/diagnostics/setup_undo_log.hpp"
+#include "sidecar/repository/encryption/key_ring.hpp"
+#include "sidecar/repository/encryption/key_text.hpp"
 #include "sidecar/repository/format/log_pattern.hpp"
 #include "sidecar/storage/store_settings.hpp"
 
@@ -127,6 +129,12 @@ void choose_local_settings(NodeControl& node, const MemberSettings& member,
     plan.changes.insert(plan.local.runtime_changes.begin(), plan.local.runtime_changes.end());
 }
 
+bool stores_other_key(const SetupPlan& plan, const std::string& written_key) {
+    const auto given = plan.wanted.files.find(setup_key_setting);
+    return given != plan.wanted.files.end() && !written_key.empty() &&
+           key_name(key_from_text(given->second)) != written_key;
+}
+
 void check_member_machine(NodeControl& node, const MemberSettings& member, const SetupPlan& plan,
                           const SetupWarning& warn) {
     std::vector<std::string> locations{member.repository};
@@ -150,6 +158,11 @@ void check_member_machine(NodeControl& node, const MemberSettings& member, const
         if (name == setup_key_setting && !plan.local.is_encrypted) {
             throw Error(ErrorCode::usage, pending + ", so backups would not be encrypted",
                         "Name that key with --key-file, or restart the node. Nothing was changed.");
+        }
+        if (name == setup_key_setting && stores_other_key(plan, survey.at("written_key"))) {
+            throw Error(
+                ErrorCode::usage, pending + ", and would replace this key at a restart",
+                "Name that key with --key-file, or remove it from the file. Nothing was changed.");
         }
         warn(pending + ". From the next restart, it overrides what setup stores");
     }

@@ -2,6 +2,8 @@
 
 #include "sidecar/broker/setting_table.hpp"
 #include "sidecar/diagnostics/check_settings.hpp"
+#include "sidecar/repository/encryption/key_ring.hpp"
+#include "sidecar/repository/encryption/key_source.hpp"
 
 #include <algorithm>
 
@@ -20,6 +22,20 @@ std::vector<std::string> written_storage_settings(const SettingsFiles& files) {
     add_if_written(setting_table::encryption_key_file);
     std::ranges::for_each(setting_table::store_settings, add_if_written);
     return names;
+}
+
+std::string written_key_name(const SettingsFiles& files) {
+    const auto& setting = setting_table::encryption_key_file;
+    const auto path = value_in_files(files, setting.in_settings, setting.in_terms);
+    std::error_code error;
+    if (!std::filesystem::is_regular_file(path, error)) {
+        return {};
+    }
+    try {
+        return key_name(read_key_file(path));
+    } catch (const Error&) {
+        return {};
+    }
 }
 
 std::string path_without_links(const Path& path) {
@@ -41,7 +57,9 @@ Json survey_machine(NodeInquiry& node, const std::vector<std::string>& locations
             inside.push_back(location);
         }
     }
-    return {{"written", written_storage_settings(find_settings_files(&node))},
+    const auto files = find_settings_files(&node);
+    return {{"written", written_storage_settings(files)},
+            {"written_key", written_key_name(files)},
             {"in_data_directory", inside}};
 }
 

@@ -294,6 +294,10 @@ struct MoveToBucket {
     void refuse_pending_key() const {
         typed(broker, "echo 'hot_backup.encryption.key_file = $(HOME)/key' >> rabbitmq.conf");
         CHECK_THAT(typed(broker, setup + " --yes", 2), Catch::Contains("would not be encrypted"));
+        typed(broker,
+              "umask 077 && rabbitmq-hot-backup key generate > other.key && "
+              "echo hot_backup.encryption.key_file = $PWD/other.key >> rabbitmq.conf");
+        CHECK_THAT(typed(broker, complete + " --replace", 2), Catch::Contains("replace this key"));
         typed(broker, "sed -i /encryption.key_file/d rabbitmq.conf");
     }
 
