@@ -190,15 +190,9 @@ LocalPlan NodeControl::propose_local(const LocalSettings& wanted) {
 }
 
 void NodeControl::store_local(const std::string& copy_to) {
-    try {
-        for (const auto& [member, changes] : proposed_) {
-            granted(call_on(member, "local_changes", "store",
-                            {local_changes_term(changes), erlang::binary(copy_to)}));
-        }
-    } catch (const Error& error) {
-        throw Error(error, error.what(),
-                    "Some nodes may have the new settings already. Remove the cause, and repeat "
-                    "the command with the same files.");
+    for (const auto& [member, changes] : proposed_) {
+        granted(call_on(member, "local_changes", "store",
+                        {local_changes_term(changes), erlang::binary(copy_to)}));
     }
     proposed_.clear();
 }

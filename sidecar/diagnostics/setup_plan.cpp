@@ -294,6 +294,11 @@ SetupPlan plan_setup(NodeControl& node, const SetupWishes& wishes, const SetupWa
         }
     }
     check_log_pattern(node, wishes.message_log, warn);
+    if (plan.changes.contains("repository")) {
+        warn("also add `hot_backup.repository = " + wishes.repository +
+             "` to rabbitmq.conf on every node. Otherwise, the restore of a stopped node looks in "
+             "the old repository");
+    }
     return plan;
 }
 

@@ -114,11 +114,17 @@ RecoveryInstructions recovery_instructions(const std::vector<MemberSettings>& me
         add_reader_variables(*kind, role, variables, recovery);
     }
     recovery.command += "rabbitmq-hot-backup restore latest --everything --keep-deadlines";
+    // The same path may be another disk on each node.
+    const std::string mounting =
+        std::string(", to mount at that path") +
+        (locations.size() < members.size()
+             ? ". If each node has its own, keep all, and add the others with --with"
+             : "");
     for (const auto& location : locations) {
         recovery.command += location == locations.front() ? " --repository " : " --with ";
         recovery.command += shell_word(location);
         if (!store_kind(location)) {
-            recovery.keep.push_back({"the backups in " + location + ", to mount at that path", ""});
+            recovery.keep.push_back({"the backups in " + location + mounting, ""});
         }
     }
     recovery.command += key_option;

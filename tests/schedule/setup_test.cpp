@@ -394,6 +394,7 @@ TEST_CASE("setup moves a broker to an encrypted bucket, and prints the command t
     CHECK_THAT(printed, Catch::Contains("local backups are encrypted") &&
                             !Catch::Contains(S3Server::secret_key));
     CHECK(backups(site.old_copy).size() == 2);
+    CHECK_THAT(typed(site.broker, site.setup + " --dry-run"), Catch::Contains("Also keep this"));
 
     const auto again = json::parse(typed(site.broker, site.complete + " --dry-run --json"));
     CHECK(again["set"].empty());

@@ -224,6 +224,20 @@ RecoveryInstructions recovery_after(const SetupPlan& plan, NodeControl& node) {
     return recovery_instructions(members, node.store_variables());
 }
 
+void apply_setup(const SetupPlan& plan, NodeControl& node, const std::string& user) try {
+    node.store_local(plan.value("copy_to"));
+    if (!plan.changes.empty()) {
+        node.change_settings(plan.changes, user);
+    }
+} catch (const Error& error) {
+    if (plan.local.changed.empty()) {
+        throw;
+    }
+    throw Error(error, error.what(),
+                "Some nodes may have the new settings already. Remove the cause, and repeat "
+                "the command with the same files.");
+}
+
 void prove_setup(const SetupArguments& arguments, NodeControl& node, OrderedJson summary,
                  Output& output) {
     const char* phase = "backup and copy";
@@ -262,7 +276,9 @@ ExitCode setup_command(const SetupArguments& arguments, Output& output) {
     summary["configuration"] = plan.configuration_lines();
     if (arguments.dry_run) {
         if (plan.local.changed.empty()) {
-            summary["recovery"] = recovery_json(recovery_after(plan, node));
+            const auto recovery = recovery_after(plan, node);
+            summary["recovery"] = recovery_json(recovery);
+            print_recovery_instructions(recovery, output);
         }
         output.line("dry run: nothing was changed");
         output.summary(std::move(summary));
@@ -272,10 +288,7 @@ ExitCode setup_command(const SetupArguments& arguments, Output& output) {
         make_key_file(wishes.key_file, *new_key);
         output.line("key " + key_name(*new_key) + " written to " + printable(wishes.key_file));
     }
-    node.store_local(plan.value("copy_to"));
-    if (!plan.changes.empty()) {
-        node.change_settings(plan.changes, arguments.user);
-    }
+    apply_setup(plan, node, arguments.user);
     const auto recovery = recovery_after(plan, node);
     summary["recovery"] = recovery_json(recovery);
     try {
