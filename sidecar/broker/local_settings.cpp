@@ -61,6 +61,11 @@ public:
                 require_changeable(node, name);
                 change(node, name, std::nullopt);
             }
+            if (member.required_by_files.contains(name)) {
+                throw local_refusal(
+                    "the configuration file of " + node + " requires " + name,
+                    "Remove it from hot_backup.required_settings there, and restart the node.");
+            }
         }
         if (required_.erase(name) == 0 && !plan_.changed.contains(name)) {
             throw local_refusal("setup has not stored " + name,

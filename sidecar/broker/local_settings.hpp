@@ -28,7 +28,8 @@ struct MemberLocalSettings {
     std::set<std::string> configured = {};  // in its configuration files
     std::set<std::string> stored = {};
     std::set<std::string> required = {};  // hot_backup.required_settings
-    bool can_store = true;                // false for plugin 1.2.0
+    std::set<std::string> required_by_files = {};
+    bool can_store = true;  // false for plugin 1.2.0
 
     bool has(const std::string& name) const {
         return configured.contains(name) || stored.contains(name);

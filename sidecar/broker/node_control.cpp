@@ -158,7 +158,8 @@ MemberLocalSettings NodeControl::local_settings_of(const std::string& member) {
         const auto names = as_json(call_on(member, "local_changes", "describe"));
         return {.configured = names.at("configured"),
                 .stored = names.at("stored"),
-                .required = names.at("required")};
+                .required = names.at("required"),
+                .required_by_files = names.at("required_by_files")};
     }
     MemberLocalSettings older{.can_store = false};
     for (const auto& [setting, source] : sources.items()) {

@@ -50,6 +50,8 @@ TEST_CASE("setup does not override a configuration file") {
     CHECK(plan_for(members, {.files = {{url, "old"}}}).changed.empty());
     CHECK_THROWS_WITH(plan_for(members, {.files = {{url, "new"}}}), Contains("configuration file"));
     CHECK_THROWS_WITH(plan_for(members, {.removed = {url}}), Contains("configuration file"));
+    const LocalMembers requiring{{"a", {.stored = {url}, .required_by_files = {url}}}};
+    CHECK_THROWS_WITH(plan_for(requiring, {.removed = {url}}), Contains("requires notify.url"));
 }
 
 TEST_CASE("a key in use is recognized in any form, and never replaced") {

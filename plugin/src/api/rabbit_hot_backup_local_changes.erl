@@ -19,7 +19,8 @@
 -define(KEY, <<"encryption.key_file">>).
 -define(TRIAL, ".trial-").
 
--spec describe() -> #{configured := [binary()], stored := [binary()], required := [binary()]}.
+-spec describe() -> #{configured := [binary()], stored := [binary()], required := [binary()],
+                      required_by_files := [binary()]}.
 %% The names of the settings in effect, by their source.
 describe() ->
     Configured = [Name || #{name := Name} = Setting <- rabbit_hot_backup_setting_table:all(),
@@ -28,7 +29,8 @@ describe() ->
     %% The disk counts, so that `setup` replaces a file that was deleted under the running node.
     Stored = rabbit_hot_backup_local_settings:read(rabbit_hot_backup_local_settings:directory()),
     #{configured => Configured, stored => maps:keys(Stored) -- Configured,
-      required => rabbit_hot_backup_settings:required(rabbit_hot_backup_parameter:read())}.
+      required => rabbit_hot_backup_settings:required(rabbit_hot_backup_parameter:read()),
+      required_by_files => rabbit_hot_backup_settings:required(#{})}.
 
 -spec content(Name :: binary()) -> {ok, binary()} | failure().
 %% The value of a setting that describe/0 lists, or the content of the file that it names.
