@@ -140,6 +140,24 @@ CheckResult ProtectionRules::absent_parts(const Path& place, const BackupFacts& 
     return result;
 }
 
+CheckResult ProtectionRules::copy_failure(Timestamp resolved_at) const {
+    return failure_of("copy", "off-site copy", "copy_failing", resolved_at);
+}
+
+// While the destination is unreadable, only the nodes know whether the last copy is too old.
+std::optional<CheckResult> ProtectionRules::accepted_copy_outage() {
+    auto failure = copy_failure();
+    failure.accept("copies", settings_.value("accepted_warnings"));
+    if (!failure.is_accepted || demanded_age || is_cached) {
+        return std::nullopt;
+    }
+    const auto reports = node->member_reports();
+    const bool is_protected =
+        reports.is_object() &&
+        std::ranges::all_of(ClusterVerdict(reports).problems(), &CheckResult::is_accepted);
+    return is_protected ? std::optional(failure) : std::nullopt;
+}
+
 CheckResult ProtectionRules::copies(const CopyReader& read) {
     const auto destination = settings_.value("copy_to");
     if (destination.empty() && !skip_jobs() && backups && !is_elsewhere()) {
@@ -152,7 +170,15 @@ CheckResult ProtectionRules::copies(const CopyReader& read) {
         return {CheckResult::failed, "hot_backup.copy_to is the repository itself",
                 "Set it to a location on another machine or disk.", "copy_is_repository"};
     }
-    const auto copied = read(destination, false);
+    std::optional<JudgedRepository> copied;
+    try {
+        copied = read(destination, false);
+    } catch (const Error&) {
+        if (const auto outage = accepted_copy_outage()) {
+            return *outage;
+        }
+        throw;
+    }
     if (is_standby() && !demanded_age) {
         return {CheckResult::skipped, "the node is a standby"};
     }
@@ -170,7 +196,7 @@ CheckResult ProtectionRules::copies(const CopyReader& read) {
     const auto instant = copied->last_good.instant;
     // A newer backup there resolves a failure, unless only other members have copied it.
     const auto own = parts_known_to(copied->node.node, *copied)[copied->node.node];
-    const auto failure = failure_of("copy", "off-site copy", "copy_failing", own.instant);
+    const auto failure = copy_failure(own.instant);
     result.add(copied->is_listed || failure.status == CheckResult::warning ? failure : unchecked);
     if (copied->last_good && result.status != CheckResult::failed &&
         failure.status == CheckResult::skipped && plugin_ && backups &&

@@ -72,6 +72,8 @@ private:
     CheckResult backup() const;
     CheckResult messages() const;
     CheckResult manual_copies(const CopyReader& read);
+    std::optional<CheckResult> accepted_copy_outage();
+    CheckResult copy_failure(Timestamp resolved_at = {}) const;
     CheckResult place_copy(const Path& destination, const JudgedRepository& copy);
     CheckResult absent_parts(const Path& place, const BackupFacts& facts) const;
     CheckResult external_schedule() const;

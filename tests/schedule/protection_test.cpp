@@ -197,6 +197,10 @@ struct WatchedNode {
                        "schedule_rare,no_drill,copy_on_same_disk,copy_failing,never_copied");
         CHECK(run_round()["outcome"] == "failed");
         CHECK(page()["problems"] == json::array());
+        std::filesystem::remove(files / "copies");
+        write_file(files / "copies", "an unusable destination");
+        CHECK(run_on(broker, {"check", "--strict"}).exit_code == 0);
+        CHECK(run_on(broker, {"check", "--max-age", "1d"}).exit_code == 1);
         mount("away", "copies");
         CHECK(run_round()["outcome"] == "done");
         mount("copies", "away");
