@@ -5,6 +5,7 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/conf_file.hpp"
 #include "sidecar/broker/configured_node.hpp"
+#include "sidecar/broker/local_settings.hpp"
 #include "sidecar/broker/setting_table.hpp"
 #include "sidecar/broker/shell_variables.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
@@ -231,7 +232,7 @@ fs::path local_settings_directory(const std::string& script) {
     const auto node = with_default_host(configured_node(script));
     const auto usual = environment_value("SYS_PREFIX").value_or("") + "/var/lib/rabbitmq/mnesia";
     const std::string data = path("MNESIA_DIR", path("MNESIA_BASE", usual) / node);
-    return data.substr(0, data.find_last_not_of('/') + 1) + "-backup_secrets";
+    return data.substr(0, data.find_last_not_of('/') + 1) + local_settings_suffix;
 }
 
 void add_local_settings(Reader& reader) {

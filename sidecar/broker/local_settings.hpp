@@ -10,6 +10,9 @@
 
 namespace hot_backup {
 
+// Appended to the data directory, it names their directory: rabbit_hot_backup_local_settings.
+inline constexpr const char* local_settings_suffix = "-backup_secrets";
+
 using SettingValues = std::map<std::string, std::string>;  // by name without `hot_backup.`
 
 // Changes to `encryption.key_file`, `notify.url`, and `s3.*`, `azure.*` and `gs.*`, also under

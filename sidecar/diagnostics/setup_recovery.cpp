@@ -1,6 +1,7 @@
 #include "sidecar/diagnostics/setup_recovery.hpp"
 
 #include "sidecar/base/shell_word.hpp"
+#include "sidecar/broker/local_settings.hpp"
 #include "sidecar/broker/setting_table.hpp"
 #include "sidecar/storage/store_address.hpp"
 
@@ -10,6 +11,7 @@
 namespace hot_backup {
 namespace {
 
+constexpr std::string_view backup_key = "the key, without which no backup opens";
 constexpr std::string_view storage_credentials = "the storage credentials";
 constexpr std::string_view storage_certificate = "the storage's CA certificate";
 
@@ -46,8 +48,23 @@ constexpr auto reader_variables = std::to_array<ReaderVariable>({
     {StoreKind::google, "HOT_BACKUP_GS_CA_FILE", storage_certificate},
 });
 
+// The names in the manual, under which the operator has probably kept the originals.
+std::string usual_file_name(std::string_view what) {
+    if (what == backup_key) {
+        return "hot-backup.key";
+    }
+    return what == storage_certificate ? "ca.pem" : "credentials";
+}
+
 // Returns the file's word in the command.
 std::string keep_file(std::string_view what, const Path& file, RecoveryInstructions& recovery) {
+    const bool is_stored_by_setup = file.parent_path().string().ends_with(local_settings_suffix);
+    if (is_stored_by_setup) {
+        auto name = usual_file_name(what);
+        recovery.keep.push_back(
+            {std::string(what) + " (as given to setup; name it " + name + ')', file.string()});
+        return name;
+    }
     const bool is_name_taken = std::ranges::any_of(recovery.keep, [&](const RecoveryItem& item) {
         return Path(item.file).filename() == file.filename();
     });
@@ -77,7 +94,10 @@ void add_reader_variables(StoreKind kind, StoreRole role, const StoreVariables& 
                                                 : keep_file(variable.file, found->second, recovery);
         recovery.command += std::string(variable.name) + '=' + word + ' ';
     }
-    if (std::ranges::count(recovery.keep, storage_credentials, &RecoveryItem::what) == 0) {
+    const auto is_credentials = [](const RecoveryItem& item) {
+        return item.what.starts_with(storage_credentials);
+    };
+    if (std::ranges::none_of(recovery.keep, is_credentials)) {
         recovery.keep.push_back({"access to the storage: the node's role or variables", ""});
     }
 }
@@ -106,8 +126,7 @@ RecoveryInstructions recovery_instructions(const std::vector<MemberSettings>& me
     RecoveryInstructions recovery;
     std::string key_option;
     if (const auto key = settings.find("encryption.key_file"); key != settings.end()) {
-        key_option = " --key-file " +
-                     keep_file("the key, without which no backup opens", key->second, recovery);
+        key_option = " --key-file " + keep_file(backup_key, key->second, recovery);
     }
     if (const auto kind = store_kind(locations.front())) {
         const auto role = settings.contains("copy_to") ? StoreRole::copy : StoreRole::repository;

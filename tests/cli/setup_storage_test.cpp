@@ -108,6 +108,14 @@ TEST_CASE("the restore command has the settings that the copy has or inherits") 
     CHECK(bucket.keep[0].file == "/etc/my key");
     CHECK(bucket.keep[1].file == "/etc/far");
 
+    members[0].chosen = {{"copy_to", "s3://b/p"},
+                         {"encryption.key_file", "/n-backup_secrets/encryption.key_file"},
+                         {"s3.credentials_file", "/n-backup_secrets/s3.credentials_file"}};
+    const auto repeated = recovery_instructions(members, {});
+    CHECK(repeated.command == "AWS_SHARED_CREDENTIALS_FILE=credentials " + restore +
+                                  " --repository s3://b/p --key-file hot-backup.key");
+    CHECK(repeated.keep.size() == 2);
+
     members.resize(3);
     members[0].chosen = {{"copy_to", "/mnt/a"}};
     members[1].chosen = members[0].chosen;

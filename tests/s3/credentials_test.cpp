@@ -78,6 +78,10 @@ TEST_CASE("the first place that has a key counts") {
         const Variables set{{"AWS_ACCESS_KEY_ID", "half"}};
         CHECK_THROWS_WITH(Credentials(brief(), "r").key(), Contains("AWS_SECRET_ACCESS_KEY"));
     }
+    {
+        const Variables set{{"AWS_SHARED_CREDENTIALS_FILE", "/absent"}};
+        CHECK_THROWS_WITH(Credentials(brief(), "r").key(), Contains("/absent is missing"));
+    }
     const Variables clean;
     CHECK_THROWS_WITH(Credentials(brief(), "r").key(), Contains("no credentials were found"));
 }

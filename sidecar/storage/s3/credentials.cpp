@@ -2,6 +2,8 @@
 
 #include "sidecar/storage/s3/profile.hpp"
 
+#include <unistd.h>
+
 #include <set>
 
 namespace hot_backup {
@@ -145,6 +147,11 @@ IssuedKey Credentials::find_key() const {
     const std::string message = "no credentials were found";
     if (key_) {
         throw HttpFailure(message + " to replace the expired ones", true);
+    }
+    const auto file = context_.config.setting("AWS_SHARED_CREDENTIALS_FILE");
+    if (file && ::access(file->value.c_str(), R_OK) != 0) {
+        throw Error(ErrorCode::failed, message + ": " + file->value + " is missing or unreadable",
+                    "Correct " + file->name + ", or put the credentials file there.");
     }
     throw Error(ErrorCode::failed, message,
                 "Set " + variable_for(config.role(), "AWS_ACCESS_KEY_ID") + " and " +
