@@ -90,7 +90,7 @@ void ScratchCache::require_known_reserves() {
     const auto node = guard_.find_unguarded_node();
     if (node && !environment_value(scratch_limit_variable)) {
         throw Error(ErrorCode::failed, "the disk limit of the local node " + *node + " is unknown",
-                    "Run the command as root with the plugin enabled there, or set " +
+                    "Provide that node's cookie and enable the plugin there, or set " +
                         std::string(scratch_limit_variable) + " to a size that is safe to use.");
     }
 }

@@ -27,7 +27,8 @@ void add_part_to_set(BackupSet& whole, const std::vector<Repository>& repositori
         ErrorCode::not_found, what + " is not in this repository",
         "It was created in " + part.path + " on host " + part.host +
             ". Mount or copy that repository here, and specify it with --with. If that "
-            "node is running, run the command as root on any member instead. In a copy that "
+            "node is running, run the command as root on any member instead. If the "
+            "repository is lost, specify the off-site copy with --repository. In a copy that "
             "several nodes fill, an earlier backup may be complete: see `list --parts`. Restore it "
             "with --missing.");
     for (const auto& repository : repositories) {
