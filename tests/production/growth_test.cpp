@@ -52,6 +52,7 @@ bool grows_with_data(const Reads& small, const Reads& large) {
     return large.packs <= 1.25 * small.packs + 0.25 && large.files <= 1.25 * small.files + 1;
 }
 
+// Without the cookie, the nodes' disk limits are unknown.
 constexpr const char* control = "control: no scratch space";
 
 std::map<std::string, Reads> count_reads(const harness::Broker& source,
@@ -78,8 +79,7 @@ std::map<std::string, Reads> count_reads(const harness::Broker& source,
                             }
                             if (name == "search") {
                                 auto without_scratch = options;
-                                without_scratch.environment["TMPDIR"] =
-                                    source.directory() / "absent";
+                                without_scratch.environment["RABBITMQ_ERLANG_COOKIE"] = "wrong";
                                 CHECK(count(control, arguments, without_scratch).exit_code == 0);
                             }
                             return count(name, arguments, options);
@@ -90,7 +90,8 @@ std::map<std::string, Reads> count_reads(const harness::Broker& source,
 TEST_CASE("with ten times the queues and messages, no command reads more of each byte") {
     reading::skip_without_logs();
     harness::Broker standby({.await = false});
-    const harness::Broker source({.configuration = reading::scene_configuration()});
+    const harness::Broker source(
+        {.configuration = reading::scene_configuration(), .cookie = standby.cookie()});
     standby.await();
     const auto small = count_reads(source, standby, 1);
     const auto large = count_reads(source, standby, 10);

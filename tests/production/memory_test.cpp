@@ -33,7 +33,7 @@ TEST_CASE("every command fits into 256 MiB, with three nodes in object storage")
     const harness::Cluster cluster(3, {.configuration = reading::scene_configuration(),
                                        .environment = store.environment(),
                                        .repository = "s3://backups/cluster"});
-    const harness::Broker standby;
+    const harness::Broker standby({.cookie = cluster.at(0).cookie()});
     const auto measure = [&](const std::string& name, const reading::Words& arguments,
                              harness::ProcessOptions options) {
         for (const auto& [variable, value] : store.environment()) {
