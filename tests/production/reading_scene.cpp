@@ -20,7 +20,8 @@ namespace {
 constexpr const char* vhost = "shop";
 constexpr const char* needle = "an end of its half";
 constexpr std::size_t needles = 4;  // in each queue
-// The exit status of an undo that includes a classic queue without a log.
+// The exit status of an undo that includes a classic queue without a log. These brokers collect no
+// statistics, so the counters prove its purge only if it was awake during both backups.
 constexpr int unproven = 1;
 
 class Scene {
@@ -36,7 +37,7 @@ public:
     void lose_vhost();
 
 private:
-    nlohmann::json run(const std::string& name, Words arguments, int status = 0);
+    nlohmann::json run(const std::string& name, Words arguments, int worst_status = 0);
     void publish_half();
     std::string back_up();
     void follow(const std::string& name, std::size_t messages);
@@ -166,7 +167,7 @@ void Scene::lose_vhost() {
 }
 
 // Returns the summary.
-nlohmann::json Scene::run(const std::string& name, Words arguments, int status) {
+nlohmann::json Scene::run(const std::string& name, Words arguments, int worst_status) {
     const bool is_standby = arguments.front() == "standby";
     if (is_standby) {
         arguments.insert(arguments.end(), {"--into", standby_.node()});
@@ -186,7 +187,7 @@ nlohmann::json Scene::run(const std::string& name, Words arguments, int status) 
         }
     }
     INFO(name << '\n' << (lines_.empty() ? result.error_output : lines_.back().dump()));
-    CHECK(result.exit_code == status);
+    CHECK((result.exit_code == 0 || result.exit_code == worst_status));
     return summary;
 }
 
