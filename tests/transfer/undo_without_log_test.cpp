@@ -4,6 +4,7 @@
 #include "tests/cli/on_terminal.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/live_queues.hpp"
+#include "tests/harness/rabbitmq.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/transfer/two_brokers.hpp"
 
@@ -423,6 +424,10 @@ TEST_CASE("undo asks only a person, and only about a guess") {
 TEST_CASE("the list reads no log of a quiet queue, and is the same without the outlines") {
     Queue quiet("outlined-quiet", "quorum");
     Queue purged("outlined-purged", "quorum");
+    // From 4.3, the purge's entry may not survive the rollover. Then only a backlog shows it.
+    if (harness::tested_version() >= hot_backup::RabbitmqVersion{4, 3, 0}) {
+        purged.publish(12);
+    }
     back_up();
     purged.publish(12);
     purged.purge();
