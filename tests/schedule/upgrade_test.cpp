@@ -38,6 +38,10 @@ std::string old_plugin() {
         .filename();
 }
 
+bool is_from_1_2() {
+    return old_plugin().ends_with("1.2.0");
+}
+
 bool has_message_log() {
     return !old_plugin().ends_with("1.0.0") &&
            tested_version() >= hot_backup::RabbitmqVersion{3, 13, 0};
@@ -81,7 +85,8 @@ public:
     void install(std::size_t number, const char* variable) {
         fs::remove_all(programs(number));
         fs::copy(installation(variable) / "lib", files_ / std::to_string(number),
-                 fs::copy_options::recursive | fs::copy_options::skip_symlinks);
+                 fs::copy_options::recursive | fs::copy_options::skip_symlinks |
+                     fs::copy_options::overwrite_existing);
     }
 
     void remove_old_plugin(std::size_t number) {
@@ -292,6 +297,12 @@ TEST_CASE("a cluster is backed up throughout its upgrade from a released version
     stages.push_back(site.expect_backup("an old plugin runs the new program"));
     site.restart_plugin(0);
     stages.push_back(site.expect_backup("a new node conducts an old one"));
+    if (is_from_1_2()) {
+        const auto setup =
+            site.node(0).shell("rabbitmq-hot-backup setup --notify-url http://127.0.0.1:1/", 2min);
+        CHECK(setup.exit_code == 2);
+        CHECK_THAT(setup.error_output, Catch::Contains("runs plugin 1.2.0"));
+    }
 
     if (site.has_standby()) {
         site.install(node_count, "HOT_BACKUP_TEST_INTO");
@@ -311,7 +322,7 @@ TEST_CASE("a cluster is backed up throughout its upgrade from a released version
     if (shares_repository) {
         CHECK(site.run({"upgrade-repository", "--retry-lock", "60", "--json"},
                        site.node(0).repository())
-                  .line("summary")["upgraded"] == true);
+                  .line("summary")["upgraded"] == !is_from_1_2());
         stages.push_back(site.expect_backup("the repository is upgraded"));
     }
     if (site.has_standby()) {
