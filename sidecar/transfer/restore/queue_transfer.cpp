@@ -3,6 +3,7 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/transfer/messages/message_route.hpp"
+#include "sidecar/transfer/restore/delayed_messages.hpp"
 #include "sidecar/transfer/source/dead_letters_first.hpp"
 #include "sidecar/transfer/target/live_messages.hpp"
 
