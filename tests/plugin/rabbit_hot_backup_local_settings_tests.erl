@@ -71,7 +71,8 @@ invalid_changes_store_nothing() ->
 a_trial_leaves_nothing() ->
     Changes = #{?KEY => <<"SECRET">>},
     ?assertEqual({{ok, <<"SECRET">>}, #{}},
-                 with_trial(Changes, fun(#{?KEY := Path}) -> {file:read_file(Path), current()} end)),
+                 with_trial(Changes,
+                            fun(#{?KEY := Path}) -> {file:read_file(Path), current()} end)),
     assert_discreet_error(with_trial(Changes, fun(_) -> error(Changes) end)),
     Parent = filename:dirname(directory()),
     ?assertEqual({ok, []}, file:list_dir(Parent)),
