@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 PROSE = re.compile(r"\.(message|hint|lines?|reason|detail|what|warnings|notes|result|gaps\.cause)$")
+OWN_VERSION = re.compile(r"\.(plugin_version|program|body\.version)$")
 MEASURED = re.compile(
     r"[._](bytes|seconds|ms|us|size|files|packs|attempts|passes|ratio|backups_left|received|id)(_\w+)?$"
     # These come from the broker's statistics, which lag by seconds.
@@ -90,7 +91,7 @@ def is_unstable(path, value):
     if isinstance(value, list):
         return all(is_unstable(path, item) for item in value or [""])
     if isinstance(value, str):
-        return PROSE.search(path)
+        return PROSE.search(path) or OWN_VERSION.search(path)
     return json_type(value) is float and MEASURED.search(path)
 
 
