@@ -116,8 +116,9 @@ attempt(Work) ->
             {error, Error};
         _:_:Stack ->
             Functions = [{Module, Function} || {Module, Function, _, _} <- Stack],
-            {error, rabbit_hot_backup_protocol:error(failed, "~ts: internal error in ~0tp",
-                                                     [node(), Functions])}
+            rabbit_hot_backup_compat:log(error, "internal error in ~0tp", [Functions]),
+            {error, rabbit_hot_backup_protocol:error(failed, "~ts: internal error, see its log",
+                                                     [node()])}
     end.
 
 -spec write(Directory :: binary(), changes()) -> ok.
