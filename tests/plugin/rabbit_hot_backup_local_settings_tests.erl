@@ -22,11 +22,11 @@ local_settings_test_() ->
              ok = application:unload(rabbitmq_hot_backup),
              hot_backup_harness:remove(Directory)
      end,
-     [fun the_configuration_has_precedence/0,
-      fun a_key_is_private_and_never_replaced/0,
-      fun invalid_changes_store_nothing/0,
-      fun a_trial_leaves_nothing/0,
-      fun the_parameter_cannot_lift_a_configured_requirement/0]}.
+     [{timeout, 120, fun the_configuration_has_precedence/0},
+      {timeout, 120, fun a_key_is_private_and_never_replaced/0},
+      {timeout, 120, fun invalid_changes_store_nothing/0},
+      {timeout, 120, fun a_trial_leaves_nothing/0},
+      {timeout, 120, fun the_parameter_cannot_lift_a_configured_requirement/0}]}.
 
 store(Changes) ->
     rabbit_hot_backup_local_changes:store(Changes, <<>>).

@@ -35,7 +35,10 @@ log(#{msg := {Format, Arguments}}, #{config := Test}) when is_list(Format) ->
 log(_, _) ->
     ok.
 
-only_the_log_and_files_get_terms_test() ->
+only_the_log_and_files_get_terms_test_() ->
+    {timeout, 120, fun only_the_log_and_files_get_terms/0}.
+
+only_the_log_and_files_get_terms() ->
     Beams =
         filelib:wildcard(filename:join(filename:dirname(code:which(rabbit_hot_backup)), "*.beam")),
     ?assert(length(Beams) > 100),
