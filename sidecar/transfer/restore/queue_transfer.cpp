@@ -294,6 +294,7 @@ void QueueTransfer::refused(const std::string& reason) {
 
 void QueueTransfer::throw_if_refused(const QueueName& queue, const QueueJournal& entry) const {
     std::vector<std::string> numbers;
+    numbers.reserve(entry.refused.size());
     for (const auto number : entry.refused) {
         numbers.push_back(std::to_string(number));
     }
