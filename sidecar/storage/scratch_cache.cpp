@@ -31,7 +31,7 @@ std::uint64_t scratch_limit() {
 
 Error lack_of_space_in(const Path& directory) {
     return {ErrorCode::failed, "there is not enough free space in " + directory.string(),
-            "Set TMPDIR to a directory on a larger disk."};
+            "Set TMPDIR to a directory on a larger disk. If given, --scratch overrides it."};
 }
 
 }  // namespace
