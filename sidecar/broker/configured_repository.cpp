@@ -239,7 +239,7 @@ void add_local_settings(Reader& reader) {
     const auto directory = local_settings_directory(reader.script);
     const auto stored = [&](const Setting& setting) {
         const std::string_view name = setting.in_settings;
-        const auto file = directory / name.substr(name.find('.') + 1);
+        const auto file = directory / without_plugin_prefix(name);
         // RabbitMQ's user must not make root show another file through a link.
         std::error_code error;
         if (!fs::is_regular_file(fs::symlink_status(file, error))) {
@@ -258,7 +258,7 @@ void add_local_settings(Reader& reader) {
     if (reader.key_file.empty()) {
         reader.key_file = stored(setting_table::encryption_key_file);
     }
-    const bool needs_key = reader.required.find("encryption.key_file") != std::string::npos;
+    const bool needs_key = reader.required.find(local_key_name) != std::string::npos;
     if (needs_key && reader.key_file.empty()) {
         reader.key_file = missing_key_file;
     }

@@ -11,8 +11,6 @@
 namespace hot_backup {
 namespace {
 
-constexpr const char* local_key_name = "encryption.key_file";
-
 Error local_refusal(const std::string& message, const std::string& hint) {
     return {ErrorCode::usage, message, hint + " Nothing was changed."};
 }

@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 
 namespace hot_backup {
 
@@ -14,6 +15,13 @@ namespace hot_backup {
 inline constexpr const char* local_settings_suffix = "-backup_secrets";
 
 using SettingValues = std::map<std::string, std::string>;  // by name without `hot_backup.`
+
+inline constexpr const char* local_key_name = "encryption.key_file";
+
+// "hot_backup.s3.region" becomes "s3.region".
+inline std::string without_plugin_prefix(std::string_view setting) {
+    return std::string(setting.substr(setting.find('.') + 1));
+}
 
 // Changes to `encryption.key_file`, `notify.url`, and `s3.*`, `azure.*` and `gs.*`, also under
 // `copy_to`.

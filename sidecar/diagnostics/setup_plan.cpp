@@ -13,8 +13,6 @@
 namespace hot_backup {
 namespace {
 
-constexpr const char* setup_key_setting = "encryption.key_file";
-
 Error already_set(const std::string& message) {
     return {ErrorCode::usage, message,
             "Setup keeps existing settings. Omit the option, or add --replace."};
@@ -112,8 +110,8 @@ void choose_local_settings(NodeControl& node, const MemberSettings& member,
         plan.wanted.removed.insert(storage.superseded);
     }
     if (!wishes.key_text.empty()) {
-        plan.wanted.files[setup_key_setting] = wishes.key_text;
-        plan.sources[setup_key_setting] = wishes.key_file;
+        plan.wanted.files[local_key_name] = wishes.key_text;
+        plan.sources[local_key_name] = wishes.key_file;
     }
     if (!wishes.notify_url.empty()) {
         check_notification_url(wishes.notify_url);
@@ -130,7 +128,7 @@ void choose_local_settings(NodeControl& node, const MemberSettings& member,
 }
 
 bool stores_other_key(const SetupPlan& plan, const std::string& written_key) {
-    const auto given = plan.wanted.files.find(setup_key_setting);
+    const auto given = plan.wanted.files.find(local_key_name);
     return given != plan.wanted.files.end() && !written_key.empty() &&
            key_name(key_from_text(given->second)) != written_key;
 }
@@ -155,11 +153,11 @@ void check_member_machine(NodeControl& node, const MemberSettings& member, const
         }
         const auto pending = "hot_backup." + name + " in the configuration file of " + member.node +
                              " is not in effect";
-        if (name == setup_key_setting && !plan.local.is_encrypted) {
+        if (name == local_key_name && !plan.local.is_encrypted) {
             throw Error(ErrorCode::usage, pending + ", so backups would not be encrypted",
                         "Name that key with --key-file, or restart the node. Nothing was changed.");
         }
-        if (name == setup_key_setting && stores_other_key(plan, survey.at("written_key"))) {
+        if (name == local_key_name && stores_other_key(plan, survey.at("written_key"))) {
             throw Error(
                 ErrorCode::usage, pending + ", and would replace this key at a restart",
                 "Name that key with --key-file, or remove it from the file. Nothing was changed.");

@@ -116,8 +116,7 @@ RecoveryInstructions recovery_instructions(const std::vector<MemberSettings>& me
     }
     const auto& settings = members.front().chosen;
     for (const auto& setting : setting_table::store_settings) {
-        const std::string name = setting.in_settings;
-        const auto found = settings.find(name.substr(name.find('.') + 1));
+        const auto found = settings.find(without_plugin_prefix(setting.in_settings));
         if (found != settings.end() && found->second != "false") {
             variables[setting.variable] = found->second;
         }
@@ -125,7 +124,7 @@ RecoveryInstructions recovery_instructions(const std::vector<MemberSettings>& me
 
     RecoveryInstructions recovery;
     std::string key_option;
-    if (const auto key = settings.find("encryption.key_file"); key != settings.end()) {
+    if (const auto key = settings.find(local_key_name); key != settings.end()) {
         key_option = " --key-file " + keep_file(backup_key, key->second, recovery);
     }
     if (const auto kind = store_kind(locations.front())) {

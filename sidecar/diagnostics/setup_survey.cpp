@@ -1,5 +1,6 @@
 #include "sidecar/diagnostics/setup_survey.hpp"
 
+#include "sidecar/broker/local_settings.hpp"
 #include "sidecar/broker/setting_table.hpp"
 #include "sidecar/diagnostics/check_settings.hpp"
 #include "sidecar/repository/encryption/key_ring.hpp"
@@ -16,7 +17,7 @@ std::vector<std::string> written_storage_settings(const SettingsFiles& files) {
         const std::string name = setting.in_settings;
         const auto value = value_in_files(files, name, setting.in_terms);
         if (!value.empty() && value != "none" && value != "false") {
-            names.push_back(name.substr(name.find('.') + 1));
+            names.push_back(without_plugin_prefix(name));
         }
     };
     add_if_written(setting_table::encryption_key_file);
