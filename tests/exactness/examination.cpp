@@ -42,12 +42,15 @@ harness::BrokerOptions boot_options() {
                 {"rabbit", {"{dead_letter_worker_publisher_confirm_timeout,2000}"}}}};
 }
 
+void remove_duplicates(Messages::mapped_type& ids) {
+    std::ranges::sort(ids);
+    ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
+}
+
 Messages without_repeated_dead_letters(Messages messages, const std::vector<Pipeline>& pipelines) {
     for (const Pipeline& pipeline : pipelines) {
         if (pipeline.runs_at_boot) {
-            auto& ids = messages[pipeline.to];
-            std::ranges::sort(ids);
-            ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
+            remove_duplicates(messages[pipeline.to]);
         }
     }
     return messages;
@@ -63,9 +66,9 @@ void try_messages(const harness::Broker& booted, const Ledger& ledger,
     const Contents contents = take_contents(booted, examination.definitions);
     examination.served = contents.messages;
     examination.unavailable = contents.unavailable;
-    examination.verdict =
-        judge(ledger.records(), pipelines,
-              without_repeated_dead_letters(contents.messages, pipelines), standstill);
+    const Messages messages = examination.without_resent_messages(contents.messages);
+    examination.verdict = judge(ledger.records(), pipelines,
+                                without_repeated_dead_letters(messages, pipelines), standstill);
 }
 
 void add(tools::RaReport& sum, tools::RaReport report) {
@@ -119,6 +122,26 @@ nlohmann::json without_deleted_queues(nlohmann::json definitions, const Ledger& 
         all.erase(std::remove_if(all.begin(), all.end(), is_of_one), all.end());
     }
     return definitions;
+}
+
+std::string Examination::type_of(const QueueName& queue) const {
+    for (const nlohmann::json& definition : definitions.at("queues")) {
+        if (definition.at("vhost") == queue.vhost && definition.at("name") == queue.name) {
+            return definition.at("arguments").value("x-queue-type", "classic");
+        }
+    }
+    return {};
+}
+
+Messages Examination::without_resent_messages(Messages messages) const {
+    const bool repeats_resent_messages =
+        is_cluster && harness::tested_version() < hot_backup::RabbitmqVersion{3, 9, 0};
+    for (auto& [queue, ids] : messages) {
+        if (repeats_resent_messages && type_of(queue) == "quorum") {
+            remove_duplicates(ids);
+        }
+    }
+    return messages;
 }
 
 bool Examination::exact() const {
@@ -179,6 +202,7 @@ Examination examine(const tools::Image& image, const harness::Broker& original, 
 Examination examine(const std::vector<tools::Image>& images, const Ledger& ledger,
                     const std::vector<Pipeline>& pipelines, const Standstill& standstill) {
     Examination examination;
+    examination.is_cluster = true;
     std::vector<harness::NodeImage> nodes;
     for (const auto& image : images) {
         add(examination.raft, tools::read_ra_logs(image.data_directory()));

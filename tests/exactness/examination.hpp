@@ -28,7 +28,13 @@ struct Examination {
     std::vector<std::string> trespass;     // files of the original that the booted node had open
     std::string boot_failure;  // why it did not boot, or did not serve; then there is no
                                // verdict
+    bool is_cluster = false;
 
+    // Empty if the booted node lacks the queue.
+    std::string type_of(const QueueName& queue) const;
+    // Drops the duplicates that RabbitMQ 3.8 itself makes in a quorum queue after a change of
+    // leader: docs/versions.md.
+    Messages without_resent_messages(Messages messages) const;
     // By its messages, its Raft logs and its streams.
     bool exact() const;
     // One line.

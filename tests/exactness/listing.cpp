@@ -87,15 +87,6 @@ MessageIds ids_of_member(const hot_backup::Repository& repository, const std::st
     return ids;
 }
 
-std::string type_of(const QueueName& queue, const nlohmann::json& definitions) {
-    for (const nlohmann::json& definition : definitions.at("queues")) {
-        if (definition.at("vhost") == queue.vhost && definition.at("name") == queue.name) {
-            return definition.at("arguments").value("x-queue-type", "classic");
-        }
-    }
-    return {};
-}
-
 // A boot returns the messages that consumers of a quorum queue held in an order of its own.
 MessageIds comparable(MessageIds ids, const std::string& type) {
     if (type == "quorum") {
@@ -127,7 +118,7 @@ void compare_with_boot(const StoredBackup& backup, const QueueName& queue, const
         listing.differences.push_back(to_string(queue) + " was not served");
         return;
     }
-    const std::string type = type_of(queue, boot.definitions);
+    const std::string type = boot.type_of(queue);
     const MessageIds listed = comparable(ids, type);
     const MessageIds served = comparable(boot.served.at(queue), type);
     if (listed == served) {
@@ -201,7 +192,7 @@ Listing examine_listing(const StoredBackup& backup, const Examination& boot, con
     Messages messages;
     for (const QueueName& queue : established_queues(load.ledger(), standstill)) {
         // Before 3.10, each read of a quorum queue boots a sandbox, so only one is read.
-        if (!harness::has_quorum_reader() && type_of(queue, boot.definitions) == "quorum") {
+        if (!harness::has_quorum_reader() && boot.type_of(queue) == "quorum") {
             messages[queue] = queue == load.pipelines().front().to ? listed_ids(backup, queue, true)
                                                                    : boot.served.at(queue);
             continue;
@@ -212,7 +203,8 @@ Listing examine_listing(const StoredBackup& backup, const Examination& boot, con
         }
     }
     compare_with_own_counts(backup, messages, listing);
-    listing.verdict = judge(load.ledger().records(), load.pipelines(), messages, standstill);
+    listing.verdict = judge(load.ledger().records(), load.pipelines(),
+                            boot.without_resent_messages(messages), standstill);
     return listing;
 }
 
