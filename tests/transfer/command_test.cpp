@@ -153,7 +153,8 @@ TEST_CASE("lost queues come back from a backup, and a killed restore goes on") {
             harness::cli_path(),
             scene.arguments({"--queue", "//shop.quorum", "--rate-limit", "800kB"}),
             {scene.broker.client_environment()});
-        harness::wait_for("the first messages", 2min,
+        // Before RabbitMQ 3.10, this includes the boot of a sandbox.
+        harness::wait_for("the first messages", 5min,
                           [&] { return slow.output().find("deliver to") != std::string::npos; });
         harness::wait_for("the remaining time", [&] {
             return slow.output().find("seconds_remaining") != std::string::npos;
