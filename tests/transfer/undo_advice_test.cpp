@@ -208,4 +208,21 @@ TEST_CASE("undo and a restore of latest name the backups of an earlier host name
     CHECK_THAT(type(renamed, "undo orders", 1), !Contains("host name"));
 }
 
+TEST_CASE("undo leads to a restore if the reader declines the queue") {
+    AmqpClient client(node().amqp_port());
+    fill(client, "declined", "quorum", 3);
+    if (harness::has_quorum_reader()) {
+        // RabbitMQ logs it, and then ignores it.
+        node().eval(harness::lookup_queue("/", "declined") +
+                    "ra:process_command(amqqueue:get_pid(Q), {future_command, 1}, 60000).");
+    }
+    const auto id = back_up(node());
+    client.delete_queue("declined");
+
+    CHECK_THAT(type(node(), "undo declined", 1),
+               Contains("queue declined in vhost /") && Contains("restore ID --queue NAME"));
+    type(node(), "restore " + id + " --queue declined", 0);
+    CHECK(take(client, "declined", 3) == std::vector<std::string>{"0", "1", "2"});
+}
+
 }  // namespace undo_advice_cases

@@ -148,7 +148,7 @@ private:
 
 }  // namespace
 
-FoundRemovals QueueRemovalSearch::before(std::size_t backup) {
+FoundRemovals QueueRemovalSearch::before(std::size_t backup) try {
     const auto is_unpurged = [&] {
         return backup > 0 &&
                time_of_backup(chain_.ids()[backup - 1]) - clock_tolerance > unpurged_since_;
@@ -186,6 +186,12 @@ FoundRemovals QueueRemovalSearch::before(std::size_t backup) {
     keep_lost_discards(chain_, found.removals);
     sort_last_first(found.removals, later->files().has_queue(queue_));
     return found;
+} catch (const UnsupportedQueue& unsupported) {
+    throw Error(unsupported,
+                describe(queue_) + " cannot be read from its files (" + unsupported.what() +
+                    "), so it needs `restore` instead of `undo`",
+                "Find the last backup before the accident with `rabbitmq-hot-backup list`, and run "
+                "`rabbitmq-hot-backup restore ID --queue NAME`. It reads from a booted broker.");
 }
 
 std::set<QueueName> vhosts_and_exchanges(LoggedBackup& backup) {
