@@ -97,6 +97,7 @@ TEST_CASE("undo and a restore of latest lead to a removed definition") {
 }
 
 TEST_CASE("undo leads from a wrong name to the purge") {
+    harness::skip_without_quorum_reader();
     harness::add_vhost(node(), "shop");
     AmqpClient client(node().amqp_port(), "shop");
     fill(client, "my carts", "quorum", 5);
@@ -153,6 +154,7 @@ TEST_CASE("undo leads to the backup with the messages that a client took from a 
 }
 
 TEST_CASE("an earlier purge does not hide the messages that a client took") {
+    harness::skip_without_quorum_reader();
     const std::string kind = GENERATE("classic", "quorum");
     CAPTURE(kind);
     AmqpClient client(node().amqp_port());

@@ -251,6 +251,7 @@ TEST_CASE("the counters prove a purge only if nothing else left the queue") {
 }
 
 TEST_CASE("a loss by policy does not bring back an earlier purge") {
+    harness::skip_without_quorum_reader();
     Queue classic("capped-classic");
     Queue quorum("capped-quorum", "quorum");
     classic.publish(5);
@@ -275,6 +276,7 @@ TEST_CASE("a loss by policy does not bring back an earlier purge") {
 }
 
 TEST_CASE("only the dead letters that reached no queue come back") {
+    harness::skip_without_quorum_reader();
     Queue dead("dead-letters");
     Queue source("half-routed", "quorum");
     dead.client.bind_queue(dead.name, "amq.topic", "routed.*");
@@ -295,6 +297,7 @@ TEST_CASE("only the dead letters that reached no queue come back") {
 }
 
 TEST_CASE("after a hole in a Raft log, undo uses the surviving publications") {
+    harness::skip_without_quorum_reader();
     Queue deleted("deleted-orders", "quorum");
     deleted.publish(20);
     back_up();
@@ -312,6 +315,7 @@ TEST_CASE("after a hole in a Raft log, undo uses the surviving publications") {
 }
 
 TEST_CASE("a backlog that consumers took in a hole of the Raft log does not come back") {
+    harness::skip_without_quorum_reader();
     Queue orders("orders", "quorum");
     orders.publish(20);
     back_up();
@@ -326,6 +330,7 @@ TEST_CASE("a backlog that consumers took in a hole of the Raft log does not come
 }
 
 TEST_CASE("a queue that was replaced by one of another type gets its bindings back") {
+    harness::skip_without_quorum_reader();
     for (const auto& [old_type, new_type] :
          std::map<std::string, std::string>{{"classic", "quorum"}, {"quorum", "classic"}}) {
         Queue queue("was-" + old_type, old_type);
@@ -342,6 +347,7 @@ TEST_CASE("a queue that was replaced by one of another type gets its bindings ba
 }
 
 TEST_CASE("a queue that is deleted again after an undo is restored, or not called complete") {
+    harness::skip_without_quorum_reader();
     Queue twice("twice", "quorum");
     twice.client.bind_queue(twice.name, "amq.direct", "twice");
     twice.publish(2);
@@ -363,6 +369,7 @@ TEST_CASE("a queue that is deleted again after an undo is restored, or not calle
 }
 
 TEST_CASE("running clients do not make an undo incomplete, but an eviction does") {
+    harness::skip_without_quorum_reader();
     Queue busy("busy", "quorum", {{"x-max-length", {1000}}});
     Queue full("full", "quorum");
     busy.publish(50);
@@ -422,6 +429,7 @@ TEST_CASE("undo asks only a person, and only about a guess") {
 
 // As the last case, it also compares the events of all others.
 TEST_CASE("the list reads no log of a quiet queue, and is the same without the outlines") {
+    harness::skip_without_quorum_reader();
     Queue quiet("outlined-quiet", "quorum");
     Queue purged("outlined-purged", "quorum");
     // From 4.3, the purge's entry may not survive the rollover. Then only a backlog shows it.
