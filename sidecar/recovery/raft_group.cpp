@@ -28,6 +28,11 @@ Term RaftGroup::server(const std::string& node) const {
 }
 
 Nodes RaftGroup::members_known_to(const std::string& node) {
+    // RabbitMQ 3.8 cannot force a majority either, so only a group with a leader can be recovered.
+    const bool has_local_queries = rpc_.exports("ra_server_proc", "local_state_query", 3);
+    if (!has_local_queries) {
+        return members_known_to_leader(node);
+    }
     return nodes_of(element_at(
         rpc_.call(node, "ra", "members", {erlang::tuple({atom("local"), server(node)})}), 1));
 }
