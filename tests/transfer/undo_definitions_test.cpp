@@ -89,6 +89,19 @@ std::multiset<std::string> undo_one_by_one(const std::string& since, const std::
     return objects;
 }
 
+// RabbitMQ 3.8.9 has no user limits, and cannot change a vhost's description.
+bool is_after_3_8() {
+    return harness::tested_version() >= hot_backup::RabbitmqVersion{3, 9, 0};
+}
+
+std::multiset<std::string> changeable(std::multiset<std::string> objects) {
+    if (!is_after_3_8()) {
+        objects.erase("user_limits");
+        objects.erase("vhost");
+    }
+    return objects;
+}
+
 // By their paths in the API, for the vhost and the user `name`. Each value contains `number`.
 std::map<std::string, Json> settings_for(const std::string& name, int number) {
     const auto text = std::to_string(number);
@@ -98,14 +111,18 @@ std::map<std::string, Json> settings_for(const std::string& name, int number) {
     const auto uri = "amqp://u:secret" + text + "@127.0.0.1:" + std::to_string(node().amqp_port());
     auto topic = access;
     topic["exchange"] = "amq.topic";
-    return {{"permissions/" + name + '/' + name, access},
-            {"topic-permissions/" + name + '/' + name, topic},
-            {"policies/" + name + "/-it's", policy},
-            {"operator-policies/" + name + "/cap", policy},
-            {"parameters/federation-upstream/" + name + "/up", {{"value", {{"uri", uri}}}}},
-            {"global-parameters/" + name, {{"value", number}}},
-            {"vhost-limits/" + name + "/max-queues", {{"value", number}}},
-            {"user-limits/" + name + "/max-channels", {{"value", number}}}};
+    std::map<std::string, Json> settings{
+        {"permissions/" + name + '/' + name, access},
+        {"topic-permissions/" + name + '/' + name, topic},
+        {"policies/" + name + "/-it's", policy},
+        {"operator-policies/" + name + "/cap", policy},
+        {"parameters/federation-upstream/" + name + "/up", {{"value", {{"uri", uri}}}}},
+        {"global-parameters/" + name, {{"value", number}}},
+        {"vhost-limits/" + name + "/max-queues", {{"value", number}}}};
+    if (is_after_3_8()) {
+        settings["user-limits/" + name + "/max-channels"] = {{"value", number}};
+    }
+    return settings;
 }
 
 void put_settings(const std::string& name, int number) {
@@ -138,9 +155,8 @@ TEST_CASE("each kind of removed definition is undone by its event") {
     }
     api("DELETE", "bindings/removed/e/amq.topic/q/q/k");
     CHECK(undo_one_by_one(since, "removal") ==
-          std::multiset<std::string>{"binding", "global_parameter", "operator_policy", "parameter",
-                                     "permission", "policy", "topic_permission", "user_limits",
-                                     "vhost_limits"});
+          changeable({"binding", "global_parameter", "operator_policy", "parameter", "permission",
+                      "policy", "topic_permission", "user_limits", "vhost_limits"}));
     check_export(expected);
     for (const auto& event : events_since(since)) {
         CHECK(event.at("undone") == true);
@@ -158,17 +174,19 @@ TEST_CASE("each kind of changed definition is undone by its event") {
     const auto expected = exported();
     const auto since = back_up();
     put_settings("changed", 5);
-    api("PUT", "user-limits/changed/max-connections", R"({"value":0})");
+    if (is_after_3_8()) {
+        api("PUT", "user-limits/changed/max-connections", R"({"value":0})");
+    }
     api("PUT", "users/changed", R"({"password":"secret2","tags":""})");
     api("PUT", "vhosts/changed", R"({"description":"bad","tags":"b"})");
     CHECK(undo_one_by_one(since, "change") ==
-          std::multiset<std::string>{"global_parameter", "operator_policy", "parameter",
-                                     "permission", "policy", "topic_permission", "user",
-                                     "user_limits", "vhost", "vhost_limits"});
+          changeable({"global_parameter", "operator_policy", "parameter", "permission", "policy",
+                      "topic_permission", "user", "user_limits", "vhost", "vhost_limits"}));
     check_export(expected);
 }
 
 TEST_CASE("a bad import is undone, and the printed commands remove what it added") {
+    harness::skip_without_quorum_reader();
     add_tenant("import");
     api("PUT", "policies/import/p", R"({"pattern":"q","definition":{"max-length":100}})");
     const auto expected = exported();
