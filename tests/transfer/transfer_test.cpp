@@ -401,11 +401,14 @@ TEST_CASE("an exchange of a plugin that is off keeps no other queue from coming 
 TEST_CASE("a queue does not expire while others get their messages") {
     fill(source_broker(), "/", "kept.a", "classic", 3000);
     fill(source_broker(), "/", "kept.b", "classic", 10);
-    AmqpClient(target_broker().amqp_port())
-        .declare_queue("kept.b", {.arguments = {{"x-expires", {std::int32_t{1500}}}}});
+    AmqpClient client(target_broker().amqp_port());
+    client.declare_queue("kept.b", {.arguments = {{"x-expires", {std::int32_t{1500}}}}});
+    // Otherwise it could expire during the backup, before the restore has seen it.
+    client.consume("kept.b", 1);
     Callbacks callbacks;
     callbacks.progress = [](auto) { std::this_thread::sleep_for(std::chrono::milliseconds(1)); };
-    const auto done = transfer({"//kept.*"}, {.callbacks = callbacks});
+    const auto done =
+        transfer({"//kept.*"}, {.callbacks = callbacks, .declared = [&] { client.cancel(); }});
     REQUIRE(done.plan.lifetimes.size() == 1);
     CHECK(done.plan.lifetimes[0].queues == std::vector<hot_backup::QueueName>{{"/", "kept.b"}});
     CHECK(consume_all(target_broker(), "/", "kept.b").size() == 10);
