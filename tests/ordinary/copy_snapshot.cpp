@@ -31,6 +31,9 @@ void take_snapshot(const fs::path& repository, const fs::path& snapshot) {
             } else {
                 fs::copy(repository / name, snapshot / name, options, error);
             }
+            if (error == std::errc::no_space_on_device) {
+                throw fs::filesystem_error("cannot take a snapshot", snapshot / name, error);
+            }
             if (error) {
                 return false;
             }
