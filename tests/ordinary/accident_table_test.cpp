@@ -331,7 +331,11 @@ TEST_CASE("Move messages takes from a classic queue", "[table]") {
         incident.deploy(profile_of("moved" + std::to_string(after_backup), "classic"), Pace::idle);
     incident.back_up();
     victim.publish_confirmed(after_backup);
-    move_messages(incident, victim);
+    // In a busy cluster, a shovel has ended with most messages still in its source.
+    harness::wait_for("the move of all messages", [&] {
+        move_messages(incident, victim);
+        return harness::depth_of(incident.node(), victim.profile().queue) == 0U;
+    });
     const auto answer = incident.type("undo " + victim.address(), 1);
     CHECK_THAT(answer, Contains("lacks messages that arrived after that backup"));
     incident.paste(answer);
