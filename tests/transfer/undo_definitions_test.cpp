@@ -33,7 +33,12 @@ Json exported() {
     auto all = api("GET", "definitions");
     // The export of RabbitMQ 3.10 lacks the metadata.
     for (const auto& vhost : api("GET", "vhosts")) {
-        all["vhost_metadata"][vhost.at("name").get<std::string>()] = vhost.at("metadata");
+        auto metadata = vhost.at("metadata");
+        // On 3.12, every update through the API adds this value, which means that there is none.
+        if (metadata.value("default_queue_type", "") == "undefined") {
+            metadata.erase("default_queue_type");
+        }
+        all["vhost_metadata"][vhost.at("name").get<std::string>()] = metadata;
     }
     for (auto& section : all) {
         if (section.is_array()) {
