@@ -46,6 +46,14 @@ harness::CliResult undo(int status, Texts arguments) {
     return result;
 }
 
+void skip_without_idle_counters() {
+    using hot_backup::RabbitmqVersion;
+    const auto version = harness::tested_version();
+    if (RabbitmqVersion{3, 12, 0} <= version && version < RabbitmqVersion{3, 13, 0}) {
+        harness::skip("RabbitMQ 3.12 publishes no counters of a hibernating classic queue");
+    }
+}
+
 void roll_over() {
     const auto logs =
         "filelib:wildcard(\"" + node().data_directory().string() + "/quorum/*/*.wal\")";
@@ -171,6 +179,7 @@ std::string list_without(std::string_view ending, const std::string& since) {
 }  // namespace
 
 TEST_CASE("a backlog that consumers took is no event") {
+    skip_without_idle_counters();
     Queue jobs("jobs");
     jobs.publish(40);
     back_up();
@@ -186,6 +195,7 @@ TEST_CASE("a backlog that consumers took is no event") {
 }
 
 TEST_CASE("consumers just before the backup, or after the purge, do not hide a purge") {
+    skip_without_idle_counters();
     Queue before("consumed-before");
     Queue after("consumed-after");
     before.publish(20);
@@ -211,6 +221,7 @@ TEST_CASE("consumers just before the backup, or after the purge, do not hide a p
 }
 
 TEST_CASE("the counters prove a purge only if nothing else left the queue") {
+    skip_without_idle_counters();
     Queue idle("idle", "classic", {{"x-max-priority", {2}}});
     Queue late("late");
     Queue taken("taken");
@@ -251,6 +262,7 @@ TEST_CASE("the counters prove a purge only if nothing else left the queue") {
 }
 
 TEST_CASE("a loss by policy does not bring back an earlier purge") {
+    skip_without_idle_counters();
     harness::skip_without_quorum_reader();
     Queue classic("capped-classic");
     Queue quorum("capped-quorum", "quorum");
@@ -396,6 +408,7 @@ TEST_CASE("running clients do not make an undo incomplete, but an eviction does"
 }
 
 TEST_CASE("undo asks only a person, and only about a guess") {
+    skip_without_idle_counters();
     Queue guess("guess");
     Queue proven("proven");
     guess.publish(3);
