@@ -29,16 +29,26 @@ Json api(const std::string& method, const std::string& path, const std::string& 
     return response.json();
 }
 
+// On 3.12 and 3.13, an update through the API adds a default queue type that means none.
+Json metadata_of(const Json& vhost) {
+    auto metadata = vhost.at("metadata");
+    const auto type = metadata.find("default_queue_type");
+    if (type != metadata.end() && *type == "undefined") {
+        metadata.erase(type);
+    }
+    return metadata;
+}
+
 Json exported() {
     auto all = api("GET", "definitions");
+    for (auto& vhost : all.at("vhosts")) {
+        if (vhost.contains("metadata")) {
+            vhost["metadata"] = metadata_of(vhost);
+        }
+    }
     // The export of RabbitMQ 3.10 lacks the metadata.
     for (const auto& vhost : api("GET", "vhosts")) {
-        auto metadata = vhost.at("metadata");
-        // On 3.12, every update through the API adds this value, which means that there is none.
-        if (metadata.value("default_queue_type", "") == "undefined") {
-            metadata.erase("default_queue_type");
-        }
-        all["vhost_metadata"][vhost.at("name").get<std::string>()] = metadata;
+        all["vhost_metadata"][vhost.at("name").get<std::string>()] = metadata_of(vhost);
     }
     for (auto& section : all) {
         if (section.is_array()) {
