@@ -412,6 +412,8 @@ TEST_CASE("a queue does not expire while others get their messages") {
     REQUIRE(done.plan.lifetimes.size() == 1);
     CHECK(done.plan.lifetimes[0].queues == std::vector<hot_backup::QueueName>{{"/", "kept.b"}});
     CHECK(consume_all(target_broker(), "/", "kept.b").size() == 10);
+    // Its expiry would change the definitions during a later case.
+    client.delete_queue("kept.b");
 }
 
 TEST_CASE("queues go into another vhost, with what belongs to them, or as quorum queues") {
