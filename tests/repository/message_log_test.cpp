@@ -210,6 +210,24 @@ TEST_CASE("the logged period names the gaps within keep, and starts after older 
     }
 }
 
+TEST_CASE("a cluster's logged period starts when its last node has turned the log on") {
+    Backups backups;
+    const auto staggered = merged(slice(10), slice(10), slice(15));
+    SECTION("which is no gap") {
+        backups.add(20, staggered, "abc");
+        CHECK(backups.period(20) == "15-20");
+    }
+    SECTION("other gaps of the first slice remain") {
+        backups.add(20, merged(slice(10, {gap("", 10, 17)}), {}, slice(10)), "abc");
+        CHECK(backups.period(20) == "10-20[10-17][10-20]");
+    }
+    SECTION("a late start in a later slice is a gap") {
+        backups.add(10, slice(5), "abc");
+        backups.add(20, staggered, "abc");
+        CHECK(backups.period(20) == "5-20[10-15]");
+    }
+}
+
 TEST_CASE("a missing node is a gap of classic queues until its spool is stored") {
     Backups backups;
     backups.add(10, slice(5), "abc").instant -= 3ms;

@@ -54,6 +54,11 @@ Timestamp start_on_cluster_clock(const PartSlice& part, Timestamp instant) {
     return part.slice->from + (instant - part.instant);
 }
 
+// Manifests store this text, and is_late_start() recognizes it.
+std::string late_start_cause(const std::string& node) {
+    return "the message log of " + node + " began later";
+}
+
 void add_node_gaps(SliceSummary& whole, const std::vector<PartSlice>& parts, Timestamp instant) {
     for (const PartSlice& part : parts) {
         if (!part.slice) {
@@ -61,8 +66,7 @@ void add_node_gaps(SliceSummary& whole, const std::vector<PartSlice>& parts, Tim
                            "the backup has no message log of " + part.node});
         } else if (const auto start = start_on_cluster_clock(part, instant);
                    start > whole.from + cluster_slice_tolerance) {
-            whole.add_gap({part.node, "", "", whole.from, start,
-                           "the message log of " + part.node + " began later"});
+            whole.add_gap({part.node, "", "", whole.from, start, late_start_cause(part.node)});
         }
     }
 }
@@ -115,6 +119,10 @@ std::optional<SliceSummary> merge_slices(const std::vector<PartSlice>& parts, Ti
     add_node_gaps(whole, parts, instant);
     add_part_gaps(whole, parts, has_missing_nodes);
     return whole;
+}
+
+bool is_late_start(const LogGap& gap) {
+    return gap.cause == late_start_cause(gap.node);
 }
 
 }  // namespace hot_backup

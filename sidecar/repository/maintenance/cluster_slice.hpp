@@ -18,4 +18,7 @@ struct PartSlice {
 std::optional<SliceSummary> merge_slices(const std::vector<PartSlice>& parts, Timestamp instant,
                                          bool has_missing_nodes);
 
+// Whether merge_slices() made this gap, for a node whose slice starts after the cluster's.
+bool is_late_start(const LogGap& gap);
+
 }  // namespace hot_backup

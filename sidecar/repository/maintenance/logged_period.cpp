@@ -26,10 +26,11 @@ public:
         if (!is_selected_) {
             return;
         }
-        period_.from = last_ == nullptr ? slice.from : period_.from;
+        const bool is_first = last_ == nullptr;
+        period_.from = is_first ? slice.from : period_.from;
         period_.to = std::max(period_.to, backup.instant);
         is_within_keep_ = is_within_keep;
-        if (last_ != nullptr && last_->timeline != backup.timeline) {
+        if (!is_first && last_->timeline != backup.timeline) {
             add_restore_gap(slice.from);
         }
         last_ = &backup;
@@ -40,7 +41,13 @@ public:
                      "the queue was logged for only part of this time"});
         }
         for (const LogGap& gap : slice.gaps) {
-            if (applies(gap) && !is_filled_by_node_backup(gap, backup)) {
+            if (!applies(gap) || is_filled_by_node_backup(gap, backup)) {
+                continue;
+            }
+            // Nodes never turn their logs on at the same instant. The last one starts the period.
+            if (is_first && is_late_start(gap)) {
+                period_.from = std::max(period_.from, gap.to);
+            } else {
                 add_gap(gap);
             }
         }
