@@ -221,8 +221,9 @@ TEST_CASE("undo leads to a restore if the reader declines the queue") {
     const auto id = back_up(node());
     client.delete_queue("declined");
 
-    CHECK_THAT(type(node(), "undo declined", 1),
-               Contains("queue declined in vhost /") && Contains("restore ID --queue NAME"));
+    CHECK_THAT(type(node(), "undo declined", 1), Contains("queue declined in vhost /") &&
+                                                     Contains("restore ID --queue NAME") &&
+                                                     Contains("also repeats"));
     type(node(), "restore " + id + " --queue declined", 0);
     CHECK(take(client, "declined", 3) == std::vector<std::string>{"0", "1", "2"});
 }

@@ -189,9 +189,11 @@ FoundRemovals QueueRemovalSearch::before(std::size_t backup) try {
 } catch (const UnsupportedQueue& unsupported) {
     throw Error(unsupported,
                 describe(queue_) + " cannot be read from its files (" + unsupported.what() +
-                    "), so it needs `restore` instead of `undo`",
+                    "), so `undo` cannot tell what it has lost",
                 "Find the last backup before the accident with `rabbitmq-hot-backup list`, and run "
-                "`rabbitmq-hot-backup restore ID --queue NAME`. It reads from a booted broker.");
+                "`rabbitmq-hot-backup restore ID --queue NAME`, which reads from a booted broker. "
+                "That also repeats what consumers have processed since, and what is still in the "
+                "queue. Add --as NAME to inspect the messages first.");
 }
 
 std::set<QueueName> vhosts_and_exchanges(LoggedBackup& backup) {
