@@ -51,7 +51,7 @@ class Comparison {
 public:
     Comparison(const ExpectedQueues& expected, const std::vector<ServedNode>& served,
                const ReportDifference& report)
-        : expected_(expected), served_(served), report_(report) {
+        : expected_(expected), report_(report) {
         for (const auto& node : served) {
             for (const auto& queue : node.queues) {
                 if (queue.type == QueueType::stream) {
@@ -249,7 +249,6 @@ private:
     }
 
     const ExpectedQueues& expected_;
-    const std::vector<ServedNode>& served_;
     const ReportDifference& report_;
     std::map<Name, std::map<std::string, const ServedQueue*>> streams_;  // by node
     std::map<Name, const StoredQueue*> queues_;
