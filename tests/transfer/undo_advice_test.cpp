@@ -154,8 +154,10 @@ TEST_CASE("undo leads to the backup with the messages that a client took from a 
 }
 
 TEST_CASE("an earlier purge does not hide the messages that a client took") {
-    harness::skip_without_quorum_reader();
     const std::string kind = GENERATE("classic", "quorum");
+    if (kind == "quorum") {
+        harness::skip_without_quorum_reader();
+    }
     CAPTURE(kind);
     AmqpClient client(node().amqp_port());
     fill(client, kind, kind, 2);

@@ -31,9 +31,13 @@ Json api(const std::string& method, const std::string& path, const std::string& 
 
 // On 3.12 and 3.13, an update through the API adds a default queue type that means none.
 Json metadata_of(const Json& vhost) {
+    using hot_backup::RabbitmqVersion;
+    const auto version = harness::tested_version();
+    const bool adds_type =
+        RabbitmqVersion{3, 12, 0} <= version && version < RabbitmqVersion{4, 0, 0};
     auto metadata = vhost.at("metadata");
     const auto type = metadata.find("default_queue_type");
-    if (type != metadata.end() && *type == "undefined") {
+    if (adds_type && type != metadata.end() && *type == "undefined") {
         metadata.erase(type);
     }
     return metadata;

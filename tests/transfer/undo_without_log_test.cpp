@@ -46,10 +46,14 @@ harness::CliResult undo(int status, Texts arguments) {
     return result;
 }
 
-void skip_without_idle_counters() {
+bool has_idle_counters() {
     using hot_backup::RabbitmqVersion;
     const auto version = harness::tested_version();
-    if (RabbitmqVersion{3, 12, 0} <= version && version < RabbitmqVersion{3, 13, 0}) {
+    return version < RabbitmqVersion{3, 12, 0} || RabbitmqVersion{3, 13, 0} <= version;
+}
+
+void skip_without_idle_counters() {
+    if (!has_idle_counters()) {
         harness::skip("RabbitMQ 3.12 publishes no counters of a hibernating classic queue");
     }
 }
@@ -259,6 +263,19 @@ TEST_CASE("the counters prove a purge only if nothing else left the queue") {
         CHECK(undo(1, {queue->name, "--no-backup", "--dry-run"}).line("event").at("kind") ==
               "drop");
     }
+}
+
+TEST_CASE("the purge of an idle queue is restored, as a drop if the queue has no counters") {
+    Queue dormant("dormant");
+    const auto purged = dormant.publish(5);
+    dormant.await_hibernation();
+    back_up();
+    dormant.purge();
+    dormant.await_hibernation();
+
+    const auto result = undo(has_idle_counters() ? 0 : 1, {dormant.name});
+    CHECK(result.line("event").at("kind") == (has_idle_counters() ? "purge" : "drop"));
+    CHECK(dormant.drain() == purged);
 }
 
 TEST_CASE("a loss by policy does not bring back an earlier purge") {
