@@ -70,6 +70,11 @@ TEST_CASE("a pack that is corrupt in both repositories neither stops nor corrupt
     Model(36, Storage::disk, true, coverage).play(50);
 }
 
+TEST_CASE("a corrupt backup's claim to a pack does not let a copy overwrite it") {
+    Situations coverage;
+    Model(642, Storage::disk_without_holes, false, coverage).play(50);
+}
+
 TEST_CASE("a copy does not rewrite a pack on the evidence of one listing") {
     Situations coverage;
     for (const unsigned seed : {39U, 199U, 1447U}) {

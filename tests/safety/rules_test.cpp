@@ -83,6 +83,30 @@ TEST_CASE("copy does not write into the pack of another backup with the same ID"
     CHECK(Scene::verifies(scene.second, own));
 }
 
+TEST_CASE("copy does not overwrite the pack that has replaced a lost one of the same name") {
+    Scene scene;
+    const auto first = scene.back_up();
+    scene.node.files["data/4"] = "a new file list";
+    REQUIRE(scene.copy({scene.back_up()}).empty());
+    scene.second.remove(Scene::pack_of(first));
+
+    Site elsewhere(scene.storage, scene.encrypted);
+    SourceNode other("rabbit@b");
+    other.files["data/1"] = sample_bytes(100'000, 9);
+    REQUIRE(other.back_up(elsewhere.open(), scene.time - std::chrono::minutes(1)) == first);
+    other.files["data/2"] = "a new file list";
+    const auto foreign = other.back_up(elsewhere.open(), scene.time + std::chrono::seconds(1));
+    REQUIRE(copy_backups(elsewhere.open(), scene.second.open(), {foreign}).empty());
+
+    const auto incremental = scene.back_up();
+    CHECK(scene.copy({incremental}) == Ids{incremental});
+    CHECK(restores(scene.second.open(), foreign, other.files));
+
+    const auto full = scene.back_up(true);
+    CHECK(scene.copy({full}).empty());
+    CHECK(scene.restores(scene.second, full));
+}
+
 TEST_CASE("copy keeps the pack of an unreadable backup with the same ID") {
     Scene scene;
     Site elsewhere(scene.storage, scene.encrypted);

@@ -40,6 +40,20 @@ bool overlaps(const std::vector<ByteRange>& ranges, const Piece& piece) {
     return range != ranges.end() && range->offset < piece.end();
 }
 
+// The ranges that several of the sorted pieces claim. They exist if a lost pack was replaced by
+// that of another backup with the same ID.
+std::vector<ByteRange> contested_ranges(const std::vector<Piece>& pieces) {
+    std::vector<ByteRange> contested;
+    std::uint64_t claimed_to = 0;
+    for (const Piece& piece : pieces) {
+        if (piece.offset < claimed_to) {
+            contested.push_back({piece.offset, std::min(claimed_to, piece.end()) - piece.offset});
+        }
+        claimed_to = std::max(claimed_to, piece.end());
+    }
+    return joined(std::move(contested));
+}
+
 // Whether writing a piece that the pack lacks would destroy other data. Zeros count as a hole.
 bool overwrites_data(PackReader& pack, const Piece& piece, const PieceSource& source) {
     const auto has_data = [](std::string_view bytes) {
@@ -192,6 +206,7 @@ void PackEditor::refuse_conflicts(const std::string& pack, std::uint64_t length,
     const std::string path = repository_.pack_path(pack).string();
     const auto kept = pieces_of(named);
     const auto taken = ranges_of(kept);
+    const auto contested = contested_ranges(kept);
     const auto conflict = [&] {
         return PackConflict(
             ErrorCode::failed,
@@ -215,7 +230,7 @@ void PackEditor::refuse_conflicts(const std::string& pack, std::uint64_t length,
         throw possible_conflict(length);
     }
     for (const Piece& piece : pieces) {
-        if (contains(kept, piece)) {
+        if (contains(kept, piece) && !overlaps(contested, piece)) {
             continue;
         }
         if (overlaps(taken, piece)) {

@@ -221,7 +221,7 @@ RepairResult repair_pack(const Repository& repository, const Lock& lock, const s
     std::map<std::uint64_t, const Extent*> extents;
     for (const Extent& extent : before.corrupt) {
         poll();
-        // Extents overlap only where an older version has mixed two packs: neither wins.
+        // Extents overlap only if two backups have packs of the same name: neither wins.
         const auto overlaps_it = [&](const Extent& other) {
             return other.offset < extent.offset + extent.stored_size() &&
                    extent.offset < other.offset + other.stored_size();
