@@ -26,7 +26,8 @@ TermView config_field(TermView map, std::string_view key) {
     return *value;
 }
 
-// The parser takes any character for an atom. Only names of nodes and servers have capitals.
+// The parser takes any character for an atom. Only names of nodes and servers have capitals, and
+// only a server's name has characters outside ASCII.
 bool is_likely_token(const ErlangPart& part, std::string_view server) {
     const auto text = part.text;
     if (std::ranges::any_of(text, [](char c) { return (c & 0xE0) == 0 && c != '\n'; })) {
@@ -35,11 +36,33 @@ bool is_likely_token(const ErlangPart& part, std::string_view server) {
     if (part.string || text.front() == '\'' || text == "=>" || name_of_atom(text) == server) {
         return true;
     }
+    if (std::ranges::any_of(text, [](char c) { return (c & 0x80) != 0; })) {
+        return false;
+    }
     if (text.front() >= 'a' && text.front() <= 'z') {
         return text.find('@') != std::string_view::npos ||
                std::ranges::none_of(text, [](char c) { return c >= 'A' && c <= 'Z'; });
     }
     return std::string_view("0123456789#{}[]<>,./-").find(text.front()) != std::string_view::npos;
+}
+
+// The parser also overlooks missing and surplus separators, which stop RabbitMQ's boot.
+bool is_wrongly_separated(const ErlangPart& first, const ErlangPart& second) {
+    const auto is_any_of = [](const ErlangPart& part, std::string_view symbols) {
+        return part.text.size() == 1 && symbols.find(part.text) != std::string_view::npos;
+    };
+    const bool is_empty_term = is_any_of(first, "{[<") && is_any_of(second, "}]>");
+    const bool needs_term = first.text == "=>" || is_any_of(first, "#{[<,./-");
+    const bool starts_term = second.text != "=>" && !is_any_of(second, "}]>,./");
+    return !is_empty_term && needs_term != starts_term;
+}
+
+bool has_likely_syntax(std::string_view text, std::string_view server) {
+    const auto parts = parts_of_erlang_text(text);
+    const auto is_likely = [&](const ErlangPart& part) { return is_likely_token(part, server); };
+    return std::ranges::all_of(parts, is_likely) &&
+           std::ranges::count(parts, ".", &ErlangPart::text) == 1 &&
+           std::ranges::adjacent_find(parts, is_wrongly_separated) == parts.end();
 }
 
 void check_queue_config(TermView config, RaServerConfig& result) {
@@ -124,9 +147,7 @@ RaServerConfig check_ra_server_config(std::string_view text, const std::string& 
             machine.is_record("module") && id[1].is_atom(node) && config.find("cluster_name") &&
             config_field(config, "uid").binary() == uid &&
             config_field(config_field(config, "log_init_args"), "uid").binary() == uid &&
-            std::ranges::all_of(parts_of_erlang_text(text), [&](const ErlangPart& part) {
-                return is_likely_token(part, result.server);
-            }));
+            has_likely_syntax(text, result.server));
     });
     return result;
 }

@@ -232,6 +232,21 @@ TEST_CASE("the name of a Ra server may have letters of Latin-1 without quotes") 
     CHECK(config.server == "prod_Größ");
 }
 
+TEST_CASE("a Ra configuration that Erlang cannot parse is corrupt") {
+    const auto is_intact_with = [](const std::string& fields) {
+        const auto text = "#{id => {s,rabbit@a},cluster_name => s,uid => <<\"U\">>," + fields +
+                          "log_init_args => #{uid => <<\"U\">>},initial_members => [],"
+                          "machine => {module,other,#{}}}.";
+        return check_ra_server_config(text, "U", node).is_intact;
+    };
+    CHECK(is_intact_with("metrics_labels => {-1,<<>>,<<\"a\"/utf8>>,<<1,2>>,[1,2],','},"));
+    for (const auto* fields : {"metr\x96\x9C\x8C\xA0labels => a,", "a => b ", "a => {b c},",
+                               "a => [b,],", "a => {b,,c},", "a => ,,", "a => {b.c},"}) {
+        CAPTURE(fields);
+        CHECK_FALSE(is_intact_with(fields));
+    }
+}
+
 TEST_CASE("a deleted quorum queue is neither damage nor a queue") {
     System system;
     with_two_queues(system);
