@@ -278,6 +278,26 @@ TEST_CASE("the purge of an idle queue is restored, as a drop if the queue has no
     CHECK(dormant.drain() == purged);
 }
 
+TEST_CASE("a consumer that holds the last message does not hide a purge") {
+    Queue overtaken("overtaken", "classic", {{"x-max-priority", {2}}});
+    overtaken.publish(1);
+    AmqpClient consumer(node().amqp_port());
+    consumer.consume(overtaken.name, 1);
+    const auto held = consumer.next_delivery(patience).value();
+    consumer.cancel();
+    const Texts purged{"first", "second", "third"};
+    for (const auto& body : purged) {
+        overtaken.client.send("", overtaken.name, body, {.priority = 2});
+        REQUIRE(overtaken.client.next_event(patience));
+    }
+    back_up();
+    overtaken.purge();
+
+    CHECK(undo(1, {overtaken.name}).line("event").at("kind") == "drop");
+    consumer.acknowledge(held.tag);
+    CHECK(overtaken.drain() == purged);
+}
+
 TEST_CASE("a loss by policy does not bring back an earlier purge") {
     skip_without_idle_counters();
     harness::skip_without_quorum_reader();

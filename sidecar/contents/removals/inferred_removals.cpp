@@ -3,6 +3,7 @@
 #include "sidecar/contents/replay/classic_replay.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -49,9 +50,19 @@ bool was_deleted(const BackupInterval& interval) {
             std::ranges::find_first_of(uids, old_uids) == uids.end());
 }
 
-// The positions of the messages that the later image lacks. None if it still has the last message,
-// which a purge would have taken.
-std::vector<std::uint64_t> vanished_positions(BackupQueue& earlier, BackupQueue& later) {
+// The most messages that consumers held at either backup.
+std::uint64_t most_unacknowledged(const BackupInterval& interval, const QueueTraffic& traffic) {
+    std::uint64_t most = traffic.own ? traffic.own->unacknowledged : 0;
+    for (const auto& backup : {interval.earlier, interval.later}) {
+        most = std::max(most, backup->recorded().of(interval.queue).unacknowledged.value_or(0));
+    }
+    return most;
+}
+
+// The positions of the messages that the later image lacks. None if it has more of the last
+// messages than consumers held: a purge spares only unacknowledged messages.
+std::vector<std::uint64_t> vanished_positions(BackupQueue& earlier, BackupQueue& later,
+                                              std::uint64_t unacknowledged) {
     std::vector<std::pair<std::uint64_t, std::uint64_t>> kept;
     kept.reserve(later.counts().messages);
     for (std::uint64_t position = 0; position < later.counts().messages; ++position) {
@@ -67,8 +78,9 @@ std::vector<std::uint64_t> vanished_positions(BackupQueue& earlier, BackupQueue&
                    replay_identity(later.read(found->second).value());
     };
     const auto count = earlier.counts().messages;
+    const auto tail = std::views::iota(count - std::min(count, unacknowledged + 1), count);
     std::vector<std::uint64_t> vanished;
-    if (count > 0 && !is_kept(count - 1)) {
+    if (!std::ranges::all_of(tail, is_kept)) {
         for (std::uint64_t position = 0; position < count; ++position) {
             if (!is_kept(position)) {
                 vanished.push_back(position);
@@ -140,7 +152,8 @@ std::optional<RemovalEvent> find_vanished_backlog(const BackupInterval& interval
         return std::nullopt;
     }
     const auto later = interval.later->files().open(interval.queue);
-    const auto vanished = vanished_positions(*earlier, *later);
+    const auto vanished =
+        vanished_positions(*earlier, *later, most_unacknowledged(interval, traffic));
     if (vanished.empty()) {
         return std::nullopt;
     }
