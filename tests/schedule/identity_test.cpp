@@ -145,4 +145,23 @@ TEST_CASE("a member that joins takes the identity of the cluster") {
     CHECK(backups(cluster.at(1).repository()).back()["identity"] == identity);
 }
 
+TEST_CASE("a join is reported only if it has discarded queues, and any member acknowledges it") {
+    const Cluster cluster(1);
+    const Broker newcomer({.cookie = cluster.cookie()});
+    const bool had_queues = GENERATE(false, true);
+    if (had_queues) {
+        import_definitions(newcomer, definitions_with(identity_of(newcomer)));
+    }
+    REQUIRE(run_now(newcomer) == "done");
+
+    join(newcomer, cluster.at(0).node());
+    REQUIRE(identity_of(newcomer) == identity_of(cluster.at(0)));
+    REQUIRE(run_now(newcomer) == "done");
+    CHECK(reports_change(newcomer) == had_queues);
+    if (had_queues) {
+        cluster.at(0).rabbitmqctl({"hot_backup_status", "--acknowledge-identity"});
+        CHECK_FALSE(reports_change(newcomer));
+    }
+}
+
 }  // namespace identity_cases

@@ -3,10 +3,12 @@
 %% backups, because a node that has lost its volume remembers nothing.
 -module(rabbit_hot_backup_identity_change).
 
--export([pending/1, unacknowledged/1, note_copies/1, timelines/1]).
+-export([pending/0, pending/1, unacknowledged/1, note_copies/1, timelines/1]).
 -export([describe/2, failure/1, acknowledge/1]).
 
 -export_type([changes/0, other/0]).
+
+-define(TIMEOUT, 30000).
 
 -type other() :: #{identity := rabbit_hot_backup_identity:id(),
                    timeline := rabbit_hot_backup_timeline:name(),
@@ -24,6 +26,12 @@
 note_copies(Assessment) ->
     application:set_env(rabbitmq_hot_backup, assessment_of_copies,
                         maps:with([<<"other_identities">>, <<"other_timelines">>], Assessment)).
+
+-spec pending() -> changes().
+%% The unacknowledged changes, after a fresh look at the repository. Also called by other members.
+pending() ->
+    ok = rabbit_hot_backup_catalogue:view(fun(_) -> ok end),
+    pending(rabbit_hot_backup_catalogue:assessment()).
 
 -spec pending(assessment()) -> changes().
 %% The unacknowledged changes. A restore is deliberate, and acknowledges the identities it replaced.
@@ -91,15 +99,21 @@ failure(#{timeline := Others}) ->
           ok | {error, rabbit_hot_backup_protocol:error()}.
 %% Acknowledges the changes cluster-wide. Deletes nothing, and brings no backup under retention.
 acknowledge(Actor) ->
-    ok = rabbit_hot_backup_catalogue:view(fun(_) -> ok end),
+    Peers = rabbit_hot_backup_compat:running() -- [node()],
+    OfPeers = [Changes || {ok, Changes} <- erpc:multicall(Peers, ?MODULE, pending, [], ?TIMEOUT)],
+    All = [pending() | OfPeers],
     Results = [rabbit_hot_backup_audit:record(
                  acknowledge, Actor, #{Kind => iolist_to_binary(lists:join(" ", Names))},
                  settle(Kind, Names))
-               || {Kind, Others} <- maps:to_list(pending(rabbit_hot_backup_catalogue:assessment())),
-                  [_ | _] = Names <- [values(Kind, Others)]],
+               || Kind <- [identity, timeline],
+                  [_ | _] = Names <- [names(Kind, All)]],
     hd([Error || {error, _} = Error <- Results] ++ [ok]).
 
 %% ------------------------------------------------------------------
+
+-spec names(identity | timeline, [changes()]) -> [binary()].
+names(Kind, OfMembers) ->
+    lists:usort([Name || #{Kind := Others} <- OfMembers, Name <- values(Kind, Others)]).
 
 -spec settle(identity | timeline, [binary()]) -> ok | {error, rabbit_hot_backup_protocol:error()}.
 settle(identity, Ids) ->

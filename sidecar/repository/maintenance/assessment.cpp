@@ -25,11 +25,19 @@ std::vector<OtherHistory> oldest_first(const OtherHistories& histories) {
 OtherHistories find_other_identities(const std::vector<BackupOrigin>& origins,
                                      const NodeState& node) {
     OtherHistories found;
+    std::set<std::string_view> used;
     for (const BackupOrigin& origin : origins) {
         if (!node.data.id.empty() && !origin.identity.empty() && origin.identity != node.data.id &&
             origin.nodes.contains(node.node)) {
             extend_history(found[origin.identity], origin);
+            if (origin.of_cluster || origin.queues > 0) {
+                used.insert(origin.identity);
+            }
         }
+    }
+    // The schedule may back up a new node before it joins its cluster. The join loses no queue.
+    if (node.clustered) {
+        std::erase_if(found, [&](const auto& history) { return !used.contains(history.first); });
     }
     return found;
 }
