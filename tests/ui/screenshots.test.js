@@ -17,13 +17,16 @@ const queues = {orders: 'quorum', 'orders.retry': 'quorum', invoices: 'classic',
                 'audit-log': 'classic'};
 
 const offsite = path.join(process.env.HOT_BACKUP_OFFSITE_DISK, 'offsite');
+// The schedule, at 02:30, must not add a backup while the test runs.
+const is_night_in_europe = (new Date().getUTCHours() + 1) % 24 < 3;
+const time_zone = is_night_in_europe ? 'Asia/Tokyo' : 'Europe/Berlin';
 let broker, browser, admin;
 
 before(async () => {
     broker = await Broker.start({configuration: [
         'hot_backup.retention.keep_within = 1d', 'hot_backup.retention.keep_last = 7',
         'hot_backup.retention.keep_daily = 30', 'hot_backup.retention.keep_monthly = 12',
-        'hot_backup.time_zone = Europe/Berlin'
+        `hot_backup.time_zone = ${time_zone}`
     ]});
     // Of what every throw-away broker has, only a little is to be seen.
     for (const {name} of await broker.api('GET', '/vhosts')) {
