@@ -19,18 +19,14 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// While it lives a process can open nothing that it does not have open now.
+// While it lives an Erlang VM can open nothing, even if it closes files or sockets meanwhile.
 class NoMoreDescriptors {
 public:
     explicit NoMoreDescriptors(pid_t process) : process_(process) {
-        const std::filesystem::path open = "/proc/" + std::to_string(process) + "/fd";
-        rlimit limit{};
+        // The VM never closes these. With a limit of 0, its calls of poll() would fail.
+        constexpr rlim_t permanent_descriptors = 8;
         REQUIRE(::prlimit(process_, RLIMIT_NOFILE, nullptr, &before_) == 0);
-        limit.rlim_max = before_.rlim_max;
-        while (std::filesystem::exists(
-            std::filesystem::symlink_status(open / std::to_string(limit.rlim_cur)))) {
-            ++limit.rlim_cur;
-        }
+        const rlimit limit{permanent_descriptors, before_.rlim_max};
         REQUIRE(::prlimit(process_, RLIMIT_NOFILE, &limit, nullptr) == 0);
     }
     ~NoMoreDescriptors() { ::prlimit(process_, RLIMIT_NOFILE, &before_, nullptr); }
