@@ -25,7 +25,7 @@ std::vector<ByteRange> gaps_between(const std::vector<ByteRange>& ranges, std::u
         if (const auto gap_end = std::min(range.offset, end); begin < gap_end) {
             gaps.push_back({begin, gap_end - begin});
         }
-        begin = range.offset + range.size;
+        begin = std::max(begin, range.offset + range.size);
     }
     if (begin < end) {
         gaps.push_back({begin, end - begin});

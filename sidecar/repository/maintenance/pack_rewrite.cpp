@@ -24,9 +24,21 @@ std::vector<Segment> segments_of(const PackRewrite& rewrite) {
     for (const Piece& piece : rewrite.added) {
         segments.push_back({piece, Segment::From::source});
     }
+    std::vector<Piece> corrupt;
     for (const Piece& piece : rewrite.kept) {
-        segments.push_back({piece, contains(rewrite.lost, piece) ? Segment::From::old_unchecked
-                                                                 : Segment::From::old_checked});
+        if (contains(rewrite.lost, piece)) {
+            corrupt.push_back(piece);
+        } else {
+            segments.push_back({piece, Segment::From::old_checked});
+        }
+    }
+    // A corrupt piece may be written as zeros, so it yields to an intact one that overlaps it.
+    const auto intact = ranges_of(segments);
+    for (const Piece& piece : corrupt) {
+        for (const ByteRange& gap : gaps_between(intact, piece.offset, piece.end())) {
+            const Piece part{gap.offset, static_cast<std::uint32_t>(gap.size), false, {}};
+            segments.push_back({part, Segment::From::old_unchecked});
+        }
     }
     if (rewrite.keep_unnamed) {
         for (const ByteRange& gap :
