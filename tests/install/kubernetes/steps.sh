@@ -61,10 +61,10 @@ newest_backup() { in_pod "$1" $program list --latest 1 --json | jq 'select(.back
 
 has_verified_backup() { request 0 GET hot-backup/health/checks/last-verified/within/1/days; }
 
-# Unpacks the last release's examples in $STATE/released, where they name that release's image.
+# Unpacks the examples of 1.2.0 in $STATE/released, where they name that release's image.
 load_previous_release() {
     [ ! -e "$STATE/released" ] || return 0
-    previous=$(previous_release)
+    previous=$(sh "$PROJECT/tests/matrix/released.sh" --dist e7f2012c)
     mkdir "$STATE/released"
     tar -C "$STATE/released" --strip-components=4 --wildcards -xf "$previous"/*.tar.gz \
         '*/docs/examples/kubernetes'
@@ -72,8 +72,6 @@ load_previous_release() {
     adapt_examples "$STATE/released"
     quietly podman load --input "$previous"/*.oci.tar
     quietly podman tag "$(sed -n 's/^Loaded image: //p' "$STATE/output")" $image:previous
-    # Until the next release, both have the same version.
-    quietly podman load --input "$STATE/plugin.oci.tar"
 }
 
 # adapt_examples DIRECTORY: only cluster.yaml keeps three nodes. No scheduled round may start
