@@ -107,6 +107,11 @@ Load::Load(const std::vector<const harness::Broker*>& nodes, LoadOptions options
     if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 9, 0}) {
         options.bytes_per_second /= 4;
     }
+    // Some consumers hold their messages until the end, which in the soak is after the default
+    // timeout of 30 minutes.
+    for (const auto* node : nodes) {
+        node->eval("application:set_env(rabbit, consumer_timeout, timer:hours(24)).");
+    }
     declare_queues(surroundings_);
     start_pipelines(options);
     start_queues(options);
