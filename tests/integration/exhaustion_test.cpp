@@ -60,7 +60,6 @@ TEST_CASE("a node that has no file descriptors for a moment has backups afterwar
     const auto repository = files / "repository";
     REQUIRE(wait_until_finished(broker, start_backup(broker, repository)).state == "done");
     AmqpClient client(broker.amqp_port());
-    client.declare_queue("orders", {});
     const auto node = broker.pid();
     const auto program = broker.port_programs().at(0);
 
@@ -70,6 +69,8 @@ TEST_CASE("a node that has no file descriptors for a moment has backups afterwar
         kill(program, SIGKILL);
         wait_for("looks in vain", 60s, [&] { return logs(broker, "in vain"); });
     }
+    // Not earlier: a queue that hibernates without a free descriptor can crash.
+    client.declare_queue("orders", {});
     client.publish("", "orders", "a message");
     CHECK(client.get("orders") == "a message");
     CHECK(broker.pid() == node);
