@@ -378,6 +378,25 @@ TEST_CASE("a backlog that consumers took in a hole of the Raft log does not come
     CHECK(orders.drain() == surviving);
 }
 
+TEST_CASE("messages that a consumer returned in a hole of the Raft log come back after a purge") {
+    harness::skip_without_quorum_reader();
+    Queue returned("returned", "quorum");
+    const auto purged = returned.publish(5);
+    {
+        AmqpClient consumer(node().amqp_port());
+        consumer.consume(returned.name, 3);
+        REQUIRE(consumer.next_delivery(patience));
+        back_up();
+    }
+    harness::wait_for("the returned messages", patience,
+                      [&] { return returned.client.queue_length(returned.name) == purged.size(); });
+    roll_over();
+    returned.purge();
+    returned.work_until_snapshot();
+    CHECK_THAT(undo(1, {returned.name}).output, Contains("no backup has all its log entries"));
+    CHECK(returned.drain() == purged);
+}
+
 TEST_CASE("a queue that was replaced by one of another type gets its bindings back") {
     harness::skip_without_quorum_reader();
     for (const auto& [old_type, new_type] :

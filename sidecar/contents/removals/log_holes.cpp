@@ -93,19 +93,29 @@ public:
             return requeued_.contains(entry.index) ||
                    !std::ranges::binary_search(remaining, entry.index);
         };
+        return_deliveries();
         std::erase_if(state_.returned, is_gone);
         for (auto& [priority, lane] : state_.ready) {
             std::erase_if(lane, is_gone);
         }
         std::erase_if(state_.ready, [](const auto& lane) { return lane.second.empty(); });
-        for (auto& [key, consumer] : state_.consumers) {
-            std::erase_if(consumer.deliveries,
-                          [&](const auto& held) { return is_gone(held.second.entry); });
-        }
         return std::move(state_);
     }
 
 private:
+    // Consumers may have returned their messages since the hole began, so a purge can take them.
+    void return_deliveries() {
+        std::vector<fifo::Entry> held;
+        for (auto& [key, consumer] : state_.consumers) {
+            for (const auto& [id, delivery] : consumer.deliveries) {
+                held.push_back(delivery.entry);
+            }
+            consumer.deliveries.clear();
+        }
+        std::ranges::sort(held, {}, &fifo::Entry::index);
+        state_.returned.insert(state_.returned.begin(), held.begin(), held.end());
+    }
+
     // After a leader change, a publisher sends its unconfirmed messages again.
     bool is_first_attempt(const fifo::Publication& publication) {
         return !publication.publisher ||
