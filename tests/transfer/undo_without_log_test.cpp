@@ -393,7 +393,12 @@ TEST_CASE("messages that a consumer returned in a hole of the Raft log come back
     roll_over();
     returned.purge();
     returned.work_until_snapshot();
-    CHECK_THAT(undo(1, {returned.name}).output, Contains("no backup has all its log entries"));
+    const auto result =
+        harness::run_cli(undo_arguments({returned.name, "--json"}), node().client_options());
+    // Later releases may keep these entries despite the snapshot.
+    if (harness::tested_version() < hot_backup::RabbitmqVersion{4, 3, 0}) {
+        CHECK_THAT(result.output, Contains("no backup has all its log entries"));
+    }
     CHECK(returned.drain() == purged);
 }
 
