@@ -63,13 +63,17 @@ TEST_CASE("a node that has no file descriptors for a moment has backups afterwar
     const auto node = broker.pid();
     const auto program = broker.port_programs().at(0);
 
+    // RabbitMQ's memory monitor crashes if it cannot open /proc, and queues then fail. Crash
+    // reports need erl_error: failed attempts to load it flood the log.
+    broker.eval(
+        "vm_memory_monitor:set_check_interval(timer:hours(1)), code:ensure_loaded(erl_error).");
     look_in_vain(broker);
     {
         const NoMoreDescriptors exhausted(node);
         kill(program, SIGKILL);
         wait_for("looks in vain", 60s, [&] { return logs(broker, "in vain"); });
     }
-    // Not earlier: a queue that hibernates without a free descriptor can crash.
+    broker.eval("vm_memory_monitor:set_check_interval(1000).");
     client.declare_queue("orders", {});
     client.publish("", "orders", "a message");
     CHECK(client.get("orders") == "a message");
