@@ -47,6 +47,7 @@ struct CopiedCluster {
     harness::TempDir files;
     std::shared_ptr<const harness::Epmd> epmd = harness::shared_epmd();  // knows none of them
     std::string members = "abc";
+    std::string down;  // further members, which the backups omit
     Timestamp time = now() - std::chrono::days(10);
 
     Repository open(const std::string& name = "copy") const {
@@ -60,7 +61,7 @@ struct CopiedCluster {
         options.cluster_backup = id;
         BackupWriter writer(repository, lock, time + std::chrono::milliseconds(node), options);
         auto metadata = writer.add_file(std::string(snapshot_path), "metadata");
-        metadata.append(metadata_of(members));
+        metadata.append(metadata_of(members + down));
         metadata.close();
         writer.add_file(std::string(statistics_path), "statistics").close();
         Path directory;
@@ -88,6 +89,9 @@ struct CopiedCluster {
         auto manifest = repository_test::sample_cluster(parts);
         manifest.summary.instant = time;
         manifest.summary.identity.id = "data";
+        for (const char node : down) {
+            manifest.missing.push_back({node_name(node), std::nullopt, "allow_missing"});
+        }
         for (const char node : members) {
             const auto repository = open({node});
             const Lock lock(posix_file_system(), repository.directory(), "create");
@@ -203,6 +207,21 @@ TEST_CASE_METHOD(CopiedCluster, "latest and --at skip a backup only for a part t
     const auto with_new_member = round("abc");
     CHECK_THAT(attempt({"messages", "--queue", "on_d"}).error_output,
                Contains("the part of d@localhost in cluster backup " + with_new_member));
+}
+
+TEST_CASE_METHOD(CopiedCluster, "latest goes back only to a backup with other parts") {
+    round("abc");
+    members = "ab";
+    down = "c";
+    const auto without_c = round("ab");
+    members = "abc";
+    down.clear();
+    const auto newest = round("a");
+    CHECK(chosen({"messages", "--queue", "on_b"}) == without_c);
+
+    copy(newest, "b");
+    CHECK_THAT(attempt({"messages", "--queue", "on_c"}).error_output,
+               Contains("the part of c@localhost in cluster backup " + newest));
 }
 
 TEST_CASE_METHOD(CopiedCluster, "latest never gives the nodes of a cluster different backups") {

@@ -7,6 +7,7 @@
 
 #include <catch2/catch.hpp>
 
+#include <set>
 #include <sstream>
 
 namespace ordinary {
@@ -36,6 +37,21 @@ std::string last_backup_with(const std::string& node, const std::vector<json>& b
         }
     }
     return id;
+}
+
+// The nodes that were down at the newest backup whose parts have all been copied.
+std::set<std::string> missing_from_last_complete(const std::vector<json>& backups) {
+    std::set<std::string> nodes;
+    for (const auto& backup : backups) {
+        if (backup.contains("absent_parts")) {
+            continue;
+        }
+        nodes.clear();
+        for (const auto& missing : backup.value("missing", json())) {
+            nodes.insert(missing.at("node").get<std::string>());
+        }
+    }
+    return nodes;
 }
 
 // Reads the whole queue or stream, up to a marker that it appends.
@@ -108,7 +124,12 @@ Replacement::Selection Replacement::select(const std::string& copy) const {
         if (backup.at("backup") != selection.latest) {
             continue;
         }
-        REQUIRE_FALSE(backup.contains("absent_parts"));
+        for (const auto& node : backup.value("absent_parts", std::vector<std::string>())) {
+            // Skipping this backup would have gained nothing.
+            CAPTURE(backup, node);
+            REQUIRE(missing_from_last_complete(backups).contains(node));
+            selection.of_missing_nodes[node] = last_backup_with(node, backups);
+        }
         for (const auto& missing : backup.value("missing", json())) {
             const std::string node = missing.at("node");
             selection.of_missing_nodes[node] = last_backup_with(node, backups);

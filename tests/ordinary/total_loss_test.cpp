@@ -81,6 +81,15 @@ protected:
         healthy_round();
     }
 
+    // The copy lacks its part first because it is down, and then because it cannot copy.
+    void restart_one_without_destination() {
+        auto& node = site.any_node();
+        take_down(node, Site::Ending::clean_stop);
+        round_without_copy(0, "member_down");
+        site.bring_up(node);
+        lose_destination({&node});
+    }
+
     // It dies between a backup and its copy.
     void lose_node() {
         auto& node = site.any_node();
@@ -243,13 +252,11 @@ TEST_CASE_METHOD(TotalLoss, "the copy alone restores all that the verdict states
     healthy_round();
     moments_per_round = harness::is_soak() ? 6 : 2;
     if (harness::is_soak()) {
-        restart_one();
+        restart_one_without_destination();
         lose_destination({&site.any_node()});
         site.live_through({Routine::surge, Routine::rollover, Routine::leader_change});
         healthy_round();
         lose_destination(running_nodes());
-        restart_one();
-        healthy_round();
         restart_one();
     }
     lose_node();
