@@ -214,7 +214,9 @@ private:
 
     void recover(const Moment& moment) {
         CAPTURE(moment.snapshot, moment.verdict);
-        const auto later = ledgers_.upper_bound(stated_time(moment.verdict));
+        // The stated time goes back a round if the node that copied last stops. The copy does not.
+        newest_stated_ = std::max(newest_stated_, stated_time(moment.verdict));
+        const auto later = ledgers_.upper_bound(newest_stated_);
         REQUIRE(later != ledgers_.begin());
         const auto& restored = replacement.recover_from(moment.snapshot);
         for (const auto& [queue, messages] : std::prev(later)->second) {
@@ -241,6 +243,7 @@ private:
 
     fs::path copy_ = site.nodes().offsite() / "copies";
     std::map<Timestamp, Holdings> ledgers_;  // just before each round
+    Timestamp newest_stated_;
 };
 
 }  // namespace
