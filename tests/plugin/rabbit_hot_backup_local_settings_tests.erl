@@ -24,6 +24,7 @@ local_settings_test_() ->
      end,
      [{timeout, 120, fun the_configuration_has_precedence/0},
       {timeout, 120, fun a_key_is_private_and_never_replaced/0},
+      {timeout, 120, fun the_files_of_version_1_3_0_are_read/0},
       {timeout, 120, fun invalid_changes_store_nothing/0},
       {timeout, 120, fun a_trial_leaves_nothing/0},
       {timeout, 120, fun the_parameter_cannot_lift_a_configured_requirement/0}]}.
@@ -58,6 +59,25 @@ a_key_is_private_and_never_replaced() ->
     ?assertEqual(#{differences => []},
                  rabbit_hot_backup_file_settings:compare([<<"hot_backup.", ?KEY/binary>>],
                                                          [<<"none">>], [])).
+
+%% These names and contents are frozen: an upgraded node must find its key and credentials.
+the_files_of_version_1_3_0_are_read() ->
+    {ok, Data} = application:get_env(mnesia, dir),
+    Path = fun(Name) -> Data ++ "-backup_secrets/" ++ Name end,
+    ok = file:make_dir(Path("")),
+    [ok = file:write_file(Path(Name), Content)
+     || {Name, Content} <- [{"encryption.key_file", "key"},
+                            {"notify.url", "http://127.0.0.1:1/hook"},
+                            {"s3.credentials_file", "[default]\n"},
+                            {"s3.endpoint", "http://127.0.0.1:1"},
+                            {"s3.region", "eu-central-1"}]],
+    ok = rabbit_hot_backup_local_settings:load(),
+    ?assertEqual({ok, <<"key">>}, file:read_file(rabbit_hot_backup_settings:key_file())),
+    ?assertEqual({ok, <<"http://127.0.0.1:1/hook">>}, content(<<"notify.url">>)),
+    ?assertEqual([], [{"AWS_ENDPOINT_URL_S3", "http://127.0.0.1:1"},
+                      {"AWS_REGION", "eu-central-1"},
+                      {"AWS_SHARED_CREDENTIALS_FILE", Path("s3.credentials_file")}]
+                     -- rabbit_hot_backup_store:variables()).
 
 invalid_changes_store_nothing() ->
     [assert_discreet_error(store(#{?KEY => <<"SECRET">>, Name => Value}))
