@@ -22,7 +22,7 @@ add_hot_backup_test(exactness.controls
     TIMEOUT 1200
     SOURCES controls_test.cpp
     LIBRARIES exactness_support hot_backup_backup)
-# HOT_BACKUP_SOAK=1: fifty cuts in the place of three, which takes half an hour.
+# HOT_BACKUP_SOAK=1: fifty cuts in the place of three.
 add_hot_backup_test(exactness.cuts
     LABEL integration
     TIMEOUT 5400
