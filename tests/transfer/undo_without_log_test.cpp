@@ -395,10 +395,13 @@ TEST_CASE("messages that a consumer returned in a hole of the Raft log come back
     returned.work_until_snapshot();
     const auto result =
         harness::run_cli(undo_arguments({returned.name, "--json"}), node().client_options());
+    CAPTURE(result.output, result.error_output);
+    const bool has_hole = Contains("no backup has all its log entries").match(result.output);
     // Later releases may keep these entries despite the snapshot.
     if (harness::tested_version() < hot_backup::RabbitmqVersion{4, 3, 0}) {
-        CHECK_THAT(result.output, Contains("no backup has all its log entries"));
+        CHECK(has_hole);
     }
+    CHECK(result.exit_code == (has_hole ? 1 : 0));
     CHECK(returned.drain() == purged);
 }
 
