@@ -9,6 +9,11 @@ build=$1 limit=$2
 shift 2
 # Noting the whole stack of each allocation takes a fifth of the time. A case that is run by hand shows it.
 export ASAN_OPTIONS="malloc_context_size=2:${ASAN_OPTIONS:-}"
+# Tests start the product thousands of times, and the leak check at exit is half of a short command. So only the soak has
+# it there; the test programs always do. The sanitizer replaces %b with the program's name.
+if [ -z "${HOT_BACKUP_SOAK:-}" ]; then
+    ASAN_OPTIONS="include_if_exists='$(cd "$(dirname "$0")" && pwd)/harness/%b.asan':$ASAN_OPTIONS"
+fi
 # No test may ask a cloud's metadata service for credentials.
 export HOT_BACKUP_NO_METADATA_SERVICE=true AWS_EC2_METADATA_DISABLED=true
 skip() {
