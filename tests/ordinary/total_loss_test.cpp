@@ -63,11 +63,14 @@ protected:
         }
     }
 
-    void restart_one() {
-        auto& node = site.any_node();
+    void miss_one_round(Broker& node) {
         take_down(node, Site::Ending::clean_stop);
         round_without_copy(0, "member_down");
         site.bring_up(node);
+    }
+
+    void restart_one() {
+        miss_one_round(site.any_node());
         healthy_round();
     }
 
@@ -84,9 +87,7 @@ protected:
     // The copy lacks its part first because it is down, and then because it cannot copy.
     void restart_one_without_destination() {
         auto& node = site.any_node();
-        take_down(node, Site::Ending::clean_stop);
-        round_without_copy(0, "member_down");
-        site.bring_up(node);
+        miss_one_round(node);
         lose_destination({&node});
     }
 
