@@ -222,6 +222,13 @@ TEST_CASE_METHOD(CopiedCluster, "latest goes back only to a backup with other pa
     copy(newest, "b");
     CHECK_THAT(attempt({"messages", "--queue", "on_c"}).error_output,
                Contains("the part of c@localhost in cluster backup " + newest));
+
+    CHECK(attempt({"archive", "--output", files / "refused"}).exit_code == 10);
+    CHECK(chosen({"archive", without_c, "--output", files / "archive"}) == without_c);
+    const auto restored = attempt(
+        {"restore", "latest", "--dry-run", "--beside-cluster", "--target-dir", files / "nodes"});
+    CHECK(restored.exit_code == 0);
+    CHECK_THAT(restored.error_output, Contains(newest) && Contains("the part of c@localhost"));
 }
 
 TEST_CASE_METHOD(CopiedCluster, "latest never gives the nodes of a cluster different backups") {
