@@ -16,6 +16,8 @@ MEASURED = re.compile(
     # These come from the broker's statistics, which lag by seconds.
     r"|\.(source\.messages|messages\.\w+|messages_covered|messages_total)$"
 )
+# With Khepri, the part of the store's leader has the metadata, and each run elects its own.
+ELECTED = re.compile(r"\.parts\.metadata$")
 # These lists may gain entries, which have their names in this field.
 NAMED_ENTRIES = {"json.check": "check", "json.body.settings": "name"}
 UNSTABLE_LINES = {"status", "warning"}
@@ -92,6 +94,8 @@ def is_unstable(path, value):
         return all(is_unstable(path, item) for item in value or [""])
     if isinstance(value, str):
         return PROSE.search(path) or OWN_VERSION.search(path)
+    if isinstance(value, bool):
+        return ELECTED.search(path)
     return json_type(value) is float and MEASURED.search(path)
 
 
