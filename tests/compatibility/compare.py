@@ -17,6 +17,7 @@ MEASURED = re.compile(
     r"|\.(source\.messages|messages\.\w+|messages_covered|messages_total)$"
 )
 # With Khepri, the part of the store's leader has the metadata, and each run elects its own.
+# So only the number of such parts is compared.
 ELECTED = re.compile(r"\.parts\.metadata$")
 # These lists may gain entries, which have their names in this field.
 NAMED_ENTRIES = {"json.check": "check", "json.body.settings": "name"}
@@ -99,6 +100,10 @@ def is_unstable(path, value):
     return json_type(value) is float and MEASURED.search(path)
 
 
+def metadata_holders(parts):
+    return sum(isinstance(part, dict) and part.get("metadata") is True for part in parts)
+
+
 def json_differences(path, old, new):
     if json_type(old) != json_type(new):
         yield path, old, new
@@ -116,6 +121,8 @@ def json_differences(path, old, new):
     elif isinstance(old, list):
         if len(old) != len(new):
             yield f"{path}.length", len(old), len(new)
+        if path.endswith(".parts") and metadata_holders(old) != metadata_holders(new):
+            yield f"{path}.metadata_holders", metadata_holders(old), metadata_holders(new)
         for old_item, new_item in zip(old, new):
             yield from json_differences(path, old_item, new_item)
     elif without_generated(old) != without_generated(new):
