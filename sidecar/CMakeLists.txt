@@ -49,12 +49,13 @@ add_layer(rabbitmq rabbitmq rabbitmq/message rabbitmq/queue)
 add_layer(salvage rabbitmq/salvage)
 add_layer(repository definitions repository/format repository/encryption repository
     repository/lineage repository/maintenance repository/write repository/copy)
-add_layer(capture message_log undo_log contents contents/history contents/replay contents/removals
-    contents/node undo_log/sweep capture)
+add_layer(capture message_log undo/log contents contents/history contents/replay undo/events
+    contents/node undo/sweep capture)
 add_layer(backup broker relay restore backup sandbox)
 add_layer(transfer transfer/messages transfer/definitions transfer/target transfer/amqp
-    transfer/source transfer/restore transfer/undo standby recovery drill diagnostics)
-add_layer(cli cli/output cli/parsing cli cli/completion cli/create cli/inspect cli/restore cli/transfer cli/standby cli/maintenance)
+    transfer/source transfer/restore undo/plan standby recovery drill diagnostics)
+add_layer(cli cli/output cli/parsing cli cli/completion cli/create cli/inspect cli/restore
+    cli/transfer cli/undo cli/standby cli/maintenance)
 
 # The linker keeps the first copy of an inline function, so the units that are optimized for speed come first.
 set(objects base storage rabbitmq repository capture salvage object_storage backup transfer cli)

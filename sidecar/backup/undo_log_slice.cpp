@@ -3,8 +3,8 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/fields.hpp"
 #include "sidecar/storage/disk_guard.hpp"
-#include "sidecar/undo_log/sweep/live_spool.hpp"
-#include "sidecar/undo_log/undo_slicer.hpp"
+#include "sidecar/undo/log/undo_slicer.hpp"
+#include "sidecar/undo/sweep/live_spool.hpp"
 
 #include <utility>
 

@@ -3,7 +3,7 @@
 #include "sidecar/backup/raft_image.hpp"
 #include "sidecar/rabbitmq/queue/ra_log.hpp"
 #include "sidecar/repository/file_reader.hpp"
-#include "sidecar/undo_log/raft_outline.hpp"
+#include "sidecar/undo/log/raft_outline.hpp"
 
 #include <algorithm>
 

@@ -9,7 +9,7 @@
 #include "sidecar/diagnostics/notification.hpp"
 #include "sidecar/diagnostics/setup_survey.hpp"
 #include "sidecar/restore/running_node.hpp"
-#include "sidecar/undo_log/sweep/sweep.hpp"
+#include "sidecar/undo/sweep/sweep.hpp"
 
 #include <iostream>
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sidecar/definitions/definition_set.hpp"
-#include "sidecar/undo_log/discard.hpp"
+#include "sidecar/undo/log/discard.hpp"
 
 namespace hot_backup {
 

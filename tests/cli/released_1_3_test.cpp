@@ -5,7 +5,7 @@
 //   backup 0  each has the messages QUEUE-1 to QUEUE-10; an RPC request is in progress
 //   backup 1  after QUEUE-11 to QUEUE-20, a purge, a deletion, and a policy with max-length 5
 //   backup 2  after `recover-cluster --lost c@localhost`
-#include "sidecar/contents/removals/removal_search.hpp"
+#include "sidecar/undo/events/removal_search.hpp"
 #include "tests/cli/released.hpp"
 
 #include <catch2/catch.hpp>

@@ -1,8 +1,8 @@
 // The rules for definition events, and for the reversals that undo them.
 #include "sidecar/transfer/definitions/links.hpp"
 #include "sidecar/transfer/definitions/queue_settings.hpp"
-#include "sidecar/transfer/undo/definition_commands.hpp"
-#include "sidecar/transfer/undo/definition_history.hpp"
+#include "sidecar/undo/plan/definition_commands.hpp"
+#include "sidecar/undo/plan/definition_history.hpp"
 #include "tests/definitions/snapshot_builder.hpp"
 
 #include <catch2/catch.hpp>

@@ -1,8 +1,8 @@
 // What definitions and counters say about a discard: where its dead letters went, whether its cause
 // is in force, and whether one went unrecorded.
 #include "sidecar/transfer/restore/dead_letter_paths.hpp"
-#include "sidecar/transfer/undo/discard_cause.hpp"
-#include "sidecar/transfer/undo/unrecorded_discard.hpp"
+#include "sidecar/undo/plan/discard_cause.hpp"
+#include "sidecar/undo/plan/unrecorded_discard.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,9 +1,9 @@
 // What `undo` concludes from counters, from a log with a hole, and from the live broker, as tables.
-#include "sidecar/contents/removals/backlog_estimate.hpp"
-#include "sidecar/contents/removals/log_holes.hpp"
-#include "sidecar/contents/removals/traffic.hpp"
 #include "sidecar/transfer/target/queue_audit.hpp"
-#include "sidecar/transfer/undo/live_check.hpp"
+#include "sidecar/undo/events/backlog_estimate.hpp"
+#include "sidecar/undo/events/log_holes.hpp"
+#include "sidecar/undo/events/traffic.hpp"
+#include "sidecar/undo/plan/live_check.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,6 +1,6 @@
 // The rules for an undo of several events: which belong together, and what their receipts mean.
-#include "sidecar/transfer/undo/accidents.hpp"
-#include "sidecar/transfer/undo/receipt_rules.hpp"
+#include "sidecar/undo/plan/accidents.hpp"
+#include "sidecar/undo/plan/receipt_rules.hpp"
 
 #include <catch2/catch.hpp>
 

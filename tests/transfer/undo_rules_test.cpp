@@ -1,7 +1,7 @@
 // The decisions of `undo`, as tables of events and receipts. Backups are hourly.
-#include "sidecar/contents/removals/removal_rules.hpp"
-#include "sidecar/transfer/undo/queue_event_choice.hpp"
-#include "sidecar/transfer/undo/receipt_rules.hpp"
+#include "sidecar/undo/events/removal_rules.hpp"
+#include "sidecar/undo/plan/queue_event_choice.hpp"
+#include "sidecar/undo/plan/receipt_rules.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,6 +1,6 @@
 // `undo` on a broker without any log: what its counters prove, and what remains a guess.
 #include "sidecar/repository/repository.hpp"
-#include "sidecar/undo_log/raft_outline.hpp"
+#include "sidecar/undo/log/raft_outline.hpp"
 #include "tests/cli/on_terminal.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/live_queues.hpp"

@@ -1,7 +1,7 @@
 // What a compaction frees and a backup stores of classic queues, in orders of events that a test
 // cannot make a broker produce on demand.
 #include "sidecar/message_log/inventory.hpp"
-#include "sidecar/undo_log/sweep/compaction.hpp"
+#include "sidecar/undo/sweep/compaction.hpp"
 #include "tests/undo_log/disk_spool.hpp"
 
 #include <catch2/catch.hpp>

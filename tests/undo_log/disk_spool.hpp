@@ -1,8 +1,8 @@
 // An undo spool in a temporary directory, and its backups.
 #pragma once
 
-#include "sidecar/undo_log/sweep/live_spool.hpp"
-#include "sidecar/undo_log/undo_slicer.hpp"
+#include "sidecar/undo/log/undo_slicer.hpp"
+#include "sidecar/undo/sweep/live_spool.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/message_log/memory_spool.hpp"
 

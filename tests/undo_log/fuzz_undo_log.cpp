@@ -1,7 +1,7 @@
 // libFuzzer: any undo spool gives a readable slice or an Error, and so does any undo table.
 #include "sidecar/base/error.hpp"
-#include "sidecar/undo_log/classic_runs.hpp"
-#include "sidecar/undo_log/undo_slicer.hpp"
+#include "sidecar/undo/log/classic_runs.hpp"
+#include "sidecar/undo/log/undo_slicer.hpp"
 #include "tests/rabbitmq/memory_directory.hpp"
 
 namespace {

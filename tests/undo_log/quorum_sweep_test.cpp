@@ -1,6 +1,6 @@
 // Sweeps of a quorum queue's files, with holes, lost logs and overwritten entries.
 #include "sidecar/base/file_text.hpp"
-#include "sidecar/undo_log/sweep/sweep.hpp"
+#include "sidecar/undo/sweep/sweep.hpp"
 #include "tests/rabbitmq/ra_file_builders.hpp"
 #include "tests/undo_log/disk_spool.hpp"
 

@@ -1,7 +1,7 @@
 // Raft outlines against a replay of the same logs. transfer.undo_without_log has real backups.
 #include "sidecar/message_log/slice_table.hpp"
-#include "sidecar/undo_log/discard_replay.hpp"
-#include "sidecar/undo_log/outline_proof.hpp"
+#include "sidecar/undo/log/discard_replay.hpp"
+#include "sidecar/undo/log/outline_proof.hpp"
 #include "tests/rabbitmq/ra_file_builders.hpp"
 
 #include <catch2/catch.hpp>

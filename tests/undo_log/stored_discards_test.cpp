@@ -1,6 +1,6 @@
 // Discards from the spool to their events: the window, the bounds of a backup, and the joining of
 // the members' records.
-#include "sidecar/contents/removals/discard_records.hpp"
+#include "sidecar/undo/events/discard_records.hpp"
 #include "tests/undo_log/disk_spool.hpp"
 
 #include <catch2/catch.hpp>

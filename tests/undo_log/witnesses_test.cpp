@@ -1,5 +1,5 @@
 // The rules that combine the findings of several logs.
-#include "sidecar/contents/removals/witnesses.hpp"
+#include "sidecar/undo/events/witnesses.hpp"
 #include "tests/message_log/memory_spool.hpp"
 
 #include <catch2/catch.hpp>

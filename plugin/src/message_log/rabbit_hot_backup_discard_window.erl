@@ -1,5 +1,5 @@
 %% A discard window: the time after a change of its limits in which the undo tap finds out what a
-%% classic queue discards. sidecar/undo_log/discard.hpp has the same rule for quorum queues.
+%% classic queue discards. sidecar/undo/log/discard.hpp has the same rule for quorum queues.
 %%
 %% RabbitMQ announces no discard. So a message counts as discarded if it has left the queue in a
 %% step (one request) that neither settled it, nor gave it to a consumer that does not acknowledge.

@@ -9,7 +9,7 @@
 #include "sidecar/repository/lineage/timeline.hpp"
 #include "sidecar/storage/object/object_cache.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
-#include "sidecar/transfer/undo/event_choice.hpp"
+#include "sidecar/undo/plan/event_choice.hpp"
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 // Lead texts: how `undo` and `restore` word what recent_past.hpp finds. Names are not escaped.
 #pragma once
 
-#include "sidecar/transfer/undo/recent_past.hpp"
+#include "sidecar/undo/plan/recent_past.hpp"
 
 namespace hot_backup {
 

@@ -7,8 +7,8 @@
 #include "sidecar/contents/queue_result.hpp"
 #include "sidecar/contents/recorded_counts.hpp"
 #include "sidecar/message_log/slice_reader.hpp"
-#include "sidecar/undo_log/raft_outline.hpp"
-#include "sidecar/undo_log/undo_table.hpp"
+#include "sidecar/undo/log/raft_outline.hpp"
+#include "sidecar/undo/log/undo_table.hpp"
 
 #include <list>
 

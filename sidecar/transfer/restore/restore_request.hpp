@@ -1,11 +1,11 @@
 // Restore request: describes a queue restore, and identifies the journal that resumes it.
 #pragma once
 
-#include "sidecar/contents/removals/removal.hpp"
 #include "sidecar/transfer/restore/journal_directory.hpp"
 #include "sidecar/transfer/restore/receipts.hpp"
 #include "sidecar/transfer/restore/transfer.hpp"
 #include "sidecar/transfer/source/routed_source.hpp"
+#include "sidecar/undo/events/removal.hpp"
 
 namespace hot_backup {
 

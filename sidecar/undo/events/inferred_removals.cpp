@@ -1,0 +1,198 @@
+// Inferred removals: what two images show of a queue whose log does not explain their difference.
+#include "sidecar/contents/replay/classic_replay.hpp"
+#include "sidecar/undo/events/removal_rules.hpp"
+
+#include <algorithm>
+#include <ranges>
+
+namespace hot_backup {
+namespace {
+
+// Some or all messages of an image.
+class VanishedMessages final : public MessageSource {
+public:
+    VanishedMessages(std::shared_ptr<LoggedBackup> backup, const QueueName& queue,
+                     std::optional<std::vector<std::uint64_t>> positions)
+        : backup_(std::move(backup)),
+          image_(backup_->files().open(queue)),
+          positions_(std::move(positions)) {}
+
+    std::optional<Message> next() override {
+        if (!positions_) {
+            return image_->next();
+        }
+        return next_ < positions_->size() ? image_->read((*positions_)[next_++]) : std::nullopt;
+    }
+    WorkDone work_done() const override {
+        return positions_ ? WorkDone::messages(next_, positions_->size()) : image_->work_done();
+    }
+
+private:
+    std::shared_ptr<LoggedBackup> backup_;
+    std::unique_ptr<BackupQueue> image_;
+    std::optional<std::vector<std::uint64_t>> positions_;
+    std::size_t next_ = 0;
+};
+
+bool was_deleted(const BackupInterval& interval) {
+    const auto& queue = interval.queue;
+    auto& earlier = interval.earlier->files();
+    auto& later = interval.later->files();
+    if (!later.has_queue(queue)) {
+        return true;
+    }
+    const auto& old = earlier.definitions().at(queue);
+    const auto& present = later.definitions().at(queue);
+    const auto old_uids = earlier.member_uids(queue);
+    const auto uids = later.member_uids(queue);
+    return old.type != present.type || old.placement.directory != present.placement.directory ||
+           (!old_uids.empty() && !uids.empty() &&
+            std::ranges::find_first_of(uids, old_uids) == uids.end());
+}
+
+// The most messages that consumers held at either backup.
+std::uint64_t most_unacknowledged(const BackupInterval& interval, const QueueTraffic& traffic) {
+    std::uint64_t most = traffic.own ? traffic.own->unacknowledged : 0;
+    for (const auto& backup : {interval.earlier, interval.later}) {
+        most = std::max(most, backup->recorded().of(interval.queue).unacknowledged.value_or(0));
+    }
+    return most;
+}
+
+// The positions of the messages that the later image lacks. None if it has more of the last
+// messages than consumers held: a purge spares only unacknowledged messages.
+std::vector<std::uint64_t> vanished_positions(BackupQueue& earlier, BackupQueue& later,
+                                              std::uint64_t unacknowledged) {
+    std::vector<std::pair<std::uint64_t, std::uint64_t>> kept;
+    kept.reserve(later.counts().messages);
+    for (std::uint64_t position = 0; position < later.counts().messages; ++position) {
+        kept.emplace_back(later.key(position), position);
+    }
+    std::ranges::sort(kept);
+    // A queue that was declared again reuses the keys.
+    const auto is_kept = [&](std::uint64_t position) {
+        const auto key = earlier.key(position);
+        const auto found = std::ranges::lower_bound(kept, std::pair(key, std::uint64_t{0}));
+        return found != kept.end() && found->first == key &&
+               replay_identity(earlier.read(position).value()) ==
+                   replay_identity(later.read(found->second).value());
+    };
+    const auto count = earlier.counts().messages;
+    const auto tail = std::views::iota(count - std::min(count, unacknowledged + 1), count);
+    std::vector<std::uint64_t> vanished;
+    if (!std::ranges::all_of(tail, is_kept)) {
+        for (std::uint64_t position = 0; position < count; ++position) {
+            if (!is_kept(position)) {
+                vanished.push_back(position);
+            }
+        }
+    }
+    return vanished;
+}
+
+// The result has one gap for the whole time, unless `gap_cause` is empty. No `positions`: all.
+RemovalEvent removal_from_image(const BackupInterval& interval, RemovalEvent::Kind kind,
+                                const std::optional<std::vector<std::uint64_t>>& positions,
+                                const std::string& gap_cause) {
+    const auto& queue = interval.queue;
+    auto& files = interval.earlier->files();
+    QueueResult result{queue, QueueResult::Source::backup, interval.from(), interval.from()};
+    if (!gap_cause.empty()) {
+        result.gaps.push_back({interval.from(), interval.to(), gap_cause});
+        if (const auto omitted = interval.earlier->recorded().of(queue).transient_omitted) {
+            result.not_covered.push_back(omitted_transient(*omitted));
+        }
+    }
+    const auto count = positions ? positions->size() : files.open(queue)->counts().messages;
+    const auto open = [&chain = interval.chain, queue, before = interval.before, positions] {
+        return std::make_unique<VanishedMessages>(chain.open(before), queue, positions);
+    };
+    RemovedMessages removed{result, count, interval.before, open};
+    return {.kind = kind,
+            .name = queue,
+            .type = files.definitions().at(queue).type,
+            .from = interval.from(),
+            .to = interval.to(),
+            .before = interval.before,
+            .after = interval.after,
+            .messages = count,
+            .locate = [removed] { return removed; }};
+}
+
+std::string unknown_traffic_text(const QueueTraffic& traffic) {
+    std::string text = "no log shows which messages arrived or were consumed after the backup";
+    if (traffic.channels && traffic.channels->consumed > 0) {
+        text += "; consumers took at least " + std::to_string(traffic.channels->consumed);
+    }
+    return text;
+}
+
+RemovalEvent inferred_deletion(const BackupInterval& interval) {
+    return removal_from_image(interval, RemovalEvent::Kind::deletion, std::nullopt,
+                              interval.had_type(QueueType::stream)
+                                  ? "no backup has the end of the stream"
+                                  : unknown_traffic_text(interval.traffic()));
+}
+
+RemovalEvent counted_purge(const BackupInterval& interval,
+                           const std::vector<std::uint64_t>& vanished, std::uint64_t purged) {
+    const auto lost = purged - vanished.size();
+    auto purge = removal_from_image(
+        interval, RemovalEvent::Kind::purge, vanished,
+        lost == 0 ? "" : "no backup has " + std::to_string(lost) + " of the purged messages");
+    purge.messages = purged;
+    return purge;
+}
+
+// A backlog that vanished is a purge if the counters prove that, and otherwise a drop.
+std::optional<RemovalEvent> find_vanished_backlog(const BackupInterval& interval,
+                                                  const QueueTraffic& traffic) {
+    const auto earlier = interval.earlier->files().open(interval.queue);
+    if (earlier->counts().messages == 0) {
+        return std::nullopt;
+    }
+    const auto later = interval.later->files().open(interval.queue);
+    const auto vanished =
+        vanished_positions(*earlier, *later, most_unacknowledged(interval, traffic));
+    if (vanished.empty()) {
+        return std::nullopt;
+    }
+    const VanishedBacklog backlog{earlier->counts().messages, vanished.size(),
+                                  later->counts().messages, interval.had_type(QueueType::quorum)};
+    // Without a flush, an image may have messages that were already acknowledged.
+    const bool was_flushed = !interval.earlier->recorded().of(interval.queue).unflushed;
+    if (was_flushed && proves_purge(traffic, backlog)) {
+        return counted_purge(interval, vanished, traffic.own.value().departed);
+    }
+    auto drop = removal_from_image(interval, RemovalEvent::Kind::drop, vanished,
+                                   unknown_traffic_text(traffic));
+    drop.is_consumed = shows_consumption(traffic, backlog);
+    drop.may_be_transient =
+        vanished.size() <= earlier->counts().transient &&
+        vanished.size() <= interval.later->recorded().of(interval.queue).transient_omitted;
+    return drop;
+}
+
+}  // namespace
+
+void infer_removal(const BackupInterval& interval, FoundRemovals& found) {
+    const bool has_image = interval.earlier && interval.earlier->files().is_durable(interval.queue);
+    if (!has_image || has_deletion(found)) {
+        return;
+    }
+    if (was_deleted(interval)) {
+        found.removals.push_back(inferred_deletion(interval));
+    } else if (may_hide_purge(found) && !interval.had_type(QueueType::stream)) {
+        const auto traffic = interval.traffic();
+        const auto discarded = count_discarded(found.removals);
+        if (const auto departed = unexplained_departures(traffic)) {
+            found.unexplained = excess_over(*departed, discarded);
+        }
+        auto removal = find_vanished_backlog(interval, traffic);
+        if (removal && removal->messages > discarded) {
+            found.removals.push_back(std::move(*removal));
+        }
+    }
+}
+
+}  // namespace hot_backup

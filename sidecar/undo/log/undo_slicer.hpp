@@ -1,0 +1,35 @@
+// Undo slicer: takes from an undo spool what a backup stores. That is a small table, and a removal
+// file for each purge, deletion or discard. Without one, it reads no message.
+#pragma once
+
+#include "sidecar/undo/log/undo_spool.hpp"
+
+namespace hot_backup {
+
+struct UndoSeal {
+    Timestamp covered;  // as in UndoCursor
+    Timestamp instant;
+    Timestamp sealed;
+    std::string exclude = {};
+    std::vector<QueueName> untapped = {};  // an empty name: all classic queues
+    // Whether the repository can take this many more bytes.
+    std::function<bool(std::uint64_t)> has_room = [](std::uint64_t) { return true; };
+    // What one backup stores of discarded messages: by changed limits, and at the delivery limit.
+    std::uint64_t window_bytes = std::uint64_t{256} << 20;
+    std::uint64_t delivery_limit_bytes = std::uint64_t{32} << 20;
+};
+
+struct UndoSlice {
+    UndoTable table;
+    UndoCursor cursor;  // for the node, once the backup is published
+    // They stay in the spool for lack of room, so that they cannot make every backup fail.
+    std::vector<LoggedRemoval> deferred = {};
+};
+
+// Appends to the file of UndoTable::removals[number]. The numbers ascend.
+using StoreRemoval = std::function<void(std::size_t number, std::string_view bytes)>;
+
+// Throws what reading or storing throws.
+UndoSlice slice_undo_log(const UndoSpool& spool, const UndoSeal& seal, const StoreRemoval& store);
+
+}  // namespace hot_backup

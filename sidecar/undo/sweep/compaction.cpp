@@ -1,0 +1,160 @@
+#include "sidecar/undo/sweep/compaction.hpp"
+
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/storage/target_file.hpp"
+#include "sidecar/undo/log/classic_runs.hpp"
+#include "sidecar/undo/sweep/live_spool.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+class SpoolCompaction {
+public:
+    SpoolCompaction(std::string directory, const UndoSpool& spool)
+        : directory_(std::move(directory)), spool_(spool) {}
+
+    std::uint64_t run(std::uint64_t discard_room) {
+        const ClassicRuns runs(spool_, now());
+        add_needs(runs.waiting(), spool_.cursor.covered, Use::essential);
+        for (const auto& removal : runs.removals(Timestamp::max())) {
+            if (!spool_.cursor.stored.contains(removal.head.removal.id())) {
+                add_needs(removal.keys, Timestamp(),
+                          removal.head.removal.discard ? Use::discard : Use::essential);
+            }
+        }
+        share_among_discards(discard_room);
+        for (const auto& file : spool_.batches) {
+            throw_if_interrupted();
+            compact_batches(file);
+        }
+        commit();
+        if (!spool_.marks.empty()) {
+            output_.emplace(directory_).append(runs.compacted());
+            replaced_ = spool_.marks;
+            commit();
+        }
+        return kept_;
+    }
+
+private:
+    enum class Use { none, discard, essential };
+    struct Need {
+        KeySet keys;
+        Timestamp since;  // older batches are not needed
+        Use use = Use::none;
+    };
+
+    static constexpr std::uint64_t small_file = std::uint64_t{1} << 20;
+
+    void add_needs(const KeysByRun& keys, Timestamp since, Use use) {
+        for (const auto& [run, ranges] : keys) {
+            needs_.emplace(run, Need{KeySet(ranges), since, use});
+        }
+    }
+
+    Use use_of(const UndoBatch& batch) const {
+        const auto [first, end] = needs_.equal_range(batch.run);
+        auto use = Use::none;
+        for (auto entry = first; entry != end && use != Use::essential; ++entry) {
+            const Need& need = entry->second;
+            if (batch.time >= need.since && need.keys.find(batch.first, batch.end) != nullptr) {
+                use = need.use;
+            }
+        }
+        return use;
+    }
+
+    // The smallest demands are met first, so one queue's flood costs the others nothing.
+    void share_among_discards(std::uint64_t room) {
+        const auto is_discard = [](const auto& entry) { return entry.second.use == Use::discard; };
+        if (std::ranges::none_of(needs_, is_discard)) {
+            return;
+        }
+        for (const auto& file : spool_.batches) {
+            spool_.for_each_batch(file, [&](const UndoBatch& batch) {
+                if (use_of(batch) == Use::discard) {
+                    shares_[batch.run] += batch.size;
+                }
+            });
+        }
+        std::multimap<std::uint64_t, std::uint64_t> runs_by_demand;
+        for (const auto& [id, demand] : shares_) {
+            runs_by_demand.emplace(demand, id);
+        }
+        std::uint64_t unserved = shares_.size();
+        for (const auto& [demand, id] : runs_by_demand) {
+            shares_[id] = std::min(demand, room / unserved);
+            room -= shares_[id];
+            --unserved;
+        }
+    }
+
+    // A file that is mostly needed stays as it is, so a backlog is not copied again and again.
+    void compact_batches(const DataFile& file) {
+        std::vector<UndoBatch> needed;
+        std::uint64_t bytes = 0;
+        std::uint64_t discarded = 0;
+        spool_.for_each_batch(file, [&](const UndoBatch& batch) {
+            const auto use = use_of(batch);
+            if (use == Use::essential) {
+                needed.push_back(batch);
+                bytes += batch.size;
+            } else if (use == Use::discard && batch.size <= shares_[batch.run]) {
+                needed.push_back(batch);
+                discarded += batch.size;
+                shares_[batch.run] -= batch.size;
+            }
+        });
+        if (needed.empty()) {
+            remove_tree(directory_ + '/' + file.path);
+        } else if (file.size >= small_file && 2 * bytes + discarded >= file.size) {
+            kept_ += file.size;
+        } else {
+            rewrite(file, needed);
+        }
+    }
+
+    void rewrite(const DataFile& file, const std::vector<UndoBatch>& needed) {
+        auto& output = output_ ? *output_ : output_.emplace(directory_);
+        for (const auto& batch : needed) {
+            output.append(spool_.files.read(file, batch.offset, batch.size));
+        }
+        replaced_.push_back(file);
+        if (output.size() >= 8 * small_file) {
+            commit();
+        }
+    }
+
+    void commit() {
+        if (!output_) {
+            return;
+        }
+        kept_ += output_->size();
+        output_->commit(replaced_.back().path);
+        output_.reset();
+        replaced_.pop_back();
+        for (const auto& file : replaced_) {
+            remove_tree(directory_ + '/' + file.path);
+        }
+        replaced_.clear();
+    }
+
+    std::string directory_;
+    const UndoSpool& spool_;
+    std::multimap<std::uint64_t, Need> needs_;       // by run
+    std::map<std::uint64_t, std::uint64_t> shares_;  // the bytes left for each run's discards
+    std::optional<SpoolReplacement> output_;
+    std::vector<DataFile> replaced_;  // by the output
+    std::uint64_t kept_ = 0;
+};
+
+}  // namespace
+
+std::uint64_t compact_undo_spool(const std::string& directory, const UndoSpool& spool,
+                                 std::uint64_t discard_room) {
+    return SpoolCompaction(directory, spool).run(discard_room);
+}
+
+}  // namespace hot_backup
