@@ -10,7 +10,8 @@
 %% operator's broker, so only the loader may refer to it.
 folders() ->
     ["offline", "src", "cli", "management", "src/schedule", "src/monitoring", "src/api",
-     "src/cluster", "src/standby", "src/jobs", "src/repository", "src/delivery", "src/message_log",
+     "src/cluster", "src/standby", "src/jobs", "src/repository", "src/delivery", "src/undo_log",
+     "src/message_log",
      "src/metadata", "src/session", "src/stop", "src/program", "src/settings", "src/compat"].
 
 main([Plugin, Ebin]) ->
