@@ -53,9 +53,9 @@ add_layer(capture message_log undo/log contents contents/history contents/replay
     contents/node undo/sweep capture)
 add_layer(backup broker relay restore backup sandbox)
 add_layer(transfer transfer/messages transfer/definitions transfer/target transfer/amqp
-    transfer/source transfer/restore undo/plan standby recovery drill diagnostics)
+    transfer/source transfer/restore undo/plan standby recovery drill diagnostics setup)
 add_layer(cli cli/output cli/parsing cli cli/completion cli/create cli/inspect cli/restore
-    cli/transfer cli/undo cli/standby cli/maintenance)
+    cli/transfer cli/undo cli/standby cli/maintenance cli/setup)
 
 # The linker keeps the first copy of an inline function, so the units that are optimized for speed come first.
 set(objects base storage rabbitmq repository capture salvage object_storage backup transfer cli)

@@ -51,7 +51,7 @@ public:
     Json preview_retention(const std::string& member, const std::string& location, bool is_copy,
                            const SettingValues& changes);
 
-    // Has the member run survey_machine(): diagnostics/setup_survey.hpp.
+    // Has the member run survey_machine(): setup/setup_survey.hpp.
     Json survey(const std::string& member, const std::vector<std::string>& locations);
     std::vector<QueueName> queue_names();
 

@@ -7,8 +7,8 @@
 #include "sidecar/diagnostics/cached_check.hpp"
 #include "sidecar/diagnostics/check_storage.hpp"
 #include "sidecar/diagnostics/notification.hpp"
-#include "sidecar/diagnostics/setup_survey.hpp"
 #include "sidecar/restore/running_node.hpp"
+#include "sidecar/setup/setup_survey.hpp"
 #include "sidecar/undo/sweep/sweep.hpp"
 
 #include <iostream>

@@ -1,6 +1,6 @@
 // Protection rules: the items that `check` shares with the verdict of the management page.
 //
-// They judge facts and may ask the node, but never open a repository. setup_check.hpp reads the
+// They judge facts and may ask the node, but never open a repository. check.hpp reads the
 // facts from the storage, and cached_check.hpp takes them from the plugin. Scripts rely on the exit
 // status of `check`, so a new rule can only be a warning.
 #pragma once

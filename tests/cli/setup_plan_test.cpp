@@ -1,7 +1,7 @@
 // What setup decides about the undo log, and what `check` says about it; setup's estimate.
 #include "sidecar/diagnostics/check_message_log.hpp"
-#include "sidecar/diagnostics/setup_estimate.hpp"
-#include "sidecar/diagnostics/setup_undo_log.hpp"
+#include "sidecar/setup/setup_estimate.hpp"
+#include "sidecar/setup/setup_undo_log.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,9 +1,9 @@
 // How setup reads credentials, and what it prints for a recovery.
-#include "sidecar/diagnostics/setup_storage.hpp"
+#include "sidecar/setup/setup_storage.hpp"
 
 #include "sidecar/base/unicode.hpp"
-#include "sidecar/diagnostics/setup_plan.hpp"
-#include "sidecar/diagnostics/setup_recovery.hpp"
+#include "sidecar/setup/setup_plan.hpp"
+#include "sidecar/setup/setup_recovery.hpp"
 #include "sidecar/storage/s3/profile.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/s3/variables.hpp"

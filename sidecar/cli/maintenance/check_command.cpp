@@ -1,6 +1,6 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/maintenance/check_report.hpp"
-#include "sidecar/diagnostics/setup_check.hpp"
+#include "sidecar/diagnostics/check.hpp"
 
 namespace hot_backup {
 namespace {

@@ -1,7 +1,7 @@
 // Setup's estimate of the space that backups take. docs/storage-cost.md.
 #pragma once
 
-#include "sidecar/diagnostics/setup_plan.hpp"
+#include "sidecar/setup/setup_plan.hpp"
 
 #include <cstdint>
 #include <string>

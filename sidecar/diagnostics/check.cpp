@@ -1,4 +1,4 @@
-#include "sidecar/diagnostics/setup_check.hpp"
+#include "sidecar/diagnostics/check.hpp"
 
 #include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/diagnostics/check_keys.hpp"

@@ -1,4 +1,4 @@
-#include "sidecar/diagnostics/setup_storage.hpp"
+#include "sidecar/setup/setup_storage.hpp"
 
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/text.hpp"

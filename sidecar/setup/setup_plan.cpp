@@ -1,11 +1,11 @@
-#include "sidecar/diagnostics/setup_plan.hpp"
+#include "sidecar/setup/setup_plan.hpp"
 
 #include "sidecar/base/error.hpp"
-#include "sidecar/diagnostics/setup_survey.hpp"
-#include "sidecar/diagnostics/setup_undo_log.hpp"
 #include "sidecar/repository/encryption/key_ring.hpp"
 #include "sidecar/repository/encryption/key_text.hpp"
 #include "sidecar/repository/format/log_pattern.hpp"
+#include "sidecar/setup/setup_survey.hpp"
+#include "sidecar/setup/setup_undo_log.hpp"
 #include "sidecar/storage/store_settings.hpp"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "sidecar/broker/node_control.hpp"
-#include "sidecar/diagnostics/setup_storage.hpp"
+#include "sidecar/setup/setup_storage.hpp"
 
 #include <string>
 #include <vector>

@@ -4,12 +4,12 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/confirmation.hpp"
 #include "sidecar/cli/maintenance/check_report.hpp"
-#include "sidecar/cli/maintenance/setup_report.hpp"
 #include "sidecar/cli/output/printable.hpp"
-#include "sidecar/diagnostics/setup_plan.hpp"
+#include "sidecar/cli/setup/setup_report.hpp"
 #include "sidecar/rabbitmq/file_rules.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/encryption/secret_input.hpp"
+#include "sidecar/setup/setup_plan.hpp"
 
 #include <filesystem>
 

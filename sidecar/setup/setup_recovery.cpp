@@ -1,4 +1,4 @@
-#include "sidecar/diagnostics/setup_recovery.hpp"
+#include "sidecar/setup/setup_recovery.hpp"
 
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/broker/local_settings.hpp"

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"
-#include "sidecar/diagnostics/setup_estimate.hpp"
-#include "sidecar/diagnostics/setup_recovery.hpp"
+#include "sidecar/setup/setup_estimate.hpp"
+#include "sidecar/setup/setup_recovery.hpp"
 
 namespace hot_backup {
 

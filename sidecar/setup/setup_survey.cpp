@@ -1,4 +1,4 @@
-#include "sidecar/diagnostics/setup_survey.hpp"
+#include "sidecar/setup/setup_survey.hpp"
 
 #include "sidecar/broker/local_settings.hpp"
 #include "sidecar/broker/setting_table.hpp"

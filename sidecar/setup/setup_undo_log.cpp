@@ -1,4 +1,4 @@
-#include "sidecar/diagnostics/setup_undo_log.hpp"
+#include "sidecar/setup/setup_undo_log.hpp"
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/quantity.hpp"

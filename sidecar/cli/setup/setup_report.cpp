@@ -1,4 +1,4 @@
-#include "sidecar/cli/maintenance/setup_report.hpp"
+#include "sidecar/cli/setup/setup_report.hpp"
 
 namespace hot_backup {
 namespace {

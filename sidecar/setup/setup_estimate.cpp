@@ -1,4 +1,4 @@
-#include "sidecar/diagnostics/setup_estimate.hpp"
+#include "sidecar/setup/setup_estimate.hpp"
 
 #include "sidecar/base/plural.hpp"
 #include "sidecar/base/quantity.hpp"
