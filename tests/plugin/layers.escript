@@ -11,8 +11,8 @@
 folders() ->
     ["offline", "src", "cli", "management", "src/schedule", "src/monitoring", "src/api",
      "src/cluster", "src/standby", "src/jobs", "src/repository", "src/delivery", "src/undo_log",
-     "src/message_log",
-     "src/metadata", "src/session", "src/stop", "src/program", "src/settings", "src/compat"].
+     "src/message_log", "src/metadata", "src/session", "src/stop", "src/program", "src/settings",
+     "src/compat"].
 
 main([Plugin, Ebin]) ->
     Files = filelib:wildcard("{src,cli,management,offline}/**/*.erl", Plugin),
