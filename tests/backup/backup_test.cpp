@@ -309,8 +309,8 @@ TEST_CASE("any single failing call of the file system ends in one error and no b
     bool struck = true;
     // In a sample the six faults take turns, so that each call still fails once.
     const unsigned stride = sampling::stride(6);
-    const unsigned turn = error_index + (lasting ? 3U : 0U);
-    for (std::uint64_t at = 1 + turn % stride; struck; at += stride) {
+    const unsigned offset = sampling::offset(6) + error_index + (lasting ? 3U : 0U);
+    for (std::uint64_t at = 1 + offset % stride; struck; at += stride) {
         CAPTURE(at, error_number);
         MemoryFileSystem disk(prepared);
         const std::size_t before = first_backup ? 0 : 1;

@@ -108,8 +108,8 @@ void play_everywhere(const Scenario& scenario) {
             bool changed = true;
             for (std::uint64_t first = 0; changed; first += plays_at_once) {
                 std::vector<Circumstances> within;
-                for (std::uint64_t block = first; block < first + plays_at_once;
-                     block += sampling::stride(3)) {
+                for (std::uint64_t block = first + sampling::offset(3);
+                     block < first + plays_at_once; block += sampling::stride(3)) {
                     within.push_back({moment, inotify, block});
                 }
                 changed = play_all(scenario, within);

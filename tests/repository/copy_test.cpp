@@ -210,7 +210,11 @@ TEST_CASE("a copy that is cut off leaves nothing half-done, and goes on") {
     const Contents all = back_up_changes(node, original, 3);
     protect(original, all.begin()->first, {sample_time(), "kept"});
     bool struck = true;
-    for (std::uint64_t at = 1; struck; at += sampling::stride(7) + at / 20) {
+    unsigned index = 0;
+    for (std::uint64_t at = 1; struck; at += 1 + at / 20) {
+        if (!sampling::includes(index++, 7)) {
+            continue;
+        }
         CAPTURE(at);
         MemoryFileSystem disk(prepared);
         const Repository source = Repository::open(disk, "/s");
@@ -273,7 +277,9 @@ TEST_CASE("no flipped bit of the source gets into a copy, and the others are cop
             continue;
         }
         std::string& content = disk.content(path);
-        for (std::size_t at = 0; at < content.size(); at += 7 * sampling::stride(7)) {
+        constexpr std::size_t spacing = 7;
+        for (std::size_t at = spacing * sampling::offset(7); at < content.size();
+             at += spacing * sampling::stride(7)) {
             CAPTURE(path, at);
             content[at] = static_cast<char>(content[at] ^ 0x10);
             MemoryFileSystem elsewhere;
@@ -310,7 +316,7 @@ TEST_CASE("a backup that is deleted while it is copied is not damaged") {
     const Repository target = Repository::open_or_create(disk, "/t");
     write_sample(Repository::open_or_create(disk, "/s"));
     bool struck = true;
-    for (std::uint64_t at = 1; struck; at += sampling::stride(3)) {
+    for (std::uint64_t at = 1 + sampling::offset(3); struck; at += sampling::stride(3)) {
         CAPTURE(at);
         const auto id = Repository::open(disk, "/s").list().front();
         FaultyFileSystem faulty(disk,

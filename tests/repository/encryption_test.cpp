@@ -145,7 +145,8 @@ TEST_CASE("every changed byte is found, with a key and without") {
     REQUIRE(stored_is_whole(sample));
     for (const Path& path : sample.disk.files()) {
         std::string& content = sample.disk.content(path);
-        for (std::size_t at = 0; at < content.size(); at += sampling::stride(11)) {
+        for (std::size_t at = sampling::offset(11); at < content.size();
+             at += sampling::stride(11)) {
             const char old = content[at];
             content[at] = static_cast<char>(static_cast<unsigned char>(old) ^ (1U << (at % 8)));
             const bool found = !all_is_whole(sample);

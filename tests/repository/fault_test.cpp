@@ -57,8 +57,8 @@ void fail_every_call(const Fault& kind,
                      const std::function<void(const Fault&, bool& struck, bool& failed)>& run,
                      const std::function<void(bool failed)>& check) {
     // Even in a sample, each call fails once.
-    const unsigned stride = kind.error == EIO && !kind.lasting ? 1 : sampling::stride(7);
-    for (std::uint64_t at = 1;; at += stride) {
+    const unsigned period = kind.error == EIO && !kind.lasting ? 1 : 7;
+    for (std::uint64_t at = 1 + sampling::offset(period);; at += sampling::stride(period)) {
         Fault fault = kind;
         fault.at = at;
         bool struck = false;

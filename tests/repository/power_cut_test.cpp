@@ -47,7 +47,7 @@ void cut_at_every_call(const std::function<void(MemoryFileSystem&)>& prepare,
     MemoryFileSystem prepared;
     prepare(prepared);
     bool struck = true;
-    for (std::uint64_t at = 1; struck; at += sampling::stride(5)) {
+    for (std::uint64_t at = 1 + sampling::offset(5); struck; at += sampling::stride(5)) {
         MemoryFileSystem interrupted(prepared);
         FaultyFileSystem faulty(interrupted, {.at = at, .error = EIO, .lasting = true});
         bool done = false;

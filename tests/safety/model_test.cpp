@@ -6,6 +6,8 @@
 #include "tests/safety/recovery_model.hpp"
 #include "tests/safety/sharing_model.hpp"
 
+#include <algorithm>
+
 namespace model_cases {
 
 using namespace safety_test;
@@ -20,7 +22,9 @@ void play_seeds(unsigned usual_count, std::initializer_list<const char*> situati
     const bool plays_more = harness::is_soak() && !sampling::is_sanitized;
     const unsigned seeds = only != nullptr ? 1 : usual_count * (plays_more ? 100 : 1);
     Situations coverage;
-    for (unsigned seed = first; seed < first + seeds; seed += sampling::stride(5)) {
+    const unsigned period = std::min(seeds, 5U);  // every sample has a seed
+    for (unsigned seed = first + sampling::offset(period); seed < first + seeds;
+         seed += sampling::stride(period)) {
         const auto storage = std::array{Storage::disk, Storage::object_storage,
                                         Storage::disk_without_holes, Storage::cached_objects}
                                  .at(seed % 4);

@@ -21,10 +21,11 @@ using repository_test::sample_bytes;
 using repository_test::sample_time;
 using Ids = std::vector<std::string>;
 
-// A sample encrypts one kind of disk and one kind of object storage.
+// A sample encrypts one kind of disk and one kind of object storage, and the next turn the others.
 bool generate_encryption(Storage kind) {
     if (sampling::is_enabled()) {
-        return kind == Storage::disk || kind == Storage::cached_objects;
+        const bool is_in_first_half = kind == Storage::disk || kind == Storage::cached_objects;
+        return sampling::includes(is_in_first_half ? 0 : 1, 2);
     }
     return GENERATE(false, true);
 }

@@ -64,7 +64,7 @@ void require_clean(Contents& contents, const Repository& repository) {
 void die_at_every_call(const std::function<void(Process&)>& prepare,
                        const std::function<void(Process&)>& work,
                        const std::function<void(Contents&, Process&, bool)>& check) {
-    for (unsigned call = 1;; call += sampling::stride(3)) {
+    for (unsigned call = 1 + sampling::offset(3);; call += sampling::stride(3)) {
         CAPTURE(call);
         const auto contents = std::make_shared<Contents>();
         {
@@ -269,7 +269,7 @@ TEST_CASE("a deletion that dies at any step harms no other backup") {
 }
 
 TEST_CASE("backups that build upon each other are copied into a store and out of it") {
-    for (unsigned seed = 1; seed <= 8; seed += sampling::stride(5)) {
+    for (unsigned seed = 1 + sampling::offset(5); seed <= 8; seed += sampling::stride(5)) {
         CAPTURE(seed);
         std::mt19937 random(seed);
         MemoryFileSystem disk;
@@ -324,7 +324,7 @@ TEST_CASE("a writer that is paused at any request leaves no backup without packs
     MemoryFileSystem disk;
     const auto source = Repository::open_or_create(disk, "/r");
     const auto id = write_sample(source, first_time);
-    for (unsigned paused_at = 1;; paused_at += sampling::stride(3)) {
+    for (unsigned paused_at = 1 + sampling::offset(3);; paused_at += sampling::stride(3)) {
         CAPTURE(kind, paused_at);
         const auto contents = std::make_shared<Contents>();
         Process(contents).open();
