@@ -11,18 +11,17 @@
 
 namespace harness {
 
-// HOT_BACKUP_SEED, or else 1. With HOT_BACKUP_SOAK each process draws a new seed and prints it.
+// HOT_BACKUP_SEED, or else 1. With HOT_BACKUP_SOAK each process draws a new seed. It is printed.
 inline std::uint32_t seed() {
-    static const std::uint32_t value = []() -> std::uint32_t {
+    static const std::uint32_t value = [] {
+        std::uint32_t chosen = 1;
         if (const auto given = hot_backup::environment_value("HOT_BACKUP_SEED")) {
-            return static_cast<std::uint32_t>(std::stoul(*given));
+            chosen = static_cast<std::uint32_t>(std::stoul(*given));
+        } else if (is_soak()) {
+            chosen = std::random_device()();
         }
-        if (!is_soak()) {
-            return 1;
-        }
-        const std::uint32_t drawn = std::random_device()();
-        std::cerr << "HOT_BACKUP_SEED=" << drawn << '\n';
-        return drawn;
+        std::cerr << "HOT_BACKUP_SEED=" << chosen << '\n';
+        return chosen;
     }();
     return value;
 }
