@@ -14,6 +14,8 @@ inside {
     if (/FAILED:/) last_assertion = lines
     told[lines] = lines < last_assertion + most
     if (told[lines]) assertions = test
+    # What repeats the failure.
+    if (/^HOT_BACKUP_(SEED|TEST_TURN)=/) told[lines] = 1
 }
 /^Test (Failed|timeout|not run)/ || /^Test .*xception/ {
     printf "\n== %s\n", test

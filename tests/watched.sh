@@ -2,16 +2,22 @@
 # Runs a test within a time limit. When it fails, says how busy the machine was meanwhile, and so whether to look at the product
 # or at a time limit first. What it took of the processor is in ctest's log, and its result for tests/summary.sh: exit status 77
 # means that every case was skipped.
-# usage: sh tests/watched.sh BUILD_DIRECTORY SECONDS COMMAND [ARGUMENT...]
+# usage: sh tests/watched.sh BUILD_DIRECTORY ROW_OF_SUITES_TXT SECONDS COMMAND [ARGUMENT...]
 set -u
 
-build=$1 limit=$2
-shift 2
+build=$1 row=$2 limit=$3
+shift 3
+# CI gives each suite its own turn, which selects its samples (tests/harness/rotation.hpp).
+if [ -n "${HOT_BACKUP_TEST_TURNS:-}" ]; then
+    HOT_BACKUP_TEST_TURN=$(awk -v row="$row" '$1 == row { print $2 }' "$HOT_BACKUP_TEST_TURNS")
+fi
+export HOT_BACKUP_TEST_TURN="${HOT_BACKUP_TEST_TURN:-0}"
+echo "HOT_BACKUP_TEST_TURN=$HOT_BACKUP_TEST_TURN"
 # Noting the whole stack of each allocation takes a fifth of the time. A case that is run by hand shows it.
 export ASAN_OPTIONS="malloc_context_size=2:${ASAN_OPTIONS:-}"
-# Tests start the product thousands of times, and the leak check at exit is half of a short command. So only the soak has
-# it there; the test programs always do. The sanitizer replaces %b with the program's name.
-if [ -z "${HOT_BACKUP_SOAK:-}" ]; then
+# Tests start the product thousands of times, and the leak check at exit is half of a short command. So it runs there in every
+# fourth turn and in the soak; the test programs always have it. The sanitizer replaces %b with the program's name.
+if [ $((HOT_BACKUP_TEST_TURN % 4)) -ne 3 ] && [ -z "${HOT_BACKUP_SOAK:-}" ]; then
     ASAN_OPTIONS="include_if_exists='$(cd "$(dirname "$0")" && pwd)/harness/%b.asan':$ASAN_OPTIONS"
 fi
 # No test may ask a cloud's metadata service for credentials.

@@ -6,10 +6,10 @@ sample=$1
 project=$(cd "$(dirname "$0")/../.." && pwd -P)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-unset HOT_BACKUP_TEST_RABBITMQ
+unset HOT_BACKUP_TEST_RABBITMQ HOT_BACKUP_TEST_TURN HOT_BACKUP_TEST_TURNS
 
 log=$work/build/Testing/Temporary/LastTest.log
-printf '%s default 1 0 0\n' skipped partly failed late empty twice twice.debian node silent lacking > "$work/suites.txt"
+printf '%s default 1 0 0\n' skipped partly failed late empty twice twice.debian node silent lacking turning > "$work/suites.txt"
 cat > "$work/CMakeLists.txt" << END
 cmake_minimum_required(VERSION 3.18)
 project(sample LANGUAGES NONE)
@@ -28,6 +28,7 @@ add_watched_test(node unit 60 echo "ok 1 - a page # SKIP no browser")
 add_watched_test(silent unit 60 sh -c "exit 77")
 add_watched_test(lacking unit 60 false)
 set_property(TEST lacking PROPERTY ENVIRONMENT "HOT_BACKUP_TEST_SKIP=no browser")
+add_watched_test(turning unit 60 awk [[BEGIN { exit ENVIRON["HOT_BACKUP_TEST_TURN"] != 7 }]])
 END
 cmake -S "$work" -B "$work/build" -G Ninja > /dev/null
 
@@ -53,6 +54,13 @@ expect node 0 1 '  node: a page (no browser)'
 expect silent 0 1 '  silent: all cases (no reason given)'
 expect lacking 0 1 '  lacking: all cases (no browser)' '0 passed, 0 failed, 1 skipped'
 expect nothing 0 1 'FAILED: no suite ran'
+
+# A suite gets its own turn, and a failure names it.
+expect turning 1 1 '0 passed, 1 failed, 0 skipped'
+sh "$project/tests/failures.sh" "$log" | grep -qx HOT_BACKUP_TEST_TURN=0
+printf 'node 3\nturning 7\n' > "$work/turns"
+export HOT_BACKUP_TEST_TURNS="$work/turns"
+expect turning 0 0 '1 passed, 0 failed, 0 skipped'
 
 # expect_rejected CMAKE_LINE MESSAGE
 cp "$work/CMakeLists.txt" "$work/valid"
