@@ -28,26 +28,31 @@ function(optimize target)
     target_compile_options(${target} PRIVATE $<IF:$<BOOL:${HOT_BACKUP_SANITIZE}>,-O1,-O2>)
 endfunction()
 
-# add_hot_backup_test(NAME LABEL label SOURCES file... [LIBRARIES target...] [WITHOUT tag] [TIMEOUT seconds] [OPTIMIZED] [TIMED])
+# add_hot_backup_test(NAME LABEL label SOURCES file... [LIBRARIES target...] [WITHOUT tag] [TIMEOUT seconds] [PROGRAM name]
+#                     [OPTIMIZED] [TIMED])
 #
 # A suite: one process that runs the cases of these files, but for those with the tag. NAME is also a target that builds it.
 #
 # The suites of a folder that have one label share an executable, FOLDER_LABEL, whose files are compiled together. So each
-# NAME_test.cpp keeps its names in a namespace NAME_cases.
+# NAME_test.cpp keeps its names in a namespace NAME_cases. PROGRAM selects FOLDER_name instead, so that the default tier does not
+# compile the cases of other tiers.
 #
 # A unit test runs in the release build and with sanitizers. OPTIMIZED: the release build compiles it with -O2, for more rounds.
 # TIMED: the cases with the tag [timed] bound a time. They are a suite of their own, NAME.timed, which runs alone.
 function(add_hot_backup_test name)
-    cmake_parse_arguments(PARSE_ARGV 1 test "OPTIMIZED;TIMED" "LABEL;TIMEOUT;WITHOUT" "SOURCES;LIBRARIES")
+    cmake_parse_arguments(PARSE_ARGV 1 test "OPTIMIZED;TIMED" "LABEL;PROGRAM;TIMEOUT;WITHOUT" "SOURCES;LIBRARIES")
     if(NOT DEFINED test_TIMEOUT)
         set(test_TIMEOUT 600)
     endif()
     if(test_OPTIMIZED AND NOT HOT_BACKUP_SANITIZE)
         set(test_LABEL optimized)
     endif()
+    if(NOT DEFINED test_PROGRAM)
+        set(test_PROGRAM ${test_LABEL})
+    endif()
 
     get_filename_component(folder ${CMAKE_CURRENT_SOURCE_DIR} NAME)
-    set(executable ${folder}_${test_LABEL})
+    set(executable ${folder}_${test_PROGRAM})
     if(NOT TARGET ${executable})
         add_executable(${executable})
         target_link_libraries(${executable} PRIVATE hot_backup_flags test_main test_harness)

@@ -42,6 +42,7 @@ add_hot_backup_test(capture.live_copy_limits
 add_hot_backup_test(capture.mutator
     LABEL unit
     OPTIMIZED
+    PROGRAM campaigns
     TIMEOUT 3600
     SOURCES mutator_test.cpp
     LIBRARIES capture_test_support)

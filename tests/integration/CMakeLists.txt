@@ -11,7 +11,7 @@ function(add_integration_test name)
 endfunction()
 
 add_integration_test(backup
-    backup_test.cpp broker_definitions.cpp repository_pin_test.cpp port_backup_test.cpp)
+    backup_test.cpp broker_definitions.cpp repository_pin_test.cpp port_backup_test.cpp PROGRAM default)
 suites_cover("^(sidecar/|erlang_port/|plugin/|tests/[^/]*$|CMake)" integration.backup)
 add_hot_backup_test(integration.metadata_store
     LABEL integration
@@ -20,7 +20,7 @@ add_hot_backup_test(integration.metadata_store
     SOURCES metadata_store_test.cpp broker_definitions.cpp
     LIBRARIES integration_support)
 add_integration_test(consistency consistency_test.cpp)
-add_integration_test(cluster cluster_test.cpp ram_node_test.cpp)
+add_integration_test(cluster cluster_test.cpp ram_node_test.cpp PROGRAM default)
 add_integration_test(cluster_tls cluster_tls_test.cpp)
 add_integration_test(late_writes late_writes_test.cpp)
 add_integration_test(queue_memory flush_test.cpp transient_test.cpp)
