@@ -230,11 +230,11 @@ install_test_programs() {
     [ "$tier" = default ] || try install_azurite
     command -v micromamba > /dev/null || return 0
     try install_rabbitmq "$default_rabbitmq"
+    [ "$tier" = extended ] || return 0
     try from_conda_forge seaweedfs seaweedfs
     try from_conda_forge minio minio-server minio-client
     # Debian's has no `serve s3` yet.
     try from_conda_forge rclone rclone
-    [ "$tier" = extended ] || return 0
     # Debian 12's has no native delayed delivery.
     try from_conda_forge celery celery=5.6
     # The primary in the test of a migration.

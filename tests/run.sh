@@ -5,18 +5,19 @@ set -eu
 
 usage() {
     cat << 'END'
-usage: sh tests/run.sh [--extended | --changed | --fast | --soak | --matrix] [--strict] [--record] [-R REGEX]
+usage: sh tests/run.sh [--core | --extended | --changed | --fast | --soak | --matrix] [--strict] [--record] [-R REGEX]
 
-Without options: the default tier, which has the unit tests and the main suite of every feature.
+Without options: the default tier, which has the unit tests of the core, and what the README shows on real brokers.
 
-  --extended  all other suites, the unit tests with sanitizers, and the slow linters
+  --core      what CI always adds: linters, exactness, safety of the broker and of backups, earlier releases, sanitizers
+  --extended  all suites that the default tier does not have
   --changed   the linters on your changed files, and the suites that depend on them most directly
   --fast      only the unit tests, with sanitizers
-  --soak      both tiers with many more rounds, new seeds, all game days and the long platform tests, for hours
+  --soak      all suites with many more rounds, new seeds and all samples, for hours
   --matrix    what needs a broker, on the other RabbitMQ releases of conda-forge and Debian; and ARM64
-  --strict    fail if the default RabbitMQ is missing, or a case runs on no broker; by itself, runs both tiers
+  --strict    fail if the default RabbitMQ is missing, or a case runs on no broker; by itself, runs all suites
   --record    write the times of the suites that pass into tests/suites.txt
-  -R REGEX    only suites whose names match; by itself, from both tiers. Fails if none matches
+  -R REGEX    only suites whose names in tests/suites.txt match; by itself, from all tiers. Fails if none matches
 
 HOT_BACKUP_TEST_RABBITMQ selects another broker than the one in tests/default_rabbitmq: a version such as 4.3 or 3.13.7,
 `debian` or a directory.
@@ -32,7 +33,7 @@ reject() {
 mode='' strict='' filter='' soak='' record=no
 while [ $# -gt 0 ]; do
     case $1 in
-        --extended | --changed | --fast | --matrix)
+        --core | --extended | --changed | --fast | --matrix)
             [ -z "$mode" ] || reject "$1 cannot be combined with --$mode"
             mode=${1#--} ;;
         --soak) soak=1; export HOT_BACKUP_SOAK=1 ;;
@@ -47,14 +48,13 @@ while [ $# -gt 0 ]; do
     shift
 done
 [ -n "$mode$strict$filter$soak" ] || mode=default
-mode=${mode:-both}
+mode=${mode:-all}
 [ "$mode" != changed ] || [ -z "$filter" ] || reject "-R cannot be combined with --changed"
 [ "$record" = no ] || [ -z "${HOT_BACKUP_SOAK:-}" ] || reject "--record does not apply to --soak"
 
-# A fresh Debian has no locale; names in tests have non-ASCII letters.
-export LC_ALL=C.UTF-8
 cd "$(dirname "$0")/.."
-processors=$(nproc)
+# shellcheck source=tests/runner/suites.sh
+. tests/runner/suites.sh
 if [ "$mode" = matrix ]; then
     [ -z "$strict" ] || reject "--strict does not apply to --matrix"
     sh tests/packages.sh extended debootstrap
@@ -64,11 +64,6 @@ if [ "$mode" = matrix ]; then
 fi
 
 started=$(date +%s)
-announce() {
-    seconds=$(($(date +%s) - started))
-    printf '\n== %d:%02d %s\n' $((seconds / 60)) $((seconds % 60)) "$1"
-}
-
 announce "Installing missing packages"
 if [ "$mode" = default ]; then sh tests/packages.sh; else sh tests/packages.sh extended; fi
 
@@ -83,64 +78,29 @@ if [ -n "$missing_rabbitmq" ] && [ -n "$strict" ]; then
     exit 1
 fi
 # A second run on the same broker would prove nothing.
-repetitions=
-[ -z "$missing_rabbitmq" ] && [ "${HOT_BACKUP_TEST_RABBITMQ:-}" != debian ] || repetitions='[.]debian$'
+excluded=
+[ -z "$missing_rabbitmq" ] && [ "${HOT_BACKUP_TEST_RABBITMQ:-}" != debian ] || excluded='[.]debian$'
 
-# The output of all suites, in the format of ctest's log.
 log=build/$mode.log
 mkdir -p build
 : > "$log"
-status=0
 
-# log_failure NAME: a step that fails counts as a suite.
-log_failure() {
-    echo "0/0 Test: $1" >> "$log"
-}
-
-# list_suites CTEST_OPTION...
-list_suites() {
-    ctest "$@" -N | sed -n 's/^ *Test *#[0-9]*: //p'
-}
-
-# run_suites PRESET TARGETS CTEST_OPTION...: builds TARGETS and the suites that the options and the filter select, and runs those.
-run_suites() {
-    preset=$1 targets=$2 build=build/$1 prefix=
-    shift 2
-    [ "$preset" = release ] || prefix=sanitized/
-    set -- --test-dir "$build" "$@" ${filter:+-R "$filter"} ${repetitions:+-E "$repetitions"}
-    [ -n "${HOT_BACKUP_SOAK:-}" ] || set -- "$@" -LE '^soak$'
-    cmake --preset "$preset" > /dev/null || { log_failure "${prefix}build"; return; }
-    suites=$(list_suites "$@")
-    [ -n "$suites" ] || return 0
-
-    announce "Building $build"
-    # The lists are meant to be split into words. After an error, tests would run on stale programs.
-    # shellcheck disable=SC2086
-    cmake --build "$build" -j "$processors" --target $targets $suites -- -k 0 || { log_failure "${prefix}build"; return; }
-
-    announce "Running $(echo "$suites" | wc -l) suites of $build"
-    # Without its record of earlier runs, ctest starts suites in the same order every time.
-    rm -rf "$build/Testing/Temporary"
-    # Suites wait for much of their time, so each core has three slots.
-    ctest "$@" -j $((processors * 3)) --output-on-failure --no-label-summary || status=1
-    sed "s|^[0-9]*/[0-9]* Test: |&$prefix|" "$build/Testing/Temporary/LastTest.log" >> "$log"
-}
-
-# beside_sanitized_build COMMAND...: advances the sanitized build in the processor time that COMMAND leaves idle. run_suites
-# completes that build later, and reports its errors.
-beside_sanitized_build() {
-    if [ -n "$filter" ] || ! cmake --preset debug > /dev/null 2>&1; then
-        "$@"
-        return
+# run_both_builds TIERS: advances the sanitized build in the processor time that the other suites leave idle. run_suites completes
+# that build later, and reports its errors.
+run_both_builds() {
+    if [ -z "$filter" ] && cmake --preset debug > /dev/null 2>&1; then
+        # The list is meant to be split into words.
+        # shellcheck disable=SC2046
+        chrt --idle 0 ninja -C build/debug -j 1 $(list_suites debug "$1" .) > /dev/null 2>&1 &
+        builder=$!
+        run_suites release "$1" .
+        # If the build has finished, another process may have its pid.
+        ! grep -qs "^PPid:.$$\$" "/proc/$builder/status" || kill "$builder" || true
+        wait "$builder" || true
+    else
+        run_suites release "$1" "${filter:-.}"
     fi
-    units=$(list_suites --test-dir build/debug -L '^unit$')
-    # shellcheck disable=SC2086
-    chrt --idle 0 ninja -C build/debug -j 1 $units > /dev/null 2>&1 &
-    builder=$!
-    "$@"
-    # If the build has finished, another process may have its pid.
-    ! grep -qs "^PPid:.$$\$" "/proc/$builder/status" || kill "$builder" || true
-    wait "$builder" || true
+    run_suites debug "$1" "${filter:-.}"
 }
 
 run_changed() {
@@ -155,24 +115,21 @@ run_changed() {
     # shellcheck disable=SC2086
     filter=$(node tests/runner/changed.js build/release $files)
     if [ -n "$filter" ]; then
-        run_suites release all
+        run_suites release "$all_tiers" "$filter"
     elif [ ! -s "$log" ]; then
         echo "No suite depends on what has changed."
         exit
     fi
 }
 
-# tests/all also has the programs that no suite runs, such as the benchmarks.
-everything="all tests/all"
-[ -z "$filter" ] || everything=all
+all_tiers='default|core|extended'
 case $mode in
-    default) run_suites release all -L '^default$' ;;
-    extended) beside_sanitized_build run_suites release "$everything" -L '^extended$' ;;
-    both) beside_sanitized_build run_suites release "$everything" ;;
+    default) run_suites release default "${filter:-.}" ;;
+    core) run_both_builds core ;;
+    extended) run_both_builds 'core|extended' ;;
+    all) run_both_builds "$all_tiers" ;;
+    fast) run_suites debug "$all_tiers" "${filter:-.}" ;;
     changed) run_changed ;;
-esac
-case $mode in
-    extended | both | fast) run_suites debug '' -L '^unit$' ;;
 esac
 if [ -n "$filter" ] && [ ! -s "$log" ]; then
     echo "run.sh: no suite matches $filter; tests/suites.txt lists the suites and their tiers" >&2
@@ -185,5 +142,10 @@ announce "Summary of $log"
 if [ -n "$missing_rabbitmq" ] && [ "$mode" != fast ]; then
     echo "Left out: $missing_rabbitmq with Khepri, which tests/packages.sh installs with micromamba. All brokers were the distribution's."
 fi
-sh tests/summary.sh $strict "$log"
+status=0
+sh tests/summary.sh $strict "$log" || status=1
+if [ "$mode" = default ]; then
+    echo "This was the default tier. To run all other suites, which takes up to two hours: sh tests/run.sh --extended"
+    echo "To run those of one feature, for example: sh tests/run.sh -R undo"
+fi
 exit "$status"

@@ -1,3 +1,4 @@
+# All suites, in parallel jobs. The test runner.tiers checks that the patterns divide tests/suites.txt.
 name: CI
 
 on:
@@ -10,7 +11,18 @@ permissions:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        suites:
+          - '^[a-h]'
+          - '^i'
+          - '^[j-r]'
+          - '^(s[b-z]|safety|sandbox)'
+          - '^sanitized/'
+          - '^[t-z]'
     uses: ./.github/workflows/tests.yml
     with:
-      command: sh .ci/run
+      command: sh tests/run.sh --strict -R '${{ matrix.suites }}'
+      cache: job-${{ strategy.job-index }}
       timeout-minutes: 90

@@ -17,4 +17,5 @@ jobs:
     uses: ./.github/workflows/tests.yml
     with:
       command: sh tests/run.sh ${{ matrix.option }}
+      cache: weekly
       timeout-minutes: 360

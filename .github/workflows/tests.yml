@@ -7,6 +7,10 @@ on:
       command:
         type: string
         required: true
+      cache:
+        description: Jobs that build the same share a name.
+        type: string
+        required: true
       timeout-minutes:
         type: number
         required: true
@@ -50,6 +54,8 @@ jobs:
             /var/cache/tests/rabbitmq-hot-backup/clang-tidy
             /var/cache/tests/rabbitmq-hot-backup/cppcheck
             /var/cache/tests/rabbitmq-hot-backup/*.plt
-          key: builds-${{ github.sha }}
-          restore-keys: builds-
+          key: builds-${{ inputs.cache }}-${{ github.sha }}
+          restore-keys: |
+            builds-${{ inputs.cache }}-
+            builds-
       - run: ${{ inputs.command }}

@@ -38,3 +38,6 @@ target_link_libraries(bench
     PRIVATE bench_support backup_test_support repository_test_support retry_loop transfer_support CLI11::CLI11)
 set_target_properties(bench PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 add_dependencies(bench rabbitmq-hot-backup hot_backup_plugin)
+
+# So that CI notices when they no longer compile.
+add_watched_test(bench.help script 60 $<TARGET_FILE:bench> full --help)

@@ -10,7 +10,8 @@ const table = require('./suite_table.js');
 const files = projectFiles();
 const users = usersByFile(files);
 const suites = readSuites(process.env.HOT_BACKUP_BUILD);
-const selectedFor = (...changed) => select(changed, suites, users).selected;
+const BUDGET = 300;
+const selectedFor = (...changed) => select(changed, suites, users, BUDGET).selected;
 
 test('every file selects a suite', () => {
     // The linters check the dotfiles. The others are run by hand, or by --matrix.
@@ -42,7 +43,7 @@ test('a file of test cases selects only its suite', () => {
 });
 
 test('a header that everything includes stays within the budget, and the rest is named', () => {
-    const {selected, omitted} = select(['sidecar/base/error.hpp'], suites, users);
-    assert.ok(table.seconds(suites.filter(suite => selected.includes(suite.name))) <= 180);
+    const {selected, omitted} = select(['sidecar/base/error.hpp'], suites, users, BUDGET);
+    assert.ok(table.seconds(suites.filter(suite => selected.includes(suite.name))) <= BUDGET);
     assert.ok(omitted.length > 50);
 });
