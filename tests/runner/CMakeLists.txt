@@ -4,11 +4,13 @@ foreach(linter actionlint clang-format clang-tidy cppcheck erlang-columns eslint
 endforeach()
 add_watched_test(runner.lint script 300 sh ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.sh)
 
-foreach(name changed tiers)
+foreach(name changed rotation tiers)
     add_watched_test(runner.${name} script 300
         env HOT_BACKUP_BUILD=${PROJECT_BINARY_DIR} node --test --test-reporter=tap ${CMAKE_CURRENT_SOURCE_DIR}/${name}.test.js)
 endforeach()
-suites_cover("^tests/.*CMakeLists[.]txt$" runner.tiers)
+suites_cover("^tests/.*CMakeLists[.]txt$|^[.]github/" runner.tiers)
+add_watched_test(runner.ci script 300 sh ${CMAKE_CURRENT_SOURCE_DIR}/ci_test.sh)
+suites_cover("^[.]ci/|^tests/(run|summary|watched)[.]sh$|^tests/runner/(rotat|suites)" runner.ci)
 
 add_executable(summary_sample summary_sample.cpp)
 target_link_libraries(summary_sample PRIVATE test_main)
