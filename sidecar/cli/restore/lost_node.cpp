@@ -3,9 +3,6 @@
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/configured_repository.hpp"
-#include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/suggested_command.hpp"
-#include "sidecar/diagnostics/check_settings.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/lineage/timeline.hpp"
 #include "sidecar/repository/open.hpp"
@@ -21,7 +18,7 @@ namespace hot_backup {
 namespace {
 
 // Without those that a file system or file server adds. Throws if they cannot be read.
-std::vector<std::string> names_in_directory(const Path& directory) {
+std::vector<std::string> ordinary_names_in(const Path& directory) {
     if (!posix_file_system().status(directory)) {
         return {};
     }
@@ -57,7 +54,7 @@ bool is_on_new_volume(const Path& location) {
         return !is_ephemeral(path);
     }
     const Path volume = path.parent_path();
-    auto others = names_in_directory(volume);
+    auto others = ordinary_names_in(volume);
     std::erase(others, path.filename().string());
     return others.empty() && is_mount_point(volume) && !is_ephemeral(volume);
 }
@@ -89,13 +86,13 @@ std::string describe_peers(const std::vector<Neighbour>& peers) {
 
 class EmptyNode {
 public:
-    explicit EmptyNode(const RestoreArguments& arguments)
-        : arguments_(arguments),
-          location_(absolute_directory(arguments.repository.path)),
-          directory_(absolute_directory(arguments.target_dir)),
-          node_(arguments.part.empty() ? directory_.filename().string() : arguments.part) {}
+    explicit EmptyNode(const LostNodeRequest& request)
+        : request_(request),
+          location_(absolute_directory(request.repository)),
+          directory_(absolute_directory(request.directory)),
+          node_(request.node.empty() ? directory_.filename().string() : request.node) {}
 
-    LostNodeDecision decide(Output& output) const {
+    LostNodeDecision decide() const {
         if (node_.find('@') == std::string::npos) {
             throw Error(ErrorCode::usage, directory_.string() + " is not named after a node",
                         "Specify the data directory itself, such as "
@@ -103,7 +100,7 @@ public:
         }
         const auto repository = open_if_initialized(location_);
         if (repository && has_ever_had_backups(*repository)) {
-            return decide_by_backups(*repository, output);
+            return decide_by_backups(*repository);
         }
         if (!repository && !is_in_store(location_) && !is_on_new_volume(location_)) {
             throw doubt(location_.string() + " is neither a repository nor a new, mounted volume",
@@ -122,7 +119,7 @@ private:
     }
 
     void require_no_other_data() const {
-        for (const auto& name : names_in_directory(directory_.parent_path())) {
+        for (const auto& name : ordinary_names_in(directory_.parent_path())) {
             if (const Path other = directory_.parent_path() / name; has_marks_of_a_node(other)) {
                 throw doubt(other.string() + " is a data directory",
                             "If the host name has changed, change it back. Otherwise restore "
@@ -138,11 +135,10 @@ private:
             throw doubt("its backups are no longer in " + location_.string(),
                         "Mount the backup volume there, or restore from a copy.");
         }
-        const auto copy_to = read_settings(find_settings_files(nullptr)).value("copy_to");
-        if (copy_to.empty() || copy_to == "none") {
+        const auto copy_to = request_.locate_copy();
+        if (copy_to.empty()) {
             return;
         }
-        configure_object_storage(arguments_.repository, copy_to);
         if (const auto copy = open_if_initialized(copy_to); copy && has_ever_had_backups(*copy)) {
             throw doubt("only the off-site copy has backups",
                         "Run `rabbitmq-hot-backup restore latest --repository " +
@@ -150,19 +146,15 @@ private:
         }
     }
 
-    LostNodeDecision decide_by_backups(const Repository& repository, Output& output) const {
+    LostNodeDecision decide_by_backups(const Repository& repository) const {
         if (repository.list().empty()) {
             throw doubt("no backup is left in " + location_.string(), "Restore from a copy.");
         }
-        const auto& wanted = arguments_.backup;
-        const auto destination = [this] { return RestoreDestination{.node = node_}; };
-        const auto found = find_backup(
-            repository, {wanted.id(), wanted.moment, wanted.source, wanted.tags, destination},
-            BackupPurpose::restore, output);
+        const auto found = request_.select_backup(repository, node_);
         const auto origin = found.chosen ? *found.chosen : read_origin(repository, found.id);
         const NodeToRestore self{node_, origin.of_cluster ? "" : origin.id, directory_};
         const auto peers = check_neighbours(repository, origin.of_cluster ? origin.id : "", {self},
-                                            arguments_.target.credentials, {});
+                                            request_.credentials, {});
         if (can_join(peers.neighbours, origin)) {
             return StartWithoutRestore{"join_cluster",
                                        node_ + " must join its running cluster as an empty node"};
@@ -227,11 +219,10 @@ private:
 
     std::string restore_step(const BackupOrigin& origin) const {
         return "`rabbitmq-hot-backup restore " + origin.id + " --part " + shell_word(node_) +
-               " --target-dir " + shell_word(directory_) +
-               repository_options(arguments_.repository) + "`";
+               " --target-dir " + shell_word(directory_) + request_.repository_options + "`";
     }
 
-    const RestoreArguments& arguments_;
+    const LostNodeRequest& request_;
     Path location_;
     Path directory_;
     std::string node_;
@@ -245,14 +236,14 @@ bool has_node_data(const Path& directory) {
         throw Error(ErrorCode::failed, path.string() + " is a broken symbolic link",
                     "Mount the disk that it points to.");
     }
-    return !names_in_directory(path).empty();
+    return !ordinary_names_in(path).empty();
 }
 
-LostNodeDecision decide_on_lost_node(const RestoreArguments& arguments, Output& output) {
-    if (has_node_data(arguments.target_dir)) {
-        return StartWithoutRestore{"has_data", arguments.target_dir + " has data"};
+LostNodeDecision decide_on_lost_node(const LostNodeRequest& request) {
+    if (has_node_data(request.directory)) {
+        return StartWithoutRestore{"has_data", request.directory + " has data"};
     }
-    return EmptyNode(arguments).decide(output);
+    return EmptyNode(request).decide();
 }
 
 }  // namespace hot_backup

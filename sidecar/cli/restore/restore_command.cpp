@@ -14,6 +14,8 @@
 #include "sidecar/cli/restore/remaining_steps.hpp"
 #include "sidecar/cli/restore/restored_node.hpp"
 #include "sidecar/cli/restore/returning_settings.hpp"
+#include "sidecar/cli/suggested_command.hpp"
+#include "sidecar/diagnostics/check_settings.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/lineage/absent_parts.hpp"
 #include "sidecar/repository/maintenance/bootable.hpp"
@@ -372,13 +374,38 @@ ExitCode restore_selected_backup(const RestoreArguments& arguments, Output& outp
     return restore_cluster(repository, origin, arguments, pins, output);
 }
 
+LostNodeRequest lost_node_request(const RestoreArguments& arguments, Output& output) {
+    const auto select = [&](const Repository& repository, const std::string& node) {
+        const auto& wanted = arguments.backup;
+        const auto destination = [&] { return RestoreDestination{.node = node}; };
+        return find_backup(repository,
+                           {wanted.id(), wanted.moment, wanted.source, wanted.tags, destination},
+                           BackupPurpose::restore, output);
+    };
+    const auto locate_copy = [&]() -> std::string {
+        auto copy_to = read_settings(find_settings_files(nullptr)).value("copy_to");
+        if (copy_to.empty() || copy_to == "none") {
+            return {};
+        }
+        configure_object_storage(arguments.repository, copy_to);
+        return copy_to;
+    };
+    return {.repository = arguments.repository.path,
+            .directory = arguments.target_dir,
+            .node = arguments.part,
+            .credentials = arguments.target.credentials,
+            .repository_options = repository_options(arguments.repository),
+            .select_backup = select,
+            .locate_copy = locate_copy};
+}
+
 }  // namespace
 
 ExitCode restore_command(const RestoreArguments& arguments, Output& output) {
     if (!arguments.if_lost) {
         return restore_selected_backup(arguments, output);
     }
-    const auto decision = decide_on_lost_node(arguments, output);
+    const auto decision = decide_on_lost_node(lost_node_request(arguments, output));
     if (const auto* start = std::get_if<StartWithoutRestore>(&decision)) {
         output.line("Nothing was restored: " + printable(start->reason) + ".");
         if (start->outcome == "join_cluster") {
