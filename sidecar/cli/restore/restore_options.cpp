@@ -1,7 +1,7 @@
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/cli/commands.hpp"
-#include "sidecar/cli/restore/lost_node.hpp"
 #include "sidecar/cli/restore/restore_command.hpp"
+#include "sidecar/restore/lost_node.hpp"
 
 namespace hot_backup {
 namespace {

@@ -1,4 +1,4 @@
-#include "sidecar/cli/restore/lost_node.hpp"
+#include "sidecar/restore/lost_node.hpp"
 
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/base/text.hpp"
