@@ -13,6 +13,7 @@
 -export_type([window/0, saved/0, discard/0]).
 
 -type contents() :: rabbit_hot_backup_classic_compat:contents().
+-type limit() :: rabbit_hot_backup_discard_compat:limit().
 -type limits() :: rabbit_hot_backup_discard_compat:limits().
 -type step() :: rabbit_hot_backup_discard_compat:step().
 -type range() :: rabbit_hot_backup_classic_compat:range().
@@ -55,17 +56,29 @@
 change(#{ttl := OldTtl, route := OldRoute} = Old, State, Window) ->
     #{ttl := Ttl, route := Route} = New = ?COMPAT:limits(State),
     IsShorter = is_shorter(length, Old, New) orelse is_shorter(bytes, Old, New),
+    ExpiresSooner = is_lower(Ttl, OldTtl),
     IsRerouted = OldRoute =/= none andalso Route =/= OldRoute,
-    if
-        IsShorter; Ttl < OldTtl; IsRerouted -> open(IsShorter, State, Window);
-        Window =:= none; New =:= Old -> Window;
-        true -> Window#window{limits = New, is_discarding = Window#window.ending =:= bound}
+    case IsShorter orelse ExpiresSooner orelse IsRerouted of
+        true -> open(IsShorter, State, Window);
+        false when Window =:= none; New =:= Old -> Window;
+        false -> Window#window{limits = New, is_discarding = Window#window.ending =:= bound}
     end.
 
 -spec is_shorter(length | bytes, Old :: limits(), New :: limits()) -> boolean().
 %% RabbitMQ applies a new length before a new `overflow`, so even reject-publish drops once.
-is_shorter(Limit, #{drops := true} = Old, New) -> map_get(Limit, New) < map_get(Limit, Old);
-is_shorter(Limit, _, #{drops := Drops} = New) -> Drops andalso is_integer(map_get(Limit, New)).
+is_shorter(Limit, #{drops := true} = Old, New) ->
+    is_lower(map_get(Limit, New), map_get(Limit, Old));
+is_shorter(Limit, _, #{drops := Drops} = New) ->
+    Drops andalso is_integer(map_get(Limit, New)).
+
+-spec is_lower(New :: limit(), Old :: limit()) -> boolean().
+is_lower(undefined, _) -> false;
+is_lower(_, undefined) -> true;
+is_lower(New, Old) -> New < Old.
+
+-spec exceeds(Amount :: integer(), limit()) -> boolean().
+exceeds(_, undefined) -> false;
+exceeds(Amount, Limit) -> Amount > Limit.
 
 -spec open(IsShorter :: boolean(), QueueState :: tuple(), Previous :: window()) -> #window{}.
 open(IsShorter, State, Previous) ->
@@ -197,9 +210,12 @@ cause(_, _) ->
     ttl.
 
 -spec cause_after_requeue(MostReady :: integer(), #window{}) -> length | ttl.
-cause_after_requeue(Ready, #window{bytes = Bytes, limits = #{drops := true} = Limits})
-  when Ready > map_get(length, Limits); Bytes > map_get(bytes, Limits) ->
-    length;
+cause_after_requeue(Ready, #window{bytes = Bytes, limits = #{drops := true} = Limits}) ->
+    #{length := MaxLength, bytes := MaxBytes} = Limits,
+    case exceeds(Ready, MaxLength) orelse exceeds(Bytes, MaxBytes) of
+        true -> length;
+        false -> ttl
+    end;
 cause_after_requeue(_, _) ->
     ttl.
 

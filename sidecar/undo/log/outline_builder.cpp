@@ -39,6 +39,24 @@ void mark_unknown(MemberOutline& member, std::uint64_t index) {
     restart_return_count(member, index);
 }
 
+// Entries were replaced or not examined, so anything may have happened before the one at `index`.
+// The mark lies beyond the last examined entry, or a comparison with an earlier outline misses it.
+void outline_unknown_entries(MemberOutline& member, std::uint64_t index) {
+    mark_unknown(member, std::max(index, member.last + 1));
+    member.complete_after = member.last_notable;
+    member.has_unexamined_end = false;
+}
+
+// The log lacks the entries up to `end`, as when a snapshot has replaced them. No backup can replay
+// them, so they are not notable, but they may have changed the limits or returned messages.
+void outline_hole(MemberOutline& member, std::uint64_t end) {
+    member.hole_end = end;
+    member.limits = 0;
+    member.complete_after = std::max(member.complete_after, end);
+    member.return_before_hole = member.last_return();
+    restart_return_count(member, end);
+}
+
 void outline_return(MemberOutline& member, std::uint64_t index) {
     constexpr std::size_t most_returns = 20;  // RabbitMQ's default delivery limit
     if (index > member.last_return()) {
@@ -254,16 +272,13 @@ private:
         if (index == 1) {
             member.limits = initial_limits(uid);
         }
-        if (index <= member.last || member.has_unexamined_end) {
-            mark_unknown(member, std::max(index, member.last + 1));
-            member.complete_after = member.last_notable;
-            member.has_unexamined_end = false;
-        } else if (index > member.last + 1) {
-            member.hole_end = index - 1;
-            member.limits = 0;
-            member.complete_after = std::max(member.complete_after, member.hole_end);
-            member.return_before_hole = member.last_return();
-            restart_return_count(member, member.hole_end);
+        // A new leader may overwrite the end of a log.
+        const bool replaces_entries = index <= member.last;
+        const bool skips_entries = index > member.last + 1;
+        if (replaces_entries || member.has_unexamined_end) {
+            outline_unknown_entries(member, index);
+        } else if (skips_entries) {
+            outline_hole(member, index - 1);
         }
         member.term = term;
         member.last = index;

@@ -91,14 +91,20 @@ private:
                !is_defined_elsewhere(destination);
     }
 
+    // An exchange may feed another one, so this repeats until it finds no further exchange.
     void find_feeding_exchanges(const DefinitionSet& definitions) {
-        for (bool has_grown = true; std::exchange(has_grown, false);) {
-            for (const auto& [key, binding] : in_category(definitions, Category::bindings)) {
-                const auto destination = as_exported(binding_destination(binding.declaration));
-                if (defines(destination) || feeding_.contains(destination)) {
-                    const auto source = as_exported(binding_source(binding.declaration));
-                    has_grown = feeding_.insert(source).second || has_grown;
-                }
+        std::size_t known = 0;
+        do {
+            known = feeding_.size();
+            add_binding_sources(definitions);
+        } while (feeding_.size() > known);
+    }
+
+    void add_binding_sources(const DefinitionSet& definitions) {
+        for (const auto& [key, binding] : in_category(definitions, Category::bindings)) {
+            const auto destination = as_exported(binding_destination(binding.declaration));
+            if (defines(destination) || feeding_.contains(destination)) {
+                feeding_.insert(as_exported(binding_source(binding.declaration)));
             }
         }
     }

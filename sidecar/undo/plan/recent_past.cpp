@@ -75,8 +75,15 @@ std::optional<ShrunkenQueue> loss_after(BackupChain& chain, std::size_t backup,
         {backup, queue, before->counts().messages}, after->counts().messages, std::move(gone)};
 }
 
-std::pair<bool, bool> weight_of_loss(const ShrunkenQueue& loss) {
-    return {loss.has_fallen(), loss.gone.size() >= ShrunkenQueue::notable_loss};
+// From the weakest lead to the strongest.
+enum class LossWeight { few_gone, many_replaced, depth_fell };
+
+LossWeight weight_of_loss(const ShrunkenQueue& loss) {
+    if (loss.has_fallen()) {
+        return LossWeight::depth_fell;
+    }
+    return loss.gone.size() >= ShrunkenQueue::notable_loss ? LossWeight::many_replaced
+                                                           : LossWeight::few_gone;
 }
 
 }  // namespace

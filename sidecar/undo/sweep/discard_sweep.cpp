@@ -111,7 +111,8 @@ void DiscardSweep::replay(LinkedRaSystem& system, const std::string& uid) {
     discards.journal_size = journal.size();
 }
 
-// Beyond the bound, a record gets one more step, which says so.
+// The first step whose bodies exceed the bound is still written, with a `cut_off` that tells the
+// user that the record is incomplete. The later steps of that record are dropped.
 void DiscardSweep::write_step(LoggedRemoval removal, const DiscardStep& step, const MergedLog& log,
                               DiscardJournal& journal) {
     const auto is_its_record = [&](const Discard& one) {

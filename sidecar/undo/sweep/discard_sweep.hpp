@@ -39,7 +39,7 @@ private:
     RaftProgress& progress_;
     std::uint64_t spooled_ = 0;
     std::uint64_t bound_ = 0;
-    std::vector<Discard> overflowed_;  // the current member's records that say so
+    std::vector<Discard> overflowed_;  // the current member's records that were cut off
 };
 
 }  // namespace hot_backup
