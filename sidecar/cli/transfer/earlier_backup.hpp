@@ -1,21 +1,18 @@
-// Earlier backup: where a queue's messages are, if the chosen backup lacks the queue, has it
-// empty or cannot read it; and what to restore if the chosen one adds nothing.
-//
-// With a frequent schedule, `latest` is usually from after the accident. The search covers only the
-// history of the chosen backup, and only the first few queues that were selected by name. It takes
-// a few seconds for each at most, and its failures are ignored.
+// Earlier backup: how a queue restore words what earlier_messages.hpp and restore_leads.hpp find.
 #pragma once
 
 #include "sidecar/cli/restore/restore_command.hpp"
+#include "sidecar/transfer/restore/earlier_messages.hpp"
 #include "sidecar/transfer/restore/restore_job.hpp"
 
 namespace hot_backup {
 
-struct EarlierBackupSearch {
+struct EarlierBackupAdvice {
     const std::vector<Repository>& repositories;
     const RestoreArguments& arguments;
     std::string backup;  // the chosen one
 
+    ChosenForRestore chosen() const { return {repositories, arguments.request, backup}; }
     // The error of a failed plan, with a better hint if an earlier backup has a missing queue.
     Error explain(const Error& error) const;
     // A warning for each of these queues that has messages in an earlier backup. `state` describes

@@ -5,20 +5,20 @@
 
 namespace hot_backup {
 
-std::string dated_backup(BackupChain& chain, std::size_t backup) {
-    return chain.ids()[backup] + " (" + moment_text(chain.open(backup)->set().instant) + ')';
+std::string describe(const DatedBackup& backup) {
+    return backup.id + " (" + moment_text(backup.instant) + ')';
 }
 
-std::string describe_shrunken(BackupChain& chain, const ShrunkenQueue& shrunken) {
-    const auto& [backup, queue, messages] = shrunken.before;
-    return "Backup " + dated_backup(chain, backup) + " has " +
-           plural(messages, "message", "messages") + " of " + describe(queue) +
-           ", and the next one lacks " + std::to_string(shrunken.gone.size()) + " of them.";
+std::string describe(const MessagesLead& lead) {
+    const auto& before = lead.shrunken.before;
+    return "Backup " + describe(lead.backup) + " has " +
+           plural(before.messages, "message", "messages") + " of " + describe(before.queue) +
+           ", and the next one lacks " + std::to_string(lead.shrunken.gone.size()) + " of them.";
 }
 
-std::string describe_former_host(const BackupOrigin& last_backup) {
-    return "If this broker had another host name at " + moment_text(last_backup.instant) +
-           ", its data is in " + describe_origin(last_backup) + '.';
+std::string describe(const FormerHostLead& lead) {
+    return "If this broker had another host name at " + moment_text(lead.last_backup.instant) +
+           ", its data is in " + describe_origin(lead.last_backup) + '.';
 }
 
 }  // namespace hot_backup

@@ -1,14 +1,14 @@
-// Lead texts: how `undo` and `restore` word what recent_past.hpp finds. Names are not escaped.
+// Lead texts: how `undo` and `restore` word their leads. Names are not escaped.
 #pragma once
 
-#include "sidecar/undo/plan/recent_past.hpp"
+#include "sidecar/undo/plan/lead.hpp"
 
 namespace hot_backup {
 
 // "ID (TIME)".
-std::string dated_backup(BackupChain& chain, std::size_t backup);
+std::string describe(const DatedBackup& backup);
 // These are whole sentences.
-std::string describe_shrunken(BackupChain& chain, const ShrunkenQueue& shrunken);
-std::string describe_former_host(const BackupOrigin& last_backup);
+std::string describe(const MessagesLead& lead);
+std::string describe(const FormerHostLead& lead);
 
 }  // namespace hot_backup

@@ -74,8 +74,8 @@ void suggest_earlier_backups(const RestoreArguments& arguments, const RestoreRes
     if (!is_plain_latest || output.json()) {
         return;
     }
-    const EarlierBackupSearch search{environment.repositories, arguments, result.origin.id};
-    const auto alternatives = search.alternatives(result.plan, environment);
+    const EarlierBackupAdvice advice{environment.repositories, arguments, result.origin.id};
+    const auto alternatives = advice.alternatives(result.plan, environment);
     if (alternatives.empty()) {
         return;
     }
@@ -89,7 +89,7 @@ void suggest_earlier_backups(const RestoreArguments& arguments, const RestoreRes
 RestoreResult restore_with_advice(const RestoreArguments& arguments, const RestoreRequest& request,
                                   const RestoreEnvironment& environment, RestorePrinter& printer) {
     const auto earlier = [&] {
-        return EarlierBackupSearch{environment.repositories, arguments, printer.backup()};
+        return EarlierBackupAdvice{environment.repositories, arguments, printer.backup()};
     };
     try {
         auto result = restore_queues(request, environment, printer);

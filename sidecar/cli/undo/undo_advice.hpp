@@ -1,5 +1,4 @@
-// Undo advice: what the backups show besides the event that `undo` has found, or has not found,
-// with the next command. docs/undo.md, "If it finds nothing".
+// Undo advice: how `undo` words what undo_leads.hpp finds, with the next command.
 #pragma once
 
 #include "sidecar/cli/output/advice.hpp"
@@ -27,7 +26,6 @@ AdvisedError with_undo_advice(const UndoAdviceContext& context, const UndoSubjec
 
 // These print their leads, if there are any. With --json, each is an `advice` line.
 void advise_on_empty_list(const UndoAdviceContext& context, Output& output);
-// For a queue whose last event was chosen: the user may mean what a client has taken since then.
 void advise_on_later_loss(const UndoAdviceContext& context, const RemovalEvent& chosen,
                           Output& output);
 

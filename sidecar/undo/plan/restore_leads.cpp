@@ -1,0 +1,77 @@
+#include "sidecar/undo/plan/restore_leads.hpp"
+
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/undo/plan/event_choice.hpp"
+
+#include <algorithm>
+
+namespace hot_backup {
+namespace {
+
+// The plan of the same request decides, so that a definition outside its scope does not count.
+std::optional<DefinitionsLead> find_definitions_lead(BackupChain& chain, const RecentPast& past,
+                                                     const RestoreRequest& request,
+                                                     const RestoreEnvironment& environment) {
+    DefinitionDifference difference;
+    const auto removed = past.last_with_removed_definitions([&](std::size_t candidate) {
+        const auto backup = chain.open(candidate);
+        auto snapshot = backup->files().metadata();
+        try {
+            difference = plan_transfer(snapshot, backup->set().rabbitmq_version,
+                                       *environment.connect(), request.full_scope())
+                             .difference;
+        } catch (const Error&) {
+            // The backup may be older than a selected queue.
+            throw_if_interrupted();
+            return false;
+        }
+        std::erase_if(difference.missing, [](const auto& missing) { return missing.may_exist; });
+        return !difference.missing.empty();
+    });
+    if (!removed) {
+        return std::nullopt;
+    }
+    return DefinitionsLead{DatedBackup::of(chain, *removed), difference.missing.size(),
+                           difference.findings[difference.missing.front().finding]};
+}
+
+std::optional<MessagesLead> find_messages_lead(BackupChain& chain, const RecentPast& past,
+                                               const TransferPlan& plan) {
+    std::vector<QueueName> queues;
+    std::ranges::transform(plan.queues, std::back_inserter(queues),
+                           [](const PlannedQueue& queue) { return queue.move.from; });
+    const auto shrunken = past.last_shrunken(queues);
+    if (!shrunken) {
+        return std::nullopt;
+    }
+    return MessagesLead{DatedBackup::of(chain, shrunken->before.backup), *shrunken};
+}
+
+}  // namespace
+
+RestoreLeads find_restore_leads(const ChosenForRestore& chosen, const TransferPlan& plan,
+                                const RestoreEnvironment& environment) try {
+    const auto origins = read_origins(chosen.repositories.front()).readable;
+    const auto history = history_up_to(origins, chosen.backup);
+    if (history.empty()) {
+        return {};
+    }
+    std::vector<std::string> ids;
+    std::ranges::transform(history, std::back_inserter(ids), &BackupOrigin::id);
+    BackupChain chain(chosen.repositories, std::move(ids),
+                      [](std::uint64_t) { throw_if_interrupted(); });
+    const RecentPast past(chain, history.back()->instant - recent_event_age);
+    RestoreLeads leads;
+    leads.definitions = find_definitions_lead(chain, past, chosen.request, environment);
+    if (!chosen.request.definitions_only) {
+        leads.messages = find_messages_lead(chain, past, plan);
+    }
+    if (const auto* former = last_backup_of_former_host(origins, chosen.backup)) {
+        leads.former_host = FormerHostLead{*former};
+    }
+    return leads;
+} catch (const Error&) {
+    return {};
+}
+
+}  // namespace hot_backup
