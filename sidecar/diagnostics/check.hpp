@@ -1,4 +1,4 @@
-// Setup check: tests everything that backups depend on, from the node to the age of the last one.
+// Check: tests everything that backups depend on, from the node to the age of the last one.
 #pragma once
 
 #include "sidecar/base/json.hpp"
