@@ -10,6 +10,7 @@
 #include "tests/harness/cli.hpp"
 #include "tests/harness/s3_server.hpp"
 #include "tests/harness/wait.hpp"
+#include "tests/integration/stall_watch.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -69,6 +70,14 @@ Standstill standstill_of(const json& summary, Time backup_began) {
     return {*instant + std::chrono::microseconds(began),
             *instant + std::chrono::microseconds(ended), backup_began,
             summary.at("coverage").at("dead_letters_validated")};
+}
+
+void check_pauses(const json& summary, const integration::StallWatch& stalls) {
+    const auto instant = hot_backup::parse_timestamp(summary.at("instant").get<std::string>());
+    for (const auto& part : summary.at("parts")) {
+        const std::chrono::microseconds pause(part.at("pause_us").get<std::int64_t>());
+        stalls.check_recorded_pause(part.at("node"), instant.value(), pause);
+    }
 }
 
 // One encrypted repository for all nodes: in MinIO if HOT_BACKUP_TEST_STORE is set.
@@ -154,6 +163,10 @@ void wait_until_member_is_empty(const harness::Broker& node, const QueueName& qu
 TEST_CASE("backups of a cluster under load hold what the queues of all nodes held") {
     const SharedRepository repository;
     const Cluster cluster(3, repository.options);
+    integration::StallWatch stalls;
+    for (const auto* node : nodes_of(cluster)) {
+        stalls.watch(*node);
+    }
     Load load(nodes_of(cluster), {.bytes_per_second = 5e5, .steady_traffic = true});
     // A full backup, and an incremental one with another coordinator.
     for (int cut = 1; cut <= cut_count(2); ++cut) {
@@ -167,6 +180,7 @@ TEST_CASE("backups of a cluster under load hold what the queues of all nodes hel
         const Time began = now();
         const json summary = back_up(coordinator, load);
         const Standstill standstill = standstill_of(summary, began);
+        check_pauses(summary, stalls);
         const TempDir scratch;
         const auto images = repository.restore(cluster, summary.at("backup"), scratch.path());
         const Examination examination =

@@ -7,6 +7,7 @@
 #include "tests/harness/cli.hpp"
 #include "tests/harness/soak.hpp"
 #include "tests/integration/broker_definitions.hpp"
+#include "tests/integration/stall_watch.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -115,6 +116,7 @@ double space_taken(const hot_backup::Repository& repository) {
 
 TEST_CASE("backups under load hold what the queues held, and nothing else") {
     const harness::Broker broker(small_files());
+    const integration::StallWatch stalls(broker);
     Load load(broker, {.steady_traffic = true});
     const TempDir files;
     const fs::path directory = files / "repository";
@@ -132,6 +134,8 @@ TEST_CASE("backups under load hold what the queues held, and nothing else") {
         standstill.backup_began = before;
         CHECK(standstill.begin > before);
         CHECK(standstill.end < now());
+        stalls.check_recorded_pause(summary.node, summary.instant,
+                                    std::chrono::microseconds(summary.cut->pause_us));
 
         const TempDir scratch;
         const tools::Image image = restore(directory, backup, summary.node, scratch.path());

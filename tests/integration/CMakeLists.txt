@@ -1,5 +1,5 @@
 # The finished product on real brokers. Each suite starts its own brokers: what shares one is together.
-add_library(integration_support STATIC support.cpp service_watch.cpp)
+add_library(integration_support STATIC support.cpp service_watch.cpp stall_watch.cpp)
 target_link_libraries(integration_support PUBLIC test_tools Catch2::Catch2 hot_backup_backup)
 
 function(add_integration_test name)

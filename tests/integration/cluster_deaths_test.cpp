@@ -3,7 +3,7 @@
 // the backup stays in the nodes, there is one error or a whole backup, and the next one succeeds.
 #include "tests/harness/cli.hpp"
 #include "tests/harness/paths.hpp"
-#include "tests/harness/soak.hpp"
+#include "tests/harness/rotation.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/network_cluster.hpp"
 #include "tests/integration/support.hpp"
@@ -111,9 +111,7 @@ TEST_CASE("a port program that is stopped around the stop holds nobody") {
         {Role::coordinator, "hold"},  {Role::participant, "held"},  {Role::coordinator, "held"},
     };
     std::size_t round = 0;
-    const std::vector<Moment> sample{
-        {Role::participant, "armed"}, {Role::coordinator, "hold"}, {Role::participant, "held"}};
-    for (const Moment& moment : all_in_soak(moments, sample)) {
+    for (const Moment& moment : sample_of_moments(moments)) {
         INFO(moment);
         HaltedBackup backup(shared(), round++ % NetworkCluster::nodes, moment);
         {
@@ -151,10 +149,9 @@ TEST_CASE("a program or a node that fails within the stop holds nobody else") {
     for (const Role role : roles) {
         for (const bool is_node : {false, true}) {
             for (const int signal : {SIGKILL, SIGSTOP}) {
-                // A node's failure costs a restart, so only the soak sends both signals to both
-                // roles.
-                const int usual_signal = role == Role::coordinator ? SIGSTOP : SIGKILL;
-                if (is_node && signal != usual_signal && !is_soak()) {
+                // A node's failure costs a restart, so each turn sends one signal to each role.
+                const int first_signal = role == Role::coordinator ? SIGSTOP : SIGKILL;
+                if (is_node && !has_turn(signal == first_signal ? 0 : 1, 2)) {
                     continue;
                 }
                 const Moment stop{role, "stop"};
@@ -198,11 +195,7 @@ TEST_CASE("a broker that is killed costs the backup, and nothing else") {
         {Role::coordinator, "publish"}, {Role::participant, "commit"},
     };
     std::size_t round = 0;
-    const std::vector<Moment> sample{{Role::participant, "ready"},
-                                     {Role::coordinator, "held"},
-                                     {Role::coordinator, "publish"},
-                                     {Role::participant, "commit"}};
-    for (const Moment& moment : all_in_soak(moments, sample)) {
+    for (const Moment& moment : sample_of_moments(moments)) {
         INFO(moment);
         HaltedBackup backup(shared(), round++ % NetworkCluster::nodes, moment);
         Broker& victim = backup.victim_broker();
@@ -223,9 +216,7 @@ TEST_CASE("a broker that is stopped for long costs the backup, and nothing else"
         {Role::coordinator, "prepared"}, {Role::participant, "commit"},
     };
     std::size_t round = 0;
-    const std::vector<Moment> sample{
-        {Role::coordinator, "armed"}, {Role::participant, "hold"}, {Role::participant, "commit"}};
-    for (const Moment& moment : all_in_soak(moments, sample)) {
+    for (const Moment& moment : sample_of_moments(moments)) {
         INFO(moment);
         HaltedBackup backup(shared(), round++ % NetworkCluster::nodes, moment);
         {
@@ -252,10 +243,7 @@ TEST_CASE("a broker that is stopped for a second is waited for") {
         {Role::participant, "commit"},   {Role::coordinator, "published"},
     };
     std::size_t round = 0;
-    const std::vector<Moment> sample{{Role::coordinator, "ready"},   {Role::participant, "armed"},
-                                     {Role::coordinator, "hold"},    {Role::participant, "held"},
-                                     {Role::coordinator, "publish"}, {Role::participant, "commit"}};
-    for (const Moment& moment : all_in_soak(moments, sample)) {
+    for (const Moment& moment : sample_of_moments(moments)) {
         INFO(moment);
         HaltedBackup backup(shared(), round++ % NetworkCluster::nodes, moment);
         {

@@ -1,12 +1,13 @@
 // A node joins, leaves or is forgotten while the cluster is backed up: the backup is whole, of the
 // nodes that it names, or there is one error.
-#include "tests/harness/soak.hpp"
+#include "tests/harness/rotation.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/network_cluster.hpp"
 #include "tests/integration/support.hpp"
 
 #include <catch2/catch.hpp>
 
+#include <array>
 #include <memory>
 #include <set>
 
@@ -117,10 +118,7 @@ TEST_CASE("a node that joins, and one that leaves") {
     with_another.insert(another->node());
     std::size_t round = 0;
     const bool has_checkpoint = metadata_store(shared().cluster().at(0)) == "mnesia";
-    const std::vector<Moment> sample{{Role::coordinator, "activated"},
-                                     {Role::participant, "armed"},
-                                     {Role::participant, "held"}};
-    for (const Moment& moment : all_in_soak(moments, sample)) {
+    for (const Moment& moment : sample_of_moments(moments)) {
         if (moment.step == std::string("activated") && !has_checkpoint) {
             continue;
         }
@@ -144,9 +142,7 @@ TEST_CASE("a node that joins, and one that leaves") {
 }
 
 TEST_CASE("a node that is forgotten") {
-    using Steps = std::vector<const char*>;
-    const auto steps = is_soak() ? Steps{"ready", "held"} : Steps{"ready"};
-    for (const char* step : steps) {
+    for (const char* step : sample_of(std::array{"ready", "held"}, 2)) {
         INFO(step);
         const auto another = start_another();
         join(*another);

@@ -1,14 +1,14 @@
 // A backup of a cluster whose network delays, loses and is cut.
 #include "tests/harness/cli.hpp"
 #include "tests/harness/datagrams.hpp"
-#include "tests/harness/soak.hpp"
+#include "tests/harness/rotation.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/network_cluster.hpp"
 #include "tests/integration/support.hpp"
 
 #include <catch2/catch.hpp>
 
-#include <iostream>
+#include <array>
 
 namespace cluster_network_cases {
 
@@ -67,13 +67,7 @@ TEST_CASE("all nodes stand still together over a network that delays and loses")
 TEST_CASE("a partition that is over soon costs no backup") {
     auto& network = shared().network();
     std::size_t round = 0;
-    const std::vector<Moment> sample{
-        {Role::coordinator, "join"},     {Role::participant, "ready"},
-        {Role::coordinator, "armed"},    {Role::participant, "hold"},
-        {Role::coordinator, "held"},     {Role::participant, "prepared"},
-        {Role::coordinator, "publish"},  {Role::participant, "commit"},
-        {Role::coordinator, "published"}};
-    for (const Moment& moment : all_in_soak(moments, sample)) {
+    for (const Moment& moment : sample_of_moments(moments)) {
         INFO(moment);
         HaltedBackup backup(shared(), round++ % NetworkCluster::nodes, moment);
         network.isolate(backup.victim());
@@ -92,11 +86,7 @@ TEST_CASE("a partition that is over soon costs no backup") {
 TEST_CASE("a partition that lasts costs the backup, and nothing else") {
     auto& network = shared().network();
     std::size_t round = 0;
-    const std::vector<Moment> sample{
-        {Role::participant, "join"},    {Role::coordinator, "hold"},
-        {Role::participant, "held"},    {Role::participant, "prepared"},
-        {Role::coordinator, "publish"}, {Role::participant, "commit"}};
-    for (const Moment& moment : all_in_soak(moments, sample)) {
+    for (const Moment& moment : sample_of_moments(moments)) {
         INFO(moment);
         HaltedBackup backup(shared(), round++ % NetworkCluster::nodes, moment);
         network.isolate(backup.victim());
@@ -136,9 +126,7 @@ TEST_CASE("a partition in one direction costs the backup, and nothing else") {
 TEST_CASE("participants that do not reach each other leave nothing") {
     auto& network = shared().network();
     std::size_t round = 0;
-    using Steps = std::vector<const char*>;
-    const auto steps = is_soak() ? Steps{"ready", "hold", "prepared"} : Steps{"hold"};
-    for (const char* step : steps) {
+    for (const char* step : sample_of(std::array{"hold", "ready", "prepared"}, 3)) {
         const Moment moment{Role::participant, step};
         INFO(moment);
         HaltedBackup backup(shared(), round++ % NetworkCluster::nodes, moment);

@@ -5,13 +5,16 @@
 -export([ballast/2]).
 -export([start_writers/1, stop_writers/0]).
 -export([memory_in_use/0, watch_memory/0, peak_growth/0]).
--export([watch_pauses/0, longest_pause/0]).
+-export([watch_pauses/0, pauses/0]).
 -export([kill_holder_when_held/0, holder_was_killed/0]).
 -export([held/0, leftovers/0]).
 
 %% Read by consistency_test.cpp too.
 -define(ROWS, 10).
 -define(ACCOUNTS, 50).
+
+%% Milliseconds between two looks at the clock. Shorter pauses are not reported.
+-define(TICK, 10).
 
 %% ---- A node with much to back up -------------------------------------------------------------
 
@@ -134,31 +137,34 @@ peak_growth() ->
 -spec watch_pauses() -> ok.
 watch_pauses() ->
     %% Nobody may have asked the one before.
-    _ = [longest_pause() || whereis(integration_pauses) =/= undefined],
+    _ = [pauses() || whereis(integration_pauses) =/= undefined],
     Self = self(),
     spawn(fun() ->
                   process_flag(priority, high),
                   register(integration_pauses, self()),
                   Self ! watching,
-                  watch_pauses(erlang:monotonic_time(millisecond), 0)
+                  watch_pauses(os:system_time(microsecond), [])
           end),
     receive watching -> ok end.
 
-watch_pauses(Last, Longest) ->
+watch_pauses(Last, Pauses) ->
     receive
         {stop, From} ->
             true = unregister(integration_pauses),
-            From ! {longest, Longest}
-    after 1 ->
-            Now = erlang:monotonic_time(millisecond),
-            watch_pauses(Now, max(Longest, Now - Last))
+            From ! {pauses, Pauses}
+    after ?TICK ->
+            Now = os:system_time(microsecond),
+            case Now - Last - 1000 * ?TICK of
+                Late when Late > 1000 * ?TICK -> watch_pauses(Now, [{Now, Late} | Pauses]);
+                _ -> watch_pauses(Now, Pauses)
+            end
     end.
 
-%% Milliseconds for which a process that wants to run each millisecond did not. Ends the watch.
--spec longest_pause() -> non_neg_integer().
-longest_pause() ->
+%% When a process that wanted to run did not, in microseconds. Ends the watch.
+-spec pauses() -> [{End :: integer(), Length :: pos_integer()}].
+pauses() ->
     integration_pauses ! {stop, self()},
-    receive {longest, Longest} -> Longest end.
+    receive {pauses, Pauses} -> Pauses end.
 
 %% Waits for the holder of a stop, and kills it while it holds the node. That only a process of
 %% the highest priority can do: it shares the one scheduler that is left.

@@ -1,5 +1,4 @@
 // The command line is killed, stopped or interrupted at any moment of a backup.
-#include "tests/harness/soak.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/service_watch.hpp"
@@ -18,13 +17,6 @@ using namespace integration;
 using namespace std::chrono_literals;
 
 namespace {
-
-const int moments = is_soak() ? 8 : 4;
-
-// The n-th of `moments` evenly spread over a backup as long as this one.
-std::chrono::milliseconds moment(const Result& whole, int n) {
-    return std::chrono::duration_cast<std::chrono::milliseconds>(whole.wall * n / moments);
-}
 
 void check_nothing_is_left(const Broker& broker, const std::filesystem::path& repository) {
     wait_until_idle(broker);
@@ -54,10 +46,10 @@ TEST_CASE("create killed at any moment leaves nothing that the next one does not
         create.wait_for_phase(phase);
         kill_now(create);
     }
-    for (int n = 0; n < moments; ++n) {
-        INFO("moment " << n);
+    for (const auto delay : sample_of_delays(whole.wall)) {
+        CAPTURE(delay.count());
         RunningCreate create(broker, repository);
-        create.wait_at_most(moment(whole, n));
+        create.wait_at_most(delay);
         kill_now(create);
     }
     service.finish();
@@ -104,17 +96,17 @@ TEST_CASE("a create that stands still in the stream loses its checkpoint") {
     service.finish();
 }
 
-TEST_CASE("create stopped for a while at any moment succeeds or says why not") {
+TEST_CASE("create stopped for a while at any moment succeeds or says why not", "[any_release]") {
     Broker& broker = loaded_broker();
     const TempDir files;
     const auto repository = files / "repository";
     const CliResult whole = create_backup(broker, files / "measured");
     ServiceWatch service(broker);
-    for (int n = 0; n < moments; ++n) {
-        INFO("moment " << n);
+    for (const auto delay : sample_of_delays(whole.wall)) {
+        CAPTURE(delay.count());
         const StallTimeout soon(broker);
         RunningCreate create(broker, repository);
-        create.wait_at_most(moment(whole, n));
+        create.wait_at_most(delay);
         create.signal(SIGSTOP);
         wait_for("the end of the checkpoint", 15s, [&] { return !has_checkpoint(broker); });
         create.signal(SIGCONT);
@@ -145,12 +137,17 @@ TEST_CASE("create interrupted by a signal publishes nothing and ends with 130") 
         CHECK(std::filesystem::is_empty(repository / "packs"));
         CHECK_FALSE(std::filesystem::exists(repository / "lock"));
     }
+}
 
+TEST_CASE("create terminated at any moment leaves nothing", "[any_release]") {
+    Broker& broker = loaded_broker();
+    const TempDir files;
+    const auto repository = files / "repository";
     const CliResult whole = create_backup(broker, files / "measured");
-    for (int n = 1; n < moments; ++n) {
-        INFO("moment " << n);
+    for (const auto delay : sample_of_delays(whole.wall)) {
+        CAPTURE(delay.count());
         RunningCreate create(broker, repository);
-        create.wait_at_most(moment(whole, n));
+        create.wait_at_most(delay);
         create.signal(SIGTERM);
         const Result& result = create.wait();
         // Before the program has set up its handlers the signal ends it the plain way.

@@ -1,5 +1,4 @@
 // The port program is killed or stopped at any moment of a backup that the plugin asked for.
-#include "tests/harness/soak.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/service_watch.hpp"
@@ -37,7 +36,7 @@ void check_port_backup(const Broker& broker, const std::filesystem::path& reposi
 
 }  // namespace
 
-TEST_CASE("a port program that is killed comes back by itself") {
+TEST_CASE("a port program that is killed comes back by itself", "[any_release]") {
     Broker& broker = loaded_broker();
     const pid_t first = port_program(broker);
     kill(first, SIGKILL);
@@ -49,7 +48,8 @@ TEST_CASE("a port program that is killed comes back by itself") {
     check_port_backup(broker, files / "repository");
 }
 
-TEST_CASE("a port program killed at any moment of a backup fails that backup and nothing else") {
+TEST_CASE("a port program killed at any moment of a backup fails that backup and nothing else",
+          "[any_release]") {
     Broker& broker = loaded_broker();
     const TempDir files;
     const auto repository = files / "repository";
@@ -65,14 +65,11 @@ TEST_CASE("a port program killed at any moment of a backup fails that backup and
 
     const auto start = std::chrono::steady_clock::now();
     check_port_backup(broker, repository);
-    const auto whole = std::chrono::duration_cast<std::chrono::milliseconds>(
-        std::chrono::steady_clock::now() - start);
-    const int moments = is_soak() ? 8 : 4;
-    for (int n = 0; n < moments; ++n) {
-        INFO("moment " << n);
+    for (const auto delay : sample_of_delays(std::chrono::steady_clock::now() - start)) {
+        CAPTURE(delay.count());
         const pid_t program = port_program(broker);
         const std::uint64_t job = start_backup(broker, repository);
-        std::this_thread::sleep_for(whole * n / moments);
+        std::this_thread::sleep_for(delay);
         kill(program, SIGKILL);
         const Job ended = wait_until_finished(broker, job);
         CHECK((ended.state == "failed" || ended.state == "done"));

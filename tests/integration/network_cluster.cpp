@@ -2,15 +2,17 @@
 
 #include "tests/harness/cli.hpp"
 #include "tests/harness/paths.hpp"
-#include "tests/harness/soak.hpp"
+#include "tests/harness/rotation.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
 
 #include <catch2/catch.hpp>
 
 #include <algorithm>
-#include <ostream>
-#include <regex>
+#include <ctime>
+#include <iomanip>
+#include <iostream>
+#include <sstream>
 
 namespace integration {
 
@@ -18,10 +20,6 @@ using namespace harness;
 using namespace std::chrono_literals;
 
 namespace {
-
-// The nodes' settings have the default for max_pause, 250 ms. Besides it, what two busy cores may
-// add until a process runs again.
-constexpr std::chrono::milliseconds longest_pause = 250ms + 500ms;
 
 BrokerOptions with_partitions(BrokerOptions options) {
     // Not what RabbitMQ makes of a partition is tested.
@@ -52,6 +50,33 @@ std::string running(const Broker& broker) {
     return erlang::to_string(cluster_probe(broker, "what_runs"), 4000);
 }
 
+// The log's time is local, and has a fraction of a second.
+hot_backup::Timestamp time_of(const std::string& log_line) {
+    std::istringstream text(log_line);
+    std::tm local{};
+    local.tm_isdst = -1;
+    double fraction = 0;
+    text >> std::get_time(&local, "%Y-%m-%d %H:%M:%S") >> fraction;
+    INFO(log_line);
+    REQUIRE(text.good());
+    return std::chrono::sys_seconds(std::chrono::seconds(std::mktime(&local))) +
+           std::chrono::round<Duration>(std::chrono::duration<double>(fraction));
+}
+
+// A node logs each pause when it has ended.
+std::vector<Wait> logged_pauses(const Broker& broker) {
+    const std::string words = "paused for ";
+    std::vector<Wait> pauses;
+    std::istringstream log(broker.log());
+    for (std::string line; std::getline(log, line);) {
+        if (const auto at = line.find(words); at != std::string::npos) {
+            const std::chrono::milliseconds length(std::stoi(line.substr(at + words.size())));
+            pauses.push_back({time_of(line), length});
+        }
+    }
+    return pauses;
+}
+
 }  // namespace
 
 std::ostream& operator<<(std::ostream& out, const Moment& moment) {
@@ -59,8 +84,8 @@ std::ostream& operator<<(std::ostream& out, const Moment& moment) {
                << moment.step;
 }
 
-std::span<const Moment> all_in_soak(std::span<const Moment> all, std::span<const Moment> sample) {
-    return is_soak() ? all : sample;
+std::vector<Moment> sample_of_moments(std::span<const Moment> all) {
+    return sample_of(all, 3);
 }
 
 std::vector<std::size_t> all_nodes() {
@@ -80,7 +105,15 @@ std::vector<std::size_t> others(std::size_t node) {
 NetworkCluster::NetworkCluster(BrokerOptions options, std::size_t spare)
     : options_(with_partitions(std::move(options))),
       network_(nodes + spare),
-      cluster_(nodes, network_, options_) {}
+      cluster_(nodes, network_, options_) {
+    watch_stalls();
+}
+
+void NetworkCluster::watch_stalls() {
+    for (const auto number : all_nodes()) {
+        stalls_.watch(cluster_.at(number));
+    }
+}
 
 void NetworkCluster::restart_application(std::size_t node) {
     const Broker& broker = cluster_.at(node);
@@ -101,6 +134,7 @@ void NetworkCluster::restart_application(std::size_t node) {
 
 void NetworkCluster::wait_until_whole() {
     cluster_.wait_until_whole();
+    watch_stalls();
     for (const auto number : all_nodes()) {
         const Broker& broker = cluster_.at(number);
         wait_for("the plugin of " + broker.node(), 60s, [&] {
@@ -137,45 +171,24 @@ void NetworkCluster::check_next_backup() {
     CHECK(check_listed_is_whole(files / "repository") == 1);
 }
 
-std::vector<std::string> NetworkCluster::logged_pauses(std::size_t node) {
-    static const std::regex pause("paused for ([0-9]+\\.[0-9] ms.*)");
-    const std::string log = cluster_.at(node).log();
-    return {std::sregex_token_iterator(log.begin(), log.end(), pause, 1),
-            std::sregex_token_iterator()};
-}
-
 void NetworkCluster::check_logged_pauses() {
     std::size_t count = 0;
     for (const auto number : all_nodes()) {
-        for (const std::string& pause : logged_pauses(number)) {
-            if (!excused_.contains(pause)) {
-                ++count;
-                INFO(cluster_.at(number).node() << " paused for " << pause);
-                CHECK(std::chrono::milliseconds(std::stoi(pause)) <
-                      longest_pause + machine_.longest());
-            }
-        }
+        const Broker& broker = cluster_.at(number);
+        std::vector<Wait> pauses = logged_pauses(broker);
+        std::erase_if(pauses, [&](const Wait& pause) { return excused_.contains(pause.end); });
+        count += pauses.size();
+        INFO(broker.node());
+        stalls_.check("logged pauses", broker.node(), pauses);
     }
     CHECK(count > 0);
 }
 
 void NetworkCluster::excuse_logged_pauses(std::size_t node) {
-    for (const std::string& pause : logged_pauses(node)) {
-        excused_.insert(pause);
+    for (const Wait& pause : logged_pauses(cluster_.at(node))) {
+        excused_.insert(pause.end);
     }
 }
-
-MachineWatch::MachineWatch()
-    : thread_([this](const std::stop_token& stop) {
-          using Clock = std::chrono::steady_clock;
-          for (auto last = Clock::now(); !stop.stop_requested();) {
-              std::this_thread::sleep_for(1ms);
-              const auto now = Clock::now();
-              const auto passed = std::chrono::duration_cast<std::chrono::milliseconds>(now - last);
-              longest_ = std::max(longest_.load(), passed);
-              last = now;
-          }
-      }) {}
 
 HaltedBackup::HaltedBackup(NetworkCluster& cluster, std::size_t coordinator, const Moment& moment,
                            const std::vector<std::string>& arguments)
@@ -186,7 +199,7 @@ HaltedBackup::HaltedBackup(NetworkCluster& cluster, std::size_t coordinator, con
       create_([&]() -> Process {
           for (const auto number : all_nodes()) {
               const Broker& broker = cluster.cluster().at(number);
-              probe(broker, "watch_pauses");
+              pauses_.emplace_back(broker);
               load_probe(broker);
           }
           cluster_probe(victim_broker(), "break_at", {erlang::atom(moment.step)});
@@ -195,6 +208,7 @@ HaltedBackup::HaltedBackup(NetworkCluster& cluster, std::size_t coordinator, con
           all.insert(all.end(), arguments.begin(), arguments.end());
           return Process(cli_path(), all, conducting.client_options());
       }()) {
+    std::cout << "halted: " << moment << '\n';
     wait_for("the moment", 60s, [&] { return halts(victim_broker()) || !create_.running(); });
     INFO(create_.output() << create_.error_output());
     REQUIRE(create_.running());
@@ -224,11 +238,7 @@ bool HaltedBackup::finish_without_create() {
 
 void HaltedBackup::check_pauses(const std::vector<std::size_t>& numbers) {
     for (const auto number : numbers) {
-        INFO(cluster_.cluster().at(number).node());
-        const auto probed = probe(cluster_.cluster().at(number), "longest_pause");
-        const auto* longest = probed.as<std::int64_t>();
-        REQUIRE(longest != nullptr);
-        CHECK(std::chrono::milliseconds(*longest) < longest_pause + machine_.longest());
+        pauses_.at(number).check(cluster_.stalls());
     }
 }
 

@@ -6,15 +6,14 @@
 #include "tests/harness/network.hpp"
 #include "tests/harness/process.hpp"
 #include "tests/harness/temp_dir.hpp"
+#include "tests/integration/stall_watch.hpp"
 
-#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <optional>
 #include <set>
 #include <span>
 #include <string>
-#include <thread>
 #include <vector>
 
 namespace integration {
@@ -29,20 +28,8 @@ struct Moment {
 };
 std::ostream& operator<<(std::ostream& out, const Moment& moment);
 
-// For faults that cost a restart or a timeout each: all moments in the soak, otherwise the sample.
-std::span<const Moment> all_in_soak(std::span<const Moment> all, std::span<const Moment> sample);
-
-// What this machine itself did not run for: the longest time for which a thread of the test that
-// wants to run each millisecond did not. Other work on the machine, or below it, is no stop.
-class MachineWatch {
-public:
-    MachineWatch();
-    std::chrono::milliseconds longest() const noexcept { return longest_.load(); }
-
-private:
-    std::atomic<std::chrono::milliseconds> longest_{};
-    std::jthread thread_;  // last: it uses the member above
-};
+// For faults that cost a restart or a timeout each: the third of the moments whose turn it is.
+std::vector<Moment> sample_of_moments(std::span<const Moment> all);
 
 class NetworkCluster {
 public:
@@ -54,6 +41,7 @@ public:
     harness::Network& network() noexcept { return network_; }
     harness::Cluster& cluster() noexcept { return cluster_; }
     const harness::BrokerOptions& options() const noexcept { return options_; }
+    const StallWatch& stalls() const noexcept { return stalls_; }
 
     // After its node was lost to the others: as an operator does it with a node that was in a
     // partition. And after that it is a member again that backups can be made with.
@@ -63,16 +51,16 @@ public:
     void wait_until_idle(const std::vector<std::size_t>& nodes);
     // Makes a backup and verifies it.
     void check_next_backup();
-    // No stop in the logs of the nodes was longer than allowed.
+    // No stop in the logs of the nodes was longer than `max_pause`.
     void check_logged_pauses();
     // Of a node that the test itself has held by a signal: it logs that time as its pause.
     void excuse_logged_pauses(std::size_t node);
 
 private:
-    std::vector<std::string> logged_pauses(std::size_t node);
+    void watch_stalls();
 
-    std::set<std::string> excused_;
-    MachineWatch machine_;
+    std::set<hot_backup::Timestamp> excused_;  // the ends of pauses
+    StallWatch stalls_;
     harness::BrokerOptions options_;
     harness::Network network_;
     harness::Cluster cluster_;
@@ -100,8 +88,7 @@ public:
     bool finish(std::chrono::seconds patience = std::chrono::seconds(60));
     // The same where `create` is not asked: whether there is a backup.
     bool finish_without_create();
-    // On none of these nodes did a process that wants to run each millisecond wait for longer than
-    // a stop may take. Ends the watch there.
+    // None of these nodes stood still for longer than `max_pause`. Ends the watch there.
     void check_pauses(const std::vector<std::size_t>& nodes);
 
 private:
@@ -109,7 +96,7 @@ private:
     std::size_t coordinator_;
     std::size_t victim_;
     harness::TempDir files_;
-    MachineWatch machine_;
+    std::vector<PauseWatch> pauses_;  // by node
     harness::Process create_;
 };
 

@@ -1,35 +1,63 @@
-// Proves that a broker serves while something is done to it.
+// Proves that a broker serves while something is done to it, and that no client waits for longer
+// than the documentation allows.
 #pragma once
 
+#include "tests/harness/amqp_client.hpp"
 #include "tests/harness/broker.hpp"
+#include "tests/integration/stall_watch.hpp"
 
 #include <atomic>
-#include <chrono>
+#include <functional>
 #include <string>
 #include <thread>
+#include <vector>
 
 namespace integration {
 
-// One client that, again and again, declares a queue, publishes to it with a confirm, takes the
-// message off and deletes the queue, from the construction until finish().
+// A client that repeats a round of requests from its construction until stop(), and times each.
+class TimedClient {
+public:
+    using Request = std::function<void(harness::AmqpClient&)>;
+
+    TimedClient(const harness::Broker& broker, std::vector<Request> round);
+
+    unsigned rounds() const noexcept { return rounds_; }
+    // Returns how much longer than usual each request took. Throws Error if one failed.
+    std::vector<Wait> stop();
+
+private:
+    void run(const std::stop_token& stop, std::uint16_t port);
+
+    std::vector<Request> round_;
+    std::atomic<unsigned> rounds_ = 0;
+    std::vector<Wait> requests_;  // the thread's until it has ended
+    std::string failure_;         // as above
+    std::jthread thread_;         // last: it uses the members above
+};
+
+// Two clients: one publishes with confirms and gets its messages back, the other declares and
+// deletes a queue.
 class ServiceWatch {
 public:
     explicit ServiceWatch(const harness::Broker& broker);
 
     // Waits until some more rounds are done. Throws Error when that takes half a minute.
     void wait_until_it_serves() const;
-    // Returns the longest round. Throws Error when a round failed or none was made.
-    std::chrono::milliseconds finish();
-    // Rounds so far.
-    unsigned rounds() const noexcept { return rounds_; }
+    // Of the slower client, so far.
+    unsigned rounds() const noexcept;
+    const StallWatch& stalls() const noexcept { return stalls_; }
+
+    // Asserts that no request failed or waited for too long. A case that raises the node's
+    // `max_pause` names that value, which then bounds only the lock on metadata.
+    void finish(Duration max_pause_of_lock = max_pause);
+    // For controls: asserts nothing, and returns the wait for a message with the smallest margin.
+    JudgedWait finish_unchecked();
 
 private:
-    void serve(std::stop_token stop, std::uint16_t port);
-
-    std::atomic<unsigned> rounds_ = 0;
-    std::chrono::steady_clock::duration longest_{};  // the thread's until it has ended
-    std::string failure_;                            // as above
-    std::jthread client_;                            // last: it uses the members above
+    std::string node_;
+    StallWatch stalls_;
+    TimedClient messages_;
+    TimedClient metadata_;
 };
 
 }  // namespace integration

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <iostream>
 #include <optional>
 #include <utility>
 
@@ -31,24 +32,36 @@ private:
     TempDir files_;
 };
 
-// What the node's schedulers did not do for the longest time, in the time since the watch began: a
-// process of the node looks at the clock all the time.
-class PauseWatch {
+constexpr auto long_pause = 5s;
+
+// Raises the node's `max_pause` while it lives.
+class LongPauses {
 public:
-    explicit PauseWatch(const Broker& broker) : broker_(broker) { probe(broker, "watch_pauses"); }
-    std::chrono::milliseconds longest() {
-        const auto longest = probe(broker_, "longest_pause");
-        return std::chrono::milliseconds(*longest.as<std::int64_t>());
-    }
+    explicit LongPauses(const Broker& broker) : broker_(broker) { set(long_pause); }
+    LongPauses(const LongPauses&) = delete;
+    LongPauses& operator=(const LongPauses&) = delete;
+    ~LongPauses() { set(max_pause); }
 
 private:
+    void set(std::chrono::milliseconds limit) const {
+        broker_.eval("application:set_env(rabbitmq_hot_backup, max_pause, " +
+                     std::to_string(limit.count()) + ").");
+    }
+
     const Broker& broker_;
 };
 
-// Besides `max_pause` of the node's settings, which is the default: what two busy cores may add
-// until a process is scheduled again.
-constexpr auto longest_hold = 250ms;
-constexpr auto leeway = 250ms;
+// Runs an engine that is silent within the stop for three seconds.
+void run_silent_engine(const Broker& broker) {
+    Fault fault;
+    fault.set("silence");
+    auto environment = broker.client_environment();
+    environment["HOT_BACKUP_TEST_FAULT"] = fault.path().string();
+    Process engine(built_path("tests/integration/faulty_engine"),
+                   {"attach", broker.node(), broker.cookie()}, {environment});
+    engine.wait(30s);
+    UNSCOPED_INFO(engine.error_output());
+}
 
 void check_still_exact(const Broker& broker) {
     const TempDir files;
@@ -75,7 +88,7 @@ TEST_CASE("a C node that fails within the stop does not keep the node") {
                    (name == "stop" && !has_checkpoint(broker) && !history(broker).empty());
         });
         service.wait_until_it_serves();
-        CHECK(pauses.longest() < longest_hold + leeway);
+        pauses.check(service.stalls());
         if (name == "stop") {
             engine.signal(SIGKILL);
         }
@@ -111,7 +124,7 @@ TEST_CASE("a port program that fails within the stop does not keep the node") {
         CHECK(job.state == "failed");
         INFO(job.error_message);
         service.wait_until_it_serves();
-        CHECK(pauses.longest() < longest_hold + leeway);
+        pauses.check(service.stalls());
         wait_until_idle(broker);
         check_still_exact(broker);
     }
@@ -120,30 +133,35 @@ TEST_CASE("a port program that fails within the stop does not keep the node") {
 
 TEST_CASE("the holder killed within the stop does not keep the node") {
     Broker& broker = shared_broker();
-    Fault fault;
-    fault.set("silence");
-    auto environment = broker.client_environment();
-    environment["HOT_BACKUP_TEST_FAULT"] = fault.path().string();
     ServiceWatch service(broker);
-    // Nothing else runs within the stop, but a process of the same priority that was told to
-    // before.
-    const auto long_pause = [&](const char* milliseconds) {
-        broker.eval(std::string("application:set_env(rabbitmq_hot_backup, max_pause, ") +
-                    milliseconds + ").");
-    };
-    long_pause("5000");
-    probe(broker, "kill_holder_when_held");
-    PauseWatch pauses(broker);
-    Process engine(built_path("tests/integration/faulty_engine"),
-                   {"attach", broker.node(), broker.cookie()}, {environment});
-    engine.wait(30s);
-    INFO(engine.error_output());
-    long_pause("250");
-    CHECK(probe(broker, "holder_was_killed").is_atom("true"));
-    CHECK(pauses.longest() < 2s);
+    {
+        // Only the holder's death can end this stop in time.
+        const LongPauses long_pauses(broker);
+        // Nothing else runs within the stop, but a process of the same priority that was told to
+        // before.
+        probe(broker, "kill_holder_when_held");
+        const PauseWatch pauses(broker);
+        run_silent_engine(broker);
+        CHECK(probe(broker, "holder_was_killed").is_atom("true"));
+        pauses.check(service.stalls());
+    }
     wait_until_idle(broker);
     check_still_exact(broker);
-    service.finish();
+    // The node runs again at once, but its metadata stays locked until the stop's deadline.
+    service.finish(long_pause);
+}
+
+TEST_CASE("control: a pause beyond the default of max_pause exceeds the clients' bound") {
+    Broker& broker = shared_broker();
+    const LongPauses long_pauses(broker);
+    ServiceWatch service(broker);
+    service.wait_until_it_serves();
+    run_silent_engine(broker);
+    const JudgedWait wait = service.finish_unchecked();
+    std::cout << "[control] " << wait << '\n';
+    CHECK(wait.length > 2s);
+    CHECK(wait.margin().count() < 0);
+    wait_until_idle(broker);
 }
 
 }  // namespace stop_failure_cases

@@ -3,6 +3,7 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/repository/repository.hpp"
 #include "tests/harness/paths.hpp"
+#include "tests/harness/rotation.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 
@@ -10,6 +11,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <iostream>
 #include <set>
 #include <sstream>
 
@@ -273,6 +275,19 @@ std::string check_one_error(const Result& result, int exit_code) {
     CHECK_FALSE(message.empty());
     CHECK_FALSE(message.ends_with('.'));
     return message;
+}
+
+std::vector<std::chrono::milliseconds> sample_of_delays(std::chrono::duration<double> backup) {
+    constexpr unsigned count = 8;
+    std::vector<std::chrono::milliseconds> delays;
+    for (unsigned number = 0; number < count; ++number) {
+        if (has_turn(number, 2)) {
+            std::cout << "a fault after " << number << '/' << count << " of a backup\n";
+            delays.push_back(
+                std::chrono::duration_cast<std::chrono::milliseconds>(backup * number / count));
+        }
+    }
+    return delays;
 }
 
 RunningCreate::RunningCreate(const Broker& broker, const std::filesystem::path& repository)

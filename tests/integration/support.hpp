@@ -104,6 +104,9 @@ std::vector<nlohmann::json> json_lines(const std::string& output);
 // message.
 std::string check_one_error(const harness::Result& result, int exit_code);
 
+// Eight delays that are evenly spread over a backup of this length: the half whose turn it is.
+std::vector<std::chrono::milliseconds> sample_of_delays(std::chrono::duration<double> backup);
+
 // `create` of a backup that is not waited for.
 class RunningCreate : public harness::Process {
 public:
