@@ -6,7 +6,7 @@
 # The default is the last release. With --dist, it builds the archive, the packages and the image, and prints their directory.
 set -eu
 
-last_release=e7f2012c
+last_release=865c66e8
 kind=released result=build
 if [ "${1:-}" = --dist ]; then
     kind=packaged result=build/dist

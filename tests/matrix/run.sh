@@ -49,8 +49,15 @@ run() {
     name=$1
     shift
     echo "== $name"
-    "$@" || failed="$failed
-    $name"
+    status=0
+    "$@" || status=$?
+    case $status in
+        0) ;;
+        77) summaries="$summaries
+Skipped: $name" ;;
+        *) failed="$failed
+    $name" ;;
+    esac
 }
 
 # is_selected NAME: whether the filter matches a step that is no suite of ctest.
@@ -146,6 +153,7 @@ done
 if [ -n "$carried" ] && is_selected upgrade; then
     run "upgrade from 1.0.0 on Debian's RabbitMQ" sh "$matrix/upgrade.sh" be909c6
     run "upgrade from 1.1.0 on the default RabbitMQ" env -u HOT_BACKUP_TEST_RABBITMQ sh "$matrix/upgrade.sh" ee350c0
+    run "upgrade from 1.2.0 on the default RabbitMQ" env -u HOT_BACKUP_TEST_RABBITMQ sh "$matrix/upgrade.sh" e7f2012c
     run "upgrade from the last release" env -u HOT_BACKUP_TEST_RABBITMQ sh "$matrix/upgrade.sh"
 fi
 

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Upgrades a running cluster from a released version to the build in build/release. The argument is its commit, by default
-# the last release's; also ee350c0 (1.1.0) or be909c6 (1.0.0). HOT_BACKUP_TEST_RABBITMQ selects the RabbitMQ.
+# the last release's; also e7f2012c (1.2.0), ee350c0 (1.1.0) or be909c6 (1.0.0). HOT_BACKUP_TEST_RABBITMQ selects the RabbitMQ.
+# Exit status 77: the test was skipped, because both have the same version.
 set -eu
 
 matrix=$(cd "$(dirname "$0")" && pwd -P)
@@ -11,4 +12,9 @@ trap 'rm -rf "$installed"' EXIT
 released=$(sh "$matrix/released.sh" "$@")
 cmake --install "$released" --strip --prefix "$installed/old" > /dev/null
 cmake --install "$build" --strip --prefix "$installed/new" > /dev/null
+plugin_of() { ls "$installed/$1/lib/rabbitmq/plugins"; }
+if [ "$(plugin_of old)" = "$(plugin_of new)" ]; then
+    echo "upgrade.sh: both builds are $(plugin_of new). Raise the version, or name an earlier release." >&2
+    exit 77
+fi
 LC_ALL=C.UTF-8 HOT_BACKUP_TEST_FROM=$installed/old HOT_BACKUP_TEST_INTO=$installed/new "$build/tests/schedule/schedule.upgrade" --durations yes

@@ -42,6 +42,10 @@ bool is_from_1_2() {
     return old_plugin().ends_with("1.2.0");
 }
 
+bool is_from_before_format_5() {
+    return old_plugin().ends_with("1.0.0") || old_plugin().ends_with("1.1.0");
+}
+
 bool has_message_log() {
     return !old_plugin().ends_with("1.0.0") &&
            tested_version() >= hot_backup::RabbitmqVersion{3, 13, 0};
@@ -322,7 +326,7 @@ TEST_CASE("a cluster is backed up throughout its upgrade from a released version
     if (shares_repository) {
         CHECK(site.run({"upgrade-repository", "--retry-lock", "60", "--json"},
                        site.node(0).repository())
-                  .line("summary")["upgraded"] == !is_from_1_2());
+                  .line("summary")["upgraded"] == is_from_before_format_5());
         stages.push_back(site.expect_backup("the repository is upgraded"));
     }
     if (site.has_standby()) {
