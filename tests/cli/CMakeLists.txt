@@ -58,6 +58,10 @@ add_hot_backup_test(cli.released_messages
     LABEL integration
     SOURCES released_messages_test.cpp)
 
+add_hot_backup_test(cli.released_node
+    LABEL integration
+    SOURCES released_node_test.cpp)
+
 add_hot_backup_test(cli.check_broker
     LABEL integration
     SOURCES check_broker_test.cpp)

@@ -1,0 +1,90 @@
+// The files that a node of version 1.3.0 kept beside its data directory, read by this build's
+// plugin: 075ae25.tar.xz, which released_1_3_test.cpp describes.
+#include "tests/cli/released.hpp"
+#include "tests/harness/broker.hpp"
+#include "tests/harness/wait.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <sstream>
+
+namespace released_node_cases {
+namespace {
+
+using nlohmann::json;
+
+const std::string stored_identity = "rabbitmq-cluster-id-DFkq11fHxyjNEkrLaNI9aQ";
+
+// An empty node with those files. It has no other key than the one in its secrets directory.
+struct UpgradedNode {
+    cli_test::Released sample{"075ae25", "repository-075ae25"};
+    harness::Broker broker{{.data = sample.path() / "beside",
+                            .node = "a@localhost",
+                            .repository = sample.path() / "node"}};
+
+    std::string text_of(const std::string& expression) const {
+        return broker.eval(expression).as<erlang::Binary>()->bytes;
+    }
+
+    void check_known_repositories() const {
+        const std::string path = R"((<<"/tmp/hb-case.rboC4N/a/repo">>))";
+        CHECK(text_of("{ok, Id} = rabbit_hot_backup_repositories:known" + path + ", Id.") ==
+              "4099cd99-a551-4c93-b77b-fcd9e20ef072");
+        CHECK(text_of("rabbit_hot_backup_repositories:master_key" + path + '.') ==
+              "1:bec9ad3d638c117d278b18927364f6b0");
+    }
+
+    // The destination is set only while the record is read.
+    void check_last_copy() const {
+        CHECK(text_of(R"(
+            application:set_env(rabbitmq_hot_backup, copy_to, "/tmp/hb-case.rboC4N/copy"),
+            {copied, Id, _} = rabbit_hot_backup_last_copy:read(),
+            application:set_env(rabbitmq_hot_backup, copy_to, none),
+            Id.)") == "20270103T174402.496Z");
+    }
+
+    void check_earlier_identity() const {
+        harness::wait_for("the stored identity in the log", [&] {
+            return broker.log().find("has changed from " + stored_identity) != std::string::npos;
+        });
+    }
+
+    void check_list_of_events() const {
+        // `undo` reads only the backups of the node's own identity.
+        broker.eval(
+            "ets:insert(rabbit_hot_backup_identity, {identity, "
+            "(rabbit_hot_backup_identity:current())#{id := <<\"" +
+            stored_identity + "\">>}}).");
+        const auto listed = broker.shell(
+            "TZ=UTC rabbitmq-hot-backup undo --no-backup --json --since 2027-01-03T17:44:37Z",
+            harness::default_deadline);
+        INFO(listed.output << listed.error_output << broker.end_of_log());
+        REQUIRE(listed.exit_code == 0);
+        const auto expected =
+            events_in(harness::read_file(sample.path() / "expected/events.jsonl"));
+        REQUIRE(expected.size() == 6);
+        CHECK(events_in(listed.output) == expected);
+    }
+
+    static std::vector<json> events_in(const std::string& output) {
+        std::vector<json> events;
+        std::istringstream lines(output);
+        for (std::string text; std::getline(lines, text);) {
+            if (auto line = json::parse(text); line.contains("event")) {
+                events.push_back(std::move(line));
+            }
+        }
+        return events;
+    }
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(UpgradedNode, "a node reads the key and the records that version 1.3.0 stored") {
+    check_known_repositories();
+    check_last_copy();
+    check_earlier_identity();
+    check_list_of_events();
+}
+
+}  // namespace released_node_cases
