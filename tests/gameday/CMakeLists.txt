@@ -1,6 +1,5 @@
 # Game days: the cluster recipes of docs/restore.md, run from the manual's text. The clusters have a network of their own: as root.
 add_hot_backup_test(gameday.ledger LABEL unit SOURCES ledger_test.cpp ledger.cpp)
-# HOT_BACKUP_SOAK=1: every disaster with every kind of repository, instead of a sample.
 add_hot_backup_test(gameday.recipes
     LABEL integration
     TIMEOUT 5400

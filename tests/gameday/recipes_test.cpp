@@ -1,13 +1,15 @@
 // Game days: chains of disasters on one cluster. The output is the operator's transcript.
 //
-// By default a sample runs. HOT_BACKUP_SOAK=1 runs every disaster with every kind of repository,
-// and HOT_BACKUP_CASE=REGEX those whose name matches, such as "bucket: (partition|rollback)".
+// Each turn plays two disasters with one kind of repository, and 15 turns play all. The soak plays
+// all, and HOT_BACKUP_CASE=REGEX those whose name matches, such as "bucket: (partition|rollback)".
 #include "sidecar/base/environment.hpp"
 #include "tests/gameday/disasters.hpp"
-#include "tests/harness/soak.hpp"
+#include "tests/harness/rotation.hpp"
 
 #include <catch2/catch.hpp>
 
+#include <algorithm>
+#include <numeric>
 #include <regex>
 
 namespace recipes_cases {
@@ -21,6 +23,12 @@ struct Setup {
     std::string name;
     Storage storage;
     LostMachines lost_machines;
+};
+
+const Setup setups[] = {
+    {"per-node", Storage::per_node, LostMachines::reject},
+    {"encrypted", Storage::per_node_encrypted, LostMachines::time_out},
+    {"bucket", Storage::shared_bucket, LostMachines::reject},
 };
 
 struct Disaster {
@@ -44,10 +52,39 @@ constexpr Disaster disasters[] = {
     {"everything, as queues", [](GameDay& day) { day.lose_everything(false); }},
 };
 
-bool is_selected(const std::string& name) {
-    const std::string usual = harness::is_soak() ? "" : "per-node: (purge|two survivors)";
-    return std::regex_search(name,
-                             std::regex(environment_value("HOT_BACKUP_CASE").value_or(usual)));
+// The periods have no common divisor, so every disaster meets every setup.
+constexpr std::size_t setup_period = std::size(setups);
+constexpr std::size_t disaster_period = 5;
+static_assert(std::gcd(setup_period, disaster_period) == 1);
+
+std::string name_of(const Setup& setup, const Disaster& disaster) {
+    return setup.name + ": " + disaster.name;
+}
+
+std::vector<Disaster> selected_disasters(std::size_t setup_number) {
+    std::vector<Disaster> selected;
+    if (const auto pattern = environment_value("HOT_BACKUP_CASE")) {
+        std::ranges::copy_if(disasters, std::back_inserter(selected), [&](const auto& disaster) {
+            return std::regex_search(name_of(setups[setup_number], disaster), std::regex(*pattern));
+        });
+    } else if (harness::has_turn(setup_number, setup_period)) {
+        selected = harness::sample_of(disasters, disaster_period);
+    }
+    return selected;
+}
+
+void play(const Setup& setup, const std::vector<Disaster>& selected) {
+    for (const auto& disaster : selected) {
+        narrate("selected: " + name_of(setup, disaster));
+    }
+    GameDay day(setup.storage, setup.lost_machines);
+    for (const auto& disaster : selected) {
+        INFO(name_of(setup, disaster));
+        narrate("=== " + name_of(setup, disaster));
+        disaster.play(day);
+        day.play_second_act();
+    }
+    day.await_schedule();
 }
 
 }  // namespace
@@ -56,26 +93,11 @@ TEST_CASE("a cluster recovers from disasters with the recipes of the manual") {
     if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
         harness::skip("game days need RabbitMQ 3.13 or later");
     }
-    const auto setup =
-        GENERATE(Setup{"per-node", Storage::per_node, LostMachines::reject},
-                 Setup{"encrypted", Storage::per_node_encrypted, LostMachines::time_out},
-                 Setup{"bucket", Storage::shared_bucket, LostMachines::reject});
-    std::optional<GameDay> day;
-    for (const auto& disaster : disasters) {
-        const auto name = setup.name + ": " + disaster.name;
-        if (!is_selected(name)) {
-            continue;
-        }
-        INFO(name);
-        if (!day) {
-            day.emplace(setup.storage, setup.lost_machines);
-        }
-        narrate("=== " + name);
-        disaster.play(*day);
-        day->play_second_act();
-    }
-    if (day) {
-        day->await_schedule();
+    const auto setup_number = GENERATE(range(std::size_t{0}, std::size(setups)));
+    const auto& setup = setups[setup_number];
+    const auto selected = selected_disasters(setup_number);
+    if (!selected.empty()) {
+        play(setup, selected);
     }
 }
 
