@@ -1,5 +1,5 @@
 // Runs the commands of each released manual as a script, and compares their exit statuses and
-// effects with those of that release. The soak runs all of them both with and without a terminal.
+// effects with those of that release. The turns alternate between runs with and without a terminal.
 //
 // A line of VERSION.txt has, separated by tabs: the result without a terminal, the result with one
 // at which nobody types, and the command. These files are frozen. To add a release, list its new
@@ -11,12 +11,14 @@
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/paths.hpp"
+#include "tests/harness/rotation.hpp"
 #include "tests/harness/skip.hpp"
-#include "tests/harness/soak.hpp"
 #include "tests/integration/support.hpp"
 
 #include <catch2/catch.hpp>
 
+#include <array>
+#include <iostream>
 #include <map>
 #include <regex>
 #include <sstream>
@@ -164,64 +166,47 @@ private:
     std::string output_;
 };
 
-// The exit status, such as "exit 0, ". Starting, stopping or joining a node has none.
-std::string status_of(const std::string& result) {
-    return result.substr(0, result.find('['));
-}
+// A line of VERSION.txt.
+struct Step {
+    std::map<Terminal, std::string> results;
+    std::string command;
+};
 
-// Follows the effects of the first column on one set of machines. A command that succeeded both
-// ways gets a terminal, where a new question would stop it. One that failed only with a terminal
-// asked a question: it must fail there without an effect, and then runs without a terminal.
-void check_on_shared_machines(const std::filesystem::path& path) {
-    Machines machines;
-    const auto expect = [&](const std::string& command, Terminal terminal,
-                            const std::string& expected) {
-        const auto found = machines.run(command, terminal);
-        INFO(command << (terminal == Terminal::present ? "\nwith a terminal:\n" : "\n")
-                     << machines.output());
-        REQUIRE(found == expected);
-    };
+std::vector<Step> read_steps(const std::filesystem::path& path) {
+    std::vector<Step> steps;
     std::istringstream lines(read_file(path));
-    std::string effects;
     for (std::string line; std::getline(lines, line);) {
-        const auto command = line.substr(line.rfind('\t') + 1);
-        const auto plain = line.substr(0, line.find('\t'));
-        const auto status = status_of(plain);
-        const auto terminal_status = status_of(line.substr(plain.size() + 1));
-        if (terminal_status != status) {
-            expect(command, Terminal::present, terminal_status + effects);
-            expect(command, Terminal::absent, plain);
-        } else {
-            expect(command, status == "exit 0, " ? Terminal::present : Terminal::absent, plain);
-        }
-        effects = plain.substr(status.size());
+        std::istringstream columns(line);
+        auto& step = steps.emplace_back();
+        std::getline(columns, step.results[Terminal::absent], '\t');
+        std::getline(columns, step.results[Terminal::present], '\t');
+        std::getline(columns, step.command);
+        INFO(line);
+        REQUIRE_FALSE(step.command.empty());
     }
-    REQUIRE_FALSE(effects.empty());
+    REQUIRE_FALSE(steps.empty());
+    return steps;
 }
 
-// Compares or records each column on its own set of machines.
-void check_on_separate_machines(const std::filesystem::path& path) {
+void compare_results(const std::vector<Step>& steps, Terminal terminal) {
+    std::cout << (terminal == Terminal::present ? "with" : "without") << " a terminal\n";
+    Machines machines;
+    for (const auto& step : steps) {
+        const auto found = machines.run(step.command, terminal);
+        INFO(step.command << '\n' << machines.output());
+        REQUIRE(found == step.results.at(terminal));
+    }
+}
+
+void record_results(const std::filesystem::path& path) {
     Machines plain;
     Machines terminal;
-    std::istringstream lines(read_file(path));
     std::string recording;
-    for (std::string line; std::getline(lines, line);) {
-        const auto command = line.substr(line.rfind('\t') + 1);
-        auto found = plain.run(command, Terminal::absent);
-        found.append("\t")
-            .append(terminal.run(command, Terminal::present))
-            .append("\t")
-            .append(command);
-        INFO(plain.output() << "\nwith a terminal:\n" << terminal.output());
-        if (!recorded_build()) {
-            REQUIRE(found == line);
-        }
-        recording += found + '\n';
+    for (const auto& step : read_steps(path)) {
+        recording += plain.run(step.command, Terminal::absent) + '\t';
+        recording += terminal.run(step.command, Terminal::present) + '\t' + step.command + '\n';
     }
-    REQUIRE_FALSE(recording.empty());
-    if (recorded_build()) {
-        write_file(path, recording);
-    }
+    write_file(path, recording);
 }
 
 void check_manual(const std::string& version) {
@@ -229,10 +214,12 @@ void check_manual(const std::string& version) {
         skip("the results were recorded on RabbitMQ 4.2.5");
     }
     const auto path = source_path("tests/compatibility/" + version + ".txt");
-    if (is_soak() || recorded_build()) {
-        check_on_separate_machines(path);
-    } else {
-        check_on_shared_machines(path);
+    if (recorded_build()) {
+        record_results(path);
+        return;
+    }
+    for (const auto terminal : sample_of(std::array{Terminal::present, Terminal::absent}, 2)) {
+        compare_results(read_steps(path), terminal);
     }
 }
 
