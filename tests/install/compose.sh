@@ -1,6 +1,6 @@
 #!/bin/sh
 # Within platform/isolate.sh: docs/examples/docker on Podman with Compose, by the commands of
-# docs/containers.md. The soak adds the rest of a container's life cycle.
+# docs/containers.md. Each turn runs a part of a container's life cycle, and the soak all of it.
 # shellcheck source=tests/install/platform/functions.sh
 . "$PROJECT/tests/install/platform/functions.sh"
 container=docker-rabbitmq-1
@@ -85,6 +85,7 @@ lost_volume() {
 }
 
 restore_new_volume() {
+    quietly hot_backup create
     lose_data_volume
     run_section $page 'Restore the node'
     expect_working_node
@@ -136,29 +137,38 @@ full_backup_volume() {
     umount "$volume"
 }
 
-# From the last release and its own example, without a key or an off-site mount.
-upgrade() {
-    previous=$(sh "$PROJECT/tests/matrix/released.sh" --dist)
+# start_plain_example DIRECTORY: on new volumes, without a key or an off-site mount.
+start_plain_example() {
     compose down --volumes
-    rm .env compose.override.yaml
+    rm -f .env compose.override.yaml
     orders=0
-    mkdir "$STATE/released"
-    tar -C "$STATE/released" --strip-components=1 -xf "$previous"/*.tar.gz
-    quietly docker load --input "$previous"/*.oci.tar
-    compose --project-directory "$STATE/released/docs/examples/docker" up --build --detach
+    compose --project-directory "$1" up --build --detach
     await_container "$container"
     add_order
     quietly hot_backup create
+}
+
+upgrade_commands() {
+    run_section $page 'Upgrade the plugin'
+    expect_working_node
+}
+
+# It starts with the example of that release.
+upgrade_from_release() {
+    previous=$(previous_release)
+    mkdir "$STATE/released"
+    tar -C "$STATE/released" --strip-components=1 -xf "$previous"/*.tar.gz
+    quietly docker load --input "$previous"/*.oci.tar
+    start_plain_example "$STATE/released/docs/examples/docker"
     old_plugin=$(plugin_checksum)
 
     quietly docker load --input "$image_file"
-    run_section $page 'Upgrade the plugin'
-    expect_working_node
+    upgrade_commands
     new_plugin=$(plugin_checksum)
     [ "$new_plugin" != "$old_plugin" ] || fail "the old plugin still runs"
-    image=$(podman inspect --format '{{.Image}}' "$container")
-    compose down
 }
+
+manual_is_covered() { all_commands_ran $page Docker; }
 
 # run_restricted [PODMAN_OPTION...]: the example's image and volumes, with the fewest rights.
 # Drills must find the node's RabbitMQ although it is not in PATH.
@@ -173,6 +183,9 @@ run_restricted() {
 }
 
 read_only_root() {
+    start_plain_example .
+    image=$(podman inspect --format '{{.Image}}' "$container")
+    compose down
     run_restricted
     must_fail 'Read-only' inside touch /tmp/file
     quietly inside rabbitmqctl hot_backup
@@ -212,22 +225,23 @@ mount -t tmpfs tmpfs /mnt
 new_disk /mnt/offsite
 
 # Each case continues with the node of the previous one.
+turns=4
 run_case first_start
 run_case undo_purge
 run_case check_as_container_root
 run_case exec_restores_under_node
-run_case copy_in_container_layer
-run_case lost_volume
+run_case_in_turn 2 copy_in_container_layer
+run_case_in_turn 0 lost_volume
 run_case nothing_left_behind
-is_soak || exit 0
-run_case restore_new_volume
-run_case roll_back
-run_case sigterm_during_backup
-run_case reboot_during_backup
-run_case recreation
-run_case both_volumes_lost
-run_case full_backup_volume
-run_case upgrade
-run_case read_only_root
-run_case unusable_modules
-all_commands_ran $page Docker
+run_case_in_turn 0 sigterm_during_backup
+run_case_in_turn 0 reboot_during_backup
+run_case_in_turn 1 restore_new_volume
+run_case_in_turn 1 roll_back
+run_case_in_turn 1 both_volumes_lost
+run_case_in_turn 1 upgrade_commands
+run_case_in_turn 1 manual_is_covered
+run_case_in_turn 2 recreation
+run_case_in_turn 2 full_backup_volume
+if is_soak; then run_case upgrade_from_release; fi
+run_case_in_turn 3 read_only_root
+run_case_in_turn 3 unusable_modules

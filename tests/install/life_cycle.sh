@@ -78,6 +78,10 @@ survive_full_disk() {
     expect_working_node
 }
 
+# Prints the directory with the files of 1.2.0, from which the soak upgrades. Building them takes
+# several minutes, so other runs follow the steps of an upgrade with this build alone.
+previous_release() { sh "$PROJECT/tests/matrix/released.sh" --dist e7f2012c; }
+
 # The version alone does not tell a release from the commits that follow it.
 plugin_checksum() {
     podman exec "$container" rabbitmqctl eval '

@@ -41,22 +41,35 @@ boot() {
     new_disk "$STATE/offsite"
     create_machine
     use_default_rabbitmq
-    previous=$(sh "$PROJECT/tests/matrix/released.sh" --dist)
-    cp "$previous"/*.deb "$machine/srv/previous.deb"
     boot_machine --volume "$STATE/backups:/var/backups" --volume "$STATE/offsite:/mnt/offsite"
     in_container mq1 "\"$(cat tests/default_rabbitmq)\" = rabbit_misc:version()"
     broker_pid=$(property MainPID)
     add_order
 }
 
-upgrade() {
-    quietly on_machine 'apt install /srv/previous.deb; rabbitmq-plugins enable rabbitmq_hot_backup'
+install_and_back_up() {  # PACKAGE
+    quietly on_machine "apt install --yes $1; rabbitmq-plugins enable rabbitmq_hot_backup"
     quietly on_machine 'rabbitmqctl hot_backup'
+}
+
+upgrade_from_release() {
+    previous=$(previous_release)
+    cp "$previous"/*.deb "$machine/srv/previous.deb"
+    install_and_back_up /srv/previous.deb
     old_plugin=$(plugin_checksum)
     quietly on_machine 'apt install --yes ./build/dist/*.deb'
     run_section $page Upgrade on_machine
     new_plugin=$(plugin_checksum)
     [ "$new_plugin" != "$old_plugin" ] || fail "the old plugin still runs"
+}
+
+upgrade() {
+    if is_soak; then
+        upgrade_from_release
+    else
+        install_and_back_up './build/dist/*.deb'
+        run_section $page Upgrade on_machine
+    fi
     quietly on_machine 'chown rabbitmq /mnt/offsite'
     run_section README.md 'Protect a broker' on_machine
     expect_working_node

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Within platform/isolate.sh: docs/examples/kubernetes on a real API server, with the pods on
-# Podman, by the commands of docs/containers.md. The soak adds each example's life cycle.
+# Podman, by the commands of docs/containers.md. Each turn runs a part of the examples' life cycles,
+# and the soak all of them.
 # usage: examples.sh [CASE...]
 # shellcheck source=tests/install/platform/functions.sh
 . "$PROJECT/tests/install/platform/functions.sh"
@@ -180,7 +181,7 @@ s3_life_cycle() {
 sidecar_life_cycle() {
     enter_namespace single
     quietly kubectl apply -f backups.yaml
-    start_previous_release sidecar.yaml
+    start_before_upgrade sidecar.yaml
     set_quota
     quietly kubectl apply -f sidecar.yaml
     # As the changelog says: the sidecar of 1.2.0 must be killed once the broker has exited.
@@ -204,7 +205,8 @@ expect_backup_of_three() {
 }
 
 upgrade_cluster() {
-    start_previous_release cluster.yaml
+    enter_namespace shop
+    start_before_upgrade cluster.yaml
     add_queue 1 classic-1 classic
     add_queue 2 classic-2 classic
     for pod in $pods; do add_queue "$pod" "quorum-$pod" quorum; done
@@ -272,16 +274,6 @@ recover_with_manifest_of_1_0_0() {
     expect_messages
 }
 
-cluster_life_cycle() {
-    enter_namespace shop
-    run_case upgrade_cluster
-    run_case restore_queue_in_pod
-    run_case survive_reboot
-    run_case replace_lost_volume
-    run_case recover_cluster
-    run_case recover_with_manifest_of_1_0_0
-}
-
 umask 022
 weed=${HOT_BACKUP_TEST_WEED:-$CACHE/seaweedfs/bin/weed}
 load_plugin_image
@@ -296,18 +288,28 @@ if [ $# -gt 0 ]; then
     for selected in "$@"; do run_case "$selected"; done
     exit
 fi
+turns=6
 run_case quota_reboot_and_deletion
-run_case copied_manifest_with_new_image
-run_case sidecar_stops_and_restores
-run_case encrypted_recovery
-is_soak || exit 0
-run_case released_manifests
-run_case sidecar_life_cycle
-run_case encrypted_life_cycle
+run_case_in_turn 0 copied_manifest_with_new_image
+run_case_in_turn 0 sidecar_stops_and_restores
+run_case_in_turn 0 encrypted_recovery
+run_case_in_turn 1 sidecar_life_cycle
+run_case_in_turn 2 encrypted_life_cycle
 if [ -x "$weed" ]; then
-    run_case s3_life_cycle
-else
+    run_case_in_turn 3 s3_life_cycle
+elif has_turn 3; then
     skip_case s3_life_cycle "SeaweedFS is not installed"
 fi
-run_case cluster_life_cycle
-all_commands_ran $page Kubernetes '^docker push'
+
+# Each case continues with the three nodes of the previous one.
+if has_turn 4 || has_turn 5; then run_case upgrade_cluster; fi
+run_case_in_turn 4 restore_queue_in_pod
+run_case_in_turn 4 survive_reboot
+run_case_in_turn 4 replace_lost_volume
+run_case_in_turn 5 recover_cluster
+run_case_in_turn 5 recover_with_manifest_of_1_0_0
+
+if is_soak; then
+    run_case released_manifests
+    all_commands_ran $page Kubernetes '^docker push'
+fi

@@ -64,7 +64,7 @@ has_verified_backup() { request 0 GET hot-backup/health/checks/last-verified/wit
 # Unpacks the examples of 1.2.0 in $STATE/released, where they name that release's image.
 load_previous_release() {
     [ ! -e "$STATE/released" ] || return 0
-    previous=$(sh "$PROJECT/tests/matrix/released.sh" --dist e7f2012c)
+    previous=$(previous_release)
     mkdir "$STATE/released"
     tar -C "$STATE/released" --strip-components=4 --wildcards -xf "$previous"/*.tar.gz \
         '*/docs/examples/kubernetes'
@@ -74,26 +74,30 @@ load_previous_release() {
     quietly podman tag "$(sed -n 's/^Loaded image: //p' "$STATE/output")" $image:previous
 }
 
-# adapt_examples DIRECTORY: only cluster.yaml keeps three nodes. No scheduled round may start
-# during the test, because it would prune the test's backups.
-adapt_examples() {
-    sed -i 's/replicas: 3/replicas: 1/' "$1/encrypted.yaml" "$1/s3.yaml"
-    sed -i "s/schedule = 30 2 /schedule = 30 $(date --utc --date '12 hours' +%-H) /" "$1"/*.yaml
-}
+# adapt_examples DIRECTORY: only cluster.yaml keeps three nodes.
+adapt_examples() { sed -i 's/replicas: 3/replicas: 1/' "$1/encrypted.yaml" "$1/s3.yaml"; }
 
-start_previous_release() {  # EXAMPLE
-    load_previous_release
-    quietly kubectl apply -f "$STATE/released/$1"
+# start_before_upgrade EXAMPLE: that of 1.2.0 in the soak, and otherwise the current one.
+start_before_upgrade() {
+    if is_soak; then
+        load_previous_release
+        quietly kubectl apply -f "$STATE/released/$1"
+    else
+        quietly kubectl apply -f backups.yaml -f "$1"
+    fi
     start_cluster
     log_in
     add_queue 0 orders classic
     old_program=$(in_pod 0 cksum $program)
 }
-expect_upgrade() {
+expect_new_program() {
     for pod in ${pods:?}; do
         new_program=$(in_pod "$pod" cksum $program)
         [ "$new_program" != "$old_program" ] || fail "pod $pod still has the old plugin"
     done
+}
+expect_upgrade() {
+    if is_soak; then expect_new_program; fi
     expect_messages
 }
 
@@ -146,7 +150,7 @@ finish_recovery() {
 
 # single_node_life_cycle EXAMPLE
 single_node_life_cycle() {
-    start_previous_release "$1"
+    start_before_upgrade "$1"
     back_up 0
     set_quota
     quietly kubectl apply -f "$1"

@@ -18,6 +18,19 @@ run_case() {  # FUNCTION
     echo "[case passed] $1"
 }
 
+# has_turn NUMBER: as in tests/harness/rotation.hpp. The script's $turns is the period.
+has_turn() { is_soak || [ $((${HOT_BACKUP_TEST_TURN:-0} % ${turns:?})) -eq "$1" ]; }
+run_case_in_turn() {  # NUMBER FUNCTION
+    if has_turn "$1"; then run_case "$2"; fi
+}
+
+# A zone in which it is about 12:05 now, so that no hourly or nightly schedule is due in a test.
+zone_at_noon() {
+    minutes=$(($(date +%s) / 60 % 1440 - 725))
+    sign=${minutes%%[0-9]*} minutes=${minutes#-}
+    echo "TEST$sign$((minutes / 60)):$((minutes % 60))"
+}
+
 # With cgroup v2, that needs a caller whose cgroup delegates the controllers.
 can_limit_resources() {
     [ -d /sys/fs/cgroup/memory ] || grep -qs '\<cpu\>.*\<memory\>' /sys/fs/cgroup/cgroup.controllers

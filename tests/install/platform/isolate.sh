@@ -10,7 +10,7 @@ set -eu
 export XDG_CACHE_HOME="${XDG_CACHE_HOME:-${HOME:-/root}/.cache}"
 if [ "$(id -u)" -ne 0 ]; then
     exec sudo --preserve-env=XDG_CACHE_HOME,DEBIAN_MIRROR,HOT_BACKUP_SOAK,HOT_BACKUP_TEST_PLUGINS \
-        --preserve-env=HOT_BACKUP_TEST_WEED,HOT_BACKUP_TEST_ROOTS sh "$0" "$@"
+        --preserve-env=HOT_BACKUP_TEST_WEED,HOT_BACKUP_TEST_ROOTS,HOT_BACKUP_TEST_TURN sh "$0" "$@"
 fi
 here=$(cd "$(dirname "$0")" && pwd -P)
 export PROJECT="${here%/tests/install/platform}" CACHE="$XDG_CACHE_HOME/rabbitmq-hot-backup"

@@ -10,6 +10,7 @@ create_machine() {
     set_service_variable 'ERL_AFLAGS=+sbwt none +sbwtdcpu none +sbwtdio none'
     set_service_variable RABBITMQ_SCHEDULER_BIND_TYPE=u
     set_service_variable HOT_BACKUP_NO_METADATA_SERVICE=true
+    set_service_variable "TZ=$(zone_at_noon)"
     # A timer of apt could hold its lock.
     rm -r "$machine/etc/systemd/system/timers.target.wants"
 }

@@ -36,7 +36,7 @@ http_proxy = false
 apparmor_profile = "unconfined"
 env = ["ERL_AFLAGS=+sbwt none +sbwtdcpu none +sbwtdio none", "RABBITMQ_SCHEDULER_BIND_TYPE=u",
        "HOT_BACKUP_NO_METADATA_SERVICE=true", "AWS_EC2_METADATA_DISABLED=true",
-       "container=podman"]
+       "container=podman", "TZ=$(zone_at_noon)"]
 [engine]
 cgroup_manager = "cgroupfs"
 events_logger = "file"
