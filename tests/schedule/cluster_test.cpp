@@ -2,7 +2,7 @@
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/plugin_settings.hpp"
-#include "tests/harness/soak.hpp"
+#include "tests/harness/rotation.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/schedule/runs.hpp"
@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <ctime>
 #include <future>
+#include <iostream>
 
 namespace cluster_cases {
 
@@ -101,15 +102,16 @@ struct CommonCopy {
         return event["outcome"];
     }
 
-    // Only the soak waits for the timer.
-    void await_retry() const {
+    // Each turn waits for the timer of one of the two retries, and fires the other at once.
+    void await_retry(std::size_t number) const {
         const std::string timers =
             " || {at, T, _, _} <- tuple_to_list(sys:get_state(rabbit_hot_backup_schedule))]";
         const auto is_planned = [&] {
             return conducts.eval("[T" + timers + " =/= [].").is_atom("true");
         };
         wait_for("a retry to be planned", is_planned);
-        if (is_soak()) {
+        if (has_turn(number, 2)) {
+            std::cout << "waiting for the timer of retry " << number << '\n';
             wait_for("the retry", 5min, [&] { return !is_planned(); });
         } else {
             conducts.eval("[rabbit_hot_backup_schedule ! {timeout, T, retry}" + timers + ", ok.");
@@ -128,13 +130,13 @@ struct CommonCopy {
         CHECK(ids(conducts).empty());
 
         follows.eval("{ok, _} = supervisor:restart_child" + part);
-        await_retry();
+        await_retry(0);
         REQUIRE(next_outcome() == "failed");
         CHECK(ids(conducts).size() == 1);
         CHECK(complete_copies() == 0);
 
         mount(follows);
-        await_retry();
+        await_retry(1);
         CHECK(next_outcome() == "done");
         CHECK(ids(conducts).size() == 1);
         CHECK(complete_copies() == 1);

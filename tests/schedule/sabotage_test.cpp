@@ -5,8 +5,8 @@
 #include "sidecar/repository/repository.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/plugin_settings.hpp"
+#include "tests/harness/rotation.hpp"
 #include "tests/harness/seed.hpp"
-#include "tests/harness/soak.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/schedule/other_disk.hpp"
 #include "tests/schedule/verdicts.hpp"
@@ -16,6 +16,8 @@
 #include <linux/capability.h>
 #include <sys/prctl.h>
 #include <unistd.h>
+
+#include <iostream>
 
 namespace sabotage_cases {
 namespace {
@@ -179,24 +181,22 @@ struct Victim {
         heal();
     }
 
-    // Outside the soak, the faults alternate between the repository and the copy.
+    // Each fault hits the repository in one turn, and the copy in the next.
     void sabotage_storage(const fs::path& place) {
-        bool has_turn = place != copy;
-        const auto sabotage = [&](const std::string& part, const Harm& fault) {
-            if (has_turn || is_soak()) {
+        std::size_t number = place == copy ? 1 : 0;
+        const auto sabotage = [&](const std::string& part, const char* name, const Harm& fault) {
+            if (has_turn(number++, 2)) {
+                std::cout << name << ' ' << (place.filename() / part).string() << '\n';
                 sabotage_files(place, part, fault);
             }
-            has_turn = !has_turn;
         };
         for (const auto* directory : {"packs", "manifests"}) {
-            for (const auto& [name, action] : std::map<std::string, Harm>{
-                     {"remove", remove_file}, {"halve", halve}, {"forbid", forbid}}) {
-                INFO(name);
-                sabotage(directory, action);
-            }
+            sabotage(directory, "forbid", forbid);
+            sabotage(directory, "halve", halve);
+            sabotage(directory, "remove", remove_file);
         }
-        sabotage("manifests", flip);
-        sabotage("keys", remove_file);
+        sabotage("manifests", "flip", flip);
+        sabotage("keys", "remove", remove_file);
     }
 
     // As if the clock had been years ahead during the last backup.
