@@ -25,7 +25,7 @@ namespace fs = std::filesystem;
 
 constexpr const char* base_configuration =
     "hot_backup.min_free_space = 0\ncollect_statistics = coarse\ncollect_statistics_interval = "
-    "100\n";
+    "100\nhot_backup.drill.schedule = 0 0 29 2 *\n";
 
 json summary_of(const Broker& broker, const std::vector<std::string>& words) {
     const auto result = run_on(broker, words);
@@ -65,8 +65,7 @@ void postpone_schedule(const Broker& broker) {
 struct NewBroker {
     OtherDisk disk;
     std::string copy = disk.path / "copy";
-    Broker broker{{.configuration = std::string(base_configuration) +
-                                    "hot_backup.drill.schedule = 0 0 29 2 *\n"}};
+    Broker broker{{.configuration = base_configuration}};
 
     void run_as_cron() const {
         summary_of(broker, {"create"});

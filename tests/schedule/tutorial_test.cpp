@@ -1,6 +1,7 @@
 // Runs docs/tutorial.md from its text, on a terminal, and compares the output that it shows.
 #include "sidecar/base/pattern.hpp"
 #include "sidecar/base/shell_word.hpp"
+#include "tests/compatibility/machine.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/paths.hpp"
@@ -67,6 +68,7 @@ struct Reader {
         environment["SSL_CERT_FILE"] = store.ca_file();
         environment["AWS_EC2_METADATA_DISABLED"] = "true";
         environment["TERM"] = "dumb";
+        environment["TZ"] = compatibility::zone_at_noon();
         return {.environment = environment};
     }
 
