@@ -32,9 +32,58 @@ void wait_for_copies(const std::filesystem::path& directory, std::vector<std::st
     });
 }
 
+// It is reported, and retention deletes nothing.
+void check_damaged_copy(const Broker& broker, const TempDir& files) {
+    const auto intact = backups(files / "copies");
+    REQUIRE(intact.back().at("verified").is_object());
+
+    write_hook(files / "program",
+               "case \"$*\" in *verify*/copies*) truncate -s 100 '" + (files / "copies").string() +
+                   "'/packs/*.pack;; esac\nexec '" + cli_path().string() + "' \"$@\"\n");
+    set(broker, "executable", '"' + (files / "program").string() + '"');
+    REQUIRE(run_now(broker) == "done");
+    expect_last_failure(broker, "reason => damaged");
+    CHECK(backups(files / "copies").size() == intact.size() + 1);
+    CHECK(
+        broker.eval("{ok, #{copy_check := {_, Good}}} = rabbit_hot_backup_monitor:metrics(), Good.")
+            .is_atom("false"));
+    // The corrupt copy is not reported as the newest one.
+    CHECK(broker
+              .eval("{copied, Id, _} = rabbit_hot_backup_last_copy:read(), Id =:= <<\"" +
+                    id_of(intact.back()) + "\">>.")
+              .is_atom("true"));
+}
+
+// It is a failure soon.
+void check_silent_directory(const Broker& broker, const TempDir& files) {
+    const auto copies = (files / "silent").string();
+    write_hook(files / "silent-program", "case \"$*\" in \"list --repository " + copies +
+                                             " \"*) exec sleep 1000;; esac; exec '" +
+                                             cli_path().string() + "' \"$@\"");
+    set(broker, "executable", "\"" + (files / "silent-program").string() + "\"");
+    set(broker, "copy_to", "\"" + copies + "\"");
+    REQUIRE(run_now(broker) == "done");
+    wait_for("the failure", 30s,
+             [&] { return last_failure(broker).find("is not responding") != std::string::npos; });
+    wait_for("the log", [&] {
+        return broker.log().find("the scheduled copy failed: " + copies) != std::string::npos;
+    });
+    CHECK_FALSE(std::filesystem::exists(copies));
+
+    // A request for the list of copies fails, too. The repository's own list is unaffected.
+    CHECK(broker
+              .eval(R"(
+        Place = {copies, rabbit_hot_backup_settings:copy_to()},
+        {Pid, Watch} = spawn_monitor(fun() ->
+            exit(rabbit_hot_backup_catalogue:view(Place, fun(Listing) -> Listing end)) end),
+        {[_, _, _, _], undefined} = rabbit_hot_backup_catalogue:list(),
+        receive {'DOWN', Watch, process, Pid, {[], #{code := Code}}} -> Code end.)")
+              .is_atom("stalled"));
+}
+
 }  // namespace
 
-TEST_CASE("scheduled backups are copied, and the copies have a retention of their own") {
+TEST_CASE("scheduled backups are copied and verified, and the copies have their own retention") {
     const TempDir files;
     BrokerOptions options;
     options.configuration = "hot_backup.copy_to = " + (files / "copies").string() +
@@ -83,39 +132,11 @@ TEST_CASE("scheduled backups are copied, and the copies have a retention of thei
         made.push_back(id_of(backups(broker.repository()).back()));
     }
     wait_for_copies(files / "copies", made);
+
+    check_damaged_copy(broker, files);
 }
 
-TEST_CASE("a copy is verified, and one that is damaged is reported and removes nothing") {
-    const TempDir files;
-    BrokerOptions options;
-    options.configuration = "hot_backup.copy_to = " + (files / "copies").string() +
-                            "\nhot_backup.copy_to.retention.keep_last = 1\n";
-    const Broker broker(std::move(options));
-    REQUIRE(run_now(broker) == "done");
-    wait_for("the verification of the copy", 60s, [&] {
-        const auto copies = backups(files / "copies");
-        return copies.size() == 1 && copies.front().contains("verified") &&
-               copies.front()["verified"].is_object();
-    });
-
-    write_hook(files / "program",
-               "case \"$*\" in *verify*/copies*) truncate -s 100 '" + (files / "copies").string() +
-                   "'/packs/*.pack;; esac\nexec '" + cli_path().string() + "' \"$@\"\n");
-    set(broker, "executable", '"' + (files / "program").string() + '"');
-    REQUIRE(run_now(broker) == "done");
-    expect_last_failure(broker, "reason => damaged");
-    CHECK(backups(files / "copies").size() == 2);
-    CHECK(
-        broker.eval("{ok, #{copy_check := {_, Good}}} = rabbit_hot_backup_monitor:metrics(), Good.")
-            .is_atom("false"));
-    // The corrupt copy is not reported as the newest one.
-    CHECK(broker
-              .eval("{copied, Id, _} = rabbit_hot_backup_last_copy:read(), Id =:= <<\"" +
-                    id_of(backups(files / "copies").front()) + "\">>.")
-              .is_atom("true"));
-}
-
-TEST_CASE("no backup waits for a copy that hangs, and the copies are made up for") {
+TEST_CASE("no backup waits for a copy that hangs, or for a directory that does not answer") {
     const TempDir files;
     const Broker broker{BrokerOptions{}};
     // In the place of a server that does not answer: the program hangs as soon as it copies.
@@ -141,36 +162,8 @@ TEST_CASE("no backup waits for a copy that hangs, and the copies are made up for
     wait_for_copies(files / "copies", made);
     // One at a time.
     CHECK(read_file(files / "hung") == "\n");
-}
 
-TEST_CASE("a directory that does not answer is a failure soon") {
-    const TempDir files;
-    const Broker broker{BrokerOptions{}};
-    const auto copies = (files / "copies").string();
-    const auto program =
-        erlang::to_string(broker.eval("rabbit_hot_backup_settings:executable()."), 4000);
-    write_hook(files / "program", "case \"$*\" in \"list --repository " + copies +
-                                      " \"*) echo >> " + (files / "asked").string() +
-                                      "; exec sleep 1000;; esac; exec " + program + " \"$@\"");
-    set(broker, "executable", "\"" + (files / "program").string() + "\"");
-    set(broker, "copy_to", "\"" + copies + "\"");
-    REQUIRE(run_now(broker) == "done");
-    wait_for("the failure", 30s,
-             [&] { return last_failure(broker).find("is not responding") != std::string::npos; });
-    wait_for("the log", [&] {
-        return broker.log().find("the scheduled copy failed: " + copies) != std::string::npos;
-    });
-    CHECK_FALSE(std::filesystem::exists(copies));
-
-    // A request for the list of copies fails, too. The repository's own list is unaffected.
-    CHECK(broker
-              .eval(R"(
-        Place = {copies, rabbit_hot_backup_settings:copy_to()},
-        {Pid, Watch} = spawn_monitor(fun() ->
-            exit(rabbit_hot_backup_catalogue:view(Place, fun(Listing) -> Listing end)) end),
-        {[_], undefined} = rabbit_hot_backup_catalogue:list(),
-        receive {'DOWN', Watch, process, Pid, {[], #{code := Code}}} -> Code end.)")
-              .is_atom("stalled"));
+    check_silent_directory(broker, files);
 }
 
 }  // namespace copies_cases

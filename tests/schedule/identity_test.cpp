@@ -137,15 +137,8 @@ TEST_CASE("an import does not change the identity, and a reset does") {
     CHECK(identity_of(broker) != identity);
 }
 
-TEST_CASE("a member that joins takes the identity of the cluster") {
-    const Cluster cluster(2);
-    const auto identity = identity_of(cluster.at(0));
-    CHECK(identity_of(cluster.at(1)) == identity);
-    REQUIRE(run_now(cluster.at(1)) == "done");
-    CHECK(backups(cluster.at(1).repository()).back()["identity"] == identity);
-}
-
-TEST_CASE("a join is reported only if it has discarded queues, and any member acknowledges it") {
+TEST_CASE(
+    "a new member takes the cluster's identity, and reports it if the join discarded queues") {
     const Cluster cluster(1);
     const Broker newcomer({.cookie = cluster.cookie()});
     const bool had_queues = GENERATE(false, true);
@@ -157,8 +150,10 @@ TEST_CASE("a join is reported only if it has discarded queues, and any member ac
     join(newcomer, cluster.at(0).node());
     REQUIRE(identity_of(newcomer) == identity_of(cluster.at(0)));
     REQUIRE(run_now(newcomer) == "done");
+    CHECK(backups(newcomer.repository()).back()["identity"] == identity_of(cluster.at(0)));
     CHECK(reports_change(newcomer) == had_queues);
     if (had_queues) {
+        // Any member can acknowledge it.
         cluster.at(0).rabbitmqctl({"hot_backup_status", "--acknowledge-identity"});
         CHECK_FALSE(reports_change(newcomer));
     }

@@ -130,120 +130,65 @@ void expect_plugins_to_start_in_any_order(const Monitored& monitored) {
     wait_sparingly("the metrics", [&] { return !monitored.scrape().empty(); });
 }
 
-}  // namespace
-
-TEST_CASE("metrics tell of backups, good ones and failed ones") {
-    const Monitored monitored;
+void expect_verified_then_damaged_backup(const Monitored& monitored) {
     const Broker& broker = monitored.broker;
-
-    SECTION("from nothing to a verified backup") {
-        auto before = monitored.scrape();
-        CHECK(value(before, "completed_total", R"({kind="backup"})") == 0);
-        CHECK(value(before, "running", R"({kind="backup"})") == 0);
-        CHECK(value(before, "failures_total", R"({kind="backup",reason="failed"})") == 0);
-        // What is not known is not zero.
-        CHECK_FALSE(before.contains(prefix + "last_success_timestamp_seconds"));
-        monitored.expect("copy_configured", "", 0);
-        const auto next = static_cast<std::time_t>(
-            value(before, "next_run_timestamp_seconds", R"({kind="backup"})"));
-        CHECK(next > std::time(nullptr));
-        CHECK(next <= std::time(nullptr) + 366 * 86400);
-
-        const Job job = wait_until_finished(broker, start_backup(broker, broker.repository()));
-        REQUIRE(job.state == "done");
-        monitored.expect("completed_total", R"({kind="verify"})", 1);
-        monitored.expect("last_check_ok", R"({kind="verify"})", 1);
-        auto after = monitored.scrape();
-        const auto listed = run_cli({"list", "-r", broker.repository(), "--json"}).line("summary");
-        CHECK(value(after, "completed_total", R"({kind="backup"})") == 1);
-        CHECK(value(after, "backups") == 1);
-        CHECK(value(after, "repository_readable") == 1);
-        CHECK(value(after, "identity_changed") == 0);
-        CHECK(value(after, "last_size_bytes") == listed["bytes"].get<double>());
-        CHECK(value(after, "last_new_bytes") == listed["new_bytes"].get<double>());
-        CHECK(value(after, "last_compression_ratio") == listed["compression_ratio"].get<double>());
-        CHECK(value(after, "repository_size_bytes") > listed["new_bytes"].get<double>());
-        const double pause = listed["cut"]["pause_us"].get<double>() / 1e6;
-        CHECK(value(after, "last_pause_seconds") == Approx(pause));
-        CHECK(after[prefix + "pause_seconds"].samples[prefix + "pause_seconds_count"] == 1);
-        CHECK(after[prefix + "pause_seconds"].samples[prefix + "pause_seconds_sum"] ==
-              Approx(pause));
-        const auto now = static_cast<double>(std::time(nullptr));
-        CHECK(std::abs(value(after, "last_success_timestamp_seconds") - now) < 60);
-        CHECK(value(after, "last_success_age_seconds") < 60);
-        CHECK(value(after, "last_verified_timestamp_seconds") ==
-              value(after, "last_success_timestamp_seconds"));
-        CHECK(value(after, "last_duration_seconds") < 60);
-        CHECK(value(after, "repository_free_bytes") > 0);
-        CHECK(value(after, "repository_capacity_bytes") > value(after, "repository_free_bytes"));
-        CHECK(monitored.scrape("/metrics/per-object").size() == after.size());
-        CHECK(broker.eval("rabbit_hot_backup_health:last_verified(3600).").is_atom("ok"));
-
-        // Damage that a later verification finds.
-        for (const auto& pack :
-             std::filesystem::directory_iterator(broker.repository() / "packs")) {
-            std::filesystem::resize_file(pack.path(), 100);
-        }
-        broker.eval("rabbit_hot_backup:start_verification(<<\"" + job.backup +
-                    "\">>, #{user => <<\"u\">>}).");
-        monitored.expect("failures_total", R"({kind="verify",reason="damaged"})", 1);
-        monitored.expect("last_check_ok", R"({kind="verify"})", 0);
-        auto damaged = monitored.scrape();
-        CHECK_FALSE(damaged.contains(prefix + "last_verified_timestamp_seconds"));
-        CHECK(damaged.contains(prefix + "last_success_timestamp_seconds"));
-        CHECK_FALSE(broker.eval("rabbit_hot_backup_health:last_verified(3600).").is_atom("ok"));
-    }
-
-    SECTION("failed and running backups, a change of identity, and restarts of the plugins") {
-        expect_failed_and_running_backups(monitored);
-        expect_identity_change_until_acknowledged(monitored);
-        expect_plugins_to_start_in_any_order(monitored);
-    }
-}
-
-TEST_CASE("the age of the newest copy survives a restart without the destination") {
-    const TempDir files;
-    Monitored monitored("hot_backup.copy_to = " + (files / "copies").string() + "\n");
-    const std::string metric = "last_copy_timestamp_seconds";
-    monitored.expect("copy_configured", "", 1);
-    CHECK_FALSE(monitored.scrape().contains(prefix + metric));
-
-    REQUIRE(schedule_tests::run_now(monitored.broker) == "done");
-    wait_sparingly("the copy", [&] { return monitored.scrape().contains(prefix + metric); });
-    auto copied = monitored.scrape();
-    const double time = value(copied, metric);
-    CHECK(time <= value(copied, "last_success_timestamp_seconds"));
-    CHECK(value(copied, "last_copy_age_seconds") ==
-          Approx(static_cast<double>(std::time(nullptr)) - time).margin(30));
-    const std::string id = schedule_tests::backups(files / "copies").at(0)["backup"];
-
-    monitored.broker.stop();
-    std::filesystem::rename(files / "copies", files / "unmounted");
-    monitored.broker.start();
-    monitored.expect(metric, "", time);
-
-    // A copy that fails does not count.
-    REQUIRE(schedule_tests::run_now(monitored.broker) == "done");
-    schedule_tests::expect_last_failure(monitored.broker, "job => copy");
-    monitored.expect(metric, "", time);
-    CHECK_THAT(status_text(monitored.broker), Catch::Contains("Last copy: backup " + id + ", "));
-
-    // A node whose copies another member makes reports no age, and neither does a new destination.
-    monitored.broker.eval("rabbit_hot_backup_copies:leave_to('rabbit@other').");
+    auto before = monitored.scrape();
+    CHECK(value(before, "completed_total", R"({kind="backup"})") == 0);
+    CHECK(value(before, "running", R"({kind="backup"})") == 0);
+    CHECK(value(before, "failures_total", R"({kind="backup",reason="failed"})") == 0);
+    // What is not known is not zero.
+    CHECK_FALSE(before.contains(prefix + "last_success_timestamp_seconds"));
     monitored.expect("copy_configured", "", 0);
-    CHECK_FALSE(monitored.scrape().contains(prefix + metric));
-    schedule_tests::set(monitored.broker, "copy_to", "\"" + (files / "other").string() + "\"");
-    CHECK(monitored.broker.eval("rabbit_hot_backup_last_copy:read().").is_atom("none"));
+    const auto next =
+        static_cast<std::time_t>(value(before, "next_run_timestamp_seconds", R"({kind="backup"})"));
+    CHECK(next > std::time(nullptr));
+    CHECK(next <= std::time(nullptr) + 366 * 86400);
+
+    const Job job = wait_until_finished(broker, start_backup(broker, broker.repository()));
+    REQUIRE(job.state == "done");
+    monitored.expect("completed_total", R"({kind="verify"})", 1);
+    monitored.expect("last_check_ok", R"({kind="verify"})", 1);
+    auto after = monitored.scrape();
+    const auto listed = run_cli({"list", "-r", broker.repository(), "--json"}).line("summary");
+    CHECK(value(after, "completed_total", R"({kind="backup"})") == 1);
+    CHECK(value(after, "backups") == 1);
+    CHECK(value(after, "repository_readable") == 1);
+    CHECK(value(after, "identity_changed") == 0);
+    CHECK(value(after, "last_size_bytes") == listed["bytes"].get<double>());
+    CHECK(value(after, "last_new_bytes") == listed["new_bytes"].get<double>());
+    CHECK(value(after, "last_compression_ratio") == listed["compression_ratio"].get<double>());
+    CHECK(value(after, "repository_size_bytes") > listed["new_bytes"].get<double>());
+    const double pause = listed["cut"]["pause_us"].get<double>() / 1e6;
+    CHECK(value(after, "last_pause_seconds") == Approx(pause));
+    CHECK(after[prefix + "pause_seconds"].samples[prefix + "pause_seconds_count"] == 1);
+    CHECK(after[prefix + "pause_seconds"].samples[prefix + "pause_seconds_sum"] == Approx(pause));
+    const auto now = static_cast<double>(std::time(nullptr));
+    CHECK(std::abs(value(after, "last_success_timestamp_seconds") - now) < 60);
+    CHECK(value(after, "last_success_age_seconds") < 60);
+    CHECK(value(after, "last_verified_timestamp_seconds") ==
+          value(after, "last_success_timestamp_seconds"));
+    CHECK(value(after, "last_duration_seconds") < 60);
+    CHECK(value(after, "repository_free_bytes") > 0);
+    CHECK(value(after, "repository_capacity_bytes") > value(after, "repository_free_bytes"));
+    CHECK(monitored.scrape("/metrics/per-object").size() == after.size());
+    CHECK(broker.eval("rabbit_hot_backup_health:last_verified(3600).").is_atom("ok"));
+
+    // Damage that a later verification finds.
+    for (const auto& pack : std::filesystem::directory_iterator(broker.repository() / "packs")) {
+        std::filesystem::resize_file(pack.path(), 100);
+    }
+    broker.eval("rabbit_hot_backup:start_verification(<<\"" + job.backup +
+                "\">>, #{user => <<\"u\">>}).");
+    monitored.expect("failures_total", R"({kind="verify",reason="damaged"})", 1);
+    monitored.expect("last_check_ok", R"({kind="verify"})", 0);
+    auto damaged = monitored.scrape();
+    CHECK_FALSE(damaged.contains(prefix + "last_verified_timestamp_seconds"));
+    CHECK(damaged.contains(prefix + "last_success_timestamp_seconds"));
+    CHECK_FALSE(broker.eval("rabbit_hot_backup_health:last_verified(3600).").is_atom("ok"));
 }
 
-TEST_CASE("documentation, dashboard and alerts name metrics that exist") {
-    const TempDir files;
-    const Monitored monitored("hot_backup.copy_to = " + (files / "copies").string() + "\n");
-    REQUIRE(schedule_tests::run_now(monitored.broker) == "done");
-    wait_sparingly("the copy",
-                   [&] { return monitored.scrape().contains(prefix + "last_copy_age_seconds"); });
-    monitored.expect("last_check_ok", R"({kind="verify"})", 1);
-    auto families = monitored.scrape();
+// `families` are those of a node with a verified backup and a copy. The node becomes a standby.
+void expect_documents_to_name_metrics(const Monitored& monitored, exposition::Families families) {
     CHECK_FALSE(families.contains(prefix + "standby_state"));
 
     monitored.broker.eval(R"(
@@ -274,7 +219,7 @@ TEST_CASE("documentation, dashboard and alerts name metrics that exist") {
         CHECK(names.size() >= 5);
         for (const auto& name : names) {
             INFO(file << " names " << name);
-            // The next case covers the logs.
+            // The last case covers the logs.
             CHECK((is_known(name) || name.starts_with(prefix + "message_log_") ||
                    name.starts_with(prefix + "undo_log_")));
         }
@@ -286,6 +231,54 @@ TEST_CASE("documentation, dashboard and alerts name metrics that exist") {
         CHECK(documented.find(family.type) != std::string::npos);
     }
     CHECK(nlohmann::json::accept(read_file(docs / "grafana/rabbitmq-hot-backup.json")));
+}
+
+}  // namespace
+
+TEST_CASE("metrics tell of backups, good ones and failed ones") {
+    const Monitored monitored;
+    expect_verified_then_damaged_backup(monitored);
+    expect_failed_and_running_backups(monitored);
+    expect_identity_change_until_acknowledged(monitored);
+    expect_plugins_to_start_in_any_order(monitored);
+}
+
+TEST_CASE("the age of the newest copy survives a restart, and the documented metrics exist") {
+    const TempDir files;
+    Monitored monitored("hot_backup.copy_to = " + (files / "copies").string() + "\n");
+    const std::string metric = "last_copy_timestamp_seconds";
+    monitored.expect("copy_configured", "", 1);
+    CHECK_FALSE(monitored.scrape().contains(prefix + metric));
+
+    REQUIRE(schedule_tests::run_now(monitored.broker) == "done");
+    wait_sparingly("the copy", [&] { return monitored.scrape().contains(prefix + metric); });
+    monitored.expect("last_check_ok", R"({kind="verify"})", 1);
+    auto copied = monitored.scrape();
+    const double time = value(copied, metric);
+    CHECK(time <= value(copied, "last_success_timestamp_seconds"));
+    CHECK(value(copied, "last_copy_age_seconds") ==
+          Approx(static_cast<double>(std::time(nullptr)) - time).margin(30));
+    const std::string id = schedule_tests::backups(files / "copies").at(0)["backup"];
+
+    monitored.broker.stop();
+    std::filesystem::rename(files / "copies", files / "unmounted");
+    monitored.broker.start();
+    monitored.expect(metric, "", time);
+
+    // A copy that fails does not count.
+    REQUIRE(schedule_tests::run_now(monitored.broker) == "done");
+    schedule_tests::expect_last_failure(monitored.broker, "job => copy");
+    monitored.expect(metric, "", time);
+    CHECK_THAT(status_text(monitored.broker), Catch::Contains("Last copy: backup " + id + ", "));
+
+    // A node whose copies another member makes reports no age, and neither does a new destination.
+    monitored.broker.eval("rabbit_hot_backup_copies:leave_to('rabbit@other').");
+    monitored.expect("copy_configured", "", 0);
+    CHECK_FALSE(monitored.scrape().contains(prefix + metric));
+    schedule_tests::set(monitored.broker, "copy_to", "\"" + (files / "other").string() + "\"");
+    CHECK(monitored.broker.eval("rabbit_hot_backup_last_copy:read().").is_atom("none"));
+
+    expect_documents_to_name_metrics(monitored, copied);
 }
 
 void expect_undo_log_to_be_monitored(const Monitored& monitored) {

@@ -80,6 +80,35 @@ void check_failing_verification(const Broker& broker, const TempDir& files) {
     CHECK_THAT(read_file(files / "told"), Catch::Contains("after failed"));
 }
 
+// Even a program that ignores SIGTERM.
+void check_programs_end_with_plugin(const Broker& broker) {
+    wait_for("the end of all jobs", [&] {
+        return broker.eval("rabbit_hot_backup_jobs:running() =:= [].").is_atom("true");
+    });
+    const TempDir files;
+    write_hook(files / "program", "trap '' TERM; echo $$ > " + files.path().string() +
+                                      "/$1; while :; do sleep 0.1; done");
+    set(broker, "executable", "\"" + (files / "program").string() + "\"");
+    broker.eval(
+        "A = #{user => <<\"somebody\">>}, "
+        "[spawn(fun() -> rabbit_hot_backup:prune([], {remove, 0}, A) end), "
+        "spawn(fun() -> rabbit_hot_backup:delete(<<\"latest\">>, A) end), "
+        "spawn(fun() -> rabbit_hot_backup:start_verification(<<\"latest\">>, A) end)], ok.");
+    std::vector<int> pids;
+    for (const auto* name : {"prune", "delete", "verify"}) {
+        wait_for(name, 30s, [&] {
+            return std::filesystem::exists(files / name) && !read_file(files / name).empty();
+        });
+        pids.push_back(std::stoi(read_file(files / name)));
+    }
+    const auto begin = std::chrono::steady_clock::now();
+    REQUIRE(broker.eval("application:stop(rabbitmq_hot_backup).").is_atom("ok"));
+    CHECK(std::chrono::steady_clock::now() - begin < 15s);
+    for (const auto pid : pids) {
+        CHECK(program_name(pid).empty());
+    }
+}
+
 }  // namespace
 
 TEST_CASE("a scheduled backup is verified, older ones go, and hooks are told") {
@@ -161,33 +190,7 @@ TEST_CASE("a repository that another node writes to is waited for, quietly") {
     CHECK(log[2]["event"] == "wait");
 }
 
-TEST_CASE("what runs ends with the plugin, whatever it does") {
-    const TempDir files;
-    const Broker broker{BrokerOptions{}};
-    write_hook(files / "program", "trap '' TERM; echo $$ > " + files.path().string() +
-                                      "/$1; while :; do sleep 0.1; done");
-    set(broker, "executable", "\"" + (files / "program").string() + "\"");
-    broker.eval(
-        "A = #{user => <<\"somebody\">>}, "
-        "[spawn(fun() -> rabbit_hot_backup:prune([], {remove, 0}, A) end), "
-        "spawn(fun() -> rabbit_hot_backup:delete(<<\"latest\">>, A) end), "
-        "spawn(fun() -> rabbit_hot_backup:start_verification(<<\"latest\">>, A) end)], ok.");
-    std::vector<int> pids;
-    for (const auto* name : {"prune", "delete", "verify"}) {
-        wait_for(name, 30s, [&] {
-            return std::filesystem::exists(files / name) && !read_file(files / name).empty();
-        });
-        pids.push_back(std::stoi(read_file(files / name)));
-    }
-    const auto begin = std::chrono::steady_clock::now();
-    REQUIRE(broker.eval("application:stop(rabbitmq_hot_backup).").is_atom("ok"));
-    CHECK(std::chrono::steady_clock::now() - begin < 15s);
-    for (const auto pid : pids) {
-        CHECK(program_name(pid).empty());
-    }
-}
-
-TEST_CASE("a backup that somebody asks for is verified, and nothing goes for it") {
+TEST_CASE("a requested backup is verified and deletes nothing, and programs end with the plugin") {
     BrokerOptions options;
     options.configuration = "hot_backup.retention.keep_last = 1\n";
     const Broker broker(std::move(options));
@@ -202,6 +205,7 @@ TEST_CASE("a backup that somebody asks for is verified, and nothing goes for it"
         REQUIRE(listed.size() == static_cast<std::size_t>(i) + 1);
         CHECK(listed.back().at("verified").at("outcome") == "intact");
     }
+    check_programs_end_with_plugin(broker);
 }
 
 TEST_CASE("a schedule below a minute waits for slow backups, and not for other checks") {
