@@ -1,7 +1,6 @@
 // The two recipes of docs/standby.md, step by step.
 #include "tests/harness/administration.hpp"
 #include "tests/harness/cluster.hpp"
-#include "tests/harness/plugin_settings.hpp"
 #include "tests/harness/rabbitmq.hpp"
 #include "tests/harness/s3_server.hpp"
 #include "tests/harness/second_act.hpp"
@@ -30,51 +29,9 @@ void wait_for_messages(const Broker& standby, std::uint64_t messages) {
 
 }  // namespace
 
+// The first site's repository is in object storage, and its standby has read access only. The
+// failback follows a directory. Both are encrypted.
 TEST_CASE("disaster recovery to a second site, with failback") {
-    skip_without_standby();
-    const TempDir files;
-    const std::string key = files / "key";
-    REQUIRE(run_cli({"key", "generate", "--key-file", key}).exit_code == 0);
-    const auto site =
-        "hot_backup.schedule = @every 10s\nhot_backup.encryption.key_file = " + key + "\n";
-    const auto standby_of = [&](const Broker& primary) {
-        return BrokerOptions{.configuration = site + "hot_backup.standby.repository = " +
-                                              primary.repository().string() + "\n"};
-    };
-    std::optional<Broker> first(std::in_place, BrokerOptions{.configuration = site});
-    const Broker second(standby_of(*first));
-    {
-        AmqpClient client(first->amqp_port());
-        declare(client, "orders", "quorum");
-        publish_numbers(client, "orders", 1, 10);
-    }
-    wait_for_messages(second, 10);
-    CHECK_FALSE(std::filesystem::exists(second.repository() / "repository.json"));
-
-    INFO("the first site is lost");
-    first->kill9();
-    const std::string copy =
-        expect_standby(second, {"promote", "--keep-deadlines", "--key-file", key}).at("local_copy");
-    CHECK_THAT(run_cli({"list", "-r", copy}).error_output, Catch::Contains("encrypted"));
-    {
-        AmqpClient client(second.amqp_port());
-        CHECK(client.get("orders") == "1");
-        publish_numbers(client, "orders", 11, 12);
-    }
-
-    INFO("the first site comes back empty, as the standby of the second");
-    first.emplace(standby_of(second));
-    wait_for_messages(*first, 11);
-    AmqpClient(second.amqp_port()).publish("", "orders", "13");
-    // A scheduled backup may be running.
-    wait_for("the last backup", 5min,
-             [&] { return second.tool("rabbitmqctl", {"hot_backup"}).exit_code == 0; });
-    expect_standby(*first, {"promote", "--keep-deadlines", "--key-file", key});
-    CHECK(drain(*first, "orders") == numbers(2, 13));
-    second_act(*first, {.quorum_queue = "orders"});
-}
-
-TEST_CASE("a standby follows an encrypted repository in object storage with read access only") {
     skip_without_standby();
     S3Server::skip_unless_installed(S3Product::minio);
     const S3Server server(S3Product::minio);
@@ -85,31 +42,54 @@ TEST_CASE("a standby follows an encrypted repository in object storage with read
     const TempDir files;
     const std::string key = files / "key";
     REQUIRE(run_cli({"key", "generate", "--key-file", key}).exit_code == 0);
-    const auto encrypted = "hot_backup.encryption.key_file = " + key + "\n";
-    Broker primary({.configuration = encrypted + "hot_backup.retention.keep_last = 2\n",
-                    .environment = server.environment()});
-    set_hot_backup(primary, "repository", "s3://backups/site-a");
-    set_hot_backup(primary, "schedule", "@every 10s");
-    const Broker standby(
-        {.configuration = encrypted + "hot_backup.standby.repository = s3://backups/site-a\n",
-         .environment = reader});
+    const auto site =
+        "hot_backup.schedule = @every 10s\nhot_backup.encryption.key_file = " + key + "\n";
+    const auto standby_of = [&](const Broker& primary) {
+        return site + "hot_backup.standby.repository = " + primary.repository().string() + "\n";
+    };
+    Broker first({.configuration = site + "hot_backup.retention.keep_last = 2\n",
+                  .environment = server.environment(),
+                  .repository = "s3://backups/site-a"});
+    const Broker second({.configuration = standby_of(first), .environment = reader});
     {
-        AmqpClient client(primary.amqp_port());
+        AmqpClient client(first.amqp_port());
         declare(client, "orders", "quorum");
         publish_numbers(client, "orders", 1, 10);
-        wait_for_messages(standby, 10);
+        wait_for_messages(second, 10);
         CHECK(client.get("orders") == "1");
         publish_numbers(client, "orders", 11, 13);
-        wait_for_messages(standby, 12);
+        wait_for_messages(second, 12);
     }
-    primary.kill9();
-    reader.merge(standby.client_environment());
-    const auto promoted = run_cli(standby_arguments(standby, {"promote", "--key-file", key}),
-                                  {.environment = reader}, 10min);
+    CHECK_FALSE(std::filesystem::exists(second.repository() / "repository.json"));
+
+    INFO("the first site is lost");
+    first.kill9();
+    const std::vector<std::string> promote{"promote", "--keep-deadlines", "--key-file", key};
+    reader.merge(second.client_environment());
+    const auto promoted =
+        run_cli(standby_arguments(second, promote), {.environment = reader}, 10min);
     INFO(promoted.output << promoted.error_output);
-    CHECK(promoted.exit_code == 0);
-    CHECK(drain(standby, "orders") == numbers(2, 13));
-    second_act(standby, {.quorum_queue = "orders"});
+    REQUIRE(promoted.exit_code == 0);
+    const std::string copy = promoted.line("summary").at("local_copy");
+    CHECK_THAT(run_cli({"list", "-r", copy}).error_output, Catch::Contains("encrypted"));
+    {
+        AmqpClient client(second.amqp_port());
+        CHECK(client.get("orders") == "2");
+        publish_numbers(client, "orders", 14, 15);
+    }
+
+    INFO("the first site comes back empty, as the standby of the second");
+    const Broker rebuilt({.configuration = standby_of(second)});
+    wait_for_messages(rebuilt, 13);
+    AmqpClient(second.amqp_port()).publish("", "orders", "16");
+    // A scheduled backup may be running.
+    wait_for("the last backup", 5min,
+             [&] { return second.tool("rabbitmqctl", {"hot_backup"}).exit_code == 0; });
+    expect_standby(rebuilt, promote);
+    for (const Broker* broker : {&rebuilt, &second}) {
+        CHECK(drain(*broker, "orders") == numbers(3, 16));
+        second_act(*broker, {.quorum_queue = "orders"});
+    }
 }
 
 TEST_CASE("migration from mirrored queues to quorum queues of a later release") {
