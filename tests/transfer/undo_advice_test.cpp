@@ -3,6 +3,7 @@
 #include "tests/harness/administration.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/live_queues.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/transfer/two_brokers.hpp"
 
@@ -17,11 +18,8 @@ using Catch::Contains;
 using harness::AmqpClient;
 using harness::Broker;
 
-constexpr auto patient_pause = "hot_backup.max_pause = 10s\n";
-
 Broker& node() {
-    static Broker shared({.configuration = patient_pause});
-    return shared;
+    return harness::shared_broker();
 }
 
 // Returns all of its output.
@@ -196,7 +194,7 @@ TEST_CASE("undo and a restore of latest name the backups of an earlier host name
     AmqpClient old_client(node().amqp_port());
     fill(old_client, "orders", "classic", 3);
     const auto id = back_up(node());
-    const Broker renamed({.configuration = patient_pause, .repository = node().repository()});
+    const Broker renamed({.repository = node().repository()});
     AmqpClient client(renamed.amqp_port());
     fill(client, "orders", "classic", 0);
 

@@ -2,10 +2,13 @@
 #include "tests/harness/cli.hpp"
 #include "tests/harness/http_client.hpp"
 #include "tests/harness/live_queues.hpp"
-#include "tests/harness/soak.hpp"
+#include "tests/harness/rotation.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/transfer/two_brokers.hpp"
 
 #include <catch2/catch.hpp>
+
+#include <iostream>
 
 namespace undo_definitions_cases {
 namespace {
@@ -16,8 +19,7 @@ using Texts = std::vector<std::string>;
 
 harness::Broker& node() {
     static harness::Broker shared(
-        {.plugins = {"rabbitmq_management", "rabbitmq_shovel", "rabbitmq_federation"},
-         .configuration = "hot_backup.max_pause = 10s\n"});
+        {.plugins = {"rabbitmq_management", "rabbitmq_shovel", "rabbitmq_federation"}});
     return shared;
 }
 
@@ -161,6 +163,23 @@ void add_tenant(const std::string& name) {
     add_queue(name + "/q");
 }
 
+// The kinds of additions take turns, because the command that removes one takes a second.
+void add_sample_to(const std::string& tenant) {
+    constexpr std::size_t turns = 4;
+    for (const auto& [path, body] : harness::sample_of(settings_for(tenant, 5), turns)) {
+        api("PUT", path, body.dump());
+    }
+    if (harness::has_turn(1, turns)) {
+        add_tenant("-added");
+    }
+    if (harness::has_turn(2, turns)) {
+        api("PUT", "exchanges/" + tenant + "/x", R"({"type":"topic","durable":true})");
+    }
+    if (harness::has_turn(3, turns)) {
+        add_queue(tenant + "/added");
+    }
+}
+
 }  // namespace
 
 TEST_CASE("each kind of removed definition is undone by its event") {
@@ -216,18 +235,14 @@ TEST_CASE("a bad import is undone, and the printed commands remove what it added
         "bindings": [{"vhost":"import","source":"amq.match","destination":"q",
                       "destination_type":"queue","routing_key":"it's \"$HOME\" \\",
                       "arguments":{"größe":1,"b":[true,2.0]}}]})");
-    // Each command takes a second.
-    if (harness::is_soak()) {
-        put_settings("import", 5);
-        add_tenant("-added");
-        api("PUT", "exchanges/import/x", R"({"type":"topic","durable":true})");
-        add_queue("import/added");
-    }
+    add_sample_to("import");
     const Texts arguments{"--all", "--since", since, "--restore-access"};
     const auto additions = lines_of_type(undo(0, arguments), "addition");
     CHECK(undo(0, arguments).line("summary").at("declared") == 0);
     for (const auto& addition : additions) {
-        const auto result = node().shell(addition.at("command"), std::chrono::minutes(2));
+        const std::string command = addition.at("command");
+        std::cout << "$ " << command << '\n';
+        const auto result = node().shell(command, std::chrono::minutes(2));
         CAPTURE(addition.dump(), result.output, result.error_output);
         CHECK(result.exit_code == 0);
     }

@@ -5,6 +5,7 @@
 #include "tests/harness/administration.hpp"
 #include "tests/harness/live_queues.hpp"
 #include "tests/harness/rabbitmq.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/transfer/two_brokers.hpp"
 
@@ -23,8 +24,7 @@ using Texts = std::vector<std::string>;
 constexpr std::chrono::minutes patience{2};
 
 harness::Broker& node() {
-    static harness::Broker shared(
-        {.plugins = {"rabbitmq_management"}, .configuration = "hot_backup.max_pause = 10s\n"});
+    static harness::Broker shared({.plugins = {"rabbitmq_management"}});
     return shared;
 }
 
@@ -471,7 +471,7 @@ TEST_CASE("running clients do not make an undo incomplete, but an eviction does"
     CHECK_THAT(undo(1, {full.name, "--no-backup"}).output, Contains("reached its length limit"));
 }
 
-TEST_CASE("undo asks only a person, and only about a guess") {
+TEST_CASE("undo asks only a person, and only about a guess", "[any_release]") {
     skip_without_idle_counters();
     Queue guess("guess");
     Queue proven("proven");
