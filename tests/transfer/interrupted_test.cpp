@@ -4,7 +4,7 @@
 #include "sidecar/transfer/source/queue_consumer.hpp"
 #include "sidecar/transfer/target/delivery.hpp"
 #include "tests/harness/administration.hpp"
-#include "tests/harness/soak.hpp"
+#include "tests/harness/rotation.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/transfer/two_brokers.hpp"
@@ -15,6 +15,7 @@
 #include <algorithm>
 #include <csignal>
 #include <fstream>
+#include <iostream>
 #include <memory>
 #include <optional>
 #include <string>
@@ -63,6 +64,16 @@ std::vector<std::string> all_bodies(std::size_t messages = many) {
         result.push_back(body(n));
     }
     return result;
+}
+
+// The cases of a deleted target queue take the types in turns. They list them in different orders,
+// so that each turn deletes a classic and a quorum queue.
+std::vector<std::string> types_in_turn(const std::vector<std::string>& types) {
+    auto sample = harness::sample_of(types, types.size());
+    for (const auto& type : sample) {
+        std::cout << "deleting a target of the type " << type << '\n';
+    }
+    return sample;
 }
 
 TEST_CASE("a restore from a sandbox resumes from a sandbox, without duplicates") {
@@ -214,7 +225,7 @@ TEST_CASE("a memory alarm of the target is waited for") {
 }
 
 TEST_CASE("a target queue that is deleted meanwhile is one clear error") {
-    for (const std::string type : {"classic", "quorum"}) {
+    for (const auto& type : types_in_turn({"classic", "quorum"})) {
         CAPTURE(type);
         const harness::TempDir directory;
         const auto queue = "deleted." + type;
@@ -236,7 +247,7 @@ TEST_CASE("a target queue that is deleted meanwhile is one clear error") {
 }
 
 TEST_CASE("a target queue that its application deletes and declares anew gets all") {
-    for (const auto& type : harness::queue_types()) {
+    for (const auto& type : types_in_turn(harness::queue_types())) {
         CAPTURE(type);
         const harness::TempDir directory;
         const auto queue = "anew." + type;
@@ -254,7 +265,7 @@ TEST_CASE("a target queue that its application deletes and declares anew gets al
 }
 
 TEST_CASE("a restore that is cut off right after it declared a queue anew knows that it is new") {
-    for (const std::string type : {"classic", "quorum"}) {
+    for (const auto& type : types_in_turn({"quorum", "classic"})) {
         CAPTURE(type);
         const harness::TempDir directory;
         const auto queue = "declared." + type;
@@ -303,8 +314,9 @@ TEST_CASE("a queue that rejects is one clear error, and nothing is lost or doubl
         const harness::TempDir directory;
         const auto queue = "full." + type;
         const auto journal = directory.path() / "journal";
-        // One type suffices to exceed the plugin's window.
-        const auto messages = type == "classic" || harness::is_soak() ? many : some;
+        // The types take turns in exceeding the plugin's window.
+        const auto messages = harness::has_turn(type == "classic" ? 0 : 1, 2) ? many : some;
+        std::cout << messages << " messages for the full " << type << " queue\n";
         fill(source_broker(), "/", queue, type, messages);
         const harness::Policy limit{
             .name = "full",
