@@ -1,7 +1,6 @@
 // After a fault, every confirmed message is replayed or lies in a reported gap.
 #include "tests/harness/administration.hpp"
 #include "tests/harness/plugin_settings.hpp"
-#include "tests/harness/soak.hpp"
 #include "tests/replay/logged_queue.hpp"
 
 #include <catch2/catch.hpp>
@@ -49,14 +48,10 @@ void switch_plugin(bool is_enabled) {
 
 }  // namespace
 
-TEST_CASE("a clean restart leaves no gap") {
+TEST_CASE("a clean restart leaves no gap", on_cluster_in_turn(3)) {
     auto queues = backed_up_queues();
     for (int round = 0; round < rounds(); ++round) {
         for (auto& node : site().nodes()) {
-            // A cluster's first node has only a follower of these queues, as the second has too.
-            if (!harness::is_soak() && site().nodes().size() > 1 && &node == &site().front()) {
-                continue;
-            }
             for (auto& queue : queues) {
                 queue.pass();
                 queue.publish(5);
@@ -95,7 +90,8 @@ TEST_CASE("kill -9 leaves a gap only in a classic queue", "[single_node]") {
     }
 }
 
-TEST_CASE("a full spool leaves a gap, but waiting messages come from the backup") {
+TEST_CASE("a full spool leaves a gap, but waiting messages come from the backup",
+          on_cluster_in_turn(2)) {
     auto queues = backed_up_queues();
     const std::string padding(20'000, '.');
     // Refuses the backups that a half-full spool requests.
@@ -128,7 +124,7 @@ TEST_CASE("a full spool leaves a gap, but waiting messages come from the backup"
     check_loss(queues, at_risk);
 }
 
-TEST_CASE("a disabled plugin leaves a gap") {
+TEST_CASE("a disabled plugin leaves a gap", on_cluster_in_turn(0)) {
     auto queues = backed_up_queues();
     const auto start = now();
     traffic(queues);
@@ -139,7 +135,7 @@ TEST_CASE("a disabled plugin leaves a gap") {
     check_loss(queues, {start, now()});
 }
 
-TEST_CASE("a queue that the pattern left out for a while has a gap") {
+TEST_CASE("a queue that the pattern left out for a while has a gap", on_cluster_in_turn(4)) {
     auto queues = backed_up_queues();
     const auto select = [](const std::string& pattern) {
         site().set("message_log.queues", pattern);
@@ -154,7 +150,7 @@ TEST_CASE("a queue that the pattern left out for a while has a gap") {
     check_loss(queues, {start, now()});
 }
 
-TEST_CASE("a deleted backup leaves a gap") {
+TEST_CASE("a deleted backup leaves a gap", on_cluster_in_turn(4)) {
     auto queues = backed_up_queues();
     const auto start = now();
     traffic(queues);
@@ -169,7 +165,8 @@ TEST_CASE("a deleted backup leaves a gap") {
 }
 
 // The new timeline reuses the Raft indexes of the abandoned one.
-TEST_CASE("after a rollback, one timeline follows the other, with a gap between them") {
+TEST_CASE("after a rollback, one timeline follows the other, with a gap between them",
+          on_cluster_in_turn(1)) {
     auto queues = both_types();
     traffic(queues);
     for (auto& queue : queues) {

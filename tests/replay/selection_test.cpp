@@ -15,7 +15,8 @@ Texts operator+(Texts first, const Texts& second) {
 
 }  // namespace
 
-TEST_CASE("--since and --until are exact, within a slice and across slices") {
+TEST_CASE("--since and --until are exact, within a slice and across slices",
+          on_cluster_in_turn(0)) {
     for (auto& queue : both_types()) {
         Texts times{moment()};
         std::vector<Texts> batches;
@@ -47,7 +48,7 @@ TEST_CASE("--since and --until are exact, within a slice and across slices") {
     }
 }
 
-TEST_CASE("a replay begins with the messages that were waiting at --since") {
+TEST_CASE("a replay begins with the messages that were waiting at --since", on_cluster_in_turn(4)) {
     for (auto& queue : both_types()) {
         queue.pass();
         queue.ledger.clear();
@@ -65,7 +66,7 @@ TEST_CASE("a replay begins with the messages that were waiting at --since") {
     }
 }
 
-TEST_CASE("filters and search apply to logged messages") {
+TEST_CASE("filters and search apply to logged messages", on_cluster_in_turn(2)) {
     for (auto& queue : both_types()) {
         queue.pass();
         AmqpClient client(site().front().amqp_port());
@@ -98,7 +99,8 @@ TEST_CASE("filters and search apply to logged messages") {
     }
 }
 
-TEST_CASE("a message that was replayed into its queue is replayed only once again") {
+TEST_CASE("a message that was replayed into its queue is replayed only once again",
+          on_cluster_in_turn(3)) {
     for (auto& queue : both_types()) {
         AmqpClient client(site().front().amqp_port());
         queue.pass(Texts(10, "equal"), [&](const Texts& bodies) {
@@ -120,7 +122,7 @@ TEST_CASE("a message that was replayed into its queue is replayed only once agai
     }
 }
 
-TEST_CASE("--as-of gives a quorum queue's contents at any point in time") {
+TEST_CASE("--as-of gives a quorum queue's contents at any point in time", on_cluster_in_turn(1)) {
     // With a delivery limit, every release requeues to the front.
     LoggedQueue queue("quorum", {{"x-delivery-limit", {100}}});
     Texts contents;
@@ -177,7 +179,7 @@ TEST_CASE("--as-of gives a quorum queue's contents at any point in time") {
     check_exactly(queue.restored({"--as-of", history.back().first}, queue.name), contents);
 }
 
-TEST_CASE("--as-of refuses a classic queue") {
+TEST_CASE("--as-of refuses a classic queue", on_cluster_in_turn(1)) {
     LoggedQueue queue("classic");
     queue.publish(5);
     site().back_up();

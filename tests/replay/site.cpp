@@ -2,6 +2,7 @@
 
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/plugin_settings.hpp"
+#include "tests/harness/rotation.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/soak.hpp"
 #include "tests/harness/wait.hpp"
@@ -20,7 +21,6 @@ Site::Site() {
     REQUIRE(harness::run_cli({"key", "generate", "--key-file", key}).exit_code == 0);
     const harness::BrokerOptions options{
         .configuration = harness::wal_size_setting(1'000'000) +
-                         "hot_backup.max_pause = 10s\n"
                          "hot_backup.message_log.queues = ^log[.]\n"
                          "hot_backup.encryption.key_file = " +
                          key + "\n",
@@ -161,6 +161,10 @@ Site& site() {
 
 int rounds() {
     return harness::is_soak() ? 10 : 1;
+}
+
+const char* on_cluster_in_turn(std::size_t index) {
+    return harness::has_turn(index, 5) ? "" : "[single_node]";
 }
 
 }  // namespace replay_tests

@@ -56,4 +56,8 @@ Site& site();
 // How often a fault is repeated.
 int rounds();
 
+// The tags of a case that one node always runs, and three nodes in one turn of five. Each file
+// needs a case in every turn, because a suite fails if it finds none.
+const char* on_cluster_in_turn(std::size_t index);
+
 }  // namespace replay_tests

@@ -119,7 +119,7 @@ void pass_by_shovel(LoggedQueue& queue, const std::string& protocol) {
 
 }  // namespace
 
-TEST_CASE("the messages of every protocol and route are replayed") {
+TEST_CASE("the messages of every protocol and route are replayed", on_cluster_in_turn(0)) {
     for (auto& queue : both_types()) {
         pass_by_amqp(queue);
         site().roll_over();
@@ -173,7 +173,7 @@ TEST_CASE("backups during traffic neither lose nor repeat a message") {
     check_printed(queues);
 }
 
-TEST_CASE("a restore replays up to now, by a backup of its own") {
+TEST_CASE("a restore replays up to now, by a backup of its own", on_cluster_in_turn(3)) {
     site().back_up();
     for (auto& queue : both_types()) {
         queue.pass();
@@ -181,7 +181,7 @@ TEST_CASE("a restore replays up to now, by a backup of its own") {
     }
 }
 
-TEST_CASE("messages that expired or exceeded a length limit are replayed") {
+TEST_CASE("messages that expired or exceeded a length limit are replayed", on_cluster_in_turn(0)) {
     Queues queues;
     for (const auto& limits : std::vector<harness::AmqpTable>{
              {{"x-message-ttl", {0}}},
@@ -202,7 +202,7 @@ TEST_CASE("messages that expired or exceeded a length limit are replayed") {
     }
 }
 
-TEST_CASE("a queue that no backup has seen is replayed") {
+TEST_CASE("a queue that no backup has seen is replayed", on_cluster_in_turn(2)) {
     site().back_up();
     auto queues = both_types();
     traffic(queues);
@@ -223,7 +223,7 @@ TEST_CASE("a queue that no backup has seen is replayed") {
     }
 }
 
-TEST_CASE("a redeclared queue is replayed with its predecessors") {
+TEST_CASE("a redeclared queue is replayed with its predecessors", on_cluster_in_turn(1)) {
     auto queues = both_types();
     traffic(queues);
     site().back_up();
@@ -250,7 +250,8 @@ TEST_CASE("a redeclared queue is replayed with its predecessors") {
     check_printed(queues);
 }
 
-TEST_CASE("a manual backup to another repository takes nothing from the log") {
+TEST_CASE("a manual backup to another repository takes nothing from the log",
+          on_cluster_in_turn(4)) {
     auto queues = both_types();
     site().back_up();
     traffic(queues);
@@ -260,7 +261,8 @@ TEST_CASE("a manual backup to another repository takes nothing from the log") {
     check_printed(queues);
 }
 
-TEST_CASE("scheduled backups, their retention and their copies keep the log") {
+TEST_CASE("scheduled backups, their retention and their copies keep the log",
+          on_cluster_in_turn(2)) {
     const std::string copies = site().directory() / "copies";
     auto queues = both_types();
     site().set("retention.keep_last", "1");

@@ -1,8 +1,10 @@
 // `undo` of what quorum queues have discarded, against the clients' ledger: afterwards a queue has
 // each message that was confirmed and not consumed, once.
 #include "tests/harness/administration.hpp"
-#include "tests/harness/soak.hpp"
+#include "tests/harness/rotation.hpp"
 #include "tests/replay/undo_support.hpp"
+
+#include <iostream>
 
 namespace undo_discard_cases {
 namespace {
@@ -157,9 +159,10 @@ void discard_and_undo(const std::string& prefix, const std::function<void()>& di
     CHECK_THAT(list, Catch::Contains(prefix + "full") && !Catch::Contains(prefix + "routed"));
 }
 
-void roll_over_and_restart() {
+void roll_over_and_restart_in_turn() {
     site().roll_over();
-    if (harness::is_soak()) {
+    if (harness::has_turn(1, 2)) {
+        std::cout << "restarting a node between the discards\n";
         site().nodes().back().stop();
         site().start_stopped_nodes();
     }
@@ -168,19 +171,24 @@ void roll_over_and_restart() {
 }  // namespace
 
 TEST_CASE("the discards of quorum queues are undone exactly", "[undo]") {
-    SECTION("from the Raft log") {
-        site().roll_over();
-        discard_and_undo("raft.", [] {});
+    constexpr std::size_t sources = 3;
+    if (harness::has_turn(0, sources)) {
+        SECTION("from the Raft log") {
+            site().roll_over();
+            discard_and_undo("raft.", [] {});
+        }
     }
-    SECTION("from the undo log") {
-        site().set("undo_log", "true");
-        site().back_up();
-        discard_and_undo("spooled.", roll_over_and_restart);
-        site().set("undo_log", "false");
+    if (harness::has_turn(1, sources)) {
+        SECTION("from the undo log") {
+            site().set("undo_log", "true");
+            site().back_up();
+            discard_and_undo("spooled.", roll_over_and_restart_in_turn);
+            site().set("undo_log", "false");
+        }
     }
-    if (harness::is_soak()) {
+    if (harness::has_turn(2, sources)) {
         SECTION("from the message log") {
-            discard_and_undo("log.", roll_over_and_restart);
+            discard_and_undo("log.", roll_over_and_restart_in_turn);
         }
     }
 }

@@ -1,9 +1,11 @@
 // `undo` against the ledger of default clients, in seeded random histories: it exits with status 0
 // only if it has restored exactly what was removed, and does so whenever its log was intact.
+#include "tests/harness/rotation.hpp"
 #include "tests/harness/seed.hpp"
 #include "tests/harness/soak.hpp"
 #include "tests/replay/undo_support.hpp"
 
+#include <iostream>
 #include <list>
 
 namespace undo_ledger_cases {
@@ -275,6 +277,7 @@ void restart(LedgerQueues& queues, bool kills) {
     std::ranges::for_each(queues, &LedgerQueue::disconnect);
     auto& node = site().nodes()[below(site().nodes().size())];
     site().await_links();
+    std::cout << (kills ? "killing " : "stopping ") << node.node() << '\n';
     kills ? node.kill9() : node.stop();
     site().start_stopped_nodes();
     for (auto& queue : queues) {
@@ -291,8 +294,8 @@ TEST_CASE("an undo is exact, or says that it is not", "[undo]") {
             queues.emplace_back(prefix, kind);
         }
     }
-    // The second round has a restart, and follows an earlier undo.
-    for (int round = 0; round < (harness::is_soak() ? 30 : 2); ++round) {
+    // The second round follows an earlier undo. It has a restart, after a kill in odd turns.
+    for (std::size_t round = 0; round < (harness::is_soak() ? 30U : 2U); ++round) {
         CAPTURE(harness::seed(), round);
         site().roll_over();
         std::ranges::for_each(queues, &LedgerQueue::work);
@@ -301,7 +304,7 @@ TEST_CASE("an undo is exact, or says that it is not", "[undo]") {
         for (std::size_t step = 0; step < 3; ++step) {
             std::ranges::for_each(queues, &LedgerQueue::work);
             if (const auto choice = below(5); step == restart_at) {
-                restart(queues, round % 2 == 0);
+                restart(queues, (round + harness::turn()) % 2 == 0);
             } else if (choice == 0) {
                 site().roll_over();
                 std::ranges::for_each(queues, &LedgerQueue::rolled_over);
