@@ -2,11 +2,13 @@
 // and working routing after at most two commands, of which the first prints the second.
 #include "tests/harness/administration.hpp"
 #include "tests/harness/live_queues.hpp"
-#include "tests/harness/soak.hpp"
+#include "tests/harness/rotation.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/ordinary/incident.hpp"
 
 #include <catch2/catch.hpp>
+
+#include <iostream>
 
 namespace accident_table_cases {
 namespace {
@@ -15,6 +17,10 @@ using namespace ordinary;
 using Catch::Contains;
 using harness::AmqpClient;
 using harness::Broker;
+
+// Three nodes take this many turns for the table. The other samples of their suite have periods of
+// two and three, so all combinations occur.
+constexpr std::size_t turns = 5;
 
 Profile profile_of(const std::string& name, const std::string& type) {
     return {.queue = name + '.' + type, .is_quorum = type == "quorum", .transient_every = 3};
@@ -110,7 +116,8 @@ void check_delay_queue(const Broker& node, Application& victim) {
 
 }  // namespace
 
-TEST_CASE("quorum queues are purged, deleted and declared again, and change leaders", "[table]") {
+TEST_CASE("quorum queues are purged, deleted and declared again, and change leaders",
+          in_turn(0, turns)) {
     Incident incident;
     auto& purged = incident.deploy(profile_of("purged", "quorum"), Pace::slow);
     auto& deleted = incident.deploy(profile_of("deleted", "quorum"), Pace::slow);
@@ -125,7 +132,7 @@ TEST_CASE("quorum queues are purged, deleted and declared again, and change lead
     CHECK(incident.audit() == "");
 }
 
-TEST_CASE("quorum queues are emptied after a rollover, or before a restart", "[table]") {
+TEST_CASE("quorum queues are emptied after a rollover, or before a restart", in_turn(1, turns)) {
     const std::string name = GENERATE("rollover", "restart");
     Incident incident;
     auto& deleted = incident.deploy(profile_of(name + ".deleted", "quorum"), Pace::slow);
@@ -143,7 +150,7 @@ TEST_CASE("quorum queues are emptied after a rollover, or before a restart", "[t
     CHECK(incident.audit() == "");
 }
 
-TEST_CASE("a classic queue with a consumer is purged", "[table]") {
+TEST_CASE("a classic queue with a consumer is purged", in_turn(0, turns)) {
     const auto profile = GENERATE(Profile{.queue = "persistent"},
                                   Profile{.queue = "prioritized", .has_priorities = true},
                                   Profile{.queue = "transient", .transient_every = 1});
@@ -153,7 +160,7 @@ TEST_CASE("a classic queue with a consumer is purged", "[table]") {
     CHECK(incident.audit() == "");
 }
 
-TEST_CASE("a queue that discards all day is purged", "[table]") {
+TEST_CASE("a queue that discards all day is purged", in_turn(4, turns)) {
     const std::string type = GENERATE("classic", "quorum");
     const auto queue = "ticker." + type;
     constexpr int limit = 20;
@@ -186,7 +193,7 @@ TEST_CASE("a queue that discards all day is purged", "[table]") {
               .empty());
 }
 
-TEST_CASE("a vhost and its user are deleted", "[table]") {
+TEST_CASE("a vhost and its user are deleted", in_turn(0, turns)) {
     Incident incident;
     const auto& node = incident.node();
     harness::add_vhost(node, "crm");
@@ -207,7 +214,7 @@ TEST_CASE("a vhost and its user are deleted", "[table]") {
     CHECK(incident.audit() == "");
 }
 
-TEST_CASE("a policy sets a wrong length limit", "[table]") {
+TEST_CASE("a policy sets a wrong length limit", in_turn(3, turns)) {
     const std::string type = GENERATE("classic", "quorum");
     Incident incident;
     auto& victim = incident.deploy_busy(profile_of("limited", type));
@@ -220,7 +227,7 @@ TEST_CASE("a policy sets a wrong length limit", "[table]") {
     CHECK(incident.audit() == "");
 }
 
-TEST_CASE("--since does not cut off the beginning of a loss by policy", "[table]") {
+TEST_CASE("--since does not cut off the beginning of a loss by policy", in_turn(1, turns)) {
     Incident incident;
     auto& victim = incident.deploy_busy(profile_of("straddling", "quorum"));
     const auto policy = policy_for(victim.profile().queue, R"({"max-length": 9})");
@@ -233,7 +240,8 @@ TEST_CASE("--since does not cut off the beginning of a loss by policy", "[table]
     CHECK(incident.audit() == "");
 }
 
-TEST_CASE("the list does not offer to restore a limit that was withdrawn in time", "[table]") {
+TEST_CASE("the list does not offer to restore a limit that was withdrawn in time",
+          in_turn(2, turns)) {
     Incident incident;
     incident.back_up();
     const auto policy = policy_for("withdrawn", R"({"max-length": 9})");
@@ -244,7 +252,7 @@ TEST_CASE("the list does not offer to restore a limit that was withdrawn in time
     CHECK_THAT(list, Catch::Contains("policy withdrawn") && !Catch::Contains("To undo"));
 }
 
-TEST_CASE("a policy sets a wrong TTL", "[table]") {
+TEST_CASE("a policy sets a wrong TTL", in_turn(4, turns)) {
     const std::string type = GENERATE("classic", "quorum");
     Incident incident;
     auto& victim = incident.deploy_busy(profile_of("expiring", type));
@@ -262,7 +270,7 @@ TEST_CASE("a policy sets a wrong TTL", "[table]") {
     CHECK(incident.audit() == "");
 }
 
-TEST_CASE("a crashing consumer exhausts the delivery limit", "[table]") {
+TEST_CASE("a crashing consumer exhausts the delivery limit", in_turn(1, turns)) {
     Incident incident;
     const auto profile = profile_of("poisoned", "quorum");
     harness::set_policy(incident.node(), policy_for(profile.queue, R"({"delivery-limit": 3})"));
@@ -278,7 +286,7 @@ TEST_CASE("a crashing consumer exhausts the delivery limit", "[table]") {
     CHECK(incident.audit() == "");
 }
 
-TEST_CASE("a policy lets a queue expire", "[table]") {
+TEST_CASE("a policy lets a queue expire", in_turn(2, turns)) {
     const std::string type = GENERATE("classic", "quorum");
     Incident incident;
     const auto& node = incident.node();
@@ -291,12 +299,13 @@ TEST_CASE("a policy lets a queue expire", "[table]") {
     CHECK(incident.audit() == "");
 }
 
-TEST_CASE("Get messages or Move messages takes from a quorum queue", "[table]") {
+TEST_CASE("Get messages or Move messages takes from a quorum queue", in_turn(2, turns)) {
     const std::string name = GENERATE("fetched", "moved");
     Incident incident;
     auto& victim = incident.deploy_busy(profile_of(name, "quorum"));
-    if (harness::is_soak()) {
-        victim.add_backlog(10'000);  // enough for a Raft snapshot during the move
+    if (harness::has_turn(name == "fetched" ? 1 : 2, 3)) {
+        std::cout << "with a backlog that is large enough for a Raft snapshot\n";
+        victim.add_backlog(10'000);
         victim.publish_confirmed(20);
     }
     if (name == "fetched") {
@@ -309,7 +318,7 @@ TEST_CASE("Get messages or Move messages takes from a quorum queue", "[table]") 
     CHECK(incident.audit() == "");
 }
 
-TEST_CASE("Get messages takes from a classic queue whose purge was undone", "[table]") {
+TEST_CASE("Get messages takes from a classic queue whose purge was undone", in_turn(3, turns)) {
     Incident incident;
     auto& victim = incident.deploy(profile_of("fetched", "classic"), Pace::absent);
     purge(incident.node(), victim);
@@ -324,7 +333,7 @@ TEST_CASE("Get messages takes from a classic queue whose purge was undone", "[ta
     CHECK(incident.audit() == "");
 }
 
-TEST_CASE("Move messages takes from a classic queue", "[table]") {
+TEST_CASE("Move messages takes from a classic queue", in_turn(3, turns)) {
     const std::size_t after_backup = GENERATE(0U, 7U);
     Incident incident;
     auto& victim =
@@ -343,7 +352,7 @@ TEST_CASE("Move messages takes from a classic queue", "[table]") {
     CHECK_THAT(incident.audit(), Catch::Matches(after_backup == 0 ? "" : ".*: 7 lost, .*\n"));
 }
 
-TEST_CASE("a binding, a user and a permission are deleted", "[table]") {
+TEST_CASE("a binding, a user and a permission are deleted", in_turn(2, turns)) {
     Incident incident;
     const auto& node = incident.node();
     add_account(node, "billing", "/");
@@ -365,7 +374,7 @@ TEST_CASE("a binding, a user and a permission are deleted", "[table]") {
     CHECK_NOTHROW(use_account(node, "reports", "/"));
 }
 
-TEST_CASE("a policy is deleted", "[table]") {
+TEST_CASE("a policy is deleted", in_turn(0, turns)) {
     Incident incident;
     const Profile victim_profile{.queue = "reminders"};
     auto& victim = incident.deploy(victim_profile, Pace::slow);
@@ -377,7 +386,7 @@ TEST_CASE("a policy is deleted", "[table]") {
     CHECK(incident.audit() == "");
 }
 
-TEST_CASE("the wrong definitions are imported", "[table]") {
+TEST_CASE("the wrong definitions are imported", in_turn(3, turns)) {
     Incident incident;
     const auto& node = incident.node();
     add_account(node, "portal", "/");
@@ -412,8 +421,8 @@ TEST_CASE("the wrong definitions are imported", "[table]") {
     CHECK(node.eval(addition).is_atom("not_found"));
 }
 
-// It comes last, because its queues make each later backup slower.
-TEST_CASE("a script purges and deletes 50 quorum queues", "[table]") {
+// It is the last accident, because its queues make each later backup slower.
+TEST_CASE("a script purges and deletes 50 quorum queues", in_turn(4, turns)) {
     Incident incident;
     std::vector<Application*> victims;
     while (victims.size() < 50) {
@@ -427,8 +436,10 @@ TEST_CASE("a script purges and deletes 50 quorum queues", "[table]") {
     }
     incident.type("undo --all" + incident.since());
     CHECK(incident.audit() == "");
-    // No undo of the table may have touched another queue.
-    CHECK(incident.site().audit() == "");
+}
+
+TEST_CASE("no undo of the table has touched another queue") {
+    CHECK(shared_site().audit() == "");
 }
 
 }  // namespace accident_table_cases

@@ -1,11 +1,15 @@
 // Without an accident, the ordinary broker reports none. These cases must run before any accident.
+#include "sidecar/base/environment.hpp"
 #include "tests/harness/plugin_settings.hpp"
+#include "tests/harness/rotation.hpp"
 #include "tests/harness/soak.hpp"
 #include "tests/ordinary/site.hpp"
 #include "tests/schedule/verdicts.hpp"
 #include "tests/schedule/webhook.hpp"
 
 #include <catch2/catch.hpp>
+
+#include <iostream>
 
 namespace healthy_cases {
 namespace {
@@ -25,10 +29,13 @@ std::size_t hourly_backups_since(std::time_t start) {
     return static_cast<std::size_t>(local_hour(std::time(nullptr)) - local_hour(start));
 }
 
-// About 2.3 GB through each type of queue, which is more than a spool may hold.
+// About 2.3 GB through a queue, which is more than a spool may hold. The two types take turns.
 void exceed_the_spool(Site& site) {
     for (auto* application : site.applications()) {
-        if (application->profile().has_large_bodies && application->profile().vhost == "/") {
+        const auto& profile = application->profile();
+        const bool type_has_turn = harness::has_turn(profile.is_quorum ? 1 : 0, 2);
+        if (profile.has_large_bodies && profile.vhost == "/" && type_has_turn) {
+            std::cout << "exceeding the spool through " << application->address() << '\n';
             application->surge(150'000);
         }
     }
@@ -62,7 +69,7 @@ TEST_CASE("healthy traffic causes no event and no extra backup") {
 
     site.live_through({Routine::surge, Routine::rollover, Routine::backup, Routine::leader_change,
                        Routine::rollover});
-    if (harness::is_soak()) {
+    if (harness::is_soak() || hot_backup::environment_value("HOT_BACKUP_TEST_EXCEED_SPOOL")) {
         exceed_the_spool(site);
     }
     CHECK(site.audit() == "");

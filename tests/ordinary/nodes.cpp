@@ -19,6 +19,20 @@ void require_success(const std::string& command, const harness::Result& result) 
     }
 }
 
+harness::BrokerOptions node_options(Copies copies) {
+    // Move messages needs the shovel plugin.
+    harness::BrokerOptions options{.plugins = {"rabbitmq_shovel"}};
+    if (copies == Copies::in_encrypted_bucket) {
+        // A request that lacks the endpoint must not leave this machine.
+        static const harness::Port closed;
+        options.environment = {
+            {"AWS_EC2_METADATA_DISABLED", "true"},
+            {"HTTPS_PROXY", "http://127.0.0.1:" + std::to_string(closed.number())},
+            {"NO_PROXY", "localhost"}};
+    }
+    return options;
+}
+
 }  // namespace
 
 // Machines do not share their temporary directories, where restores keep journals.
@@ -46,7 +60,34 @@ std::vector<nlohmann::json> lines_of_command(const harness::Broker& node,
     return lines;
 }
 
+Nodes::Nodes(std::size_t count, Copies copies) : cluster_(count, node_options(copies)) {
+    if (copies == Copies::in_encrypted_bucket) {
+        bucket_.emplace(harness::S3Product::minio);
+    }
+}
+
 void Nodes::protect() {
+    if (bucket_) {
+        protect_with_bucket();
+    } else {
+        protect_with_directory();
+    }
+}
+
+void Nodes::protect_with_bucket() {
+    using harness::S3Server;
+    harness::write_file(at(0).directory() / "credentials",
+                        std::string("[default]\naws_access_key_id = ") + S3Server::access_key +
+                            "\naws_secret_access_key = " + S3Server::secret_key + '\n');
+    const auto setup = std::string("setup --copy-to s3://") + S3Server::bucket +
+                       "/copies --endpoint " + bucket_->endpoint() + " --ca-file " +
+                       bucket_->ca_file().string() +
+                       " --credentials-file credentials --key-file hot-backup.key --generate-key"
+                       " --transient";
+    require_success(setup, type_command(at(0), setup));
+}
+
+void Nodes::protect_with_directory() {
     const auto blocks = tools::commands_below("../README.md", "Protect a broker",
                                               {{"sudo ", ""}, {"/mnt/offsite", offsite_.path}});
     if (blocks.empty()) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "tests/harness/cluster.hpp"
+#include "tests/harness/s3_server.hpp"
 #include "tests/schedule/other_disk.hpp"
 
 #include <nlohmann/json.hpp>
@@ -20,10 +21,12 @@ std::vector<nlohmann::json> lines_of_command(const harness::Broker& node,
                                              const std::string& arguments,
                                              const std::string& message_type);
 
+// The README's two forms of setup.
+enum class Copies { in_directory, in_encrypted_bucket };
+
 class Nodes {
 public:
-    // Move messages needs the shovel plugin.
-    explicit Nodes(std::size_t count) : cluster_(count, {.plugins = {"rabbitmq_shovel"}}) {}
+    Nodes(std::size_t count, Copies copies);
 
     std::size_t size() const { return cluster_.size(); }
     harness::Broker& at(std::size_t number) { return cluster_.at(number); }
@@ -40,7 +43,11 @@ public:
     void move_leaders();
 
 private:
+    void protect_with_directory();
+    void protect_with_bucket();
+
     schedule_tests::OtherDiskIfPossible offsite_;
+    std::optional<harness::S3Server> bucket_;
     harness::Cluster cluster_;
 };
 

@@ -1,6 +1,7 @@
 #include "tests/ordinary/site.hpp"
 
 #include "tests/harness/administration.hpp"
+#include "tests/harness/rotation.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/soak.hpp"
 
@@ -24,7 +25,7 @@ std::vector<Profile> profiles_of_a_vhost() {
     };
 }
 
-Site::Site(std::size_t nodes) : nodes_(nodes) {
+Site::Site(std::size_t nodes, Copies copies) : nodes_(nodes, copies) {
     harness::add_vhost(nodes_.at(0), "shop");
     for (const auto* vhost : {"/", "shop"}) {
         for (auto& profile : profiles_of_a_vhost()) {
@@ -202,8 +203,17 @@ Site& shared_site() {
     if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
         harness::skip("the undo log needs RabbitMQ 3.13 or later");
     }
-    static Site site(hot_backup::environment_value("HOT_BACKUP_TEST_CLUSTER") ? 3 : 1);
+    const bool has_bucket = hot_backup::environment_value("HOT_BACKUP_TEST_BUCKET").has_value();
+    if (has_bucket) {
+        harness::S3Server::skip_unless_installed(harness::S3Product::minio);
+    }
+    static Site site(hot_backup::environment_value("HOT_BACKUP_TEST_CLUSTER") ? 3 : 1,
+                     has_bucket ? Copies::in_encrypted_bucket : Copies::in_directory);
     return site;
+}
+
+const char* in_turn(std::size_t index, std::size_t period) {
+    return harness::has_turn(index, period) ? "" : "[other_turn]";
 }
 
 }  // namespace ordinary

@@ -30,7 +30,7 @@ enum class Routine {
 
 class Site {
 public:
-    explicit Site(std::size_t nodes);
+    Site(std::size_t nodes, Copies copies);
     Site(const Site&) = delete;
     Site& operator=(const Site&) = delete;
     ~Site() { is_closing_ = true; }
@@ -81,7 +81,10 @@ private:
 };
 
 // The site that a suite's cases share: three nodes with HOT_BACKUP_TEST_CLUSTER, otherwise one.
-// Skips the case before RabbitMQ 3.13.
+// With HOT_BACKUP_TEST_BUCKET it has an encrypted bucket. Skips the case before RabbitMQ 3.13.
 Site& shared_site();
+
+// The tags of a case that the suites with `WITHOUT other_turn` run in one turn of `period`.
+const char* in_turn(std::size_t index, std::size_t period);
 
 }  // namespace ordinary

@@ -1,6 +1,7 @@
 // At any moment, the off-site copy gives back what the ledgers had at the time that the verdict
-// states, unless it was processed since. The site ends without one node, so this case runs last.
+// states, unless it was processed since. The site ends without one node.
 #include "sidecar/base/timestamp.hpp"
+#include "tests/harness/rotation.hpp"
 #include "tests/harness/soak.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
@@ -89,6 +90,29 @@ protected:
         auto& node = site.any_node();
         miss_one_round(node);
         lose_destination({&node});
+    }
+
+    // Each turn has one of these. All end with a healthy round.
+    void disturb() {
+        constexpr std::size_t turns = 4;
+        if (harness::has_turn(0, turns)) {
+            std::cout << "one node cannot reach the destination\n";
+            lose_destination({&site.any_node()});
+        }
+        if (harness::has_turn(1, turns)) {
+            std::cout << "a node misses a round, and returns without the destination\n";
+            restart_one_without_destination();
+        }
+        if (harness::has_turn(2, turns)) {
+            std::cout << "no node can reach the destination\n";
+            lose_destination(running_nodes());
+        }
+        if (harness::has_turn(3, turns)) {
+            std::cout << "the leaders change after a surge, and a node misses a round\n";
+            site.live_through({Routine::surge, Routine::rollover, Routine::leader_change});
+            healthy_round();
+            restart_one();
+        }
     }
 
     // It dies between a backup and its copy.
@@ -252,17 +276,9 @@ private:
 TEST_CASE_METHOD(TotalLoss, "the copy alone restores all that the verdict states", "[total_loss]") {
     CAPTURE(harness::seed());
     REQUIRE(site.nodes().size() == 3);
-    site.history().clear();
     healthy_round();
     moments_per_round = harness::is_soak() ? 6 : 2;
-    if (harness::is_soak()) {
-        restart_one_without_destination();
-        lose_destination({&site.any_node()});
-        site.live_through({Routine::surge, Routine::rollover, Routine::leader_change});
-        healthy_round();
-        lose_destination(running_nodes());
-        restart_one();
-    }
+    disturb();
     lose_node();
     while (harness::is_soak() && moments < 100) {
         moments_per_round = std::min(moments_per_round, 100 - moments);

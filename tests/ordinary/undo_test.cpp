@@ -26,11 +26,11 @@ std::size_t accidents_per_round() {
     return harness::is_soak() ? 20 : 12;
 }
 
-std::size_t wanted_accidents() {
+std::size_t accidents_per_case() {
     if (const auto given = hot_backup::environment_value("HOT_BACKUP_TEST_ACCIDENTS")) {
         return std::stoul(*given);
     }
-    return harness::is_soak() ? 200 : 2 * accidents_per_round();
+    return harness::is_soak() ? 100 : accidents_per_round();
 }
 
 struct Plan {
@@ -189,15 +189,14 @@ std::size_t play_round(Site& site, std::size_t round, std::size_t accidents) {
     return exact;
 }
 
-}  // namespace
-
-TEST_CASE("each purge and deletion is undone exactly, with exit status 0") {
+// One case plays the even rounds, and the other the odd ones.
+void play_rounds_from(std::size_t first_round) {
     auto& site = shared_site();
-    const auto wanted = wanted_accidents();
+    const auto wanted = accidents_per_case();
     REQUIRE(wanted > 0);
     CAPTURE(harness::seed());
     std::size_t exact = 0;
-    for (std::size_t round = 0, played = 0; played < wanted; ++round) {
+    for (std::size_t round = first_round, played = 0; played < wanted; round += 2) {
         CAPTURE(round);
         site.history().clear();
         const auto accidents = std::min(accidents_per_round(), wanted - played);
@@ -206,6 +205,16 @@ TEST_CASE("each purge and deletion is undone exactly, with exit status 0") {
         std::cout << exact << " of " << played << " accidents were undone exactly\n" << std::flush;
     }
     CHECK(exact == wanted);
+}
+
+}  // namespace
+
+TEST_CASE("each purge and deletion after a restart is undone exactly", in_turn(0, 2)) {
+    play_rounds_from(0);
+}
+
+TEST_CASE("each purge and deletion before a restart is undone exactly", in_turn(1, 2)) {
+    play_rounds_from(1);
 }
 
 }  // namespace undo_cases
