@@ -2,8 +2,8 @@
 #include "sidecar/base/program_path.hpp"
 #include "sidecar/repository/repository.hpp"
 #include "tests/harness/amqp_client.hpp"
+#include "tests/harness/rotation.hpp"
 #include "tests/harness/skip.hpp"
-#include "tests/harness/soak.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
 #include "tests/tools/image.hpp"
@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <iostream>
 #include <map>
 
 namespace broker_cases {
@@ -180,33 +181,12 @@ struct Damage {
     std::vector<std::string> affected;  // the queues that may lack messages
 };
 
-// Outside the soak, files of different queues share a boot. Each queue is intact in some boot.
-std::string boot_of(const std::string& ending) {
-    const std::map<std::string, std::string> partners{
-        {".segment", ".rdq"}, {".wal", ".qi"}, {".index", "config"}, {".idx", ".qs"}};
-    return is_soak() || !partners.contains(ending) ? ending : partners.at(ending);
-}
-
-// The ending of the queue's damaged file; empty if it has none.
-std::string damaged_ending(const std::vector<Damage>& damages, const std::string& kind) {
-    for (const Damage& each : damages) {
-        if (std::ranges::count(each.affected, kind) > 0) {
-            return each.ending;
-        }
-    }
-    return {};
-}
-
-void check_salvaged_node(const Backup& backup, const std::vector<Damage>& damages) {
+void check_salvaged_node(const Backup& backup, const Damage& damaged) {
+    std::cout << "booting without a part of " << damaged.file << '\n';
     const TempDir base;
-    const auto flip_bits = [&] {
-        for (const Damage& each : damages) {
-            damage(backup, each.file);
-        }
-    };
-    flip_bits();
+    damage(backup, damaged.file);
     const auto salvaged = restore(backup, base.path() / backup.broker.node(), {"--salvage"});
-    flip_bits();  // back
+    damage(backup, damaged.file);  // back
     INFO(salvaged.output << salvaged.error_output);
     REQUIRE(salvaged.exit_code == 3);
 
@@ -214,18 +194,17 @@ void check_salvaged_node(const Backup& backup, const std::vector<Damage>& damage
     wait_for_streams(booted);
     for (const auto& [kind, arguments] : kinds) {
         INFO(kind);
-        const auto ending = damaged_ending(damages, kind);
-        if (ending == "config") {
+        const bool is_affected = std::ranges::count(damaged.affected, kind) > 0;
+        if (is_affected && damaged.ending == "config") {
             AmqpClient client(booted.amqp_port());
             client.delete_queue(kind);
             client.declare_queue(kind, {.arguments = arguments});
         }
         const auto got = drain(booted, kind);
         const auto all = bodies(kind);
-        if (ending.empty()) {
+        if (!is_affected) {
             CHECK(got == all);
-        }
-        if (ending == ".rdq" || ending == ".wal") {
+        } else if (damaged.ending == ".rdq" || damaged.ending == ".wal") {
             CHECK(!got.empty());  // what is before the damage
         }
         for (const std::string& body : got) {
@@ -356,7 +335,10 @@ TEST_CASE("killed at many moments, and then whole", "[any_release]") {
     const auto whole = contents(target);
     int killed = 0;
     // The early moments all run, since a fast machine has finished by the later ones.
-    for (int round = 0; round < 40; round += (is_soak() || round < 12) ? 1 : 4) {
+    for (unsigned round = 0; round < 40; ++round) {
+        if (round >= 12 && !has_turn(round, 4)) {
+            continue;
+        }
         for (const auto& entry : fs::directory_iterator(scratch.path())) {
             fs::remove_all(entry.path());
         }
@@ -469,8 +451,9 @@ TEST_CASE("flipped bits end a restore, and a salvaged node serves the rest") {
         damages[".qi"].emplace_back("classic");
         damages[".qs"].emplace_back("classic");
     }
-    std::map<std::string, std::vector<Damage>> boots;
+    std::size_t index = 0;
     for (const auto& [ending, affected] : damages) {
+        const bool boots = has_turn(index++, 2);
         const bool is_tested = std::ranges::any_of(kinds, [&](const auto& kind) {
             return std::ranges::find(affected, kind.first) != affected.end();
         });
@@ -480,11 +463,10 @@ TEST_CASE("flipped bits end a restore, and a salvaged node serves the rest") {
         }
         REQUIRE(!file.empty());
         check_is_reported(backup, file);
-        boots[boot_of(ending)].push_back({ending, file, affected});
-    }
-    for (const auto& [name, together] : boots) {
-        INFO("the boot of " << name);
-        check_salvaged_node(backup, together);
+        if (boots) {
+            INFO(file);
+            check_salvaged_node(backup, {ending, file, affected});
+        }
     }
 }
 
