@@ -2,10 +2,11 @@
 // one at a time. `create --from-directory --salvage` backs the directory up, and `messages` reads
 // every queue from that backup.
 //
-// Every sixth case runs with --no-boot, and five with a boot. HOT_BACKUP_SOAK=1 runs all in both
-// ways, and HOT_BACKUP_CASE=REGEX those whose name matches, such as "zeroed .*wal".
+// Each turn runs a sixth of the cases with --no-boot, and a few with a boot. HOT_BACKUP_SOAK=1 runs
+// all in both ways, and HOT_BACKUP_CASE=REGEX those whose name matches, such as "zeroed .*wal".
 // HOT_BACKUP_STRIDE=N takes every Nth.
 #include "tests/harness/administration.hpp"
+#include "tests/harness/rotation.hpp"
 #include "tests/harness/soak.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/sandbox/support.hpp"
@@ -246,7 +247,7 @@ std::vector<Case> selected_cases() {
     std::vector<Case> cases;
     std::size_t matches = 0;
     for (const auto& each : all_cases()) {
-        if (std::regex_search(each.name(), wanted) && matches++ % stride == 0) {
+        if (std::regex_search(each.name(), wanted) && matches++ % stride == turn() % stride) {
             cases.push_back(each);
         }
     }
@@ -461,6 +462,7 @@ private:
     std::map<Verdict, std::size_t> verdicts_;
 };
 
+// Half of the cases that need most of a repair, and a few of all the others.
 std::vector<Case> cases_to_boot() {
     if (!is_sample()) {
         return selected_cases();
@@ -474,6 +476,10 @@ std::vector<Case> cases_to_boot() {
     if (has_streams()) {
         chosen.push_back(largest_case(R"(changed .*/stream/.*\.segment)"));
     }
+    // A prime, so that a turn has different kinds of damage.
+    constexpr std::size_t period = 181;
+    chosen = sample_of(chosen, 2);
+    std::ranges::copy(sample_of(all_cases(), period), std::back_inserter(chosen));
     return chosen;
 }
 
@@ -502,6 +508,7 @@ TEST_CASE("whichever file is damaged, a backup without a boot has the rest and r
 TEST_CASE("a damaged node boots, and its backup has the rest and reports the loss") {
     Corpus corpus(true);
     for (const auto& each : cases_to_boot()) {
+        std::cout << "booting: " << each.name() << std::endl;
         corpus.run(each);
     }
     corpus.print();
