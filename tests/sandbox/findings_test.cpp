@@ -1,6 +1,5 @@
 // What a restore drill finds in backups that are not what they say.
 #include "tests/harness/administration.hpp"
-#include "tests/harness/skip.hpp"
 #include "tests/sandbox/support.hpp"
 
 #include <catch2/catch.hpp>
@@ -54,25 +53,8 @@ std::vector<nlohmann::json> findings_with(const BackedUpNode& node, const Conten
     return found;
 }
 
-}  // namespace
-
-TEST_CASE("a queue whose files are lost is found, and nothing else") {
-    auto& node = backed_up_node();
-    const auto found = findings_with(node, without(node, directory_of(node, "lazy"), ""));
-    REQUIRE(found.size() == 1);
-    CHECK(found[0].at("kind") == "queue");
-    CHECK(found[0].at("vhost") == "/");
-    CHECK(found[0].at("name") == "lazy");
-    CHECK(found[0].at("aspect") == "messages");
-    CHECK(found[0].at("expected") == 300);
-    CHECK(found[0].at("found") == 0);
-}
-
-TEST_CASE("a stream whose last chunk is cut off is found although the broker does not see it") {
-    if (!harness::has_streams()) {
-        harness::skip("RabbitMQ has streams from 3.9 on");
-    }
-    auto& node = backed_up_node();
+// The broker does not notice that the last chunk is cut off.
+Contents with_truncated_stream(const BackedUpNode& node) {
     Contents contents;
     for (const auto& path : paths_of(node.repository(), node.backup, "data/stream/", ".segment")) {
         auto content = content_of(node.repository(), node.backup, path);
@@ -81,27 +63,41 @@ TEST_CASE("a stream whose last chunk is cut off is found although the broker doe
             contents[path] = content;
         }
     }
-    REQUIRE(contents.size() == 1);
-    const auto found = findings_with(node, contents);
-    REQUIRE(found.size() == 1);
-    CHECK(found[0].at("name") == "stream");
-    CHECK(found[0].at("aspect") == "last_offset");
-    CHECK(found[0].at("expected") < node.load.stream_records - 1);
-    CHECK(found[0].at("found") == node.load.stream_records - 1);
+    REQUIRE(contents.size() == (has_streams() ? 1 : 0));
+    return contents;
 }
 
-TEST_CASE("quorum queues that have lost their log are found") {
+}  // namespace
+
+TEST_CASE("a queue's lost files, lost quorum logs and a truncated stream are found, and no more") {
     auto& node = backed_up_node();
-    auto contents = without(node, "data/quorum/", ".wal");
+    auto contents = without(node, directory_of(node, "lazy"), "");
+    contents.merge(without(node, "data/quorum/", ".wal"));
     contents.merge(without(node, "data/quorum/", ".segment"));
+    contents.merge(with_truncated_stream(node));
     const auto found = findings_with(node, contents);
-    REQUIRE(found.size() == 2);
-    CHECK(found[0].at("name") == "quorum");
-    CHECK(found[0].at("vhost") == awkward_vhost);
-    CHECK(found[1].at("name") == "quorum ✓");
-    for (const auto& difference : found) {
+    REQUIRE(found.size() == (has_streams() ? 4 : 3));
+
+    CHECK(found[0].at("kind") == "queue");
+    CHECK(found[0].at("vhost") == "/");
+    CHECK(found[0].at("name") == "lazy");
+    CHECK(found[0].at("aspect") == "messages");
+    CHECK(found[0].at("expected") == 300);
+    CHECK(found[0].at("found") == 0);
+
+    CHECK(found[1].at("name") == "quorum");
+    CHECK(found[1].at("vhost") == awkward_vhost);
+    CHECK(found[2].at("name") == "quorum ✓");
+    for (const auto& difference : {found[1], found[2]}) {
         CHECK(difference.at("aspect") == "files");
         CHECK(difference.at("found") == "missing");
+    }
+
+    if (has_streams()) {
+        CHECK(found[3].at("name") == "stream");
+        CHECK(found[3].at("aspect") == "last_offset");
+        CHECK(found[3].at("expected") < node.load.stream_records - 1);
+        CHECK(found[3].at("found") == node.load.stream_records - 1);
     }
 }
 

@@ -184,33 +184,25 @@ TEST_CASE("a dead node's directory becomes a backup like any other, and stays as
     CHECK_FALSE(client.get("classic").has_value());
 }
 
-// RabbitMQ never restarts a stream whose stored writer pid happens to name a live process.
-TEST_CASE("no two sandboxes have the same pids, although their clocks show the same time") {
-    auto& dead = dead_node();
-    const TempDir files;
-    const auto creations = [](const fs::path& repository, const CliResult& created) {
-        INFO(created.output << created.error_output);
-        REQUIRE(created.exit_code == 0);
-        return creations_in(repository, created.line("summary"));
-    };
-    const auto first = creations(shared_backup().files / "repository", shared_backup().created);
-    REQUIRE_FALSE(first.empty());
-    const auto again = create_from(dead.directory(), files / "repository", files.path());
-    CHECK(creations(files / "repository", again) != first);
-}
-
-TEST_CASE("the directory alone, or one around it, is enough") {
+TEST_CASE("the directory alone, or one around it, is enough, and its sandbox has new pids") {
     auto& dead = dead_node();
     const TempDir volume;
     const TempDir scratch;
     fs::create_directories(volume / "mnesia");
-    fs::copy(dead.directory(), volume / "mnesia" / dead.node, fs::copy_options::recursive);
+    // With the files' times, so that both sandboxes' clocks show the same time.
+    REQUIRE(run("cp", {"-a", dead.directory(), volume / "mnesia"}).exit_code == 0);
     const auto created = create_from(volume.path(), volume / "repository", scratch.path());
     INFO(created.output << created.error_output);
     REQUIRE(created.exit_code == 0);
     const auto found = messages_of(created.line("summary"));
     CHECK(found.at("quorum ✓") >= 299);
     CHECK(found.at("classic v2") == dead.messages.at("classic v2"));
+
+    // RabbitMQ never restarts a stream whose stored writer pid happens to name a live process.
+    const auto& first = shared_backup();
+    const auto creations = creations_in(first.files / "repository", first.created.line("summary"));
+    REQUIRE_FALSE(creations.empty());
+    CHECK(creations_in(volume / "repository", created.line("summary")) != creations);
 
     fs::copy(dead.directory(), volume / "mnesia/rabbit@other", fs::copy_options::recursive);
     const auto several =
