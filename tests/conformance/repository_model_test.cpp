@@ -1,6 +1,7 @@
-// The repository's model on a real server. HOT_BACKUP_SOAK=1 plays more seeds; HOT_BACKUP_SEED=N
-// plays only that one.
+// The repository's model on a real server. Four turns cover both kinds of storage, with and without
+// encryption. HOT_BACKUP_SOAK=1 plays more seeds; HOT_BACKUP_SEED=N plays only that one.
 #include "tests/conformance/backend.hpp"
+#include "tests/harness/rotation.hpp"
 #include "tests/harness/soak.hpp"
 #include "tests/safety/sharing_model.hpp"
 
@@ -14,7 +15,8 @@ TEST_CASE("no sequence of commands and faults destroys a backup on the server") 
         return [&backend, prefix = backend.new_prefix()] { return backend.open(prefix); };
     };
     const char* only = std::getenv("HOT_BACKUP_SEED");
-    const unsigned first = only != nullptr ? static_cast<unsigned>(std::stoul(only)) : 0;
+    const auto first =
+        static_cast<unsigned>(only != nullptr ? std::stoul(only) : harness::turn() % 4);
     const unsigned seeds = only == nullptr && harness::is_soak() ? 12 : 1;
     Situations coverage;
     for (unsigned seed = first; seed < first + seeds; ++seed) {
