@@ -92,12 +92,12 @@ TEST_CASE("a plugin that is disabled while files are copied ends the backup and 
     const auto repository = files / "repository";
     ServiceWatch service(broker);
     SlowCreate create(broker, repository);
-    enable_only(broker, "");
+    service.excuse(changing_plugins, [&] { enable_only(broker, ""); });
     check_leftovers(broker);
     check_one_error(create.wait(), 1);
     CHECK(listed(repository).empty());
     service.wait_until_it_serves();
-    enable_only(broker, "rabbitmq_hot_backup");
+    service.excuse(changing_plugins, [&] { enable_only(broker, "rabbitmq_hot_backup"); });
     check_next_backup(broker, repository);
     service.finish();
 }

@@ -37,7 +37,9 @@ TEST_CASE("the plugin comes and goes on a running node") {
     ServiceWatch service(broker);
     const auto store = metadata_store(broker);
 
-    broker.rabbitmq_plugins({"disable", "rabbitmq_hot_backup"});
+    service.excuse(changing_plugins, [&] {
+        broker.rabbitmq_plugins({"disable", "rabbitmq_hot_backup"});
+    });
     check_leftovers(broker);
     CHECK_FALSE(has_library(broker));
     CHECK_THAT(check_one_error(create_backup(broker, repository), 12),
@@ -50,7 +52,9 @@ TEST_CASE("the plugin comes and goes on a running node") {
             "[{name, {rabbit_hot_backup, node(), {1, 1}}}, {max, [rabbit_durable_queue]}]),"
             "{ok, _, _} = mnesia:activate_checkpoint([{name, somebodys}, {max, [rabbit_vhost]}]).");
     }
-    broker.rabbitmq_plugins({"enable", "rabbitmq_hot_backup"});
+    service.excuse(changing_plugins, [&] {
+        broker.rabbitmq_plugins({"enable", "rabbitmq_hot_backup"});
+    });
     CHECK(broker.eval("{Time, _} = timer:tc(rabbit_hot_backup_nap, nap, [1000]), Time >= 1000.")
               .is_atom("true"));
     if (store == "mnesia") {
@@ -64,15 +68,15 @@ TEST_CASE("the plugin comes and goes on a running node") {
 
     RunningCreate create(broker, repository);
     create.stop_in_stream();
-    enable_only(broker, "");
+    service.excuse(changing_plugins, [&] { enable_only(broker, ""); });
     check_leftovers(broker);
     create.signal(SIGCONT);
     check_one_error(create.wait(), 1);
     CHECK(listed(repository).empty());
 
-    enable_only(broker, "rabbitmq_hot_backup");
+    service.excuse(changing_plugins, [&] { enable_only(broker, "rabbitmq_hot_backup"); });
     const pid_t program = start_and_stop_in_stream(broker, repository).program;
-    enable_only(broker, "");
+    service.excuse(changing_plugins, [&] { enable_only(broker, ""); });
     check_leftovers(broker);
     CHECK(program_name(program).empty());
     CHECK(listed(repository).empty());

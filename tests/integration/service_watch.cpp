@@ -5,6 +5,7 @@
 #include "tests/harness/wait.hpp"
 
 #include <algorithm>
+#include <iostream>
 #include <memory>
 
 namespace integration {
@@ -45,8 +46,14 @@ std::vector<TimedClient::Request> metadata_round() {
 }  // namespace
 
 TimedClient::TimedClient(const harness::Broker& broker, std::vector<Request> round)
-    : round_(std::move(round)),
-      thread_([this, port = broker.amqp_port()](const std::stop_token& stop) { run(stop, port); }) {
+    : round_(std::move(round)) {
+    // Not timed: a broker loads the code for its first requests.
+    AmqpClient first(broker.amqp_port());
+    for (const Request& request : round_) {
+        request(first);
+    }
+    thread_ = std::jthread(
+        [this, port = broker.amqp_port()](const std::stop_token& stop) { run(stop, port); });
 }
 
 void TimedClient::run(const std::stop_token& stop, std::uint16_t port) {
@@ -102,9 +109,28 @@ void ServiceWatch::wait_until_it_serves() const {
     });
 }
 
+void ServiceWatch::excuse(const std::string& reason, const std::function<void()>& action) {
+    const auto begin = hot_backup::now();
+    action();
+    const auto end = hot_backup::now();
+    excused_.push_back({end, end - begin});
+    std::cout << "[bound] waits are excused for " << (end - begin) / 1ms << " ms: " << reason
+              << '\n';
+}
+
+std::vector<Wait> ServiceWatch::without_excused(std::vector<Wait> waits) const {
+    for (const Wait& excused : excused_) {
+        std::erase_if(waits, [&](const Wait& wait) {
+            return wait.end >= excused.end - excused.length &&
+                   wait.end - wait.length <= excused.end;
+        });
+    }
+    return waits;
+}
+
 void ServiceWatch::finish(Duration max_pause_of_lock) {
-    stalls_.check("waits for messages", node_, messages_.stop());
-    stalls_.check("waits for metadata changes", node_, metadata_.stop(),
+    stalls_.check("waits for messages", node_, without_excused(messages_.stop()));
+    stalls_.check("waits for metadata changes", node_, without_excused(metadata_.stop()),
                   max_pause_of_lock + lock_beyond_pause);
 }
 

@@ -47,6 +47,10 @@ public:
     unsigned rounds() const noexcept;
     const StallWatch& stalls() const noexcept { return stalls_; }
 
+    // Runs an action during which clients may wait for a reason other than a backup. Their
+    // requests must still succeed.
+    void excuse(const std::string& reason, const std::function<void()>& action);
+
     // Asserts that no request failed or waited for too long. A case that raises the node's
     // `max_pause` names that value, which then bounds only the lock on metadata.
     void finish(Duration max_pause_of_lock = max_pause);
@@ -54,10 +58,16 @@ public:
     JudgedWait finish_unchecked();
 
 private:
+    std::vector<Wait> without_excused(std::vector<Wait> waits) const;
+
     std::string node_;
+    std::vector<Wait> excused_;
     StallWatch stalls_;
     TimedClient messages_;
     TimedClient metadata_;
 };
+
+// The reason for waits while a plugin is enabled or disabled.
+inline const std::string changing_plugins = "RabbitMQ loads or purges code";
 
 }  // namespace integration
