@@ -4,19 +4,16 @@ target_link_libraries(ordinary_site PUBLIC test_tools)
 
 add_hot_backup_test(ordinary.ledger LABEL unit SOURCES ledger_test.cpp ledger.cpp)
 
-# One node runs all cases. HOT_BACKUP_TEST_ACCIDENTS: the number of purges and deletions in each case of undo_test.cpp.
-add_hot_backup_test(ordinary.undo
-    LABEL integration
-    TIMEOUT 3600
-    SOURCES incident.cpp healthy_test.cpp undo_test.cpp accident_table_test.cpp
-    LIBRARIES ordinary_site)
+# HOT_BACKUP_TEST_ACCIDENTS: the number of purges and deletions in each case of undo_test.cpp.
+add_hot_backup_test(ordinary.undo LABEL integration PROGRAM default TIMEOUT 3600 SOURCES undo_test.cpp LIBRARIES ordinary_site)
 
-# The other brokers run them in turns: see in_turn() in site.hpp.
+# RabbitMQ 4.3 and the cluster run the cases in turns: see in_turn() in site.hpp.
 add_hot_backup_test(ordinary.undo.4.3
     LABEL integration
     TIMEOUT 3600
     WITHOUT other_turn
-    SOURCES healthy_test.cpp undo_test.cpp delayed_retry_test.cpp)
+    SOURCES incident.cpp healthy_test.cpp undo_test.cpp delayed_retry_test.cpp
+    LIBRARIES ordinary_site)
 only_on_4_3(ordinary.undo.4.3)
 # It varies the storage, the encryption and the volume of traffic together with the release.
 set_property(TEST ordinary.undo.4.3 APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_BUCKET=1 HOT_BACKUP_TEST_EXCEED_SPOOL=1)
@@ -26,6 +23,8 @@ add_hot_backup_test(ordinary.undo_cluster
     TIMEOUT 3600
     WITHOUT other_turn
     SOURCES healthy_test.cpp undo_test.cpp accident_table_test.cpp)
+
+add_hot_backup_test(ordinary.undo_table LABEL integration TIMEOUT 3600 SOURCES healthy_test.cpp accident_table_test.cpp)
 
 add_hot_backup_test(ordinary.total_loss LABEL integration TIMEOUT 3600 SOURCES copy_snapshot.cpp replacement.cpp total_loss_test.cpp)
 set_property(TEST ordinary.undo_cluster ordinary.total_loss APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_CLUSTER=1)
