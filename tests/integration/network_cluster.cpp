@@ -179,7 +179,7 @@ void NetworkCluster::check_logged_pauses() {
         std::erase_if(pauses, [&](const Wait& pause) { return excused_.contains(pause.end); });
         count += pauses.size();
         INFO(broker.node());
-        stalls_.check("logged pauses", broker.node(), pauses);
+        stalls_.check("logged pauses", broker.node(), WaitKind::pause, pauses);
     }
     CHECK(count > 0);
 }

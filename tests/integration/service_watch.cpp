@@ -129,14 +129,15 @@ std::vector<Wait> ServiceWatch::without_excused(std::vector<Wait> waits) const {
 }
 
 void ServiceWatch::finish(Duration max_pause_of_lock) {
-    stalls_.check("waits for messages", node_, without_excused(messages_.stop()));
-    stalls_.check("waits for metadata changes", node_, without_excused(metadata_.stop()),
-                  max_pause_of_lock + lock_beyond_pause);
+    stalls_.check("waits for messages", node_, WaitKind::request,
+                  without_excused(messages_.stop()));
+    stalls_.check("waits for metadata changes", node_, WaitKind::request,
+                  without_excused(metadata_.stop()), max_pause_of_lock + lock_beyond_pause);
 }
 
 JudgedWait ServiceWatch::finish_unchecked() {
     metadata_.stop();
-    return stalls_.closest(node_, messages_.stop(), max_pause);
+    return stalls_.closest(node_, WaitKind::request, messages_.stop(), max_pause);
 }
 
 }  // namespace integration

@@ -22,35 +22,9 @@ using namespace std::chrono_literals;
 
 namespace {
 
-using TimesByThread = std::map<std::string, Duration>;
-
 constexpr Duration tick = 5ms;
 constexpr Duration period = 100ms;
 constexpr Duration between_syncs = 50ms;
-
-// How long each thread has run or waited for a CPU. Empty if the process has ended.
-TimesByThread busy_times(pid_t process) {
-    TimesByThread times;
-    std::error_code ended;
-    std::filesystem::directory_iterator thread("/proc/" + std::to_string(process) + "/task", ended);
-    for (const decltype(thread) end; !ended && thread != end; thread.increment(ended)) {
-        std::int64_t running_ns = 0;
-        std::int64_t waiting_ns = 0;
-        if (std::ifstream(thread->path() / "schedstat") >> running_ns >> waiting_ns) {
-            times[thread->path().filename()] = Duration((running_ns + waiting_ns) / 1000);
-        }
-    }
-    return times;
-}
-
-Duration growth(const TimesByThread& before, const TimesByThread& after) {
-    Duration sum{};
-    for (const auto& [thread, time] : after) {
-        const auto earlier = before.find(thread);
-        sum += earlier == before.end() ? time : time - earlier->second;
-    }
-    return sum;
-}
 
 // Since the boot, for all CPUs: the eighth number of /proc/stat.
 Duration stolen_time() {
@@ -85,12 +59,28 @@ StallWatch::StallWatch()
     : syncer_([this](const std::stop_token& stop) { sync_repeatedly(stop); }),
       measurer_([this](const std::stop_token& stop) { measure(stop); }) {}
 
+// How long each thread has run or waited for a CPU. Empty if the process has ended.
+StallWatch::TimesByThread StallWatch::thread_times(pid_t process) {
+    TimesByThread times;
+    std::error_code ended;
+    std::filesystem::directory_iterator thread("/proc/" + std::to_string(process) + "/task", ended);
+    for (const decltype(thread) end; !ended && thread != end; thread.increment(ended)) {
+        std::int64_t running_ns = 0;
+        std::int64_t waiting_ns = 0;
+        if (std::ifstream(thread->path() / "schedstat") >> running_ns >> waiting_ns) {
+            times[thread->path().filename()] = {Duration(running_ns / 1000),
+                                                Duration(waiting_ns / 1000)};
+        }
+    }
+    return times;
+}
+
 void StallWatch::watch(const harness::Broker& broker) {
     const std::lock_guard lock(mutex_);
     Node& node = nodes_[broker.node()];
     if (node.process != broker.pid()) {
         node.process = broker.pid();
-        node.busy_by_thread = busy_times(node.process);
+        node.threads = thread_times(node.process);
     }
 }
 
@@ -129,17 +119,21 @@ void StallWatch::measure(const std::stop_token& stop) {
     }
 }
 
-void StallWatch::record(Period measured) {
+void StallWatch::record(const Period& of_machine) {
     const std::lock_guard lock(mutex_);
     for (auto& [name, node] : nodes_) {
-        TimesByThread times = busy_times(node.process);
-        measured.busy = growth(node.busy_by_thread, times);
-        node.periods.push_back(measured);
-        node.busy_by_thread = std::move(times);
+        Period& measured = node.periods.emplace_back(of_machine);
+        TimesByThread earlier = std::exchange(node.threads, thread_times(node.process));
+        for (const auto& [thread, times] : node.threads) {
+            const Duration waited = times.waiting - earlier[thread].waiting;
+            measured.busy += times.running - earlier[thread].running + waited;
+            measured.starved = std::max(measured.starved, waited);
+        }
     }
 }
 
-Duration StallWatch::stalls_between(const std::string& node, Timestamp begin, Timestamp end) const {
+Duration StallWatch::stalls_between(const std::string& node, WaitKind kind, Timestamp begin,
+                                    Timestamp end) const {
     harness::wait_for("the measurement of stalls", [&] {
         const std::lock_guard lock(mutex_);
         const auto& periods = nodes_.at(node).periods;
@@ -150,38 +144,38 @@ Duration StallWatch::stalls_between(const std::string& node, Timestamp begin, Ti
     Duration busiest{};
     for (const Period& each : nodes_.at(node).periods) {
         if (each.end >= begin && each.begin <= end) {
-            sum += each.stalls;
+            sum += kind == WaitKind::request ? std::max(each.stalls, each.starved) : each.stalls;
             busiest = std::max(busiest, each.busy);
         }
     }
     return sum + busiest;
 }
 
-JudgedWait StallWatch::closest(const std::string& node, const std::vector<Wait>& waits,
-                               Duration limit) const {
+JudgedWait StallWatch::closest(const std::string& node, WaitKind kind,
+                               const std::vector<Wait>& waits, Duration limit) const {
     std::vector<JudgedWait> judged;
     judged.reserve(waits.size());
     for (const auto& [end, length] : waits) {
-        judged.push_back({length, limit, stalls_between(node, end - length, end)});
+        judged.push_back({length, limit, stalls_between(node, kind, end - length, end)});
     }
     return judged.empty() ? JudgedWait{.limit = limit}
                           : std::ranges::min(judged, {}, &JudgedWait::margin);
 }
 
-void StallWatch::check(const std::string& what, const std::string& node,
+void StallWatch::check(const std::string& what, const std::string& node, WaitKind kind,
                        const std::vector<Wait>& waits, Duration limit) const {
     Duration longest{};
     for (const Wait& wait : waits) {
         longest = std::max(longest, wait.length);
     }
     check_margin(what + " (" + std::to_string(waits.size()) + ", up to " + in_ms(longest) + ")",
-                 closest(node, waits, limit));
+                 closest(node, kind, waits, limit));
 }
 
 void StallWatch::check_recorded_pause(const std::string& node, Timestamp instant,
                                       Duration pause) const {
-    check_margin("recorded pause",
-                 {pause, max_pause, stalls_between(node, instant - pause, instant + pause)});
+    const Duration stalls = stalls_between(node, WaitKind::pause, instant - pause, instant + pause);
+    check_margin("recorded pause", {pause, max_pause, stalls});
 }
 
 PauseWatch::PauseWatch(const harness::Broker& broker) : broker_(broker) {
@@ -196,7 +190,7 @@ void PauseWatch::check(const StallWatch& stalls) const {
                           Duration(pause.element(1)->as_unsigned().value())});
     }
     INFO(broker_.node());
-    stalls.check("noticed pauses", broker_.node(), pauses);
+    stalls.check("noticed pauses", broker_.node(), WaitKind::pause, pauses);
 }
 
 }  // namespace integration

@@ -27,6 +27,9 @@ struct Wait {
     Duration length{};
 };
 
+// A request passes through many threads of the broker, and each may wait for a CPU.
+enum class WaitKind { pause, request };
+
 struct JudgedWait {
     Duration length{};
     Duration limit{};
@@ -44,6 +47,7 @@ std::ostream& operator<<(std::ostream& out, const JudgedWait& wait);
 // The broker also has work to catch up with, and its threads can wait much longer for a CPU than
 // those do. So the kernel's account of the time that they ran or waited to run is added, but only
 // for the worst period: a paused node spins, and the sum would excuse a pause of any length.
+// For a request, the longest time that one of them waited to run is also a stall of its period.
 class StallWatch {
 public:
     StallWatch();
@@ -53,11 +57,11 @@ public:
     void watch(const harness::Broker& broker);
 
     // The one of these waits that has the smallest margin.
-    JudgedWait closest(const std::string& node, const std::vector<Wait>& waits,
+    JudgedWait closest(const std::string& node, WaitKind kind, const std::vector<Wait>& waits,
                        Duration limit) const;
     // Asserts that no wait exceeds the limit and its stalls, and prints the figures.
-    void check(const std::string& what, const std::string& node, const std::vector<Wait>& waits,
-               Duration limit = max_pause) const;
+    void check(const std::string& what, const std::string& node, WaitKind kind,
+               const std::vector<Wait>& waits, Duration limit = max_pause) const;
     // The same for the pause that a backup has recorded, which contains its instant.
     void check_recorded_pause(const std::string& node, hot_backup::Timestamp instant,
                               Duration pause) const;
@@ -67,19 +71,26 @@ private:
         hot_backup::Timestamp begin;
         hot_backup::Timestamp end;
         Duration stalls{};
-        Duration busy{};
+        Duration busy{};     // the sum for the broker's threads
+        Duration starved{};  // the longest wait of one of them for a CPU
     };
+    struct ThreadTimes {
+        Duration running{};
+        Duration waiting{};
+    };
+    using TimesByThread = std::map<std::string, ThreadTimes>;
     struct Node {
         pid_t process = 0;
-        std::map<std::string, Duration> busy_by_thread;
+        TimesByThread threads;
         std::vector<Period> periods;
     };
 
-    Duration stalls_between(const std::string& node, hot_backup::Timestamp begin,
+    static TimesByThread thread_times(pid_t process);
+    Duration stalls_between(const std::string& node, WaitKind kind, hot_backup::Timestamp begin,
                             hot_backup::Timestamp end) const;
     void sync_repeatedly(const std::stop_token& stop);
     void measure(const std::stop_token& stop);
-    void record(Period measured);
+    void record(const Period& of_machine);
 
     harness::TempDir files_;
     std::atomic<bool> is_syncing_ = false;
