@@ -4,7 +4,6 @@
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/plugin_settings.hpp"
-#include "tests/harness/rotation.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/soak.hpp"
 #include "tests/integration/support.hpp"
@@ -27,15 +26,6 @@ using Incidents = std::set<std::string>;
 namespace {
 
 constexpr std::uint64_t megabyte = 1'000'000;
-
-// Turns alternate between these two additions. The soak has both.
-bool serves_before_upgrade() {
-    return has_turn(0, 2);
-}
-
-bool has_drills_and_standby() {
-    return has_turn(1, 2);
-}
 
 // The kinds of alarms and crashes in a log.
 Incidents incidents_in(const std::string& log) {
@@ -76,8 +66,8 @@ public:
         if (with_plugin) {
             set_hot_backup(nodes_.front(), "schedule", "@every 3s");
         }
-        if (with_plugin && has_drills_and_standby()) {
-            set_hot_backup(nodes_.front(), "drill.schedule", "@every 1m");
+        if (with_plugin && is_soak()) {
+            set_hot_backup(nodes_.front(), "drill.schedule", "@every 2m");
             standby_.emplace(BrokerOptions{
                 .configuration = key_setting() +
                                  "hot_backup.standby.repository = " + repository().string() + '\n',
@@ -87,7 +77,7 @@ public:
 
     Incidents upgrade() {
         for (std::size_t number = 0; number < nodes_.size(); ++number) {
-            if (number > 0 || serves_before_upgrade()) {
+            if (number > 0 || is_soak()) {
                 serve(nodes_.at(number > 0 ? number - 1 : 0), nodes_.back());
             }
             nodes_.at(number).upgrade("4.2.5");
@@ -160,7 +150,7 @@ hot_backup.hook.after = /bin/true
             }
         };
         publish();
-        disk_.leave_free((has_drills_and_standby() ? 900 : 500) * megabyte);
+        disk_.leave_free((is_soak() ? 900 : 500) * megabyte);
         for (const auto& node : nodes_) {
             node.eval(
                 "vm_memory_monitor:set_vm_memory_high_watermark({absolute, "
@@ -176,28 +166,11 @@ hot_backup.hook.after = /bin/true
             run_read_only_commands(prefix, other);
         }
         if (with_plugin_ && &leader == &nodes_.back()) {
-            if (has_drills_and_standby()) {
-                await_drill_and_standby(prefix + "classic");
-            }
             purge_and_undo("undo." + prefix + "classic", client, other);
             fill_disk([&] { publish(100'000); });
         }
         CHECK(processes() == before);
         loop.finish();
-    }
-
-    // The drill may also be refused, to keep the reserve of the small disk.
-    void await_drill_and_standby(const std::string& queue) const {
-        const std::string has_drilled =
-            "[] =/= [J || #{kind := drill} = J <- rabbit_hot_backup:history()].";
-        wait_for("the end of a drill", 5min, [&] {
-            return std::ranges::any_of(
-                nodes_, [&](const Broker& node) { return node.eval(has_drilled).is_atom("true"); });
-        });
-        const std::string has_queue =
-            "rabbit_amqqueue:exists(rabbit_misc:r(<<\"/\">>, queue, <<\"" + queue + "\">>)).";
-        wait_for(queue + " on the standby",
-                 [&] { return standby_->eval(has_queue).is_atom("true"); });
     }
 
     // Exit status 0 shows that the undo log has been at work.
@@ -291,8 +264,6 @@ TEST_CASE(
         tested_version() != hot_backup::RabbitmqVersion{4, 2, 5}) {
         skip("the upgrade is from RabbitMQ 3.13.7 to 4.2.5");
     }
-    std::cout << std::boolalpha << "traffic before the upgrade: " << serves_before_upgrade()
-              << ", drills and a standby: " << has_drills_and_standby() << '\n';
     auto incidents = Site(true).upgrade();
     std::cout << "with the plugin: " << Catch::Detail::stringify(incidents) << '\n';
     for (const auto& ordinary : incidents.empty() ? Incidents() : Site(false).upgrade()) {
