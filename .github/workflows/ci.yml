@@ -18,7 +18,7 @@ jobs:
           - '^[a-h]'
           - '^i'
           - '^[j-r]'
-          - '^(s[b-z]|safety|sandbox)'
+          - '^(s[^a]|safety|sandbox)'
           - '^sanitized/'
           - '^[t-z]'
     uses: ./.github/workflows/tests.yml
