@@ -74,14 +74,14 @@ test('a pass advances the turn, and a failure keeps it', () => {
         suites: {a: {passedAt: 2, failed: false, turn: 8}, b: {...before, failed: true}, c: before}});
 });
 
-test('with ten minutes in each run, no suite is forgotten', () => {
+test('with 15 minutes in each run, ten runs forget no suite', () => {
     let record = NO_RECORD;
-    for (let run = 1; run <= 20; ++run) {
-        record = rotation.recordAfter(record, `commit ${run}`, play(record, `commit ${run}`, 10, REFERENCE), run);
+    for (let run = 1; run <= 10; ++run) {
+        record = rotation.recordAfter(record, `commit ${run}`, play(record, `commit ${run}`, 15, REFERENCE), run);
     }
     assert.deepEqual(namesOf(extended).filter(name => !(name in record.suites)), []);
 });
 
 test('a fast machine runs everything', () => {
-    assert.equal(play(NO_RECORD, 'a', 50, {cores: 4, slowness: 0.5}).size, extended.length);
+    assert.equal(play(NO_RECORD, 'a', 50, {cores: 2, slowness: 0.5}).size, extended.length);
 });
