@@ -7,6 +7,11 @@ set -u
 
 build=$1 row=$2 limit=$3
 shift 3
+# CI's rotation has run out of time. tests/runner/suites.sh leaves such a suite out of its log.
+if [ -n "${HOT_BACKUP_TEST_LAST_START:-}" ] && [ "$(date +%s)" -gt "$HOT_BACKUP_TEST_LAST_START" ]; then
+    echo "[suite postponed]"
+    exit 77
+fi
 # CI gives each suite its own turn, which selects its samples (tests/harness/rotation.hpp).
 if [ -n "${HOT_BACKUP_TEST_TURNS:-}" ]; then
     HOT_BACKUP_TEST_TURN=$(awk -v row="$row" '$1 == row { print $2 }' "$HOT_BACKUP_TEST_TURNS")

@@ -4,7 +4,7 @@ set -eu
 project=$(cd "$(dirname "$0")/../.." && pwd -P)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-unset HOT_BACKUP_SOAK HOT_BACKUP_TEST_RABBITMQ
+unset HOT_BACKUP_SOAK HOT_BACKUP_TEST_RABBITMQ HOT_BACKUP_TEST_LAST_START
 export XDG_CACHE_HOME="$work/cache"
 
 mkdir -p "$work/project/tests"
@@ -79,6 +79,11 @@ expect 1 FAILS=short 'Failed:' '  short'
 # A skipped case must run on the other broker, although that does not fit.
 expect 0 SKIPS=always 'Skipped, but run on another broker:' 'Not run this time: 1 suites'
 expect 1 'SKIPS=always always.debian' 'FAILED: with --strict no case may be left out'
+
+# A suite whose time has passed does not start, and is not in the log.
+HOT_BACKUP_TEST_LAST_START=1 sh tests/run.sh -R short > "$work/output" 2>&1 || true
+grep -q 'short .*Skipped' "$work/output"
+if grep 'Test: short' build/all.log; then exit 1; fi
 
 echo 'removed extended 1 0 1' >> tests/suites.txt
 expect 1 FAILS= '  rotation' '  removed (no pass on record)' '  always.debian (FAILED when it last ran)'

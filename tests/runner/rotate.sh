@@ -20,6 +20,9 @@ while [ -n "$batch" ]; do
     choose_batch
     [ -n "$batch" ] || break
 
+    # If the estimate was too low, the rest of the batch does not start. After the end, a batch has only suites that must run.
+    export HOT_BACKUP_TEST_LAST_START=
+    [ "$(date +%s)" -ge "$end" ] || HOT_BACKUP_TEST_LAST_START=$((end + 60))
     run_suites release extended "$batch"
     run_suites debug extended "$batch"
     previous=$batch

@@ -4,7 +4,7 @@
 const crypto = require('node:crypto');
 const table = require('./suite_table.js');
 
-// An estimate that is half too low then still ends within CI's limit.
+// The clock corrects the estimates after each batch.
 const LONGEST_BATCH_SECONDS = 20 * 60;
 // The first turns of the suites differ, so that their expensive turns do not coincide.
 const FIRST_TURNS = 1000;

@@ -49,6 +49,13 @@ build_suites() {
     cmake --build "build/$1" -j "$processors" --target $product $suites -- -k 0
 }
 
+# without_postponed CTEST_LOG: those suites have not run, so they have neither passed nor been skipped.
+without_postponed() {
+    awk '/^[0-9]+\/[0-9]+ Test: / { suite = $3 }
+        NR == FNR && /^\[suite postponed\]$/ { postponed[suite] }
+        NR > FNR && !(suite in postponed)' "$1" "$1"
+}
+
 # run_suites PRESET TIERS NAMES: builds and runs them. The log has the result.
 run_suites() {
     # After an error, tests would run on stale programs.
@@ -62,7 +69,7 @@ run_suites() {
     # Suites wait for much of their time, so each core has three slots.
     ctest --test-dir "build/$1" -R "$pattern" -j $((processors * 3)) --output-on-failure --no-label-summary && passed=yes || passed=no
     results=build/$1/Testing/Temporary/LastTest.log
-    sed "s|^[0-9]*/[0-9]* Test: |&$(prefix_of "$1")|" "$results" >> "$log"
+    without_postponed "$results" | sed "s|^[0-9]*/[0-9]* Test: |&$(prefix_of "$1")|" >> "$log"
     # ctest can also fail without a suite that did.
     if [ "$passed" = no ] && sh tests/summary.sh "$results" > /dev/null; then
         log_failure "$(prefix_of "$1")ctest"

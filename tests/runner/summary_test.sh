@@ -6,7 +6,7 @@ sample=$1
 project=$(cd "$(dirname "$0")/../.." && pwd -P)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-unset HOT_BACKUP_TEST_RABBITMQ HOT_BACKUP_TEST_TURN HOT_BACKUP_TEST_TURNS
+unset HOT_BACKUP_TEST_RABBITMQ HOT_BACKUP_TEST_TURN HOT_BACKUP_TEST_TURNS HOT_BACKUP_TEST_LAST_START
 
 log=$work/build/Testing/Temporary/LastTest.log
 printf '%s default 1 0 0\n' skipped partly failed late empty twice twice.debian node silent lacking turning > "$work/suites.txt"
