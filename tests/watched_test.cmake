@@ -83,7 +83,7 @@ function(add_watched_test name label seconds)
     math(EXPR backstop "${limit} + 60")
     set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${backstop} SKIP_RETURN_CODE 77)
     set_property(DIRECTORY PROPERTY watched_test_${name} ${label} ${seconds} ${ARGN})
-    if(NOT HOT_BACKUP_SANITIZE OR label STREQUAL unit)
+    if(NOT HOT_BACKUP_SANITIZE OR label STREQUAL "unit")
         schedule_suite(${name} ${row})
     endif()
 

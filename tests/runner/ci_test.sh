@@ -85,5 +85,5 @@ HOT_BACKUP_TEST_LAST_START=1 sh tests/run.sh -R short > "$work/output" 2>&1 || t
 grep -q 'short .*Skipped' "$work/output"
 if grep 'Test: short' build/all.log; then exit 1; fi
 
-echo 'removed extended 1 0 1' >> tests/suites.txt
-expect 1 FAILS= '  rotation' '  removed (no pass on record)' '  always.debian (FAILED when it last ran)'
+printf '%s 1 0 1\n' 'removed extended' 'forgotten core' >> tests/suites.txt
+expect 1 FAILS= 'FAILED: only suites of the extended tier may be omitted' '  rotation' '  removed (no pass on record)' '  always.debian (FAILED when it last ran)'

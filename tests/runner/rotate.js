@@ -97,6 +97,10 @@ function finish(log) {
     const omitted = table.suites().filter(row => !passed.has(row.name));
     console.log(omitted.length === 0 ? 'All suites have run.' : `Not run this time: ${omitted.length} suites`);
     for (const row of omitted) console.log(`  ${row.name} (${describe(entryOf(row))})`);
+    if (omitted.some(row => row.tier !== 'extended')) {
+        console.log('FAILED: only suites of the extended tier may be omitted');
+        process.exitCode = 1;
+    }
 }
 
 const [command, ...parameters] = process.argv.slice(2);
