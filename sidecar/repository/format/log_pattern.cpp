@@ -4,12 +4,24 @@
 #include "sidecar/base/pattern.hpp"
 
 namespace hot_backup {
+namespace {
 
-bool is_logged_by(const std::string& pattern, const QueueName& queue) try {
+// Nothing if the name exceeds the match limit.
+std::optional<bool> matches_queue(const std::string& pattern, const QueueName& queue) try {
     constexpr std::uint32_t match_limit = 10'000;
     return Pattern(pattern, {.most_steps = match_limit}).matches(queue.name);
 } catch (const Error&) {
-    return true;
+    return std::nullopt;
+}
+
+}  // namespace
+
+bool is_logged_by(const std::string& pattern, const QueueName& queue) {
+    return matches_queue(pattern, queue).value_or(true);
+}
+
+bool is_excluded_by(const std::string& pattern, const QueueName& queue) {
+    return !pattern.empty() && matches_queue(pattern, queue).value_or(false);
 }
 
 }  // namespace hot_backup

@@ -1,4 +1,5 @@
 // Logged removals: the events in the undo tables of an interval's backups.
+#include "sidecar/repository/format/log_pattern.hpp"
 #include "sidecar/undo/events/logged_messages.hpp"
 #include "sidecar/undo/events/witnesses.hpp"
 

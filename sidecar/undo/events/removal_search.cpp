@@ -2,6 +2,7 @@
 
 #include "sidecar/definitions/records.hpp"
 #include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/format/log_pattern.hpp"
 #include "sidecar/undo/events/removal_rules.hpp"
 #include "sidecar/undo/events/witnesses.hpp"
 

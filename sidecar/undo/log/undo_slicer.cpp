@@ -1,5 +1,6 @@
 #include "sidecar/undo/log/undo_slicer.hpp"
 
+#include "sidecar/repository/format/log_pattern.hpp"
 #include "sidecar/undo/log/classic_runs.hpp"
 
 #include <algorithm>

@@ -2,7 +2,6 @@
 
 #include "sidecar/base/big_endian.hpp"
 #include "sidecar/base/error.hpp"
-#include "sidecar/repository/format/log_pattern.hpp"
 
 namespace hot_backup {
 namespace {
@@ -26,10 +25,6 @@ std::string LoggedRemoval::id() const {
 
 std::string undo_removal_path(std::size_t number) {
     return std::string(message_log_kind) + "/undo-" + std::to_string(number);
-}
-
-bool is_excluded_by(const std::string& pattern, const QueueName& queue) {
-    return !pattern.empty() && is_logged_by(pattern, queue);
 }
 
 std::string encode_undo_table(const UndoTable& table) {

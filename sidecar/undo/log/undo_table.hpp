@@ -47,8 +47,6 @@ struct UndoTable {
     std::vector<UndoGap> gaps = {};
 };
 
-bool is_excluded_by(const std::string& pattern, const QueueName& queue);
-
 std::string encode_undo_table(const UndoTable& table);
 // Error failed: the bytes are not a table.
 UndoTable parse_undo_table(std::string_view bytes);

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/rabbitmq/queue/ra_config.hpp"
+#include "sidecar/repository/format/log_pattern.hpp"
 
 #include <algorithm>
 

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/file_limit.hpp"
 #include "sidecar/rabbitmq/queue/ra_config.hpp"
+#include "sidecar/repository/format/log_pattern.hpp"
 #include "sidecar/storage/target_file.hpp"
 #include "sidecar/undo/sweep/compaction.hpp"
 #include "sidecar/undo/sweep/discard_sweep.hpp"
