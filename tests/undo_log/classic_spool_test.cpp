@@ -1,6 +1,7 @@
 // What a compaction frees and a backup stores of classic queues, in orders of events that a test
 // cannot make a broker produce on demand.
 #include "sidecar/message_log/inventory.hpp"
+#include "sidecar/repository/format/log_pattern.hpp"
 #include "sidecar/undo/sweep/compaction.hpp"
 #include "tests/undo_log/disk_spool.hpp"
 
@@ -88,6 +89,27 @@ struct Tap : DiskSpool {
         }
     }
 
+    // One file has a record of each letter, and then a batch for each reference to one.
+    void publish_shared(std::string_view letters, std::string_view references) {
+        std::string records;
+        std::map<char, std::size_t> offsets;
+        for (const char letter : letters) {
+            offsets[letter] = records.size();
+            records += spool_record(std::string(32, '\0') + letter);
+        }
+        const auto size = records.size() / letters.size();
+        for (const char letter : references) {
+            const auto key = to_big_endian(next++, 8);
+            auto body = with_time('\x80' + to_big_endian(run, 7)) + key + to_big_endian(next, 8);
+            body += with_time(key);
+            append_long_string(body, to_big_endian(records.size() - offsets.at(letter), 8) +
+                                         to_big_endian(size, 8));
+            records += spool_record(body);
+        }
+        append_to(directory + '/' + std::to_string(file) + ".batches", records);
+        append_to(directory + '/' + std::to_string(++file) + ".marks", "");
+    }
+
     // It takes two seconds, in a window from second 2 to 100. With holes, it is from a recovery.
     void discard(std::uint64_t from, std::uint64_t end, std::uint64_t holes = 0) {
         std::string body = "\4";
@@ -130,6 +152,48 @@ TEST_CASE_METHOD(Tap, "a message is freed when an inventory or a backup proves t
     CHECK(back_up(10).empty());
     CHECK(causes_of_gaps(false).empty());
     CHECK(compact() == "f");
+}
+
+TEST_CASE_METHOD(Tap, "a shared message stays, once, until its last reference is freed") {
+    const auto copies_of = [&](char letter) {
+        const auto record = spool_record(std::string(32, '\0') + letter);
+        std::size_t copies = 0;
+        const LiveSpool live(directory, second(1));
+        for (const auto& batches : live.contents().batches) {
+            const auto bytes = live.contents().files.read(batches, 0, batches.size);
+            for (auto at = bytes.find(record); at != bytes.npos; at = bytes.find(record, at + 1)) {
+                ++copies;
+            }
+        }
+        return copies;
+    };
+    publish("a");
+    publish_shared("xyz", "xyzyz");
+    publish("b");
+    CHECK(compact() == "axyzyzb");
+    list(backlog, {{3, 7}});
+    CHECK(compact() == "zyzb");
+    CHECK(copies_of('x') == 0);
+    CHECK(copies_of('z') == 1);
+    list(purge, {{3, 7}});
+    CHECK(back_up(10) == "[3-6 = zyzb]");
+    list(backlog, {});
+    CHECK(compact().empty());
+    CHECK(copies_of('z') == 0);
+}
+
+TEST_CASE_METHOD(Tap, "a corrupt shared message is missing, and takes no other with it") {
+    const auto path = directory + '/' + std::to_string(file) + ".batches";
+    publish_shared("xy", "xyx");
+    std::fstream(path, std::ios::in | std::ios::out).seekp(spool_record_header + 32).put('?');
+    CHECK(compact() == "y");
+}
+
+TEST_CASE("a name that exceeds the match limit is not excluded") {
+    const std::string pattern = R"(^(\w+-?)+\.tmp$)";
+    CHECK(is_excluded_by(pattern, {"/", "a.tmp"}));
+    CHECK_FALSE(is_excluded_by(pattern, {"/", "payment_notifications_of_a_shop.up"}));
+    CHECK(is_logged_by(pattern, {"/", "payment_notifications_of_a_shop.up"}));
 }
 
 TEST_CASE_METHOD(Tap, "a purge keeps its messages until one backup has stored them") {

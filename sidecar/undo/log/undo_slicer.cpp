@@ -139,7 +139,9 @@ private:
         for (const auto& [run, ranges] : removal.keys) {
             const KeySet keys(ranges);
             for (const auto& [file, batch] : batches_.at(run)) {
-                at_most += keys.find(batch.first, batch.end) != nullptr ? batch.size : 0;
+                if (keys.find(batch.first, batch.end) != nullptr) {
+                    at_most += spool_.full_size(*file, batch);
+                }
             }
         }
         if (removal.head.removal.discard) {

@@ -10,6 +10,35 @@ namespace hot_backup {
 namespace {
 
 constexpr std::uint64_t undo_batch_header = 32;
+constexpr std::uint64_t references_flag = std::uint64_t{1} << 63;
+
+// An entry of a batch with references. Its term has the distance to a record, and that one's size.
+struct SharedReference {
+    std::uint64_t key = 0;
+    Timestamp time;
+    std::uint64_t offset = 0;
+    std::uint64_t size = 0;
+};
+
+// None if the batch is corrupt. Error failed: it is invalid.
+std::vector<SharedReference> read_references(DataDirectory& files, const DataFile& file,
+                                             const UndoBatch& batch) {
+    std::vector<SharedReference> references;
+    const auto body = read_spool_record(files, file, batch.offset);
+    for (FieldReader reader(body ? body->substr(undo_batch_header) : ""); !reader.at_end();) {
+        const auto entry = read_undo_entry(reader);
+        FieldReader term(entry.term);
+        const auto distance = term.number(8);
+        const auto size = term.number(8);
+        const bool precedes_batch = size <= distance && distance <= batch.offset;
+        if (!precedes_batch || size < spool_record_header + undo_batch_header) {
+            throw Error(ErrorCode::failed,
+                        "the undo log's file " + file.path + " has an invalid reference");
+        }
+        references.push_back({entry.key, entry.time, batch.offset - distance, size});
+    }
+    return references;
+}
 
 // Without a valid cursor, nothing counts as stored, and only a new spool as complete.
 UndoCursor read_undo_cursor(DataDirectory& files, Timestamp started) {
@@ -155,12 +184,17 @@ void UndoSpool::for_each_batch(const DataFile& file,
     while (const auto size = spool_record_size(files, file, offset)) {
         if (*size >= undo_batch_header) {
             FieldReader reader(files.read(file, offset + spool_record_header, undo_batch_header));
-            consume({.offset = offset,
-                     .size = spool_record_header + *size,
-                     .run = reader.number(8),
-                     .time = read_log_time(reader),
-                     .first = reader.number(8),
-                     .end = reader.number(8)});
+            const auto run = reader.number(8);
+            const bool is_shared_message = run == 0;
+            if (!is_shared_message) {
+                consume({.offset = offset,
+                         .size = spool_record_header + *size,
+                         .run = run & ~references_flag,
+                         .time = read_log_time(reader),
+                         .first = reader.number(8),
+                         .end = reader.number(8),
+                         .has_references = (run & references_flag) != 0});
+            }
         }
         offset += spool_record_header + *size;
     }
@@ -168,11 +202,52 @@ void UndoSpool::for_each_batch(const DataFile& file,
 
 void UndoSpool::for_each_entry(const DataFile& file, const UndoBatch& batch,
                                const std::function<void(const UndoEntry&)>& consume) const {
-    if (const auto body = read_spool_record(files, file, batch.offset)) {
+    if (batch.has_references) {
+        for (const auto& reference : read_references(files, file, batch)) {
+            const auto shared = read_spool_record(files, file, reference.offset);
+            if (shared && spool_record_header + shared->size() == reference.size) {
+                consume({reference.key, reference.time, shared->substr(undo_batch_header)});
+            }
+        }
+    } else if (const auto body = read_spool_record(files, file, batch.offset)) {
         for (FieldReader reader(body->substr(undo_batch_header)); !reader.at_end();) {
             consume(read_undo_entry(reader));
         }
     }
+}
+
+SharedRecords UndoSpool::shared_records(const DataFile& file, const UndoBatch& batch) const {
+    SharedRecords records;
+    if (batch.has_references) {
+        for (const auto& reference : read_references(files, file, batch)) {
+            records.emplace(reference.offset, reference.size);
+        }
+    }
+    return records;
+}
+
+std::uint64_t UndoSpool::full_size(const DataFile& file, const UndoBatch& batch) const {
+    auto total = batch.size;
+    for (const auto& [offset, size] : shared_records(file, batch)) {
+        total += size;
+    }
+    return total;
+}
+
+std::string UndoSpool::moved_record(const DataFile& file, const UndoBatch& batch,
+                                    std::uint64_t offset,
+                                    const std::map<std::uint64_t, std::uint64_t>& moved) const {
+    if (!batch.has_references) {
+        return std::string(files.read(file, batch.offset, batch.size));
+    }
+    std::string body(files.read(file, batch.offset + spool_record_header, undo_batch_header));
+    for (const auto& reference : read_references(files, file, batch)) {
+        append_big_endian(body, reference.key, 8);
+        append_log_time(body, reference.time);
+        const auto distance = offset - moved.at(reference.offset);
+        append_long_string(body, to_big_endian(distance, 8) + to_big_endian(reference.size, 8));
+    }
+    return spool_record(body);
 }
 
 std::optional<UndoSpool> open_undo_spool(DataDirectory& files,

@@ -68,7 +68,12 @@ struct UndoBatch {
     Timestamp time;           // all its messages had entered by then
     std::uint64_t first = 0;  // its keys are within this range
     std::uint64_t end = 0;
+    bool has_references = false;  // its entries refer to shared messages
 };
+
+// The records of large messages, which all queues share: their sizes by their offsets. Each is in
+// the file of the batches that refer to it, before those.
+using SharedRecords = std::map<std::uint64_t, std::uint64_t>;
 
 struct UndoSpool {
     DataDirectory& files;
@@ -83,9 +88,16 @@ struct UndoSpool {
     // Reads only the headers.
     void for_each_batch(const DataFile& file,
                         const std::function<void(const UndoBatch&)>& consume) const;
-    // A corrupt batch has no entries.
+    // A corrupt batch has no entries, and the entry of a corrupt shared message is omitted.
     void for_each_entry(const DataFile& file, const UndoBatch& batch,
                         const std::function<void(const UndoEntry&)>& consume) const;
+    SharedRecords shared_records(const DataFile& file, const UndoBatch& batch) const;
+    // Includes its shared messages.
+    std::uint64_t full_size(const DataFile& file, const UndoBatch& batch) const;
+    // The batch's record for this offset of another file. `moved` has the new offsets of its shared
+    // messages by their old ones.
+    std::string moved_record(const DataFile& file, const UndoBatch& batch, std::uint64_t offset,
+                             const std::map<std::uint64_t, std::uint64_t>& moved) const;
 };
 
 // `names` is a listing of `files`, and `started` the time when the spool was created. Nothing if a

@@ -45,6 +45,11 @@ private:
         Timestamp since;  // older batches are not needed
         Use use = Use::none;
     };
+    // What stays of one file.
+    struct Remainder {
+        std::vector<UndoBatch> batches;
+        SharedRecords shared;
+    };
 
     static constexpr std::uint64_t small_file = std::uint64_t{1} << 20;
 
@@ -75,7 +80,7 @@ private:
         for (const auto& file : spool_.batches) {
             spool_.for_each_batch(file, [&](const UndoBatch& batch) {
                 if (use_of(batch) == Use::discard) {
-                    shares_[batch.run] += batch.size;
+                    shares_[batch.run] += spool_.full_size(file, batch);
                 }
             });
         }
@@ -93,21 +98,18 @@ private:
 
     // A file that is mostly needed stays as it is, so a backlog is not copied again and again.
     void compact_batches(const DataFile& file) {
-        std::vector<UndoBatch> needed;
+        Remainder needed;
         std::uint64_t bytes = 0;
         std::uint64_t discarded = 0;
         spool_.for_each_batch(file, [&](const UndoBatch& batch) {
             const auto use = use_of(batch);
             if (use == Use::essential) {
-                needed.push_back(batch);
-                bytes += batch.size;
-            } else if (use == Use::discard && batch.size <= shares_[batch.run]) {
-                needed.push_back(batch);
-                discarded += batch.size;
-                shares_[batch.run] -= batch.size;
+                bytes += keep(file, batch, needed);
+            } else if (use == Use::discard && take_share(file, batch)) {
+                discarded += keep(file, batch, needed);
             }
         });
-        if (needed.empty()) {
+        if (needed.batches.empty()) {
             remove_tree(directory_ + '/' + file.path);
         } else if (file.size >= small_file && 2 * bytes + discarded >= file.size) {
             kept_ += file.size;
@@ -116,10 +118,32 @@ private:
         }
     }
 
-    void rewrite(const DataFile& file, const std::vector<UndoBatch>& needed) {
+    bool take_share(const DataFile& file, const UndoBatch& batch) {
+        const auto size = spool_.full_size(file, batch);
+        const bool fits = size <= shares_[batch.run];
+        shares_[batch.run] -= fits ? size : 0;
+        return fits;
+    }
+
+    // Returns the bytes that this adds.
+    std::uint64_t keep(const DataFile& file, const UndoBatch& batch, Remainder& needed) const {
+        needed.batches.push_back(batch);
+        auto added = batch.size;
+        for (const auto& [offset, size] : spool_.shared_records(file, batch)) {
+            added += needed.shared.emplace(offset, size).second ? size : 0;
+        }
+        return added;
+    }
+
+    void rewrite(const DataFile& file, const Remainder& needed) {
         auto& output = output_ ? *output_ : output_.emplace(directory_);
-        for (const auto& batch : needed) {
-            output.append(spool_.files.read(file, batch.offset, batch.size));
+        std::map<std::uint64_t, std::uint64_t> moved;
+        for (const auto& [offset, size] : needed.shared) {
+            moved.emplace(offset, output.size());
+            output.append(spool_.files.read(file, offset, size));
+        }
+        for (const auto& batch : needed.batches) {
+            output.append(spool_.moved_record(file, batch, output.size(), moved));
         }
         replaced_.push_back(file);
         if (output.size() >= 8 * small_file) {
