@@ -10,11 +10,11 @@ mkdir -p "$ebin" "$behaviours"
 # RabbitMQ's behaviours are only for the compiler. They are not shipped.
 "$erlc" +debug_info -o "$behaviours" "$plugin"/behaviours/*.erl
 
-# One call, because erlc takes longer to start than to compile. Our own behaviour comes before the modules that implement it.
-session=$plugin/src/session/rabbit_hot_backup_session.erl
-set -- "$@" "$session"
-for source in "$plugin"/src/*.erl "$plugin"/src/*/*.erl "$plugin"/management/*.erl "$plugin"/cli/*.erl "$plugin"/offline/*.erl; do
-    [ "$source" = "$session" ] || set -- "$@" "$source"
+# One call, because erlc takes longer to start than to compile. Our own behaviours come before the modules that implement them.
+for option in -l -L; do
+    for source in "$plugin"/src/*.erl "$plugin"/src/*/*.erl "$plugin"/management/*.erl "$plugin"/cli/*.erl "$plugin"/offline/*.erl; do
+        [ -z "$(grep "$option" '^-callback ' "$source")" ] || set -- "$@" "$source"
+    done
 done
 exec "$erlc" +debug_info +deterministic +warn_missing_spec +warn_unused_import \
     -pa "$behaviours" -pa "$ebin" -o "$ebin" "$@"

@@ -17,8 +17,8 @@
 broker_test_() ->
     Cases = [fun off_by_default/0, fun short_lived_queues/0, fun emptiness/0, fun hibernation/0,
              fun new_pattern/0, fun released_wals/0, fun stalled_writer/0, fun failed_write/0,
-             fun killed_processes/0, fun full_spool/0, fun low_disk/0, fun restarts/0,
-             fun invalid_pattern/0, fun disabling/0, fun unusable_spool/0,
+             fun killed_processes/0, fun full_spool/0, fun stale_allowance/0, fun low_disk/0,
+             fun restarts/0, fun invalid_pattern/0, fun disabling/0, fun unusable_spool/0,
              fun reset_while_stalled/0],
     {setup, fun start/0, fun({Vms, _}) -> hot_backup_vms:stop(Vms) end,
      fun({_, Broker}) ->
@@ -140,13 +140,22 @@ released_wals() ->
 
 stalled_writer() ->
     release(),
+    %% A job leaves the log 32.5 MiB.
+    {_, Limit} = rabbit_hot_backup_memory:usage(),
+    Lease = rabbit_hot_backup_memory:lease(Limit - (65 bsl 19)),
+    eventually(fun() -> element(1, rabbit_hot_backup_memory:usage()) >= Limit - (65 bsl 19) end),
     true = erlang:suspend_process(whereis(?WRITER)),
     publish(<<"a.classic">>, 50, 1 bsl 20),
-    ?assertMatch(#{dropping := true}, ?LOG:status()),
+    ?assertMatch(#{dropping := true, dropped := 18}, ?LOG:status()),
+    ok = rabbit_hot_backup_memory:end_lease(Lease),
     roll_over(),
     ?assertMatch([_, _], [Path || #{wal := Path} <- seal()]),
     true = erlang:resume_process(whereis(?WRITER)),
     eventually(fun() -> runs(<<"a.classic">>) =:= [{32, 50, 0}] end),
+    eventually(fun() -> rabbit_hot_backup_memory:usage() =:= {0, Limit} end),
+    ?assertMatch(#{dropping := true}, ?LOG:status()),
+    release(),
+    ?assertMatch(#{dropping := false, dropped := 0}, ?LOG:status()),
     {ok, _} = rabbit_amqqueue:purge(record(<<"a.classic">>)).
 
 failed_write() ->
@@ -175,6 +184,18 @@ killed_processes() ->
     exit(Queue, kill),
     eventually(fun() -> pid(<<"a.classic">>) =/= Queue end),
     ?assertMatch([{_, _, ?ENDED}, {0, 0, ?FRESH}], runs(<<"a.classic">>)).
+
+%% The allowance is a total, so it holds however late the writer gets to the messages.
+stale_allowance() ->
+    release(),
+    set(max_spool, 1000000),
+    true = erlang:suspend_process(whereis(?WRITER)),
+    lists:foreach(fun(Limit) -> publish(<<"a.classic">>, 30, 50000), set(max_spool, Limit) end,
+                  [1000001, 1000002, 1000003]),
+    true = erlang:resume_process(whereis(?WRITER)),
+    ?assertMatch([{Stored, _, _}] when Stored > 15 andalso Stored < 25, runs(<<"a.classic">>)),
+    set(max_spool, null),
+    assert_logging().
 
 full_spool() ->
     release(),

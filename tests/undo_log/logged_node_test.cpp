@@ -21,11 +21,13 @@ constexpr std::size_t large = 50'000;
 
 // A backed-up node whose undo log works, and a new queue on it.
 struct Logged {
-    harness::Broker& node = harness::shared_broker();
+    harness::Broker& node;
     std::string queue;
     std::size_t published = 0;
 
-    explicit Logged(const std::string& type = "classic") {
+    explicit Logged(const std::string& type = "classic",
+                    harness::Broker& broker = harness::shared_broker())
+        : node(broker) {
         if (node.version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
             harness::skip("the undo log requires RabbitMQ 3.13");
         }
@@ -36,6 +38,7 @@ struct Logged {
         await_working();
         client().declare_queue(queue, {.arguments = {{"x-queue-type", {type}}}});
         run("create");
+        await_status("#{dropping := false, gap := none}");
     }
 
     AmqpClient client() const { return AmqpClient(node.amqp_port()); }
@@ -54,8 +57,22 @@ struct Logged {
 
     void await_status(const std::string& pattern) const { harness::await_undo_log(node, pattern); }
     // A spool has a size once its writer has started.
-    void await_working() const {
-        await_status("#{problem := none, dropping := false, spool_bytes := B} when B > 0");
+    void await_working() const { await_status("#{problem := none, spool_bytes := B} when B > 0"); }
+
+    void await_memory(const std::string& pattern) const {
+        const auto test =
+            "case rabbit_hot_backup_memory:usage() of " + pattern + " -> true; _ -> false end.";
+        wait_for("memory use of " + pattern, [&] { return node.eval(test).is_atom("true"); });
+    }
+    // As if the node were at its watermark, but without the alarm.
+    void exhaust_memory() const {
+        node.eval(
+            "register(job, spawn(fun() -> rabbit_hot_backup_memory:lease(1 bsl 30),"
+            "                             receive done -> ok end end)).");
+        await_memory("{Used, Limit} when Used > Limit");
+    }
+    void await_log(const std::string& text) const {
+        wait_for(text, [&] { return node.log().find(text) != std::string::npos; });
     }
 
     // Each body begins with its number.
@@ -398,9 +415,108 @@ TEST_CASE_METHOD(Logged, "an excluded queue has no tap, and no proof") {
     publish(4);
     purge();
     CHECK_THAT(run("undo " + queue, 1), Contains("undo_log.exclude"));
-    set_hot_backup(node, "undo_log.exclude", "none");
+    // The queue's name exceeds the match limit of this pattern.
+    set_hot_backup(node, "undo_log.exclude", R"(^((\w*)*)*-?(\w*)*(\w*)*\W)");
     wait_for("the tap", [&] { return is_tapped(); });
+    run("create");
     require_exact_undo();
+    set_hot_backup(node, "undo_log.exclude", "none");
+}
+
+TEST_CASE_METHOD(Logged, "a fanout of 20 MB to 60 queues is stored once, and drops nothing") {
+    set_hot_backup(node, "undo_log.max_spool", "64MiB");
+    await_status("#{max_spool := 67108864}");
+    auto publisher = client();
+    const auto name = [&](int number) { return queue + '.' + std::to_string(number); };
+    for (int number = 0; number < 60; ++number) {
+        publisher.declare_queue(name(number));
+        publisher.bind_queue(name(number), "amq.fanout", "");
+    }
+    run("create");
+    node.eval("sys:suspend(rabbit_hot_backup_undo_writer).");
+    for (int number = 0; number < 40; ++number) {
+        publisher.publish("amq.fanout", "", std::to_string(number) + std::string(500'000, ' '));
+    }
+    await_memory("{Used, _} when Used > 20000000, Used < 22000000");
+    node.eval("sys:resume(rabbit_hot_backup_undo_writer).");
+    await_memory("{0, _}");
+    await_status("#{dropped := 0, spool_bytes := B} when B > 20000000, B < 30000000");
+    publisher.purge_queue(name(30));
+    run("undo " + name(30));
+    for (int number = 0; number < 40; ++number) {
+        REQUIRE(publisher.get(name(30)) == std::to_string(number) + std::string(500'000, ' '));
+    }
+    set_hot_backup(node, "undo_log", "false");
+    await_status("off");
+    for (int number = 0; number < 60; ++number) {
+        publisher.delete_queue(name(number));
+    }
+}
+
+TEST_CASE_METHOD(Logged, "no memory stays counted for unacknowledged messages or a killed queue") {
+    auto consumer = client();
+    consumer.consume(queue, 0);
+    publish(20, large);
+    await_memory("{0, _}");
+    await_status("#{spool_bytes := B} when B > 1000000");
+    const auto process = harness::lookup_queue("/", queue) + "Pid = amqqueue:get_pid(Q),";
+    wait_for("a tap that holds a message", [&] {
+        client().publish("", queue, std::string(large, ' '));
+        return node
+            .eval(process + "sys:suspend(Pid), {Used, _} = rabbit_hot_backup_memory:usage()," +
+                  "case Used > 0 of true -> exit(Pid, kill); false -> sys:resume(Pid) end.")
+            .is_atom("true");
+    });
+    await_memory("{0, _}");
+}
+
+// These cases have a node of their own, because gaps start only one backup in five minutes.
+TEST_CASE("dropped messages are counted and reported, and one backup closes the gap") {
+    harness::Broker broker;
+    Logged logged("classic", broker);
+    const auto backups = logged.backups();
+    const auto drop = [&](std::size_t messages) {
+        logged.exhaust_memory();
+        broker.eval("sys:suspend(rabbit_hot_backup_schedule).");
+        logged.publish(messages / 2);
+        logged.publish(messages - messages / 2, large);
+        broker.eval("job ! done, sys:resume(rabbit_hot_backup_schedule).");
+    };
+    drop(7);
+    logged.await_log("the undo log is incomplete: it drops messages");
+    logged.await_log("closed the gap in the undo log, which had dropped 7 messages");
+    CHECK(logged.backups() == backups + 1);
+    logged.purge();
+    logged.run("undo " + logged.queue);
+    logged.expect(0, 7);
+
+    drop(5);
+    logged.await_status("#{gap := ended}");
+    // Makes the schedule look now.
+    broker.eval("rabbit_hot_backup_schedule ! look, sys:get_state(rabbit_hot_backup_schedule).");
+    CHECK_THAT(logged.shell("rabbitmq-hot-backup check || true"),
+               Contains("the undo log is dropping records (5 messages so far)"));
+    const auto log = broker.log();
+    CHECK(log.find("a log has a gap") == log.rfind("a log has a gap"));
+    logged.run("create");
+    logged.await_status("#{dropping := false, dropped := 0}");
+}
+
+TEST_CASE("a backup follows the migration to Khepri, so a later purge is undone") {
+    if (harness::metadata_stores().size() < 2) {
+        harness::skip("this release has only one metadata store");
+    }
+    harness::Broker broker({.metadata_store = "mnesia"});
+    Logged logged("classic", broker);
+    logged.publish(10, large);
+    logged.await_status("#{spool_bytes := B} when B > 500000");
+    broker.eval("ok = rabbit_feature_flags:enable(khepri_db).", 2min);
+    logged.await_log("the undo log is incomplete: it was interrupted");
+    logged.await_log("closed the gap in the undo log");
+    logged.publish(7);
+    logged.purge();
+    logged.run("undo " + logged.queue);
+    logged.expect(0, 17);
 }
 
 TEST_CASE_METHOD(Logged, "a full spool or a stalled writer drops messages, which undo reports") {

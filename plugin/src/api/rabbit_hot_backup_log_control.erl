@@ -27,6 +27,10 @@ boot() ->
 -spec boot(log()) -> ok.
 boot(Log) ->
     IsBoot = rabbit_hot_backup_log_compat:is_before_recovery(),
+    ok = case IsBoot of
+             true -> rabbit_hot_backup_log:forget(module(Log));
+             false -> ok
+         end,
     case IsBoot andalso rabbit_hot_backup_approval:applies() andalso settings(Log, approved()) of
         #{} = Settings -> configure(Log, Settings);
         _ -> ok
@@ -42,7 +46,8 @@ approved() ->
 -spec cleanup() -> ok.
 %% Runs when the plugin is disabled, but not at a shutdown.
 cleanup() ->
-    for_each_log(fun(Log) -> configure(Log, off) end).
+    ok = for_each_log(fun(Log) -> configure(Log, off) end),
+    rabbit_hot_backup_memory:close(jobs).
 
 -spec for_each_log(fun((log()) -> term())) -> ok.
 for_each_log(Step) ->
@@ -72,6 +77,7 @@ refresh() ->
 -spec init([]) -> {ok, state()}.
 init([]) ->
     self() ! check,
+    _ = rabbit_hot_backup_memory:open(jobs),
     {ok, maps:from_list([{Log, none} || Log <- ?LOGS])}.
 
 -spec handle_call(refresh, gen_server:from(), state()) -> {reply, ok, state()}.
@@ -85,53 +91,53 @@ handle_cast(_, Logged) ->
 -spec handle_info(term(), state()) -> {noreply, state()}.
 handle_info(check, Logged) ->
     _ = erlang:send_after(?INTERVAL, self(), check),
+    ok = rabbit_hot_backup_memory:update_limit(),
     {noreply, maps:map(fun check/2, Logged)};
 handle_info({check_taps, Log}, Logged) ->
-    _ = guarded(fun() -> check_taps(Log) end),
+    _ = guarded(fun() -> (module(Log)):check_taps() end),
     {noreply, Logged};
 handle_info(_, Logged) ->
     {noreply, Logged}.
 
 -spec check(log(), Logged :: problem()) -> problem().
 check(Log, Logged) ->
-    Before = taps(Log),
+    Before = rabbit_hot_backup_log:taps(module(Log)),
     Apply = fun() -> configure(Log, settings(Log, rabbit_hot_backup_parameter:read())) end,
     Failure = guarded(Apply),
     %% A declaration that was in progress has missed both the decorator and the list of queues.
-    _ = case taps(Log) of
+    _ = case rabbit_hot_backup_log:taps(module(Log)) of
             Before -> ok;
             _ -> erlang:send_after(?INTERVAL, self(), {check_taps, Log})
         end,
-    Problem = case {Failure, status(Log)} of
-                  {none, #{problem := none, dropping := true}} ->
-                      <<"the spool is full, or its disk is slow or low on space">>;
-                  {none, #{problem := Reported}} -> Reported;
+    Problem = case Failure of
+                  none -> problem(status(Log));
                   _ -> Failure
               end,
     ok = log(Log, Problem, Logged),
     Problem.
 
+-spec problem(Status :: map() | off) -> problem().
+problem(#{problem := none, dropping := true}) ->
+    <<"it drops messages, because the spool is full, its disk is slow or low on space, or the "
+      "node is low on memory">>;
+problem(#{problem := none, gap := Gap}) when Gap =/= none ->
+    <<"it was interrupted">>;
+problem(#{problem := Reported}) ->
+    Reported;
+problem(off) ->
+    none.
+
+-spec module(log()) -> module().
+module(message_log) -> rabbit_hot_backup_message_log;
+module(undo_log) -> rabbit_hot_backup_undo_log.
+
 -spec configure(log(), map() | off | invalid) -> ok.
 configure(_, invalid) -> ok;
-configure(message_log, Settings) -> rabbit_hot_backup_message_log:configure(Settings);
-configure(undo_log, Settings) -> rabbit_hot_backup_undo_log:configure(Settings).
+configure(Log, Settings) -> rabbit_hot_backup_log:configure(module(Log), Settings).
 
 -spec status(log()) -> map() | off.
-status(message_log) -> rabbit_hot_backup_message_log:status();
-status(undo_log) -> rabbit_hot_backup_undo_log:status().
-
--spec check_taps(log()) -> term().
-check_taps(message_log) -> rabbit_hot_backup_message_log:check_taps();
-check_taps(undo_log) -> rabbit_hot_backup_undo_log:check_taps().
-
--spec taps(log()) -> term().
-%% Changes whenever taps are installed in existing queues.
-taps(Log) ->
-    case status(Log) of
-        #{pattern := Pattern} -> {Pattern, whereis(rabbit_hot_backup_tap_writer)};
-        #{exclude := Pattern} -> {Pattern, whereis(rabbit_hot_backup_undo_writer)};
-        off -> off
-    end.
+status(Log) ->
+    rabbit_hot_backup_log:status(module(Log)).
 
 -spec settings(log(), rabbit_hot_backup_parameter:parameter()) -> map() | off | invalid.
 %% A promoted standby appears to be `waiting` while its state cannot be read, as during a boot.

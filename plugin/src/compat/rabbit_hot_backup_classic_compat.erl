@@ -3,7 +3,7 @@
 -module(rabbit_hot_backup_classic_compat).
 
 -export([is_hibernating/1, count/2, sync/2, sync_stores/2, with_lanes/3]).
--export([can_read_memory/0, list_memory/2, read_memory/4, encode/1]).
+-export([can_read_memory/0, list_memory/2, read_memory/4, encode/1, store_id/1]).
 -export([contents/1, next_sequences/1, sizes/1, added/2, may_hold/1, inventory/3]).
 -export([departures/3, persistent/1, keys_before_head/1]).
 
@@ -137,6 +137,11 @@ take_bytes(_, _) ->
 %% Encodes a message as the queue would store it. A large body is not copied.
 encode(Message) ->
     erlang:term_to_iovec(mc:prepare(store, Message)).
+
+-spec store_id(Message :: term()) -> binary() | undefined.
+%% The same in all classic queues that a message is routed to, which store it once under this ID.
+store_id(Message) ->
+    mc:get_annotation(id, Message).
 
 -spec fields(tuple()) -> {Ready :: [tuple()], Unacknowledged :: map(), Threshold :: sequence()}.
 fields(Lane) ->

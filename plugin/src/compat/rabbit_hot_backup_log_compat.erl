@@ -2,8 +2,8 @@
 %% rules stated in rabbit_hot_backup_compat apply here too.
 -module(rabbit_hot_backup_log_compat).
 
--export([unsupported/0, unsupported/1, is_before_recovery/0, disk_headroom/0]).
--export([start_child/3, stop_child/1]).
+-export([name/1, unsupported/0, unsupported/1, is_before_recovery/0, disk_headroom/0]).
+-export([start_child/4, stop_child/1]).
 -export([add_decorator/2, remove_decorator/1, is_declaration/1, queues/0, durable_queues/0]).
 -export([describe/1, inspect/1, delivery/1, record/1, declaration/1]).
 -export([ra_system/0, members/0, member_uid/1, member_index/1]).
@@ -13,6 +13,10 @@
 -type queue() :: {classic, rabbit_hot_backup_compat:queue(), Local :: pid()}
                | {quorum, rabbit_hot_backup_compat:queue(), {Member :: atom(), [node()]}}
                | other.
+
+-spec name(message_log | undo_log) -> binary().
+name(message_log) -> <<"the message log">>;
+name(undo_log) -> <<"the undo log">>.
 
 -spec unsupported() -> Reason :: binary() | none.
 %% Both logs have the same requirements. `setup` asks this of every member, also of version 1.2.0.
@@ -30,8 +34,7 @@ unsupported(Log) ->
                 error:{turned_off, Why} -> Why
             end;
         false ->
-            Name = case Log of message_log -> "the message log"; undo_log -> "the undo log" end,
-            iolist_to_binary([Name, " requires RabbitMQ 3.13 or later, but this node runs ",
+            iolist_to_binary([name(Log), " requires RabbitMQ 3.13 or later, but this node runs ",
                               Version])
     end.
 
@@ -47,18 +50,18 @@ disk_headroom() ->
         _ -> unknown
     end.
 
--spec start_child(module(), Argument :: term(), Shutdown :: pos_integer()) -> ok.
+-spec start_child(Name :: atom(), module(), Argument :: term(), Shutdown :: pos_integer()) -> ok.
 %% Starts a registered gen_server that outlives the queues: plugins stop before RabbitMQ, and Ra
 %% after it. The failure of a temporary child does not affect its supervisor.
-start_child(Module, Argument, Shutdown) ->
-    Start = {gen_server, start_link, [{local, Module}, Module, Argument, []]},
-    {ok, _} = supervisor:start_child(ra_sup, #{id => Module, start => Start, modules => [Module],
+start_child(Name, Module, Argument, Shutdown) ->
+    Start = {gen_server, start_link, [{local, Name}, Module, Argument, []]},
+    {ok, _} = supervisor:start_child(ra_sup, #{id => Name, start => Start, modules => [Module],
                                                restart => temporary, shutdown => Shutdown}),
     ok.
 
--spec stop_child(module()) -> ok.
-stop_child(Module) ->
-    _ = supervisor:terminate_child(ra_sup, Module),
+-spec stop_child(Name :: atom()) -> ok.
+stop_child(Name) ->
+    _ = supervisor:terminate_child(ra_sup, Name),
     ok.
 
 %% ------------------------------------------------------------------

@@ -2,7 +2,7 @@
 %% while the process is stalled.
 -module(rabbit_hot_backup_log_health).
 
--export([new/1, report/2, read/2, keeps_up/1]).
+-export([new/1, report/2, read/2]).
 
 -export_type([report/0]).
 
@@ -10,8 +10,6 @@
 
 %% Seconds without a report after which a process counts as stalled.
 -define(STALLED, 30).
-%% Marks are never dropped, so a stalled writer is replaced when its mailbox is this long.
--define(LONGEST_MAILBOX, 200000).
 
 -spec new(Process :: atom()) -> ok.
 new(Process) ->
@@ -22,25 +20,13 @@ report(Process, Report) ->
     true = ets:insert(Process, {report, erlang:monotonic_time(second), Report}),
     ok.
 
--spec keeps_up(Writer :: atom()) -> boolean().
-keeps_up(Writer) ->
-    Pid = whereis(Writer),
-    case is_pid(Pid) andalso process_info(Pid, message_queue_len) of
-        {_, Length} -> Length < ?LONGEST_MAILBOX;
-        _ -> false
-    end.
-
 -spec read(Spool :: atom(), Writer :: atom()) -> report().
-%% The spool's report, with the writer's faults.
+%% The spool's report, with the writer's problem.
 read(Spool, Writer) ->
-    OfSpool = read(Spool),
-    OfWriter = read(Writer),
-    Problem = case OfSpool of
-                  #{problem := none} -> map_get(problem, OfWriter);
-                  #{problem := Reported} -> Reported
-              end,
-    IsDropping = maps:get(dropping, OfSpool, false) orelse maps:get(dropping, OfWriter, false),
-    OfSpool#{problem := Problem, dropping => IsDropping}.
+    case read(Spool) of
+        #{problem := none} = Report -> Report#{problem := map_get(problem, read(Writer))};
+        Report -> Report
+    end.
 
 -spec read(Process :: atom()) -> report().
 read(Process) ->

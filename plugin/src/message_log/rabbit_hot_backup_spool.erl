@@ -4,19 +4,20 @@
 %% A full spool keeps what it has and drops what is new, so that the gap is one period.
 -module(rabbit_hot_backup_spool).
 
--behaviour(gen_server).
+-behaviour(rabbit_hot_backup_log_spool).
 
--export([configure/1, list/1, release/3]).
--export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
+-export([list/1, release/3]).
+-export([new/1, open/2, tend/1, fail/2, handle/2, answer/2]).
 
 -record(state, {limit :: pos_integer(),
                 settings :: map() | recorded,
                 started = none :: integer() | none,
                 configs = #{} :: #{Uid :: binary() => true},
-                next_wal = [] :: [binary()],
+                configs_due :: integer(),
                 %% The links that count towards the size: Ra has deleted their WALs.
                 kept = [] :: [binary()],
-                releasable = unsealed :: [binary()] | unsealed,
+                %% The time and the files of the last seal.
+                releasable = unsealed :: {integer(), [binary()]} | unsealed,
                 usage = #{} :: #{spool_bytes => integer(), dropping => boolean()},
                 %% Whether files were dropped since the last release.
                 dropped = false :: boolean()}).
@@ -24,79 +25,59 @@
 -define(FILES, rabbit_hot_backup_spool_files).
 -define(LINKS, rabbit_hot_backup_raft_links).
 
-%% In milliseconds: how often it checks for a rollover.
--define(POLL, 100).
-%% In polls: how often it measures the spool, and lists the members.
--define(SCAN, 10).
--define(MEMBERS, 100).
+%% In milliseconds: how often it lists the members.
+-define(CONFIGS_INTERVAL, 10000).
 %% The spool stops growing this far above disk_free_limit, or two WALs if that is more, and is
 %% emptied at half of it.
 -define(RESERVE, (256 bsl 20)).
 %% Marks are written to a full spool too. This far above the limit, it loses files.
 -define(EXCESS, (256 bsl 20)).
 
--spec configure(Settings :: map()) -> ok | {error, binary()}.
-configure(Settings) ->
-    call({configure, Settings}, 2000).
-
 -spec list(timeout()) ->
           {ok, Started :: integer(), Files :: [map()], Uids :: [binary()]} | {error, binary()}.
 %% Links any new files, then lists the spool.
 list(Timeout) ->
-    call(list, Timeout).
+    rabbit_hot_backup_log_spool:call(?MODULE, list, Timeout).
 
 -spec release(Files :: [term()], Uids :: [term()], Cursor :: binary()) -> ok | {error, binary()}.
 release(Files, Uids, Cursor) ->
-    call({release, Files, Uids, Cursor}, 10000).
-
--spec call(term(), timeout()) -> term().
-call(Request, Timeout) ->
-    try
-        gen_server:call(?MODULE, Request, Timeout)
-    catch
-        exit:_ -> {error, <<"the spool of the message log does not respond">>}
-    end.
+    rabbit_hot_backup_log_spool:call(?MODULE, {release, Files, Uids, Cursor}, 10000).
 
 %% ------------------------------------------------------------------
 
--spec init(Settings :: map()) -> {ok, #state{}}.
-init(#{max_spool := Limit} = Settings) ->
-    process_flag(trap_exit, true),
-    _ = monitor(process, rabbit_sup),
-    ok = rabbit_hot_backup_log_health:new(?MODULE),
-    self() ! {poll, 0},
-    {ok, #state{limit = Limit, settings = Settings}}.
+-spec new(Settings :: map()) -> #state{}.
+new(#{max_spool := Limit} = Settings) ->
+    #state{limit = Limit, settings = Settings, configs_due = erlang:monotonic_time(millisecond)}.
 
--spec handle_call(term(), gen_server:from(), #state{}) -> {reply, term(), #state{}}.
-handle_call(Request, _, State) ->
-    try answer(Request, State) of
-        {Reply, Next} -> {reply, Reply, Next}
-    catch
-        throw:{problem, Problem} -> {reply, {error, Problem}, State}
-    end.
+-spec open(Started :: integer(), #state{}) -> #state{}.
+open(Started, State) ->
+    State#state{started = Started,
+                configs = maps:from_list([{Uid, true} || Uid <- ?LINKS:configs(message_log)])}.
+
+-spec fail(Problem :: binary(), #state{}) -> #state{}.
+fail(_, State) ->
+    State.
 
 -spec answer(term(), #state{}) -> {term(), #state{}}.
-answer({configure, #{max_spool := Limit} = Settings}, #state{limit = Limit} = State) ->
-    {ok, State#state{settings = Settings}};
-answer({configure, #{max_spool := Limit} = Settings}, State) ->
-    {ok, scan([], State#state{limit = Limit, settings = Settings, kept = []})};
 answer(list, State) ->
-    Next = scan([fun link_configs/1], open(State)),
+    {Next, _} = attempt(fun link_configs/1, {State, []}),
     Wals = [#{wal => Path, name => list_to_binary(Name)}
             || {_, {Name, _}, Path} <- ?LINKS:wals(message_log)],
     Taps = [#{tap => Path, number => Number} || {Number, Path} <- closed(taps())],
     Releasable = [Path || #{wal := Path} <- closed(Wals)] ++ [Path || #{tap := Path} <- Taps],
     {{ok, Next#state.started, Wals ++ Taps, maps:keys(Next#state.configs)},
-     Next#state{releasable = Releasable}};
+     Next#state{releasable = {os:system_time(microsecond), Releasable}}};
 answer({release, _, _, _}, #state{releasable = unsealed} = State) ->
     {{error, <<"the message log was restarted during the backup">>}, State};
-answer({release, Files, Uids, Cursor}, #state{configs = Configs} = State) ->
+answer({release, Files, Uids, Cursor}, #state{releasable = {Sealed, Releasable}} = State) ->
+    #state{configs = Configs} = State,
     ok = ?FILES:write(message_log, "cursor", Cursor),
-    Stored = [Path || Path <- State#state.releasable, lists:member(Path, Files)],
+    ok = rabbit_hot_backup_log_gap:close(message_log, Sealed),
+    Stored = [Path || Path <- Releasable, lists:member(Path, Files)],
     Obsolete = [?LINKS:config(message_log, Uid) || Uid <- Uids, is_map_key(Uid, Configs)],
     lists:foreach(fun prim_file:delete/1, Stored ++ Obsolete),
-    Released = State#state{releasable = [], configs = maps:without(Uids, Configs), dropped = false},
-    {ok, scan([], Released)}.
+    {ok, State#state{releasable = {Sealed, []}, configs = maps:without(Uids, Configs),
+                     dropped = false}}.
 
 -spec taps() -> [{pos_integer(), Path :: binary()}].
 taps() ->
@@ -106,52 +87,30 @@ taps() ->
 closed([]) -> [];
 closed(Files) -> lists:droplast(Files).
 
--spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
-handle_cast(_, State) ->
-    {noreply, State}.
-
--spec handle_info(term(), #state{}) -> {noreply, #state{}} | {stop, shutdown, #state{}}.
-handle_info({poll, Count}, #state{next_wal = Next} = State) ->
-    _ = erlang:send_after(?POLL, self(), {poll, Count + 1}),
-    HasRolledOver = ?FILES:total_bytes(Next) > 0,
-    if
-        Count rem ?MEMBERS =:= 0 -> {noreply, scan([fun link_configs/1], State)};
-        Count rem ?SCAN =:= 0; HasRolledOver -> {noreply, scan([], State)};
-        true -> {noreply, State}
-    end;
-handle_info({expect, Member, _} = Expectation, #state{configs = Configs} = State) ->
+-spec handle(term(), #state{}) -> #state{}.
+handle({configure, #{max_spool := Limit} = Settings}, #state{limit = Limit} = State) ->
+    State#state{settings = Settings};
+handle({configure, #{max_spool := Limit} = Settings}, State) ->
+    State#state{limit = Limit, settings = Settings, kept = []};
+handle({expect, Member, _} = Expectation, #state{configs = Configs} = State) ->
     Link = fun(Known) -> link_config(rabbit_hot_backup_log_compat:member_uid(Member), Known) end,
     {Next, Problems} = attempt(Link, {State, []}),
     case Problems =:= [] andalso map_size(Next#state.configs) =:= map_size(Configs) of
         true -> ?LINKS:expect_again(Expectation);
         false -> ok
     end,
-    {noreply, Next};
-handle_info({'DOWN', _, _, {rabbit_sup, _}, _}, State) ->
-    {stop, shutdown, State};
-handle_info(_, State) ->
-    {noreply, State}.
-
--spec terminate(term(), #state{}) -> term().
-terminate(_, State) ->
-    ?FILES:exists(message_log) andalso attempt(fun link_wals/1, {State, []}).
+    Next;
+handle(_, State) ->
+    State.
 
 %% ------------------------------------------------------------------
 
--spec scan(ExtraSteps :: [fun((#state{}) -> #state{})], #state{}) -> #state{}.
-%% A step that fails does not prevent the others: the limits apply even if nothing can be linked.
-scan(Extra, State) ->
-    Steps = [fun link_wals/1, fun limit/1, fun record_settings/1 | Extra],
-    {Next, Problems} = case attempt(fun open/1, {State, []}) of
-                           {_, []} = Opened -> lists:foldl(fun attempt/2, Opened, Steps);
-                           Failed -> Failed
-                       end,
-    Problem = case Problems of
-                  [First | _] -> First;
-                  [] -> none
-              end,
-    ok = rabbit_hot_backup_log_health:report(?MODULE, (Next#state.usage)#{problem => Problem}),
-    Next.
+-spec tend(#state{}) -> {rabbit_hot_backup_log_health:report(), #state{}}.
+%% A step that fails does not prevent the others.
+tend(State) ->
+    Steps = [fun limit/1, fun record_settings/1, fun link_configs_if_due/1],
+    {#state{usage = Usage} = Next, Problems} = lists:foldl(fun attempt/2, {State, []}, Steps),
+    {Usage#{problem => hd(Problems ++ [none])}, Next}.
 
 -spec attempt(fun((#state{}) -> #state{}), Result) -> Result
               when Result :: {#state{}, Problems :: [binary()]}.
@@ -159,18 +118,6 @@ attempt(Step, {State, Problems}) ->
     case ?FILES:attempt(fun() -> Step(State) end) of
         {ok, Next} -> {Next, Problems};
         {error, Problem} -> {State, Problems ++ [Problem]}
-    end.
-
--spec open(#state{}) -> #state{}.
-open(#state{started = none} = State) ->
-    Started = ?FILES:open(message_log),
-    State#state{started = Started,
-                configs = maps:from_list([{Uid, true} || Uid <- ?LINKS:configs(message_log)])};
-open(State) ->
-    %% The migration to Khepri deletes the spool. The log then starts again, with a new writer.
-    case ?FILES:exists(message_log) of
-        true -> State;
-        false -> exit({shutdown, spool_deleted})
     end.
 
 -spec record_settings(#state{}) -> #state{}.
@@ -182,9 +129,12 @@ record_settings(#state{settings = #{keep := Keep, pattern := Pattern}} = State) 
     ok = ?FILES:write(message_log, "settings", <<Started:64, Keep:64, Pattern/binary>>),
     State#state{settings = recorded}.
 
--spec link_wals(#state{}) -> #state{}.
-link_wals(State) ->
-    State#state{next_wal = ?LINKS:link_wals(message_log)}.
+-spec link_configs_if_due(#state{}) -> #state{}.
+link_configs_if_due(#state{configs_due = Due} = State) ->
+    case erlang:monotonic_time(millisecond) of
+        Now when Now >= Due -> link_configs(State#state{configs_due = Now + ?CONFIGS_INTERVAL});
+        _ -> State
+    end.
 
 -spec link_configs(#state{}) -> #state{}.
 link_configs(State) ->
@@ -220,7 +170,8 @@ limit(#state{limit = Limit, kept = Kept} = State) ->
              {true, All, Limit + ?EXCESS}],
     Left = lists:foldl(fun drop/2, Total, [{Files, Target} || {true, Files, Target} <- Rules]),
     Room = min(Limit - Left, Spare),
-    ok = rabbit_hot_backup_tap_writer:allow(Room),
+    Sink = rabbit_hot_backup_log_sink:current(rabbit_hot_backup_tap_writer),
+    ok = rabbit_hot_backup_log_sink:allow(Sink, Room),
     Dropped = State#state.dropped orelse Left < Total,
     State#state{kept = Wals, dropped = Dropped,
                 usage = #{spool_bytes => Left, dropping => Dropped orelse Room =< 0}}.

@@ -5,8 +5,8 @@
 %% The tap never waits. When the writer is behind, it drops the message but still counts it.
 -module(rabbit_hot_backup_tap).
 
--export([new_sink/0, written/1, is_dropping/0, counters/1]).
--export([install/3, stop/1, check/2, recheck/2, is_held/1, remove/2]).
+-export([new_sink/1, counters/1]).
+-export([install/3, stop/1, check/2, recheck/2, is_held/1]).
 %% Shared with the undo tap.
 -export([request/3, nobody/0, new_run_id/0]).
 %% Called in the queue's process.
@@ -21,8 +21,7 @@
 -type mark() :: {Count :: non_neg_integer(), Time :: integer(), EmptyAt :: integer()}.
 
 %% `token` is a reference-counted binary that only taps keep: see check/2.
--record(sink, {writer :: pid(),
-               pending :: atomics:atomics_ref(),
+-record(sink, {channel :: rabbit_hot_backup_log_sink:sink(),
                token :: binary(),
                address :: integer()}).
 -record(tap, {sink :: #sink{},
@@ -36,8 +35,9 @@
 -type state() :: #tap{}
                | {new, #sink{}, rabbit_hot_backup_compat:queue(), FreshSince :: integer() | false}.
 
-%% In bytes: what may wait for the writer, and the memory of a waiting message besides its data.
--define(MAX_PENDING, (32 bsl 20)).
+-define(SINK, rabbit_hot_backup_log_sink).
+
+%% In bytes: the memory of a waiting message besides its data.
 -define(OVERHEAD, 300).
 -define(TOKEN_SIZE, 101).
 %% An inventory follows a change after this many milliseconds, before the queue can hibernate.
@@ -47,28 +47,20 @@
 -define(COUNT, 1).
 -define(EMPTY_AT, 2).
 
--spec new_sink() -> ok.
-%% Makes the caller the writer. It receives {mark, Queue, run(), mark()},
+-spec new_sink(rabbit_hot_backup_log_sink:sink()) -> ok.
+%% Called by the writer. It receives {mark, Queue, run(), mark()},
 %% {message, Queue, mark(), Term, Bytes}, and {lost, Queue} from a tap that has failed.
-new_sink() ->
+new_sink(Channel) ->
     Token = binary:copy(<<0>>, ?TOKEN_SIZE),
     {binary, Binaries} = process_info(self(), binary),
     {Address, _, _} = lists:keyfind(?TOKEN_SIZE, 2, Binaries),
-    Sink = #sink{writer = self(), pending = atomics:new(1, []), token = Token, address = Address},
+    Sink = #sink{channel = Channel, token = Token, address = Address},
     true = ets:insert(ets:new(?MODULE, [named_table]), Sink),
     ok.
 
 -spec sink() -> #sink{}.
 sink() ->
     hd(ets:lookup(?MODULE, sink)).
-
--spec written(Bytes :: non_neg_integer()) -> ok.
-written(Bytes) ->
-    atomics:sub((sink())#sink.pending, 1, Bytes).
-
--spec is_dropping() -> boolean().
-is_dropping() ->
-    try atomics:get((sink())#sink.pending, 1) >= ?MAX_PENDING catch error:badarg -> false end.
 
 -spec counters(run()) -> mark().
 counters(#{counters := Counters}) ->
@@ -152,11 +144,6 @@ is_held(Queue) ->
         undefined -> false
     end.
 
--spec remove({pid(), rabbit_hot_backup_compat:queue()}, timeout()) -> #{}.
-remove({Queue, _}, Timeout) ->
-    ok = rabbit_hot_backup_guard:remove_tap(Queue, ?MODULE, Timeout),
-    #{}.
-
 %% ------------------------------------------------------------------
 %% In the queue's process
 
@@ -166,13 +153,13 @@ event({new, Sink, Name, FreshSince}, Event, Process) ->
     Opened = case FreshSince of false -> os:system_time(microsecond); _ -> FreshSince end,
     Run = #{id => new_run_id(), queue => Name, opened => Opened, counters => atomics:new(2, []),
             fresh => FreshSince =/= false, rejects => false},
-    Sink#sink.writer ! {mark, self(), Run, {0, Opened, 0}},
+    ok = ?SINK:send_mark(Sink#sink.channel, {mark, self(), Run, {0, Opened, 0}}, 0),
     event(#tap{sink = Sink, run = Run}, Event, Process);
-event(#tap{sink = #sink{writer = Writer}} = Tap, Event, _) ->
+event(#tap{sink = #sink{channel = Channel}} = Tap, Event, _) ->
     try
         handle(Event, Tap)
     catch
-        _:_ -> Writer ! {lost, self()}, done
+        _:_ -> ?SINK:writer(Channel) ! {lost, self()}, done
     end.
 
 -spec handle(Event :: term(), #tap{}) -> #tap{} | done.
@@ -212,7 +199,7 @@ handle(_, Tap) ->
 
 -spec watch(QueueState :: tuple(), #tap{}) -> #tap{}.
 %% The event of a request has no state, so the tap keeps the contents from the event before it.
-watch(State, #tap{contents = Before, sink = #sink{writer = Writer}} = Tap) ->
+watch(State, #tap{contents = Before, sink = #sink{channel = Channel}} = Tap) ->
     case rabbit_hot_backup_classic_compat:contents(State) of
         Same when Same =:= Before ->
             Tap#tap{contents = Same};
@@ -222,6 +209,7 @@ watch(State, #tap{contents = Before, sink = #sink{writer = Writer}} = Tap) ->
             Tap#tap{contents = Contents, has_changed = true};
         Contents ->
             Request = {?MODULE, inventory},
+            Writer = ?SINK:writer(Channel),
             Reminder = rabbit_hot_backup_guard:remind_tap(?INVENTORY_DELAY, Request, Writer),
             Tap#tap{contents = Contents, has_changed = true, reminder = Reminder}
     end.
@@ -232,29 +220,23 @@ take_inventory(Kind, #tap{contents = Contents, count = Count} = Tap) ->
     mark(#{inventory => Inventory}, Tap#tap{has_changed = false}).
 
 -spec copy(term(), mark(), #sink{}) -> ok.
-copy(Delivery, Mark, #sink{writer = Writer, pending = Pending}) ->
-    case atomics:get(Pending, 1) < ?MAX_PENDING of
+copy(Delivery, Mark, #sink{channel = Channel}) ->
+    Term = erlang:term_to_iovec(Delivery),
+    Bytes = iolist_size(Term) + ?OVERHEAD,
+    case rabbit_hot_backup_memory:reserve(?SINK:account(Channel), Bytes) of
         true ->
-            Term = erlang:term_to_iovec(Delivery),
-            Bytes = iolist_size(Term) + ?OVERHEAD,
-            Writer ! {message, self(), Mark, Term, Bytes},
-            atomics:add(Pending, 1, Bytes);
+            ?SINK:writer(Channel) ! {message, self(), Mark, Term, Bytes},
+            ok;
         false ->
-            assert_current(Writer)
+            ?SINK:count_dropped(Channel, 1)
     end.
 
 -spec mark(Changes :: map(), #tap{}) -> #tap{}.
-mark(Changes, #tap{sink = #sink{writer = Writer}} = Tap) ->
-    ok = assert_current(Writer),
+mark(Changes, #tap{sink = #sink{channel = Channel}} = Tap) ->
     Run = maps:merge(Tap#tap.run, Changes),
-    Writer ! {mark, self(), Run, counters(Run)},
+    Size = byte_size(maps:get(inventory, Changes, <<>>)),
+    ok = ?SINK:send_mark(Channel, {mark, self(), Run, counters(Run)}, Size),
     Tap#tap{run = Run}.
-
--spec assert_current(Writer :: pid()) -> ok.
-%% Ends a tap that has outlived its writer.
-assert_current(Writer) ->
-    Writer = ets:lookup_element(?MODULE, sink, #sink.writer),
-    ok.
 
 -spec set_empty(boolean(), #tap{}) -> #tap{}.
 set_empty(IsEmpty, #tap{empty_at = At} = Tap) when IsEmpty =:= (At =/= 0) ->

@@ -65,8 +65,15 @@ export(Name, Write, Sink) ->
           {ok, rabbit_hot_backup_classic_compat:count(), Sink}.
 export_memory(Queue, Write, Sink) ->
     case rabbit_hot_backup_classic_compat:list_memory(Queue, ?TIMEOUT) of
-        {Count, []} -> {ok, Count, Sink};
-        {Count, Lanes} -> {ok, Count, lanes(Queue, 1, Lanes, Write, Sink)}
+        {Count, []} ->
+            {ok, Count, Sink};
+        {Count, Lanes} ->
+            Lease = rabbit_hot_backup_memory:lease(?BUFFER_BYTES),
+            try
+                {ok, Count, lanes(Queue, 1, Lanes, Write, Sink)}
+            after
+                rabbit_hot_backup_memory:end_lease(Lease)
+            end
     end.
 
 -spec could_raise_alarm(pid()) -> boolean().

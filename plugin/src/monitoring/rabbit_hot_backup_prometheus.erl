@@ -80,6 +80,7 @@ families(Metrics) ->
     [Family || {_, _, _, [_ | _]} = Family <- jobs(Metrics) ++ repository(Metrics) ++ copies(Metrics)
                    ++ spool(rabbit_hot_backup_message_log:status()) ++ log_gaps(Metrics)
                    ++ undo_spool(rabbit_hot_backup_undo_log:status())
+                   ++ memory(rabbit_hot_backup_memory:usage())
                    ++ standby(rabbit_hot_backup_standby_state:summary())].
 
 -spec copies(rabbit_hot_backup_monitor:metrics()) -> [family()].
@@ -115,6 +116,13 @@ undo_spool(#{spool_bytes := Bytes, max_spool := Limit} = Status) ->
      {"undo_log_dropping", gauge, "Whether the undo log drops records or cannot capture them",
       [Dropping]}];
 undo_spool(off) ->
+    [].
+
+-spec memory({Used :: non_neg_integer(), Limit :: pos_integer()} | none) -> [family()].
+memory({Used, Limit}) ->
+    [{"memory_bytes", gauge, "Message data that the plugin keeps in the node's memory", [Used]},
+     {"memory_limit_bytes", gauge, "Memory at which the logs drop messages", [Limit]}];
+memory(none) ->
     [].
 
 -spec log_gaps(rabbit_hot_backup_monitor:metrics()) -> [family()].

@@ -76,7 +76,9 @@
                 upkeep_at = now_ms() :: integer(),
                 too_slow_at = now_ms() :: integer(),
                 %% When a half-full spool starts a backup.
-                spool_due_at = none :: integer() | none}).
+                spool_due_at = none :: integer() | none,
+                %% No backup starts for a log's gap before this time.
+                gap_due_at = now_ms() :: integer()}).
 
 -type retry() :: {if_failed, rabbit_hot_backup_rounds:id(), Retries :: non_neg_integer()}
                | {at, Timer :: reference(), rabbit_hot_backup_retry:task(),
@@ -96,6 +98,8 @@
 -define(LONGEST_BACKLOG, 1000).
 %% After how long a spool that is still half full starts another backup.
 -define(SPOOL_RETRY, 60000).
+%% The same for the gaps of a log.
+-define(GAP_RETRY, 300000).
 %% How long runs may take to end when the plugin is stopped, all of them together.
 -define(END, 10000).
 
@@ -289,28 +293,34 @@ look(Known) ->
     #state{plans = Plans} = State = plan(tell_problems(Known)),
     Next = maps:fold(fun(Kind, Plan, Looked) -> look(Kind, Plan, Now, Looked) end, State, Plans),
     ok = tell(Next),
-    case is_spool_half_full() of
-        true -> drain_spool(Next);
-        false -> Next#state{spool_due_at = none}
+    case spool_need(Next) of
+        none -> Next#state{spool_due_at = none};
+        Need -> drain_spool(Need, Next)
     end.
 
--spec is_spool_half_full() -> boolean().
-is_spool_half_full() ->
-    case {rabbit_hot_backup_message_log:status(), rabbit_hot_backup_undo_log:status()} of
-        {#{spool_bytes := Bytes, max_spool := Limit}, _} when 2 * Bytes >= Limit -> true;
-        {_, #{needs_backup := true}} -> true;
-        _ -> false
+-spec spool_need(#state{}) -> half_full | gap | none.
+spool_need(#state{gap_due_at = GapDue}) ->
+    Logs = [rabbit_hot_backup_message_log:status(), rabbit_hot_backup_undo_log:status()],
+    HasGap = [Log || #{gap := ended, problem := none} = Log <- Logs] =/= [],
+    case {Logs, HasGap andalso now_ms() >= GapDue} of
+        {[#{spool_bytes := Bytes, max_spool := Limit}, _], _} when 2 * Bytes >= Limit -> half_full;
+        {[_, #{needs_backup := true}], _} -> half_full;
+        {_, true} -> gap;
+        _ -> none
     end.
 
--spec drain_spool(#state{}) -> #state{}.
+-spec drain_spool(half_full | gap, #state{}) -> #state{}.
 %% The spools of a cluster fill at the same time and one backup drains them all, so the nodes take turns.
-drain_spool(#state{spool_due_at = none} = State) ->
-    drain_spool(State#state{spool_due_at = now_ms() + ?LOOK * length([Node || Node <- nodes(), Node < node()])});
-drain_spool(#state{spool_due_at = Due, runs = Runs} = State) ->
+drain_spool(Need, #state{spool_due_at = none} = State) ->
+    drain_spool(Need, State#state{spool_due_at = now_ms() + ?LOOK * length([Node || Node <- nodes(), Node < node()])});
+drain_spool(Need, #state{spool_due_at = Due, runs = Runs} = State) ->
     case now_ms() >= Due andalso not is_map_key(backup, Runs) andalso rabbit_hot_backup_jobs:running_in(backup) of
-        none ->
+        none when Need =:= half_full ->
             rabbit_hot_backup_compat:log(info, "starting a backup: the spool is half full", []),
             start(backup, backup, State#state{spool_due_at = now_ms() + ?SPOOL_RETRY});
+        none ->
+            rabbit_hot_backup_compat:log(info, "starting a backup: a log has a gap", []),
+            start(backup, backup, State#state{gap_due_at = now_ms() + ?GAP_RETRY});
         _ ->
             State
     end.

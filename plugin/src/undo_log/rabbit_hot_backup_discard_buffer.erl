@@ -2,7 +2,7 @@
 %% records a second, however many messages that is. docs/internals/protocol.md, "Undo log".
 -module(rabbit_hot_backup_discard_buffer).
 
--export([new/0, add/2, keep_discarded/2, is_empty/1, is_full/1, take/2]).
+-export([new/0, add/2, keep_discarded/2, is_empty/1, is_full/1, bytes/1, take/2]).
 
 -export_type([buffer/0]).
 
@@ -42,9 +42,13 @@ is_empty(#buffer{sums = Sums}) ->
 is_full(#buffer{bytes = Bytes}) ->
     Bytes >= ?MOST_BYTES.
 
+-spec bytes(buffer()) -> non_neg_integer().
+bytes(#buffer{bytes = Bytes}) ->
+    Bytes.
+
 -spec add(rabbit_hot_backup_discard_window:discard(), buffer()) -> buffer().
 add(#{keys := {unqueued, Message}} = Discard, #buffer{next_unqueued = Number} = Buffer) ->
-    Kept = keep({{0, Number}, os:system_time(microsecond), Message}, Buffer),
+    Kept = keep(rabbit_hot_backup_undo_sink:message({0, Number}, Message), Buffer),
     add(Discard#{keys := [{0, Number, Number + 1, true}]}, Kept#buffer{next_unqueued = Number + 1});
 add(#{keys := Keys, messages := Messages, delivered := Delivered} = Discard, Buffer) ->
     #buffer{sums = Sums, wanted = Wanted} = Buffer,
@@ -73,8 +77,8 @@ keep_discarded(Held, #buffer{wanted = Wanted} = Buffer) ->
     keep_within(lists:keysort(1, Held), lists:sort(Wanted), Buffer#buffer{wanted = []}).
 
 -spec keep_within(Ascending :: [message()], AscendingRanges :: [range()], buffer()) -> buffer().
-keep_within([{Key, _, _} = Message | Later] = Messages, [{Lane, First, End, _} | Higher] = Ranges,
-            Buffer) ->
+keep_within([{Key, _, _, _} = Message | Later] = Messages,
+            [{Lane, First, End, _} | Higher] = Ranges, Buffer) ->
     if
         Key < {Lane, First} -> keep_within(Later, Ranges, Buffer);
         Key < {Lane, End} -> keep_within(Later, Ranges, keep(Message, Buffer));
@@ -84,8 +88,8 @@ keep_within(_, _, Buffer) ->
     Buffer.
 
 -spec keep(message(), buffer()) -> buffer().
-keep(Message, #buffer{messages = Messages, bytes = Bytes} = Buffer) ->
-    Buffer#buffer{messages = [Message | Messages], bytes = Bytes + erlang:external_size(Message)}.
+keep({_, _, Size, _} = Message, #buffer{messages = Messages, bytes = Bytes} = Buffer) ->
+    Buffer#buffer{messages = [Message | Messages], bytes = Bytes + Size}.
 
 -spec take(Run :: non_neg_integer(), buffer()) -> {Records :: [binary()], [message()], buffer()}.
 %% The records lack their type.

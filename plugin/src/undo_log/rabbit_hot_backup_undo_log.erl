@@ -4,29 +4,28 @@
 %% The plugin only captures. The program decides what is freed, and what a backup stores.
 -module(rabbit_hot_backup_undo_log).
 
+-behaviour(rabbit_hot_backup_log).
 -behaviour(rabbit_queue_decorator).
 
--export([configure/1, check_taps/0, prepare_stop/0, status/0, seal/2, release/1]).
+-export([status/0, prepare_stop/0, seal/2, release/1]).
+-export([parts/0, selection/1, queues/0, has_room/0, install_taps/1, check_taps/0]).
 -export([active_for/1]).
 
 -export_type([status/0]).
 
 -type status() :: off | #{exclude := binary(), spool_bytes := non_neg_integer(),
                           max_spool := pos_integer(), dropping := boolean(),
-                          needs_backup := boolean(), problem := none | binary()}.
+                          needs_backup := boolean(), problem := none | binary(), atom() => term()}.
 %% `exclude` is empty without a pattern. `problem`: why the log is configured but not capturing.
+%% The rest is rabbit_hot_backup_log's.
 
--type settings() :: rabbit_hot_backup_settings:undo_log().
 -type queue() :: rabbit_hot_backup_compat:queue().
--type mode() :: {running, CompiledExclusion :: tuple() | none} | low_disk
-              | {unsupported, binary()} | none.
 
 -define(COMPAT, rabbit_hot_backup_log_compat).
+-define(LOG, rabbit_hot_backup_log).
 -define(SPOOL, rabbit_hot_backup_undo_spool).
 -define(TAP, rabbit_hot_backup_undo_tap).
 -define(WRITER, rabbit_hot_backup_undo_writer).
-
--define(DECORATOR, <<"hot_backup_undo">>).
 
 %% In milliseconds: how long each step waits for the queues or the writer.
 -define(TIMEOUT, 3000).
@@ -34,128 +33,38 @@
 -define(HEARTBEAT, 2000).
 -define(HEARTBEATS, 150).
 
--spec configure(settings()) -> ok.
-%% Applies the settings, and restarts what has failed. `off` deletes the spool. One caller at a
-%% time.
-configure(Settings) ->
-    case current() of
-        {Settings, {running, _}} -> repair(Settings);
-        {Settings, low_disk} -> repair(Settings);
-        {Settings, _} -> ok;
-        _ -> change(Settings, ?COMPAT:unsupported(undo_log))
-    end.
-
--spec current() -> {settings() | unknown, mode()}.
-current() ->
-    persistent_term:get(?MODULE, {unknown, none}).
-
--spec change(settings(), Unsupported :: binary() | none) -> ok.
-change(off, none) ->
-    turn_off(off, none);
-change(Settings, none) ->
-    case is_working() of
-        true ->
-            ok = select(Settings),
-            ok = ?SPOOL:configure(Settings),
-            check_taps();
-        false ->
-            repair(Settings)
-    end;
-change(Settings, Problem) ->
-    persistent_term:put(?MODULE, {Settings, {unsupported, Problem}}).
-
--spec is_working() -> boolean().
-is_working() ->
-    is_pid(whereis(?SPOOL)) andalso rabbit_hot_backup_log_health:keeps_up(?WRITER).
-
--spec repair(settings()) -> ok.
-repair(Settings) ->
-    case is_working() of
-        true ->
-            ok;
-        false ->
-            case rabbit_hot_backup_spool_files:exists(undo_log) orelse ?SPOOL:has_room() of
-                true -> start(Settings);
-                false -> turn_off(Settings, low_disk)
-            end
-    end.
-
--spec start(settings()) -> ok.
-%% The taps come first, so that a new spool covers all queues from its start.
-start(Settings) ->
-    ok = stop(),
-    ok = select(Settings),
-    ok = ?COMPAT:start_child(?WRITER, [], ?TIMEOUT),
-    ok = ?COMPAT:add_decorator(?DECORATOR, ?MODULE),
-    ok = install_taps(selected_queues()),
-    ?COMPAT:start_child(?SPOOL, Settings, 1000).
-
--spec stop() -> ok.
-stop() ->
-    ok = ?COMPAT:remove_decorator(?DECORATOR),
-    ok = ?COMPAT:stop_child(?SPOOL),
-    ok = ?COMPAT:stop_child(?WRITER),
-    Tapped = [Queue || {Queue, _} <- selected_queues()],
-    _ = rabbit_hot_backup_inventory:ask_all(fun ?TAP:remove/2, Tapped, ?TIMEOUT),
-    ok.
-
--spec turn_off(settings(), low_disk | none) -> ok.
-turn_off(Settings, Mode) ->
-    ok = stop(),
-    ok = rabbit_hot_backup_spool_files:remove(undo_log),
-    persistent_term:put(?MODULE, {Settings, Mode}).
-
 -spec status() -> status().
 %% Returns the log's status without blocking.
 status() ->
-    case current() of
-        {#{} = Settings, Mode} ->
-            Idle = Settings#{spool_bytes => 0, dropping => false, needs_backup => false},
-            maps:merge(Idle, health(Mode));
-        _ ->
-            off
-    end.
+    ?LOG:status(?MODULE).
 
--spec health(mode()) -> rabbit_hot_backup_log_health:report().
-health({running, _}) -> rabbit_hot_backup_log_health:read(?SPOOL, ?WRITER);
-health(low_disk) -> #{problem => <<"the disk is low on space, so the spool was deleted">>};
-health({unsupported, Problem}) -> #{problem => Problem}.
+-spec parts() -> rabbit_hot_backup_log:parts().
+parts() ->
+    #{log => undo_log, decorator => <<"hot_backup_undo">>, tap => ?TAP, writer => ?WRITER,
+      spool => ?SPOOL}.
+
+-spec selection(Settings :: map()) -> rabbit_hot_backup_log:selection().
+selection(#{exclude := <<>>}) -> all;
+selection(#{exclude := Pattern}) -> {except, Pattern}.
+
+-spec queues() -> [rabbit_hot_backup_log_compat:queue()].
+queues() ->
+    ?COMPAT:durable_queues().
+
+-spec has_room() -> boolean().
+%% An existing spool is deleted only when the disk has even less.
+has_room() ->
+    rabbit_hot_backup_spool_files:exists(undo_log) orelse ?SPOOL:has_room().
 
 %% ------------------------------------------------------------------
 %% Taps
 
--spec select(settings()) -> ok.
-select(#{exclude := <<>>} = Settings) ->
-    persistent_term:put(?MODULE, {Settings, {running, none}});
-select(#{exclude := Pattern} = Settings) ->
-    {ok, Compiled} = re:compile(Pattern),
-    persistent_term:put(?MODULE, {Settings, {running, Compiled}}).
-
--spec is_selected(queue()) -> boolean().
-is_selected(Name) ->
-    case current() of
-        {_, {running, none}} -> true;
-        {_, {running, Exclusion}} -> not rabbit_hot_backup_message_log:matches(Name, Exclusion);
-        _ -> false
-    end.
-
--spec selected_queues() -> [{pid(), queue()}].
-selected_queues() ->
-    case {current(), ?COMPAT:is_before_recovery()} of
-        {{_, {running, _}}, false} ->
-            [{Queue, Name} || {classic, Name, Queue} <- ?COMPAT:durable_queues(),
-                              is_selected(Name)];
-        _ ->
-            []
-    end.
-
 -spec check_taps() -> ok.
-%% Afterwards exactly the selected classic queues are tapped, if they respond.
 check_taps() ->
     Excluded = [Queue || {Queue, #{queue := Name}, _} <- ?WRITER:runs(?TIMEOUT),
-                         not is_selected(Name)],
+                         not ?LOG:is_selected(?MODULE, Name)],
     ok = ?TAP:ask_all(stop, Excluded, ?TIMEOUT),
-    install_taps(untapped(selected_queues())).
+    install_taps(untapped(?LOG:selected(?MODULE, classic))).
 
 -spec install_taps([{pid(), queue()}]) -> ok.
 install_taps(Queues) ->
@@ -168,22 +77,18 @@ untapped(Queues) ->
     [Entry || {Queue, _} = Entry <- Queues, not is_map_key(Queue, Tapped), is_process_alive(Queue)].
 
 -spec active_for(Queue :: term()) -> false.
-%% The decorator: see rabbit_hot_backup_message_log:active_for/1.
 active_for(Queue) ->
-    try
-        IsNew = ?COMPAT:is_declaration(process_info(self(), current_stacktrace)),
-        case rabbit_hot_backup_queue_compat:is_stored(Queue) of
-            true -> capture(?COMPAT:describe(Queue), Queue, IsNew);
-            false -> ok
-        end,
-        false
-    catch
-        _:_ -> false
-    end.
+    Capture = fun(IsNew) ->
+                      case rabbit_hot_backup_queue_compat:is_stored(Queue) of
+                          true -> capture(?COMPAT:describe(Queue), Queue, IsNew);
+                          false -> ok
+                      end
+              end,
+    ?LOG:decorate(Capture).
 
 -spec capture(rabbit_hot_backup_log_compat:queue(), Record :: tuple(), IsNew :: boolean()) -> ok.
 capture({classic, Name, Queue}, _, IsNew) ->
-    case is_selected(Name) of
+    case ?LOG:is_selected(?MODULE, Name) of
         true -> ?TAP:install(Queue, Name, IsNew andalso Queue =:= self());
         false -> ok
     end;
@@ -196,7 +101,7 @@ capture(_, _, _) ->
 %% Plugins stop before the queues do. From now on, the taps hold nothing back.
 prepare_stop() ->
     Flush = fun() ->
-                    ok = ?WRITER:begin_closing(),
+                    ok = rabbit_hot_backup_undo_sink:begin_closing(),
                     Changed = [Queue || {Queue, Run, _} <- ?WRITER:runs(?TIMEOUT),
                                         ?TAP:has_changed(Run)],
                     ?TAP:ask_all(flush, Changed, ?TIMEOUT)
@@ -209,25 +114,23 @@ prepare_stop() ->
 -spec seal(Instant :: integer(), rabbit_hot_backup_stream:hand_over()) -> ok | {error, term()}.
 %% Afterwards the spool's complete files have every purge, deletion and discard up to this call.
 seal(Instant, HandOver) ->
-    case current() of
-        {#{exclude := Exclude}, {running, _}} ->
-            Unobserved = rabbit_hot_backup_guard:protect(fun seal_taps/0, [{<<>>, <<>>}]),
-            _ = monitor(process, ?SPOOL),
-            ok = ?SPOOL:request_sweep(Instant),
-            case await_sweep(?HEARTBEATS, HandOver) of
-                {ok, Started} -> describe_spool(Started, Exclude, Unobserved, HandOver);
-                Error -> Error
-            end;
-        {#{}, Mode} ->
-            failed(map_get(problem, health(Mode)));
-        _ ->
-            failed(<<"the undo log is turned off">>)
+    ?LOG:seal(?MODULE, fun(#{exclude := Exclude}) -> seal(Instant, Exclude, HandOver) end).
+
+-spec seal(Instant :: integer(), Exclude :: binary(), rabbit_hot_backup_stream:hand_over()) ->
+          ok | {error, term()}.
+seal(Instant, Exclude, HandOver) ->
+    Unobserved = rabbit_hot_backup_guard:protect(fun seal_taps/0, [{<<>>, <<>>}]),
+    _ = monitor(process, ?SPOOL),
+    ok = ?SPOOL:request_sweep(Instant),
+    case await_sweep(?HEARTBEATS, HandOver) of
+        {ok, Started} -> describe_spool(Started, Exclude, Unobserved, HandOver);
+        Error -> Error
     end.
 
 -spec seal_taps() -> Unobserved :: [queue()].
 %% Without a working writer, the empty name stands for all classic queues.
 seal_taps() ->
-    Missing = untapped(selected_queues()),
+    Missing = untapped(?LOG:selected(?MODULE, classic)),
     ok = install_taps(Missing),
     Unobserved = [Name || {_, Name} <- untapped(Missing)] ++ collect_discards(),
     ok = ?WRITER:rotate(?TIMEOUT),
@@ -244,12 +147,12 @@ collect_discards() ->
 -spec await_sweep(Heartbeats :: non_neg_integer(), rabbit_hot_backup_stream:hand_over()) ->
           {ok, Started :: integer()} | {error, term()}.
 await_sweep(0, _) ->
-    failed(<<"the spool of the undo log does not respond">>);
+    ?LOG:failed(<<"the spool of the undo log does not respond">>);
 await_sweep(Heartbeats, HandOver) ->
     receive
         {swept, Started} -> {ok, Started};
-        {not_swept, Problem} -> failed(Problem);
-        {'DOWN', _, _, {?SPOOL, _}, _} -> failed(<<"the spool of the undo log has stopped">>)
+        {not_swept, Problem} -> ?LOG:failed(Problem);
+        {'DOWN', _, _, {?SPOOL, _}, _} -> ?LOG:failed(<<"the spool of the undo log has stopped">>)
     after ?HEARTBEAT ->
             case HandOver({payload, term_to_binary([#{}]), 1}) of
                 ok -> await_sweep(Heartbeats - 1, HandOver);
@@ -270,9 +173,5 @@ describe_spool(Started, Exclude, Unobserved, HandOver) ->
 release(Cursor) ->
     case ?SPOOL:release(Cursor) of
         ok -> ok;
-        {error, Problem} -> failed(Problem)
+        {error, Problem} -> ?LOG:failed(Problem)
     end.
-
--spec failed(binary()) -> {error, rabbit_hot_backup_protocol:error()}.
-failed(Problem) ->
-    {error, rabbit_hot_backup_protocol:error(failed, "~ts", [Problem])}.

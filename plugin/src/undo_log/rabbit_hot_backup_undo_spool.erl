@@ -1,13 +1,13 @@
-%% The undo log's spool: links Ra's write-ahead logs (WALs), enforces the size limit and the disk
-%% guard, and decides when the program sweeps. docs/internals/protocol.md, "Undo log".
+%% The undo log's spool: enforces the size limit and the disk guard, and decides when the program
+%% sweeps. docs/internals/protocol.md, "Undo log".
 %%
 %% The limits do not depend on the program: they also hold if every sweep fails.
 -module(rabbit_hot_backup_undo_spool).
 
--behaviour(gen_server).
+-behaviour(rabbit_hot_backup_log_spool).
 
--export([configure/1, request_sweep/1, release/1, has_room/0]).
--export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
+-export([request_sweep/1, release/1, has_room/0]).
+-export([new/1, open/2, tend/1, fail/2, handle/2]).
 
 -type settings() :: rabbit_hot_backup_settings:undo_log().
 
@@ -16,7 +16,6 @@
 -record(state, {settings :: settings(),
                 %% When the spool was created, and where the members' files are linked.
                 origin = none :: {Started :: integer(), Links :: binary()} | none,
-                next_wal = [] :: [binary()],
                 sweep = none :: #sweep{} | none,
                 %% They wait for the next sweep.
                 callers = [] :: [pid()],
@@ -30,23 +29,16 @@
 -define(LINKS, rabbit_hot_backup_raft_links).
 -define(SWEEP, rabbit_hot_backup_undo_sweep).
 
-%% How often it checks for a rollover, in milliseconds, and measures the spool, in polls.
--define(POLL, 100).
--define(SCAN, 5).
 %% The spool stops growing this far above disk_free_limit, and is deleted at half of that.
 -define(RESERVE, (256 bsl 20)).
 %% Marks are written to a full spool too. If they alone exceed this, it is deleted.
 -define(MOST_MARKS, (256 bsl 20)).
 %% Discarded messages may keep a quarter of the spool, up to this size.
 -define(MOST_DISCARDS, (256 bsl 20)).
-%% WALs that may wait for a sweep, even if they exceed the limit.
+%% Write-ahead logs (WALs) that may wait for a sweep, even if they exceed the limit.
 -define(WAITING_WALS, 2).
 %% After this many sweeps in a row have failed, the links to the members' files are given up.
 -define(MOST_FAILURES, 10).
-
--spec configure(settings()) -> ok.
-configure(Settings) ->
-    gen_server:cast(?MODULE, {configure, Settings}).
 
 -spec request_sweep(Instant :: integer()) -> ok.
 %% The caller receives {swept, Started} after a sweep that began after this call, even a failed one.
@@ -58,9 +50,17 @@ request_sweep(Instant) ->
 %% Records what a backup has stored, which the next sweep frees.
 release(Cursor) ->
     case ?FILES:attempt(fun() -> ?FILES:write(undo_log, "cursor", Cursor) end) of
-        {ok, ok} -> gen_server:cast(?MODULE, released);
-        Error -> Error
+        {ok, ok} ->
+            ok = rabbit_hot_backup_log_gap:close(undo_log, covered(Cursor)),
+            gen_server:cast(?MODULE, released);
+        Error ->
+            Error
     end.
+
+-spec covered(Cursor :: binary()) -> Time :: integer().
+%% The backup has the messages that entered before this time.
+covered(<<_Framing:64, _Instant:64, Covered:64, _/binary>>) -> Covered;
+covered(_) -> 0.
 
 -spec has_room() -> boolean().
 %% Whether the disk has enough space for a new spool.
@@ -76,50 +76,36 @@ spare_bytes(IfUnknown) ->
 
 %% ------------------------------------------------------------------
 
--spec init(settings()) -> {ok, #state{}}.
-init(Settings) ->
-    process_flag(trap_exit, true),
-    _ = monitor(process, rabbit_sup),
-    ok = rabbit_hot_backup_log_health:new(?MODULE),
-    self() ! {poll, 0},
-    {ok, #state{settings = Settings, plan = ?SWEEP:new_plan(now_ms())}}.
+-spec new(settings()) -> #state{}.
+new(Settings) ->
+    #state{settings = Settings, plan = ?SWEEP:new_plan(now_ms())}.
 
--spec handle_call(term(), gen_server:from(), #state{}) -> {noreply, #state{}}.
-handle_call(_, _, State) ->
-    {noreply, State}.
+-spec open(Started :: integer(), #state{}) -> #state{}.
+open(Started, State) ->
+    State#state{origin = {Started, ?LINKS:member_links(undo_log)}}.
 
--spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
-handle_cast({configure, Settings}, State) ->
-    {noreply, scan(State#state{settings = Settings})};
-handle_cast({sweep, Caller, Instant}, #state{callers = Callers} = State) ->
-    {noreply, scan(State#state{callers = [Caller | Callers], instant = Instant})};
-handle_cast(released, #state{plan = Plan} = State) ->
-    {noreply, scan(State#state{plan = ?SWEEP:released(Plan)})}.
+-spec fail(Problem :: binary(), #state{}) -> #state{}.
+fail(Problem, #state{callers = Callers} = State) ->
+    lists:foreach(fun(Caller) -> Caller ! {not_swept, Problem} end, Callers),
+    State#state{callers = []}.
 
--spec handle_info(term(), #state{}) -> {noreply, #state{}} | {stop, shutdown, #state{}}.
-handle_info({poll, Count}, #state{next_wal = Next} = State) ->
-    _ = erlang:send_after(?POLL, self(), {poll, Count + 1}),
-    HasRolledOver = ?FILES:total_bytes(Next) > 0,
-    case HasRolledOver orelse Count rem ?SCAN =:= 0 of
-        true -> {noreply, scan(State)};
-        false -> {noreply, State}
-    end;
-handle_info({expect, {Member, Declaration}, _} = Expectation, State) ->
+-spec handle(term(), #state{}) -> #state{}.
+handle({configure, Settings}, State) ->
+    State#state{settings = Settings};
+handle({sweep, Caller, Instant}, #state{callers = Callers} = State) ->
+    State#state{callers = [Caller | Callers], instant = Instant};
+handle(released, #state{plan = Plan} = State) ->
+    State#state{plan = ?SWEEP:released(Plan)};
+handle({expect, {Member, Declaration}, _} = Expectation, State) ->
     case ?FILES:attempt(fun() -> record_member(Member, Declaration) end) of
         {ok, false} -> ?LINKS:expect_again(Expectation);
         _ -> ok
     end,
-    {noreply, State};
-handle_info({'EXIT', Process, Reason}, #state{sweep = #sweep{process = Process}} = State) ->
-    {noreply, scan(end_sweep(?SWEEP:result(Reason), State))};
-handle_info({'DOWN', _, _, {rabbit_sup, _}, _}, State) ->
-    {stop, shutdown, State};
-handle_info(_, State) ->
-    {noreply, State}.
-
--spec terminate(term(), #state{}) -> term().
-terminate(_, _) ->
-    ?FILES:exists(undo_log) andalso ?FILES:attempt(fun() -> ?LINKS:link_wals(undo_log) end).
+    State;
+handle({'EXIT', Process, Reason}, #state{sweep = #sweep{process = Process}} = State) ->
+    end_sweep(?SWEEP:result(Reason), State);
+handle(_, State) ->
+    State.
 
 %% ------------------------------------------------------------------
 
@@ -137,47 +123,20 @@ record_member(Member, Declaration) ->
                 andalso ?FILES:must("write to", file:write_file(Path, Record, [raw])) =:= ok
     end.
 
--spec scan(#state{}) -> #state{}.
-scan(State) ->
-    case ?FILES:attempt(fun() -> tend(open(State)) end) of
-        {ok, Next} ->
-            Next;
-        {error, Problem} ->
-            ok = rabbit_hot_backup_log_health:report(?MODULE, #{problem => Problem}),
-            lists:foreach(fun(Caller) -> Caller ! {not_swept, Problem} end, State#state.callers),
-            State#state{callers = []}
-    end.
-
--spec open(#state{}) -> #state{}.
-open(#state{origin = none} = State) ->
-    Started = ?FILES:open(undo_log),
-    State#state{origin = {Started, ?LINKS:member_links(undo_log)}};
-open(State) ->
-    %% The migration to Khepri deletes the spool. The log then starts again, with a new writer.
-    case ?FILES:exists(undo_log) of
-        true -> State;
-        false -> exit({shutdown, spool_deleted})
-    end.
-
--spec tend(#state{}) -> #state{}.
-%% The limits apply, and classic queues are covered, even if nothing can be linked.
-tend(#state{settings = #{max_spool := Limit}, plan = Plan} = State) ->
-    {NextWal, Problem} = case ?FILES:attempt(fun() -> ?LINKS:link_wals(undo_log) end) of
-                             {ok, Successor} -> {Successor, State#state.sweep_problem};
-                             {error, Failure} -> {[], Failure}
-                         end,
+-spec tend(#state{}) -> {rabbit_hot_backup_log_health:report(), #state{}}.
+tend(#state{settings = #{max_spool := Limit}, plan = Plan, sweep_problem = Problem} = State) ->
     #{records := Records, removals := Removals, live_wals := LiveWals} = Usage = ?SWEEP:measure(),
     Spare = spare_bytes(Limit + LiveWals),
     ok = enforce_limits(Usage, Limit, Spare),
     %% At a rollover, Ra needs as much again for segments.
     Usable = Spare - LiveWals,
     Room = min(Limit - Records, Usable),
-    ok = rabbit_hot_backup_undo_writer:allow(Room),
+    Sink = rabbit_hot_backup_log_sink:current(rabbit_hot_backup_undo_writer),
+    ok = rabbit_hot_backup_log_sink:allow(Sink, Room),
     ok = rabbit_hot_backup_guard:protect(fun() -> allow_discards(Usage, Limit, Usable) end, ok),
     Health = #{problem => Problem, spool_bytes => Records + Removals, dropping => Room =< 0,
                needs_backup => ?SWEEP:needs_backup(Usage, Limit, Plan)},
-    ok = rabbit_hot_backup_log_health:report(?MODULE, Health),
-    sweep_if_due(Usage, Usable, State#state{next_wal = NextWal}).
+    {Health, sweep_if_due(Usage, Usable, State)}.
 
 -spec allow_discards(rabbit_hot_backup_undo_sweep:usage(), pos_integer(), integer()) -> ok.
 %% Discards leave the second half of the spool, and most of the room for marks, to purges.

@@ -4,16 +4,16 @@
 %% The tap holds a reference to each new message, and forgets it when the message leaves the queue.
 %% So a message that is consumed promptly is never copied. The tap spools what it holds:
 %%
-%% - when a message has waited for a consumer;
-%% - when it holds too much that the queue itself no longer has in memory;
+%% - when a message has stayed in the queue for a moment, delivered or not;
+%% - when the queue has a backlog, or the taps hold as much as the node's memory limit allows;
 %% - before a purge or a deletion, together with an inventory of the queue;
 %% - when the queue has discarded it during a window (rabbit_hot_backup_discard_window);
 %% - after each change while the node shuts down, because no event announces the queue's exit.
 %%
-%% The tap never waits. If the writer is behind, it drops messages, which the inventory reveals.
+%% The tap never waits. If the writer is behind, messages are dropped and counted.
 -module(rabbit_hot_backup_undo_tap).
 
--export([install/3, ensure/2, ask_all/3, remove/2, has_changed/1, unsent_discards/1]).
+-export([install/3, ensure/2, ask_all/3, has_changed/1, unsent_discards/1, set_held_bytes/3]).
 %% Called in the queue's process.
 -export([event/3]).
 
@@ -47,9 +47,10 @@
               discards :: #discards{},
               held = [] :: [rabbit_hot_backup_undo_sink:message()],
               held_count = 0 :: non_neg_integer(),
-              %% Of held messages that the queue has moved to disk.
-              paged_bytes = 0 :: non_neg_integer(),
-              has_reminder = false :: boolean(),
+              held_bytes = 0 :: non_neg_integer(),
+              %% Of the messages that were still in the queue at the last check.
+              checked_bytes = 0 :: non_neg_integer(),
+              reminder = none :: reference() | none,
               has_changed = false :: boolean(),
               inventories = 0 :: non_neg_integer()}).
 
@@ -60,13 +61,16 @@
 -define(SINK, rabbit_hot_backup_undo_sink).
 -define(WINDOW, rabbit_hot_backup_discard_window).
 
-%% The run's second flag: 0, or a unique number while discards are buffered.
+%% The run's other flags: 0, or a unique number while discards are buffered; and the bytes of the
+%% held and the buffered messages.
 -define(UNSENT, 2).
+-define(HELD_BYTES, 3).
 
 %% In milliseconds. The reminder comes before the queue can hibernate.
 -define(WAIT, 400).
--define(MOST_HELD, 4096).
--define(MOST_PAGED_BYTES, (512 bsl 10)).
+%% The tap checks what it holds after this many new bytes. With more messages, it is a backlog.
+-define(CHECK_BYTES, (256 bsl 10)).
+-define(MOST_HELD, 2048).
 
 -spec install(pid(), queue(), IsFresh :: boolean()) -> ok.
 %% Installs a tap asynchronously, and keeps an existing one. The request shows it the first state.
@@ -98,11 +102,6 @@ ask(Request, Queue) ->
         {'DOWN', Monitor, _, _, _} -> #{}
     end.
 
--spec remove(pid(), timeout()) -> #{}.
-remove(Queue, Timeout) ->
-    ok = rabbit_hot_backup_guard:remove_tap(Queue, ?MODULE, Timeout),
-    #{}.
-
 -spec has_changed(run()) -> boolean().
 %% Whether the spool lacks messages of the queue, or its current inventory. Wakes no queue.
 has_changed(#{changed := Flag}) ->
@@ -114,6 +113,14 @@ unsent_discards(#{changed := Flags}) ->
     case atomics:get(Flags, ?UNSENT) of
         0 -> none;
         Id -> Id
+    end.
+
+-spec set_held_bytes(rabbit_hot_backup_undo_sink:sink(), run(), non_neg_integer()) -> ok.
+%% The run has the figure, so that the writer can release it when the queue has exited.
+set_held_bytes(Sink, #{changed := Flags}, Bytes) ->
+    case atomics:exchange(Flags, ?HELD_BYTES, Bytes) of
+        Bytes -> ok;
+        Before -> ?SINK:hold(Sink, Bytes - Before)
     end.
 
 %% ------------------------------------------------------------------
@@ -147,7 +154,7 @@ open([], _, New) ->
 open(Contents, State, {new, Sink, Name, IsFresh}) ->
     Run = #{id => rabbit_hot_backup_tap:new_run_id(), queue => Name,
             opened => os:system_time(microsecond), fresh => IsFresh,
-            first => ?COMPAT:next_sequences(Contents), changed => atomics:new(2, [])},
+            first => ?COMPAT:next_sequences(Contents), changed => atomics:new(3, [])},
     {Depth, _, _} = ?COMPAT:sizes(Contents),
     Discards = #discards{limits = rabbit_hot_backup_discard_compat:limits(State),
                          buffer = ?BUFFER:new()},
@@ -201,7 +208,7 @@ answer(inventory, Tap) -> take_inventory(backlog, forget_departed(Tap));
 answer(flush, Tap) -> flush(backlog, Tap);
 answer(discards, Tap) -> send_discards(Tap);
 answer(reminder, Tap) ->
-    spool_waiting(send_discards(forget_departed(Tap#tap{has_reminder = false})));
+    spool_waiting(send_discards(forget_departed(Tap#tap{reminder = none})));
 answer(stop, Tap) -> stop(send_discards(Tap)).
 
 -spec observe(QueueState :: tuple(), #tap{}) -> #tap{}.
@@ -210,11 +217,11 @@ observe(State, #tap{handling = deletion} = Tap) ->
     observe(State, take_inventory(backlog, Tap#tap{handling = none}));
 observe(State, #tap{contents = Before, depth = DepthBefore, handling = Handled} = Tap) ->
     [_ | _] = Contents = ?COMPAT:contents(State),
-    {Depth, Ready, Paged} = ?COMPAT:sizes(Contents),
+    {Depth, _, _} = ?COMPAT:sizes(Contents),
     Seen = Tap#tap{contents = Contents, depth = Depth, handling = none},
     Next = case Handled of
                {delivery, Message} ->
-                   note_change(hold(?COMPAT:added(Before, Contents), Message, Paged, Seen));
+                   note_change(hold(?COMPAT:added(Before, Contents), Message, Seen));
                policy when Tap#tap.is_watching ->
                    note_change(Seen);
                _ when Depth =/= DepthBefore ->
@@ -222,20 +229,25 @@ observe(State, #tap{contents = Before, depth = DepthBefore, handling = Handled} 
                _ ->
                    Seen
            end,
-    ensure_reminder(Ready, bound(Next)).
+    ensure_reminder(bound(Next)).
 
--spec hold(rabbit_hot_backup_classic_compat:key() | none, Message :: term(),
-           Paged :: non_neg_integer(), #tap{}) -> #tap{}.
+-spec hold(rabbit_hot_backup_classic_compat:key() | none, Message :: term(), #tap{}) -> #tap{}.
 %% A message has no key if it was rejected, or delivered without the need for an acknowledgement.
-hold(none, _, _, Tap) ->
+hold(none, _, Tap) ->
     Tap;
-hold(Key, Message, Paged, #tap{held = Held, held_count = Count} = Tap) ->
-    PagedBytes = case Paged of
-                     0 -> 0;
-                     _ -> Tap#tap.paged_bytes + erlang:external_size(Message)
-                 end,
-    Tap#tap{held = [{Key, os:system_time(microsecond), Message} | Held], held_count = Count + 1,
-            paged_bytes = PagedBytes}.
+hold(Key, Message, #tap{held = Held, held_count = Count, held_bytes = Bytes} = Tap) ->
+    {_, _, Size, _} = New = ?SINK:message(Key, Message),
+    Holding = count_bytes(Tap#tap{held = [New | Held], held_count = Count + 1,
+                                  held_bytes = Bytes + Size}),
+    case ?SINK:may_hold(Tap#tap.sink) of
+        true -> Holding;
+        false -> spool_all(forget_departed(Holding))
+    end.
+
+-spec count_bytes(#tap{}) -> #tap{}.
+count_bytes(#tap{sink = Sink, run = Run, held_bytes = Bytes, discards = Discards} = Tap) ->
+    ok = set_held_bytes(Sink, Run, Bytes + ?BUFFER:bytes(Discards#discards.buffer)),
+    Tap.
 
 -spec note_change(#tap{}) -> #tap{}.
 %% A shutdown closes the sink and then reads the flags, so one side always notices the other.
@@ -249,57 +261,74 @@ note_change(#tap{run = #{changed := Flag}, sink = Sink} = Tap) ->
     end.
 
 -spec bound(#tap{}) -> #tap{}.
-%% Keeps the tap's memory in proportion to the queue's. Each pass over the held messages at least
-%% halves them, so the cost for each message is constant.
+%% Keeps the tap's memory in proportion to the queue's. The held messages at least double between
+%% two checks, or a check halves them, so the cost for each message is constant.
 bound(#tap{held = []} = Tap) ->
     Tap;
 bound(#tap{depth = 0, is_watching = false} = Tap) ->
-    set_held([], Tap);
-bound(#tap{paged_bytes = Bytes} = Tap) when Bytes > ?MOST_PAGED_BYTES ->
-    spool_all(forget_departed(Tap));
-bound(#tap{held_count = Count, depth = Depth} = Tap) when Count > 2 * Depth; Count > ?MOST_HELD ->
-    case forget_departed(Tap) of
-        #tap{held_count = Left} = Pruned when 2 * Left > Count -> spool_all(Pruned);
-        Pruned -> Pruned
+    cancel_reminder(set_held([], Tap));
+bound(#tap{held_count = Count, held_bytes = Bytes, checked_bytes = Checked, depth = Depth} = Tap)
+  when Bytes > 2 * Checked + ?CHECK_BYTES; Count > 2 * Depth ->
+    Pruned = forget_departed(Tap),
+    case has_backlog(Pruned) of
+        true -> spool_all(Pruned);
+        false -> Pruned
     end;
 bound(Tap) ->
     Tap.
 
--spec ensure_reminder(Ready :: non_neg_integer(), #tap{}) -> #tap{}.
-%% Unacknowledged messages need none: the queue keeps them in memory anyway.
-ensure_reminder(Ready, #tap{held = [_ | _], has_reminder = false} = Tap) when Ready > 0 ->
-    remind(Tap);
-ensure_reminder(_, Tap) ->
-    Tap.
+-spec has_backlog(#tap{}) -> boolean().
+%% Whether the held messages are unlikely to be consumed before the reminder.
+has_backlog(#tap{contents = Contents, held_count = Count, held_bytes = Bytes}) ->
+    {_, _, OnlyOnDisk} = ?COMPAT:sizes(Contents),
+    (OnlyOnDisk > 0 andalso Bytes > ?CHECK_BYTES) orelse Count > ?MOST_HELD.
+
+-spec ensure_reminder(#tap{}) -> #tap{}.
+ensure_reminder(#tap{held = []} = Tap) -> Tap;
+ensure_reminder(Tap) -> remind(Tap).
 
 -spec remind(#tap{}) -> #tap{}.
-remind(#tap{has_reminder = true} = Tap) ->
+remind(#tap{reminder = none, sink = Sink} = Tap) ->
+    Timer = rabbit_hot_backup_guard:remind_tap(?WAIT, {?MODULE, reminder}, ?SINK:writer(Sink)),
+    Tap#tap{reminder = Timer};
+remind(Tap) ->
+    Tap.
+
+-spec cancel_reminder(#tap{}) -> #tap{}.
+%% That costs less than waking the queue. One that was already sent does no harm.
+cancel_reminder(#tap{reminder = none} = Tap) ->
     Tap;
-remind(#tap{sink = Sink} = Tap) ->
-    _ = rabbit_hot_backup_guard:remind_tap(?WAIT, {?MODULE, reminder}, ?SINK:writer(Sink)),
-    Tap#tap{has_reminder = true}.
+cancel_reminder(#tap{reminder = Timer} = Tap) ->
+    ok = erlang:cancel_timer(Timer, [{async, true}, {info, false}]),
+    Tap#tap{reminder = none}.
 
 -spec forget_departed(#tap{}) -> #tap{}.
 forget_departed(#tap{held = Held, contents = Contents} = Tap) ->
     MayHold = ?COMPAT:may_hold(Contents),
-    set_held([Message || {Key, _, _} = Message <- Held, MayHold(Key)], keep_discarded(Tap)).
+    set_held([Message || {Key, _, _, _} = Message <- Held, MayHold(Key)], keep_discarded(Tap)).
 
 -spec set_held([rabbit_hot_backup_undo_sink:message()], #tap{}) -> #tap{}.
-set_held([], Tap) -> Tap#tap{held = [], held_count = 0, paged_bytes = 0};
-set_held(Held, Tap) -> Tap#tap{held = Held, held_count = length(Held)}.
+set_held(Held, Tap) ->
+    Bytes = lists:sum([Size || {_, _, Size, _} <- Held]),
+    count_bytes(Tap#tap{held = Held, held_count = length(Held), held_bytes = Bytes,
+                        checked_bytes = Bytes}).
 
 -spec spool_waiting(#tap{}) -> #tap{}.
-spool_waiting(#tap{held = Held, run = #{id := Id}, sink = Sink} = Tap) ->
+spool_waiting(#tap{held = Held} = Tap) ->
     Now = os:system_time(microsecond),
-    IsRecent = fun({_, Arrived, _}) -> abs(Now - Arrived) < 1000 * ?WAIT end,
+    IsRecent = fun({_, Arrived, _, _}) -> abs(Now - Arrived) < 1000 * ?WAIT end,
     {Recent, Waiting} = lists:splitwith(IsRecent, Held),
-    ok = ?SINK:send_messages(Sink, Id, Waiting),
-    set_held(Recent, Tap).
+    spool(Waiting, set_held(Recent, Tap)).
 
 -spec spool_all(#tap{}) -> #tap{}.
-spool_all(#tap{held = Held, run = #{id := Id}, sink = Sink} = Tap) ->
-    ok = ?SINK:send_messages(Sink, Id, Held),
-    set_held([], Tap).
+spool_all(#tap{held = Held} = Tap) ->
+    spool(Held, set_held([], Tap)).
+
+-spec spool([rabbit_hot_backup_undo_sink:message()], #tap{}) -> #tap{}.
+%% The tap has released them, so that they do not count twice.
+spool(Messages, #tap{run = #{id := Id}, sink = Sink} = Tap) ->
+    ok = ?SINK:send_messages(Sink, Id, Messages),
+    Tap.
 
 -spec flush(rabbit_hot_backup_classic_compat:inventory_kind(), #tap{}) -> #tap{}.
 flush(Kind, Tap) ->
@@ -336,10 +365,10 @@ watch(_, Tap) ->
     Tap.
 
 -spec end_step(QueueState :: tuple(), #tap{}) -> #tap{}.
-end_step(State, #tap{contents = Before} = Tap) ->
+end_step(State, #tap{contents = Before, sink = Sink} = Tap) ->
     #tap{discards = #discards{window = Window}} = Changed = apply_policy(State, Tap),
     Seen = observe(State, note_discard(?WINDOW:after_step(Before, State, Window), Changed)),
-    case ?BUFFER:is_full(Seen#tap.discards#discards.buffer) of
+    case ?BUFFER:is_full(Seen#tap.discards#discards.buffer) orelse not ?SINK:may_hold(Sink) of
         true -> send_discards(Seen);
         false -> Seen
     end.
@@ -373,13 +402,15 @@ send_discards(#tap{sink = Sink, run = #{id := Id, changed := Flags}} = Tap) ->
         {[], _, _} ->
             Tap;
         {Records, Messages, Empty} ->
+            Emptied = set_discards(Window, Empty, Tap),
             HasRoom = ?SINK:send_discards(Sink, Id, Records, Messages),
             ok = atomics:put(Flags, ?UNSENT, 0),
-            set_discards(?WINDOW:charge(HasRoom, ?SINK:discard_share(Sink), Window), Empty, Tap)
+            Charged = ?WINDOW:charge(HasRoom, ?SINK:discard_share(Sink), Window),
+            set_discards(Charged, Empty, Emptied)
     end.
 
 -spec set_discards(rabbit_hot_backup_discard_window:window(),
                    rabbit_hot_backup_discard_buffer:buffer(), #tap{}) -> #tap{}.
 set_discards(Window, Buffer, #tap{discards = Discards} = Tap) ->
-    Tap#tap{is_watching = Window =/= none orelse not ?BUFFER:is_empty(Buffer),
-            discards = Discards#discards{window = Window, buffer = Buffer}}.
+    count_bytes(Tap#tap{is_watching = Window =/= none orelse not ?BUFFER:is_empty(Buffer),
+                        discards = Discards#discards{window = Window, buffer = Buffer}}).

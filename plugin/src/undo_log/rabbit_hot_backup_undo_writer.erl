@@ -5,42 +5,44 @@
 %% own syncs do not wait for ours.
 -module(rabbit_hot_backup_undo_writer).
 
--behaviour(gen_server).
+-behaviour(rabbit_hot_backup_log_writer).
 
--export([allow/1, runs/1, rotate/1, begin_closing/0]).
--export([init/1, handle_continue/2, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
+-export([runs/1, rotate/1]).
+-export([new/2, open/3, handle/2, problem/1, has_runs/1, finish/1]).
 
 -type run() :: rabbit_hot_backup_undo_tap:run().
+-type batch() :: rabbit_hot_backup_undo_sink:batch().
+-type place() :: {Offset :: non_neg_integer(), Size :: pos_integer()}.
 
 -record(tapped, {run :: run(), inventory :: binary(), has_batches = false :: boolean()}).
 
--record(state, {sink :: rabbit_hot_backup_undo_sink:sink(),
-                %% The number of the current files, and the size of their batches.
+-record(state, {channel :: rabbit_hot_backup_log_sink:sink(),
+                sink :: rabbit_hot_backup_undo_sink:sink(),
+                %% The number of the current files, the size of their batches, and the shared
+                %% messages among those.
                 number = 0 :: non_neg_integer(),
                 size = 0 :: non_neg_integer(),
-                %% Bytes that the spool may still grow by.
-                room = 0 :: integer(),
+                shared = #{} :: #{Id :: binary() => place()},
+                %% The records that are not written yet, and the size and source of the batches.
                 marks = [] :: iolist(),
                 batches = [] :: iolist(),
-                pending = 0 :: non_neg_integer(),
+                buffered = 0 :: non_neg_integer(),
+                sources = [] :: [batch()],
                 queues = #{} :: #{pid() => #tapped{}},
                 %% The discard windows of the queues that the shutdown has stopped.
                 windows = [] :: [{rabbit_hot_backup_compat:queue(), Saved :: term()}],
                 problem = none :: binary() | none}).
 
+-define(CHANNEL, rabbit_hot_backup_log_sink).
 -define(FILES, rabbit_hot_backup_spool_files).
 -define(SINK, rabbit_hot_backup_undo_sink).
 
--define(FILE_SIZE, (16 bsl 20)).
+%% Each file has its own copy of a shared message.
+-define(FILE_SIZE, (64 bsl 20)).
 -define(BUFFER_SIZE, (1 bsl 20)).
-%% A quarter of the memory below the watermark may wait for the writer, within these bounds.
--define(LEAST_CAPACITY, (8 bsl 20)).
--define(MOST_CAPACITY, (256 bsl 20)).
 %% In milliseconds.
 -define(FLUSH_DELAY, 50).
--define(TICK, 1000).
 -define(RETRY_DELAY, 30000).
--define(LONGEST_CLOSING, 120000).
 
 %% Record types, and the states of a run.
 -define(MARK, 1).
@@ -49,13 +51,6 @@
 -define(OPEN, 0).
 -define(EXITED, 1).
 -define(STOPPED, 2).
-
--spec allow(Bytes :: integer()) -> ok.
-%% Sets how much the spool may grow. The first call also tells the writer that the spool exists.
-%% It sends a total, which stays true however late the writer reads it.
-allow(Bytes) ->
-    Written = rabbit_hot_backup_guard:protect(fun() -> ?SINK:total_written(?SINK:current()) end, 0),
-    gen_server:cast(?MODULE, {ceiling, Written + Bytes}).
 
 -spec runs(timeout()) -> [{pid(), run(), HasBatches :: boolean()}].
 runs(Timeout) ->
@@ -66,110 +61,48 @@ runs(Timeout) ->
 rotate(Timeout) ->
     gen_server:call(?MODULE, rotate, Timeout).
 
--spec begin_closing() -> ok.
-%% Announces a shutdown to the taps. That expires if no shutdown follows.
-begin_closing() ->
-    Sink = ?SINK:current(),
-    _ = erlang:send_after(?LONGEST_CLOSING, ?SINK:writer(Sink), end_closing),
-    ?SINK:set_closing(Sink, true).
-
 %% ------------------------------------------------------------------
 
--spec init([]) -> {ok, #state{}, {continue, {integer(), boolean()}}}.
-init([]) ->
-    process_flag(trap_exit, true),
-    _ = process_flag(message_queue_data, off_heap),
-    _ = monitor(process, rabbit_sup),
-    Sink = ?SINK:new(),
-    ok = ?SINK:set_capacity(Sink, capacity()),
-    ok = rabbit_hot_backup_log_health:new(?MODULE),
-    IsBoot = rabbit_hot_backup_log_compat:is_before_recovery(),
-    _ = ?FILES:attempt(fun() -> offer_windows(IsBoot) end),
-    {ok, #state{sink = Sink}, {continue, {os:system_time(microsecond), IsBoot}}}.
+-spec new(rabbit_hot_backup_log_sink:sink(), IsContinuous :: boolean()) -> #state{}.
+new(Channel, IsContinuous) ->
+    Sink = ?SINK:new(Channel),
+    ok = case IsContinuous andalso ?FILES:attempt(fun() -> ?FILES:read(undo_log, "windows") end) of
+             {ok, [_ | _] = Windows} -> ?SINK:offer_windows(Windows);
+             _ -> ok
+         end,
+    #state{channel = Channel, sink = Sink}.
 
--spec offer_windows(IsBoot :: boolean()) -> ok.
-offer_windows(IsBoot) ->
-    IsContinuous = IsBoot andalso ?FILES:was_stopped_cleanly(undo_log),
-    case IsContinuous andalso ?FILES:read(undo_log, "windows") of
-        [_ | _] = Windows -> ?SINK:offer_windows(Windows);
-        _ -> ok
-    end.
+-spec open(Started :: integer(), IsContinuous :: boolean(), #state{}) -> #state{}.
+open(Started, IsContinuous, State) ->
+    Last = lists:max([0 | [Number || {Number, _} <- ?FILES:numbered(undo_log, ".marks")]]),
+    add_record(<<?START, Started:64, (bit(IsContinuous))>>, next_files(State#state{number = Last})).
 
--spec handle_continue({Started :: integer(), IsBoot :: boolean()}, #state{}) ->
-          {noreply, #state{}} | {stop, shutdown, #state{}}.
-handle_continue({Started, IsBoot}, State) ->
-    receive
-        {'$gen_cast', {ceiling, Room}} ->
-            IsContinuous = IsBoot andalso ?FILES:was_stopped_cleanly(undo_log),
-            Last = lists:max([0 | [Number || {Number, _} <- ?FILES:numbered(undo_log, ".marks")]]),
-            Opened = next_files(State#state{room = Room, number = Last}),
-            handle_info(tick, add_record(<<?START, Started:64, (bit(IsContinuous))>>, Opened));
-        {'EXIT', _, _} ->
-            {stop, shutdown, State}
-    end.
+-spec problem(#state{}) -> binary() | none.
+problem(#state{problem = Problem}) ->
+    Problem.
 
--spec handle_call(runs | rotate, gen_server:from(), #state{}) -> {reply, term(), #state{}}.
-handle_call(runs, _, #state{queues = Queues} = State) ->
-    Runs = [{Queue, Run, HasBatches}
-            || {Queue, #tapped{run = Run, has_batches = HasBatches}} <- maps:to_list(Queues)],
-    {reply, Runs, State};
-handle_call(rotate, _, State) ->
-    case next_files(flush(State)) of
-        #state{problem = none} = Next -> {reply, ok, Next};
-        #state{problem = Problem} = Failed -> {reply, {error, Problem}, Failed}
-    end.
+-spec has_runs(#state{}) -> boolean().
+has_runs(#state{queues = Queues}) ->
+    map_size(Queues) > 0.
 
--spec handle_cast({ceiling, integer()}, #state{}) -> {noreply, #state{}}.
-handle_cast({ceiling, Total}, #state{sink = Sink, pending = Pending} = State) ->
-    {noreply, State#state{room = Total - ?SINK:total_written(Sink) - Pending}}.
-
--spec handle_info(term(), #state{}) -> {noreply, #state{}} | {stop, shutdown, #state{}}.
-handle_info({'DOWN', _, _, {rabbit_sup, _}, _}, State) -> {stop, shutdown, State};
-handle_info(retry, State) -> {stop, shutdown, State};
-handle_info(Message, State) -> {noreply, handle(Message, State)}.
-
--spec terminate(term(), #state{}) -> term().
-terminate(_, #state{number = 0}) ->
-    ok;
-terminate(Reason, State) ->
-    IsNodeStopping = Reason =:= shutdown andalso whereis(rabbit_sup) =:= undefined,
-    case IsNodeStopping of
-        true -> finish(State);
-        false -> flush(State)
-    end.
-
--spec finish(#state{}) -> ok.
-%% The supervisor limits the wait for the last queue.
-finish(#state{queues = Queues} = State) ->
-    Timeout = case map_size(Queues) of 0 -> 0; _ -> infinity end,
-    receive
-        Message -> finish(handle(Message, State))
-    after Timeout ->
-            record_stop(flush(State))
-    end.
-
--spec record_stop(#state{}) -> ok.
-%% Batches need no sync for that, because an inventory reveals a lost one.
-record_stop(#state{problem = Problem, windows = Windows}) ->
+-spec finish(#state{}) -> boolean().
+%% Batches need no sync, because an inventory reveals a lost one.
+finish(State) ->
+    #state{problem = Problem, windows = Windows} = flush(State),
     IsSynced = fun({_, Path}) -> ?FILES:sync(Path) =:= ok end,
-    case Problem =:= none andalso lists:all(IsSynced, ?FILES:numbered(undo_log, ".marks")) of
-        true ->
-            ok = ?FILES:write(undo_log, "windows", term_to_binary(Windows)),
-            ?FILES:record_clean_stop(undo_log);
-        false ->
-            ok
-    end.
+    Problem =:= none
+        andalso lists:all(IsSynced, ?FILES:numbered(undo_log, ".marks"))
+        andalso ?FILES:write(undo_log, "windows", term_to_binary(Windows)) =:= ok.
 
 -spec handle(term(), #state{}) -> #state{}.
-handle({batch, _, _, Bytes}, #state{room = Room, sink = Sink} = State) when Room =< 0 ->
-    ok = ?SINK:dropped(Sink, Bytes),
-    State;
-handle({batch, Queue, Body, Bytes}, #state{queues = Queues} = State) ->
-    Tapped = map_get(Queue, Queues),
-    Noted = State#state{queues = Queues#{Queue := Tapped#tapped{has_batches = true}}},
-    case add_batch(Body, Bytes, Noted) of
-        #state{pending = Pending} = Full when Pending >= ?BUFFER_SIZE -> handle(flush, Full);
-        Next -> Next
+handle({batch, Queue, Batch}, #state{channel = Channel, buffered = Buffered} = State) ->
+    case ?CHANNEL:room(Channel) > Buffered of
+        true ->
+            flush_if_full(add_batch(Batch, note_batch(Queue, State)));
+        false ->
+            ok = ?CHANNEL:count_dropped(Channel, map_get(messages, Batch)),
+            ok = ?SINK:release(State#state.sink, Batch),
+            State
     end;
 handle({mark, Queue, Run, Inventory}, #state{queues = Queues} = State) ->
     Tapped = case Queues of
@@ -180,8 +113,7 @@ handle({mark, Queue, Run, Inventory}, #state{queues = Queues} = State) ->
                      #tapped{run = Run, inventory = Inventory}
              end,
     add_mark(?OPEN, Tapped, State#state{queues = Queues#{Queue => Tapped}});
-handle({discard, Record}, #state{sink = Sink} = State) ->
-    ok = ?SINK:dropped(Sink, byte_size(Record)),
+handle({discard, Record}, State) ->
     add_record([?DISCARD, Record], State);
 handle({stopped, Queue}, State) ->
     end_run(?STOPPED, Queue, State);
@@ -191,14 +123,19 @@ handle(flush, #state{size = Size} = State) when Size >= ?FILE_SIZE ->
     next_files(flush(State));
 handle(flush, State) ->
     flush(State);
-handle(tick, #state{sink = Sink, problem = Problem} = State) ->
-    _ = erlang:send_after(?TICK, self(), tick),
-    ok = ?SINK:set_capacity(Sink, capacity()),
-    Health = #{problem => Problem, dropping => ?SINK:is_full(Sink)},
-    ok = rabbit_hot_backup_log_health:report(?MODULE, Health),
+handle({call, From, runs}, #state{queues = Queues} = State) ->
+    Runs = [{Queue, Run, HasBatches}
+            || {Queue, #tapped{run = Run, has_batches = HasBatches}} <- maps:to_list(Queues)],
+    ok = gen_server:reply(From, Runs),
     State;
+handle({call, From, rotate}, State) ->
+    Next = next_files(flush(State)),
+    ok = gen_server:reply(From, case problem(Next) of none -> ok; Problem -> {error, Problem} end),
+    Next;
+handle(retry, _) ->
+    exit(shutdown);
 handle(end_closing, #state{sink = Sink} = State) ->
-    ok = ?SINK:set_closing(Sink, false),
+    ok = ?SINK:end_closing(Sink),
     State#state{windows = []};
 handle(_, State) ->
     State.
@@ -212,10 +149,16 @@ keep_window(Queue, #state{sink = Sink, queues = Queues, windows = Windows} = Sta
             State
     end.
 
--spec capacity() -> pos_integer().
-capacity() ->
-    Headroom = rabbit_hot_backup_guard:protect(fun rabbit_hot_backup_compat:memory_headroom/0, 0),
-    max(?LEAST_CAPACITY, min(?MOST_CAPACITY, Headroom div 4)).
+-spec note_batch(pid(), #state{}) -> #state{}.
+note_batch(Queue, #state{queues = Queues} = State) ->
+    Tapped = map_get(Queue, Queues),
+    State#state{queues = Queues#{Queue := Tapped#tapped{has_batches = true}}}.
+
+-spec flush_if_full(#state{}) -> #state{}.
+flush_if_full(#state{buffered = Buffered} = State) when Buffered >= ?BUFFER_SIZE ->
+    handle(flush, State);
+flush_if_full(State) ->
+    State.
 
 %% ------------------------------------------------------------------
 %% Records
@@ -223,8 +166,11 @@ capacity() ->
 -spec end_run(?EXITED | ?STOPPED, Queue :: term(), #state{}) -> #state{}.
 end_run(Ending, Queue, #state{queues = Queues} = State) ->
     case maps:take(Queue, Queues) of
-        {Tapped, Others} -> add_mark(Ending, Tapped, State#state{queues = Others});
-        error -> State
+        {#tapped{run = Run} = Tapped, Others} ->
+            ok = rabbit_hot_backup_undo_tap:set_held_bytes(State#state.sink, Run, 0),
+            add_mark(Ending, Tapped, State#state{queues = Others});
+        error ->
+            State
     end.
 
 -spec add_mark(?OPEN | ?EXITED | ?STOPPED, #tapped{}, #state{}) -> #state{}.
@@ -243,12 +189,32 @@ add_record(Body, #state{marks = Marks} = State) ->
     {Record, _} = ?FILES:record(Body),
     State#state{marks = [Marks, Record]}.
 
--spec add_batch(Body :: iodata(), Pending :: pos_integer(), #state{}) -> #state{}.
-add_batch(Body, Pending, #state{batches = Batches, size = Size, room = Room} = State) ->
+-spec add_batch(batch(), #state{}) -> #state{}.
+add_batch(#{header := Header, entries := Entries, references := References} = Batch, State) ->
     ok = ensure_flush(State),
+    #state{size = Offset, shared = Shared, sources = Sources} = Next =
+        lists:foldl(fun({_, Id}, Before) -> add_shared(Id, Before) end, State, References),
+    Referring = [reference(Head, map_get(Id, Shared), Offset) || {Head, Id} <- References],
+    add_to_batches([Header, Entries | Referring], Next#state{sources = [Batch | Sources]}).
+
+-spec reference(rabbit_hot_backup_undo_sink:entry_head(), place(), From :: non_neg_integer()) ->
+          binary().
+reference(Head, {Offset, Size}, From) ->
+    <<Head/binary, 16:32, (From - Offset):64, Size:64>>.
+
+-spec add_shared(Id :: binary(), #state{}) -> #state{}.
+%% Its header is that of a batch without a run or keys. The body is not copied.
+add_shared(Id, #state{shared = Shared} = State) when is_map_key(Id, Shared) ->
+    State;
+add_shared(Id, #state{sink = Sink, size = Offset, shared = Shared} = State) ->
+    Term = erlang:term_to_iovec(?SINK:shared_message(Sink, Id)),
+    #state{size = End} = Next = add_to_batches([<<0:256>> | Term], State),
+    Next#state{shared = Shared#{Id => {Offset, End - Offset}}}.
+
+-spec add_to_batches(Body :: iodata(), #state{}) -> #state{}.
+add_to_batches(Body, #state{batches = Batches, size = Size, buffered = Buffered} = State) ->
     {Record, Bytes} = ?FILES:record(Body),
-    State#state{batches = [Batches, Record], size = Size + Bytes, room = Room - Pending,
-                pending = State#state.pending + Pending}.
+    State#state{batches = [Batches, Record], size = Size + Bytes, buffered = Buffered + Bytes}.
 
 -spec bit(boolean()) -> 0 | 1.
 bit(true) -> 1;
@@ -265,15 +231,20 @@ ensure_flush(_) ->
     ok.
 
 -spec flush(#state{}) -> #state{}.
-flush(#state{marks = Marks, batches = Batches} = State) ->
-    Next = append(".marks", Marks, append(".batches", Batches, State)),
-    ok = ?SINK:written(State#state.sink, State#state.pending),
-    Next#state{marks = [], batches = [], pending = 0}.
+flush(#state{channel = Channel, sink = Sink, sources = Sources} = State) ->
+    Written = append(".batches", State#state.batches, State),
+    ok = case Written of
+             #state{problem = none} -> ?CHANNEL:written(Channel, State#state.buffered);
+             _ -> ?CHANNEL:count_dropped(Channel, lists:sum([N || #{messages := N} <- Sources]))
+         end,
+    lists:foreach(fun(Batch) -> ?SINK:release(Sink, Batch) end, Sources),
+    Next = append(".marks", State#state.marks, Written),
+    Next#state{marks = [], batches = [], buffered = 0, sources = []}.
 
 -spec next_files(#state{}) -> #state{}.
 %% The new file of marks tells the program that all files with a lower number are complete.
 next_files(#state{number = Number} = State) ->
-    append(".marks", <<>>, State#state{number = Number + 1, size = 0}).
+    append(".marks", <<>>, State#state{number = Number + 1, size = 0, shared = #{}}).
 
 -spec append(Suffix :: string(), iodata(), #state{}) -> #state{}.
 %% After a failure nothing more is written. The log starts again later, which records the gap.
