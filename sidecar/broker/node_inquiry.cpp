@@ -59,10 +59,16 @@ std::optional<SpoolStatus> spool_status_of(const erlang::Term& answer, const cha
     }
     const MapFields fields("status of the spool", *map);
     const auto* problem = fields.find("problem");
-    return SpoolStatus{
+    SpoolStatus status{
         fields.text(pattern_key), fields.count("spool_bytes"), fields.count("max_spool"),
         fields.atom("dropping") == "true",
         problem != nullptr && problem->is_atom("none") ? "" : fields.text("problem")};
+    // Plugins before 1.4 do not report gaps.
+    if (fields.find("gap") != nullptr) {
+        status.has_gap = fields.atom("gap") != "none";
+        status.dropped = fields.count("dropped");
+    }
+    return status;
 }
 
 }  // namespace

@@ -39,6 +39,9 @@ struct SpoolStatus {
     std::uint64_t max_bytes = 0;
     bool dropping = false;
     std::string problem = {};  // why nothing is captured
+    // Whether it has lost messages that no backup has covered yet, and how many it has counted.
+    bool has_gap = false;
+    std::uint64_t dropped = 0;
 };
 
 struct DrillFact {

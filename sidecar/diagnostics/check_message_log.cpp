@@ -1,10 +1,18 @@
 #include "sidecar/diagnostics/check_message_log.hpp"
 
+#include "sidecar/base/plural.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/diagnostics/backup_description.hpp"
 
 namespace hot_backup {
 namespace {
+
+constexpr const char* gap_advice = "The node starts a backup by itself, or you can create one now.";
+
+std::string dropped_so_far(const SpoolStatus& spool) {
+    const auto count = plural(spool.dropped, "message", "messages");
+    return spool.dropped > 0 ? " (" + count + " so far)" : "";
+}
 
 void check_spool(const SpoolStatus& spool, CheckResult& result) {
     if (!spool.problem.empty()) {
@@ -19,9 +27,13 @@ void check_spool(const SpoolStatus& spool, CheckResult& result) {
                     "Set hot_backup.message_log.max_spool with a unit, such as 2GiB."});
     }
     if (spool.dropping) {
-        result.add({CheckResult::failed, "the message log is dropping messages",
-                    "Create a backup now. Back up more often, free disk space, or "
+        result.add({CheckResult::failed,
+                    "the message log is dropping messages" + dropped_so_far(spool),
+                    "Create a backup now. Back up more often, free disk space or memory, or "
                     "raise hot_backup.message_log.max_spool."});
+    } else if (spool.has_gap && spool.problem.empty()) {
+        result.add({CheckResult::warning,
+                    "the message log was interrupted, so a replay may be incomplete", gap_advice});
     }
     result.add({CheckResult::ok,
                 "spool " + format_bytes(spool.bytes) + " of " + format_bytes(spool.max_bytes)});
@@ -93,9 +105,14 @@ CheckResult check_undo_log(const std::optional<SpoolStatus>& spool) {
     }
     if (spool->dropping) {
         result.add({CheckResult::warning,
-                    "the undo log is dropping records, so an undo may be incomplete",
-                    "Create a backup now. Free disk space, raise hot_backup.undo_log.max_spool, or "
-                    "set hot_backup.undo_log.exclude.",
+                    "the undo log is dropping records" + dropped_so_far(*spool) +
+                        ", so an undo may be incomplete",
+                    "Create a backup now. Free disk space or memory, raise "
+                    "hot_backup.undo_log.max_spool, or set hot_backup.undo_log.exclude.",
+                    "undo_log_dropping"});
+    } else if (spool->has_gap && spool->problem.empty()) {
+        result.add({CheckResult::warning,
+                    "the undo log was interrupted, so an undo may be incomplete", gap_advice,
                     "undo_log_dropping"});
     }
     result.add({CheckResult::ok,

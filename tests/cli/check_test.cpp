@@ -248,7 +248,11 @@ TEST_CASE("check fails for a message log that loses messages, and warns of one t
     CHECK(check_message_log({spool, true, false}, without_slice).status == CheckResult::warning);
     spool.dropping = true;
     CHECK(check_message_log({spool}, {}).status == CheckResult::failed);
+    spool.dropped = 7;
+    CHECK_THAT(check_message_log({spool}, {}).message, Contains("(7 messages so far)"));
     spool.dropping = false;
+    spool.has_gap = true;
+    CHECK_THAT(check_message_log({spool}, {}).message, Contains("was interrupted"));
     spool.problem = "cannot link";
     CHECK(check_message_log({spool}, {}).status == CheckResult::failed);
 }
