@@ -4,6 +4,7 @@
 #include "sidecar/rabbitmq/queue/wal_scan.hpp"
 
 #include <algorithm>
+#include <filesystem>
 
 namespace hot_backup {
 namespace {
@@ -49,7 +50,8 @@ public:
             --later;
         }
         // An interrupted release leaves links that are stored already.
-        const auto resumed = std::ranges::find(wals, spool_.cursor.wal, &SealedSpool::Wal::path);
+        const auto resumed =
+            std::ranges::find_if(wals, [&](const auto& wal) { return has_cursor(wal.path); });
         for (std::size_t at = 0; at < wals.size(); ++at) {
             const auto& wal = wals[at];
             if (at >= later) {
@@ -77,13 +79,18 @@ private:
         std::uint64_t first_later = UINT64_MAX;  // the lowest index after the instant
     };
 
+    // The spool may have moved since, but the name of a link is unique.
+    bool has_cursor(const std::filesystem::path& link) const {
+        return link.filename() == std::filesystem::path(spool_.cursor.wal).filename();
+    }
+
     // Stores the records up to `limit`.
     void scan(const std::string& path, std::uint64_t limit) {
         const auto file = files_.find(path);
         if (!file || files_.read(*file, 0, wal_magic.size()) != wal_magic) {
             return;
         }
-        const bool resumes = path == spool_.cursor.wal;
+        const bool resumes = has_cursor(path);
         auto writers = resumes ? spool_.cursor.writers : decltype(SpoolCursor::writers)();
         auto offset = resumes ? spool_.cursor.wal_offset : wal_magic.size();
         const auto read_until = [&](std::uint64_t end, const auto& consume) {

@@ -73,6 +73,15 @@ TEST_CASE("a slice ends at the instant, even if the log rolls over before the se
     CHECK(links.slice(40).empty());
 }
 
+TEST_CASE("a slice resumes at its cursor after the spool has moved") {
+    Links links;
+    links.publish(15, "a");
+    CHECK(links.slice(20) == "a");
+    links.spool.cursor.wal.insert(0, "/data/hot_backup_spool/");
+    links.publish(25, "b");
+    CHECK(links.slice(30) == "b");
+}
+
 TEST_CASE("a lost write-ahead log is a gap once, even if no entry follows it") {
     Links links;
     links.publish(12, "a");
