@@ -126,6 +126,11 @@ Sandbox::Sandbox(const std::vector<RestoredNode>& restored, const SandboxStart& 
     this->start(scratch);
     watchdog_ = std::jthread([this, &guard](const std::stop_token& stop) { watch(guard, stop); });
     wait_until_serving(options.boot_timeout);
+    // Khepri leaves it. From a backup of this node, it would reach a node and outlast its reset.
+    for (const auto& plan : plans_) {
+        std::error_code ignored;
+        std::filesystem::remove(plan.restored.data_directory / "force_load", ignored);
+    }
 }
 
 // In a thread of its own: the command may be waiting for a broker, or for its user.
