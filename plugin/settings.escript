@@ -33,7 +33,7 @@ schema(Settings) ->
      "{translation, \"rabbitmq_hot_backup.fence\", fun(_) ->\n"
      "    try\n"
      "        Directory = maps:get(data_dir, rabbit_prelaunch:get_context()),\n"
-     "        true = filelib:is_regular(filename:join(Directory, \"hot_backup_fence\")),\n"
+     "        [_ | _] = filelib:wildcard(\"{.,rabbitmq_metadata}/hot_backup_fence\", Directory),\n"
      "        ok = rabbit_hot_backup_loader:open(),\n"
      "        rabbit_hot_backup_fence:prelaunch(Directory)\n"
      "    catch\n"

@@ -19,6 +19,10 @@
                     {cleanup, {?MODULE, step, [rabbit_hot_backup_log_control, cleanup]}},
                     {requires, core_initialized},
                     {enables, recovery}]}).
+-rabbit_boot_step({rabbit_hot_backup_data_files,
+                   [{mfa, {?MODULE, step, [rabbit_hot_backup_data_files, boot]}},
+                    {requires, pre_boot},
+                    {enables, database}]}).
 -rabbit_boot_step({rabbit_hot_backup_fence,
                    [{mfa, {?MODULE, step, [rabbit_hot_backup_fence, boot]}},
                     {requires, pre_boot},

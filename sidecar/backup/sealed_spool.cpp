@@ -2,6 +2,7 @@
 
 #include "sidecar/broker/fields.hpp"
 #include "sidecar/message_log/slice_table.hpp"
+#include "sidecar/rabbitmq/data_files.hpp"
 #include "sidecar/rabbitmq/queue/ra_config.hpp"
 #include "sidecar/repository/format/log_pattern.hpp"
 #include "sidecar/storage/node_file.hpp"
@@ -103,11 +104,14 @@ SealedSpool seal_spool(Broker& broker, SliceSummary& summary) {
 }
 
 std::optional<std::string> find_spool(const std::string& data_dir) {
-    const auto directory = data_dir + "/hot_backup_spool";
-    std::error_code error;
-    // The directory may hold only the spool of the undo log.
-    return std::filesystem::exists(directory + "/origin", error) ? std::optional(directory)
-                                                                 : std::nullopt;
+    for (const auto& path : data_file_paths("hot_backup_spool")) {
+        const auto directory = std::filesystem::path(data_dir) / path;
+        // The directory may hold only the spool of the undo log.
+        if (std::error_code error; std::filesystem::exists(directory / "origin", error)) {
+            return directory.string();
+        }
+    }
+    return std::nullopt;
 }
 
 SealedSpool list_stopped_spool(DataDirectory& files, const std::string& data_dir,
@@ -135,7 +139,6 @@ SealedSpool list_stopped_spool(DataDirectory& files, const std::string& data_dir
         spool.wals.push_back(wal);
         spool.wal_at_instant = {wal.name, UINT64_MAX};
     }
-    spool.cursor.wal = std::filesystem::path(spool.cursor.wal).filename();
     spool.is_of_stopped_node = true;
     return spool;
 }

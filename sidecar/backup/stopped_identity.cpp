@@ -1,5 +1,6 @@
 #include "sidecar/backup/stopped_identity.hpp"
 
+#include "sidecar/rabbitmq/data_files.hpp"
 #include "sidecar/rabbitmq/erlang_text.hpp"
 #include "sidecar/repository/lineage/backup_origin.hpp"
 #include "sidecar/restore/restore.hpp"
@@ -23,8 +24,12 @@ bool is_identity(std::string_view text) {
 
 // Left by a restore, until the plugin starts.
 std::string restored_identity(DataDirectory& data) {
-    const auto file = data.find(restored_identity_file);
-    return file ? std::string(data.read(*file, 0, longest_identity + 1)) : std::string();
+    for (const auto& path : data_file_paths(restored_identity_file)) {
+        if (const auto file = data.find(path)) {
+            return std::string(data.read(*file, 0, longest_identity + 1));
+        }
+    }
+    return {};
 }
 
 // The plugin's file has `#{id => <<"...">>, ...}.` Returns the first string or number after each
@@ -98,8 +103,11 @@ void add_stopped_timeline(Summary& summary) {
     DataIdentity& data = summary.identity;
     data = {data.id, data.supersedes};
     auto values = read_identity_file(summary.data_dir);
-    std::error_code error;
-    if (std::filesystem::exists(Path(summary.data_dir) / restored_identity_file, error)) {
+    const auto exists = [&](const std::string& path) {
+        std::error_code error;
+        return std::filesystem::exists(Path(summary.data_dir) / path, error);
+    };
+    if (std::ranges::any_of(data_file_paths(restored_identity_file), exists)) {
         data.timeline = "restored";  // the plugin has not started since, so it has not named one
     } else if (values["id"] == data.id && is_identity(values["name"]) &&
                is_identity(values["instance"])) {

@@ -1,6 +1,7 @@
 #include "sidecar/recovery/fence.hpp"
 
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/rabbitmq/data_files.hpp"
 #include "sidecar/recovery/raft_group.hpp"
 #include "sidecar/recovery/survivors.hpp"
 #include "sidecar/repository/format/identifier.hpp"
@@ -14,6 +15,20 @@ namespace {
 std::string data_directory_of(ClusterRpc& rpc, const std::string& node) {
     const auto setting = rpc.call(node, "application", "get_env", {atom("mnesia"), atom("dir")});
     return text_of(rpc.local("unicode", "characters_to_binary", {element_at(setting, 1)}));
+}
+
+std::string text_or_empty(ClusterRpc& rpc, const std::string& node, const std::string& path) {
+    if (!rpc.call(node, "filelib", "is_regular", {erlang::binary(path)}).is_atom("true")) {
+        return {};
+    }
+    return text_of(element_at(rpc.call(node, "file", "read_file", {erlang::binary(path)}), 1));
+}
+
+// Whether it has the plugin of 1.3.0, which may not have started yet.
+bool needs_old_location(ClusterRpc& rpc, const std::string& node) {
+    const auto fence = rpc.call(node, "code", "which", {atom("rabbit_hot_backup_fence")});
+    const auto files = rpc.call(node, "code", "which", {atom("rabbit_hot_backup_data_files")});
+    return !fence.is_atom("non_existing") && files.is_atom("non_existing");
 }
 
 // Throws Error if that cannot be told, as while Khepri is stopped.
@@ -37,13 +52,15 @@ Nodes recorded_members(ClusterRpc& rpc, bool khepri) {
 
 Fence::Fence(ClusterRpc& rpc, const Nodes& members) : rpc_(rpc) {
     for (const auto& member : members) {
-        auto& file = files_[member] = {data_directory_of(rpc, member) + "/hot_backup_fence", ""};
-        if (rpc.call(member, "filelib", "is_regular", {erlang::binary(file.path)})
-                .is_atom("true")) {
-            file.text = text_of(
-                element_at(rpc.call(member, "file", "read_file", {erlang::binary(file.path)}), 1));
-        }
-        std::istringstream lines(file.text);
+        const auto directory = data_directory_of(rpc, member) + '/';
+        const auto [old_path, path] = data_file_paths("hot_backup_fence");
+        const auto read = [&](const std::string& relative) {
+            return File{directory + relative, text_or_empty(rpc, member, directory + relative)};
+        };
+        const File old_file = read(old_path);
+        const File file = read(path);
+        files_[member] = needs_old_location(rpc, member) ? old_file : file;
+        std::istringstream lines(old_file.text + file.text);
         std::uint64_t version = 0;
         for (std::string node, state; lines >> node >> version >> state;) {
             entries_[node] = std::max(entries_[node], Entry{version, state == "fenced"});
@@ -88,6 +105,7 @@ void Fence::apply() {
             }
         }
         const auto temporary = erlang::binary(file.path + '.' + random_uuid());
+        rpc_.call(member, "filelib", "ensure_dir", {temporary});
         rpc_.call(member, "file", "write_file",
                   {temporary, erlang::binary(text), erlang::list({atom("sync")})});
         rpc_.call(member, "file", "rename", {temporary, erlang::binary(file.path)});

@@ -1,9 +1,9 @@
 // Fence: keeps lost nodes from connecting to the survivors, whose Raft leaders they would depose.
 //
-// Each member expects a random cookie from a fenced node. It records that in its data directory, so
-// a reset or a restore of an earlier backup ends it; rabbit_hot_backup_fence applies it at each
-// start. The file has a line "NODE VERSION fenced|admitted" for each node, and the highest version
-// wins.
+// Each member expects a random cookie from a fenced node. It records that in a data file
+// (rabbitmq/data_files.hpp), so a reset or a restore of an earlier backup ends it;
+// rabbit_hot_backup_fence applies it at each start. The file has a line "NODE VERSION
+// fenced|admitted" for each node, and the highest version wins.
 #pragma once
 
 #include "sidecar/recovery/cluster_rpc.hpp"

@@ -2,6 +2,7 @@
 
 #include "erlang_port/node_connection.hpp"
 #include "sidecar/base/error.hpp"
+#include "sidecar/rabbitmq/data_files.hpp"
 #include "sidecar/restore/restore.hpp"
 
 #include <algorithm>
@@ -64,7 +65,17 @@ public:
         if (!directory) {
             return std::nullopt;
         }
-        const auto path = ask("filename", "join", {*directory, erlang::binary(origin_file)});
+        for (const auto& path : data_file_paths(origin_file)) {
+            if (auto found =
+                    origin_in(ask("filename", "join", {*directory, erlang::binary(path)}))) {
+                return found;
+            }
+        }
+        return std::nullopt;
+    }
+
+private:
+    std::optional<Origin> origin_in(const Term& path) {
         const auto content = ask("file", "read_file", {path});
         const auto time = ask(
             "file", "read_file_info",
@@ -80,7 +91,6 @@ public:
                       Timestamp(std::chrono::seconds(seconds->as_unsigned().value_or(0)))};
     }
 
-private:
     static bool is_list(const Term& term) { return term.as<erlang::List>() != nullptr; }
 
     static const Term* second_of_ok(const Term& term) {

@@ -1,5 +1,6 @@
 #include "sidecar/restore/restore.hpp"
 
+#include "sidecar/rabbitmq/data_files.hpp"
 #include "sidecar/restore/configuration_copies.hpp"
 #include "sidecar/restore/content_writer.hpp"
 #include "sidecar/restore/layout.hpp"
@@ -170,9 +171,14 @@ private:
         }
     }
 
+    bool is_marker(const Path& place, std::string_view name) const {
+        return std::ranges::any_of(data_file_paths(name), [&](const std::string& path) {
+            return place == staging_.data() / path;
+        });
+    }
+
     void write(const FileEntry& entry, const Path& place, ContentWriter& writer) {
-        if (place == staging_.data() / origin_file ||
-            place == staging_.data() / restored_identity_file) {
+        if (is_marker(place, origin_file) || is_marker(place, restored_identity_file)) {
             return;  // of an earlier restore
         }
         if (place == staging_.data() / entry.path && disks_.has(entry.path)) {
@@ -215,17 +221,26 @@ private:
         repairs_.note(entry.path, place);
     }
 
-    void write_origin() const {
+    void write_origin() {
         const Summary& summary = layout_.summary();
+        const Path directory = marker_directory();
+        if (!is_there(directory)) {
+            add_directory(directory, 0700);
+        }
         if (summary.part) {
-            write_marker(origin_file, summary.part->cluster_backup);
+            write_marker(directory / origin_file, summary.part->cluster_backup);
         }
         // Even an empty one makes the plugin start a new timeline.
-        write_marker(restored_identity_file, summary.identity.id);
+        write_marker(directory / restored_identity_file, summary.identity.id);
     }
 
-    void write_marker(std::string_view name, std::string_view content) const {
-        const Path place = staging_.data() / name;
+    // A node that had a plugin up to 1.3.0 may start with it again, so it keeps the old location.
+    Path marker_directory() const {
+        const bool has_old_plugin = is_there(staging_.data() / "hot_backup_settings");
+        return has_old_plugin ? staging_.data() : staging_.data() / data_files_directory;
+    }
+
+    void write_marker(const Path& place, std::string_view content) const {
         const Descriptor file = open_target(place, O_WRONLY | O_CREAT | O_EXCL);
         write_at(file, content, 0, place);
         ownership_.give(file, place);

@@ -25,7 +25,7 @@ namespace hot_backup {
 
 // In the data directory of a node that was restored from a part: the ID of the cluster's backup. By
 // it a restore of another part knows the node for one that has not gone on without it.
-// `rabbitmqctl reset` removes it with everything else.
+// It is one of the data files (rabbitmq/data_files.hpp), like the next one.
 inline constexpr std::string_view origin_file = "hot_backup_restored";
 // In a restored data directory: the identity of its data. The plugin takes it over when it starts.
 inline constexpr std::string_view restored_identity_file = "hot_backup_identity";

@@ -164,7 +164,8 @@ TEST_CASE("latest passes over an empty successor, and warns") {
     CHECK_THAT(restored.output,
                restores(real) && Contains("of rabbit@a: 2 queues, ~1234 messages"));
     CHECK_THAT(restored.error_output, Contains("WARNING") && Contains(empty));
-    CHECK(read_file(history.path().parent_path() / "rabbit@a/hot_backup_identity") == "real");
+    CHECK(read_file(history.path().parent_path() /
+                    "rabbit@a/rabbitmq_metadata/hot_backup_identity") == "real");
     CHECK_THAT(history.restore("anywhere", {"--at", "2020-01-02 00:00"}).output, restores(real));
     CHECK(history.into("rabbit@a", {"empty"}) == real);
 

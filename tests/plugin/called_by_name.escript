@@ -29,7 +29,7 @@ call_forms() ->
 
 %% Forms that name only a module, or its registered process.
 module_forms() ->
-    ["\"(whereis|send|statistics)\", \\{(erlang::)?atom\\(" ?QUOTED_MODULE,
+    ["\"(whereis|which|send|statistics)\", \\{(erlang::)?atom\\(" ?QUOTED_MODULE,
      "is_registered\\([^,]+, " ?QUOTED_MODULE,
      "\"RABBITMQ_BOOT_MODULE\", " ?QUOTED_MODULE,
      "session_module = " ?QUOTED_MODULE].

@@ -289,7 +289,7 @@ set(Name, Value) -> {ok, _} = change(Name, Value).
 
 turn_on() -> set(queues, <<"^a\\.">>).
 
-spool(Name) -> filename:join([rabbit:data_dir(), "hot_backup_spool", Name]).
+spool(Name) -> filename:join([rabbit:data_dir(), "rabbitmq_metadata/hot_backup_spool", Name]).
 
 assert_off() ->
     ?assertNot(is_tapped(<<"a.classic">>)),

@@ -24,7 +24,7 @@ TEST_CASE("a standby logs nothing until it is promoted") {
             .is_atom("true");
     });
     standby.eval("rabbit_hot_backup_log_control:refresh().");
-    CHECK_FALSE(exists(standby.data_directory() / "hot_backup_spool"));
+    CHECK_FALSE(exists(standby.data_directory() / "rabbitmq_metadata/hot_backup_spool"));
     const auto promotion =
         harness::run_cli({"standby", "promote", "--into", standby.node(), "--key-file", key},
                          standby.client_options(), patience);

@@ -122,7 +122,7 @@ std::vector<fs::path> Site::write_ahead_logs() {
 }
 
 void Site::await_links() {
-    if (exists(front().data_directory() / "hot_backup_spool")) {
+    if (exists(front().data_directory() / "rabbitmq_metadata/hot_backup_spool")) {
         wait_for("the links to the write-ahead logs", patience, [&] {
             return std::ranges::all_of(write_ahead_logs(), [](const fs::path& log) {
                 std::error_code error;

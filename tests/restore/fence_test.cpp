@@ -147,7 +147,7 @@ TEST_CASE("lost nodes stay out, across restarts, until they are empty or readmit
     c.kill9();
     replace(b, a);
     await_members(a, 2);
-    const auto fence_of_b = b.data_directory() / "hot_backup_fence";
+    const auto fence_of_b = b.data_directory() / "rabbitmq_metadata/hot_backup_fence";
     wait_for("the new member's fence", [&] { return std::filesystem::exists(fence_of_b); });
     const auto is_fenced = [&] {
         return b.eval("erlang:get_cookie('" + c.node() + "') =/= erlang:get_cookie().")

@@ -13,6 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <set>
+
 namespace restore_cases {
 
 using namespace hot_backup;
@@ -394,6 +396,26 @@ TEST_CASE("the message store of an affected version is repaired") {
         CHECK((restored.size() > store.size()) == repaired);
         CHECK(read_file(backup.target() / "0.rdq") == store);
     }
+}
+
+TEST_CASE("restore: the markers are where the node's plugin keeps its data files") {
+    const std::string location = GENERATE("", "rabbitmq_metadata/");
+    NodeBackup backup;
+    backup.summary.identity.id = "restored";
+    backup.file("data/hot_backup_restored", "earlier")
+        .directory("data/rabbitmq_metadata")
+        .file("data/rabbitmq_metadata/hot_backup_identity", "earlier")
+        .file("data/" + location + "hot_backup_settings", "");
+    backup.restore(backup.write());
+
+    std::set<std::string> files;
+    for (const auto& entry : fs::recursive_directory_iterator(backup.target())) {
+        if (entry.is_regular_file()) {
+            files.insert(entry.path().lexically_relative(backup.target()));
+        }
+    }
+    CHECK(files == std::set{location + "hot_backup_identity", location + "hot_backup_settings"});
+    CHECK(read_file(backup.target() / (location + "hot_backup_identity")) == "restored");
 }
 
 }  // namespace restore_cases

@@ -111,7 +111,8 @@ TEST_CASE("a node that has lost its volume is reported, and does not prune its e
     broker.start();
     CHECK(identity_of(broker) == real);
     CHECK_FALSE(reports_change(broker));
-    CHECK_FALSE(std::filesystem::exists(broker.data_directory() / "hot_backup_identity"));
+    CHECK_FALSE(
+        std::filesystem::exists(broker.data_directory() / "rabbitmq_metadata/hot_backup_identity"));
 }
 
 TEST_CASE("an import does not change the identity, and a reset does") {

@@ -42,7 +42,9 @@ struct Logged {
     }
 
     AmqpClient client() const { return AmqpClient(node.amqp_port()); }
-    std::filesystem::path spool() const { return node.data_directory() / "hot_backup_spool/undo"; }
+    std::filesystem::path spool() const {
+        return node.data_directory() / "rabbitmq_metadata/hot_backup_spool/undo";
+    }
 
     std::string shell(const std::string& line, int status = 0) const {
         const auto result = node.shell("export TMPDIR=$HOME; " + line, 5min);

@@ -19,7 +19,8 @@
 
 -type phase() :: booting | running.
 
--type state() :: #{phase := phase(), differing := differing()}.
+-type state() :: #{phase := phase(), differing := differing(),
+                   store := rabbit_hot_backup_compat:store_fingerprint() | none}.
 
 -type differing() :: parameter() | none.
 %% The stored value, if it differed from the approved one at the last check.
@@ -72,7 +73,8 @@ init([]) ->
         false -> judge(?IMPORTER, Stored, booting)
     end,
     self() ! poll_boot,
-    {ok, #{phase => booting, differing => check(Stored)}}.
+    {ok, #{phase => booting, differing => check(Stored),
+           store => rabbit_hot_backup_compat:store_fingerprint()}}.
 
 -spec supersede_older_files(rabbit_hot_backup_approval:approval()) -> ok.
 %% Without a record of the replaced values, as after an upgrade, the age of the files decides.
@@ -112,15 +114,33 @@ handle_info(poll_boot, State) ->
 handle_info(booted, State) ->
     {noreply, State#{phase := running}};
 handle_info(check, #{differing := Before} = State) ->
-    {noreply, State#{differing := check(Before)}};
+    {noreply, (follow_migration(State))#{differing := check(Before)}};
 handle_info({gen_event_EXIT, _, Reason}, State) ->
     {stop, {events_lost, Reason}, State};
 handle_info(_, State) ->
     {noreply, State}.
 
 -spec terminate(term(), state()) -> ok.
-terminate(_, _) ->
+terminate(_, State) ->
+    _ = follow_migration(State),
     rabbit_hot_backup_parameter_compat:unsubscribe().
+
+-spec follow_migration(state()) -> state().
+%% The migration to Khepri changes the fingerprint in the data files. Only a running plugin can tell
+%% that from a reset.
+follow_migration(#{store := {mnesia, _} = Mnesia} = State) ->
+    case rabbit_hot_backup_compat:store_fingerprint() of
+        {khepri, _} = Khepri ->
+            ok = rabbit_hot_backup_approval:save_if_missing(),
+            %% A spool that is not passed on starts anew at the next boot, which reports a gap.
+            _ = rabbit_hot_backup_spool_files:attempt(
+                  fun() -> rabbit_hot_backup_spool_files:change_store(Mnesia, Khepri) end),
+            State#{store := Khepri};
+        _ ->
+            State
+    end;
+follow_migration(State) ->
+    State.
 
 -spec judge(User :: binary(), parameter(), phase()) -> ok.
 judge(User, Written, Phase) ->

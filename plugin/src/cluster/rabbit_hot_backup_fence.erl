@@ -95,7 +95,17 @@ handle_info(timeout, State) ->
     Polled = rabbit_hot_backup_guard:protect(fun() -> poll(State) end, State),
     {noreply, Polled, next_poll()};
 handle_info(_Changed, State) ->
-    {noreply, State, next_poll()}.
+    Next = rabbit_hot_backup_guard:protect(fun() -> adopt_old_file(State) end, State),
+    {noreply, Next, next_poll()}.
+
+-spec adopt_old_file(#state{}) -> #state{}.
+%% The program of 1.3.0 does not see this node's entries, so it may have applied outdated ones. The
+%% review corrects that, also on the members that run 1.3.0.
+adopt_old_file(State) ->
+    case rabbit_hot_backup_data_files:adopt(fence) of
+        true -> review(observe(State));
+        false -> State
+    end.
 
 -spec next_poll() -> timeout().
 next_poll() ->
@@ -163,11 +173,18 @@ fenced() ->
 
 -spec fenced(file:filename_all()) -> [node()].
 fenced(Directory) ->
-    case file:read_file(filename:join(Directory, "hot_backup_fence")) of
+    Files = rabbit_hot_backup_data_files:valid_paths(Directory, fence),
+    Entries = lists:sort(lists:flatmap(fun entries/1, Files)),
+    Newest = maps:from_list([{Node, IsFenced} || {_Version, IsFenced, Node} <- Entries]),
+    lists:delete(node(), [Node || {Node, true} <- maps:to_list(Newest)]).
+
+-spec entries(File :: binary()) -> [{Version :: integer(), IsFenced :: boolean(), node()}].
+entries(File) ->
+    case file:read_file(File) of
         {ok, Text} ->
-            Entries = [string:lexemes(Line, " ") || Line <- string:lexemes(Text, "\n")],
-            Nodes = [binary_to_atom(Node) || [Node, _Version, <<"fenced">>] <- Entries],
-            lists:delete(node(), Nodes);
+            Lines = [string:lexemes(Line, " ") || Line <- string:lexemes(Text, "\n")],
+            [{binary_to_integer(Version), Status =:= <<"fenced">>, binary_to_atom(Node)}
+             || [Node, Version, Status] <- Lines];
         {error, _} ->
             []
     end.

@@ -128,7 +128,7 @@ scan(#state{module = Module, spool = Spool} = State) ->
 open(#state{is_open = false, log = Log, module = Module, spool = Spool} = State) ->
     State#state{is_open = true, spool = Module:open(?FILES:open(Log), Spool)};
 open(#state{log = Log} = State) ->
-    %% The migration to Khepri deletes the spool. The log then starts again, with a new writer.
+    %% If someone has deleted the spool, the log starts again, with a new writer.
     case ?FILES:exists(Log) of
         true -> State;
         false -> exit({shutdown, spool_deleted})

@@ -8,6 +8,7 @@
 -include_lib("kernel/include/file.hrl").
 
 -export([directory/1, directory_in/2, make_directory_in/2, path/2, exists/1, open/1, remove/1]).
+-export([change_store/2]).
 -export([numbered/2, numbered_path/3, record/1, record_clean_stop/1, was_stopped_cleanly/1]).
 -export([write/3, read/2, sync/1, bytes/1, total_bytes/1, inode/1, list/1, remove_tree/1]).
 -export([must/2, problem/2, attempt/1]).
@@ -21,11 +22,7 @@
 
 -spec directory(spool()) -> binary().
 directory(Spool) ->
-    directory_in(data_directory(), Spool).
-
--spec data_directory() -> binary().
-data_directory() ->
-    filename:absname(rabbit_hot_backup_compat:data_dir()).
+    directory_in(rabbit_hot_backup_data_files:directory(), Spool).
 
 -spec directory_in(Parent :: binary(), spool()) -> binary().
 %% Links to files on another file system are kept in a directory of the spool beside those files.
@@ -52,7 +49,7 @@ exists(Spool) ->
     inode(path(Spool, "origin")) =/= none.
 
 -spec open(spool()) -> Started :: integer().
-%% Creates the spool, unless this metadata store has one. A reset of Khepri leaves the old spool.
+%% Creates the spool, unless this metadata store has one.
 open(Spool) ->
     {_, _} = Store = rabbit_hot_backup_compat:store_fingerprint(),
     case read(Spool, "origin") of
@@ -60,19 +57,33 @@ open(Spool) ->
             Started;
         _ ->
             ok = remove(Spool),
-            Directory = make_directory_in(data_directory(), Spool),
+            Parent = rabbit_hot_backup_data_files:directory(),
+            ok = must("create", prim_file:make_dir(Parent)),
+            Directory = make_directory_in(Parent, Spool),
             ok = make_directory(filename:join(Directory, "members")),
             Started = os:system_time(microsecond),
             ok = write(Spool, "origin", term_to_binary({Store, Started})),
             Started
     end.
 
+-spec change_store(Old :: Store, New :: Store) -> ok
+              when Store :: rabbit_hot_backup_compat:store_fingerprint().
+%% Passes the spools of a metadata store on to the one that its data has migrated to.
+change_store(Old, New) ->
+    Change = fun(Spool) ->
+                     case read(Spool, "origin") of
+                         {Old, Started} -> write(Spool, "origin", term_to_binary({New, Started}));
+                         _ -> ok
+                     end
+             end,
+    lists:foreach(Change, [message_log, undo_log]).
+
 -spec remove(spool()) -> ok.
 remove(Spool) ->
     _ = prim_file:delete(path(Spool, "origin")),
     #{wals := Wals, members := Members} = rabbit_hot_backup_log_compat:ra_system(),
     lists:foreach(fun(Parent) -> remove_from(Parent, Spool) end,
-                  lists:usort([data_directory(), Wals, Members])).
+                  lists:usort([rabbit_hot_backup_data_files:directory(), Wals, Members])).
 
 -spec remove_from(Parent :: binary(), spool()) -> term().
 %% The common directory is deleted with the last spool.

@@ -310,4 +310,4 @@ restored_as() ->
 
 -spec restore_marker() -> binary().
 restore_marker() ->
-    <<(rabbit_hot_backup_compat:data_dir())/binary, "/hot_backup_identity">>.
+    rabbit_hot_backup_data_files:path(identity).

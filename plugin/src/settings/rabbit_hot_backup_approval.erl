@@ -155,13 +155,14 @@ set(Approval) ->
     end.
 
 -spec save_if_missing() -> ok.
-%% The migration to Khepri changes the fingerprint, and may remove the file.
+%% The migration to Khepri changes the fingerprint.
 save_if_missing() ->
     _ = is_saved() orelse save(current()),
     ok.
 
 -spec save(approval()) -> ok | {error, file:posix() | badarg | terminated | system_limit}.
 save(Approval) ->
+    _ = file:make_dir(rabbit_hot_backup_data_files:directory()),
     Temporary = <<(file())/binary, "~">>,
     Bytes = [term_to_binary({rabbit_hot_backup_compat:store_fingerprint(), Approval}),
              term_to_binary(superseded())],
@@ -172,4 +173,4 @@ save(Approval) ->
 
 -spec file() -> binary().
 file() ->
-    <<(rabbit_hot_backup_compat:data_dir())/binary, "/hot_backup_settings">>.
+    rabbit_hot_backup_data_files:path(settings).
