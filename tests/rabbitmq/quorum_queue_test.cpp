@@ -1,6 +1,7 @@
 // The quorum queue reader on logs that a test cannot make a broker write on demand. The suite
 // transfer.differential compares it with real brokers.
 #include "erlang_port/term_view.hpp"
+#include "sidecar/rabbitmq/queue/fifo_terms.hpp"
 #include "tests/rabbitmq/ra_file_builders.hpp"
 
 #include <catch2/catch.hpp>
@@ -109,24 +110,53 @@ TEST_CASE("from version 9 on a publisher can delay a message") {
     }
 }
 
-TEST_CASE("a deferral token delivers all of its messages, or none") {
-    Member member(9);
+TEST_CASE("a deferral token delivers its latest message, and its claim is declined in version 9") {
+    const int version = GENERATE(8, 9);
+    Member member(version);
     publish(member, "ab");
     const auto consumer = subscribe(member, 1, 2);
     erlang::Map annotations;
     annotations.pairs = {{binary("x-opt-delivery-time"), member.now + 100},
                          {binary("x-opt-deferral-token"), binary("token")}};
-    member.apply({atom("modify"), consumer, list({integer(1), integer(0)}), atom("false"),
-                  atom("false"), annotations});
-    const auto claim = [&](const Term& key) {
-        member.apply(
-            {atom("delayed_cmd"), tuple({atom("assign_deferred"), key, list({binary("token")})})});
-    };
-    claim(subscribe(member, 2, 1));
+    for (const std::uint64_t id : {0U, 1U}) {
+        member.apply({atom("modify"), consumer, list({integer(id)}), atom("false"), atom("false"),
+                      annotations});
+    }
     CHECK(contents_of(member) == "a~b~");
-    claim(consumer);
-    member.apply({atom("settle"), consumer, list({integer(2)})});
-    CHECK(contents_of(member) == "a*");
+    member.apply(
+        {atom("delayed_cmd"), tuple({atom("assign_deferred"), consumer, list({binary("token")})})});
+    if (version == 8) {
+        CHECK(contents_of(member) == "b*a~");
+    } else {
+        CHECK_THROWS_AS(member.open(), UnsupportedQueue);
+    }
+}
+
+TEST_CASE("a snapshot of version 9 is declined while a consumer has claimed a deferral token") {
+    const auto decode = [](const Term& claims) {
+        const auto none = atom("undefined");
+        const auto zero = integer(0);
+        const auto empty = erlang::map({});
+        const auto consumer =
+            tuple({atom("consumer"),
+                   tuple({atom("consumer_cfg"), empty, pid(1), binary("tag"),
+                          tuple({atom("credited"), zero}), atom("auto"), zero, integer(500)}),
+                   atom("up"), zero, empty, zero, zero, atom("false"), list({}), claims});
+        std::vector<Term> settings(15, none);
+        settings.front() = atom("cfg");
+        settings.back() = atom("disabled");
+        const auto no_entries = tuple({list({}), list({})});
+        const auto state = external(tuple(
+            {atom("rabbit_fifo"), tuple(settings), tuple({atom("rabbit_fifo_pq"), empty}), zero,
+             tuple({zero, list({}), list({})}), zero, empty, zero, zero, empty,
+             tuple({atom("queue"), list({}), list({}), zero}),
+             tuple({atom("dlx"), none, no_entries}), zero, zero,
+             list({tuple({integer(1), consumer})}), zero, zero,
+             tuple({atom("delayed"), tuple({zero, atom("nil")}), none, empty}), empty}));
+        return hot_backup::fifo::decode_state(erlang::TermView::of_message(state), 9, 1);
+    };
+    CHECK(decode(erlang::map({})).waiting.size() == 1);
+    CHECK_THROWS_WITH(decode(erlang::map({{"token", list({})}})), Catch::Contains("claimed"));
 }
 
 TEST_CASE("a consumer that timed out gets nothing until it answers") {

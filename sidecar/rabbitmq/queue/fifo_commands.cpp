@@ -205,8 +205,7 @@ void modify(State& state, TermView command) {
         const auto name = key.type() == TermView::Type::binary ? key.binary() : "";
         if (name == "x-opt-delivery-time" && value.type() == TermView::Type::integer) {
             terms.delivery_time = value.integer();
-        } else if (name == "x-opt-deferral-token" &&
-                   (state.version >= 9 || value.type() == TermView::Type::binary)) {
+        } else if (name == "x-opt-deferral-token" && value.type() == TermView::Type::binary) {
             terms.deferral_token = value.bytes();
         }
     });
@@ -435,8 +434,12 @@ void retry_early(State& state, TermView operation) {
     }
 }
 
-// `{assign_deferred, Key, Tokens}`.
+// `{assign_deferred, Key, Tokens}`. RabbitMQ's development branches have two rules for it under
+// version 9: an immediate delivery, and a claim that later credit fulfils.
 void claim_deferred(State& state, TermView operation) {
+    if (state.version >= 9) {
+        throw UnsupportedQueue("a consumer has claimed messages with a deferral token");
+    }
     std::vector<std::string> tokens;
     operation[2].for_each([&](TermView token) { tokens.emplace_back(token.bytes()); });
     deliver_deferred(state, decode_consumer_key(operation[1]), tokens);

@@ -79,13 +79,9 @@ std::optional<std::int64_t> retry_time(const State& state, const Entry& entry,
     return state.now + std::min(step * std::max<std::int64_t>(entry.failures, 1), policy.longest);
 }
 
-// In version 8 a token names only its latest message.
+// A token names only its latest message.
 void defer(State& state, const std::string& token, RetryKey key) {
-    auto& keys = state.deferred[token];
-    if (state.version < 9) {
-        keys.clear();
-    }
-    keys.push_back(key);
+    state.deferred[token] = {key};
     state.deferral_tokens[key] = token;
 }
 
@@ -97,7 +93,7 @@ void make_ready_again(State& state, const Entry& entry, const ReturnTerms& terms
         return;
     }
     append_delayed(state, entry, *time);
-    if (terms.deferral_token && (state.version < 9 || terms.delivery_time > state.now)) {
+    if (terms.deferral_token) {
         defer(state, *terms.deferral_token, {*time, entry.index});
     }
 }

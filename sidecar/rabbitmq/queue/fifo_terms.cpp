@@ -156,20 +156,15 @@ void decode_delayed(TermView delayed, State& state) {
     if (const auto next = delayed[2]; next.type() == Type::tuple) {
         state.next_retry = {next[0].integer(), static_cast<std::uint64_t>(next[1].integer())};
     }
-    delayed[3].for_each_pair([&](TermView token, TermView saved) {
-        auto& keys = state.deferred[std::string(token.bytes())];
-        const auto add = [&](TermView key) {
-            const auto [time, index] = split_pair(key);
-            keys.emplace_back(time.integer(), static_cast<std::uint64_t>(index.integer()));
-            state.deferral_tokens[keys.back()] = token.bytes();
-        };
-        if (state.version >= 9) {
-            saved.for_each(add);
-        } else {
-            add(saved);
-        }
-        std::ranges::reverse(keys);
-    });
+    // A claim of a token is declined in later versions.
+    if (state.version == 8) {
+        delayed[3].for_each_pair([&](TermView token, TermView saved) {
+            const auto [time, index] = split_pair(saved);
+            const RetryKey key{time.integer(), static_cast<std::uint64_t>(index.integer())};
+            state.deferred[std::string(token.bytes())] = {key};
+            state.deferral_tokens[key] = token.bytes();
+        });
+    }
 }
 
 void decode_status(TermView status, std::int64_t version, Consumer& consumer) {
@@ -218,6 +213,12 @@ Consumer decode_consumer(TermView saved, State& state) {
     if (has_deadlines) {
         subscription.timeout = bounded(config[7]);
         saved[8].for_each([&](TermView id) { consumer.timed_out.insert(id.integer()); });
+    }
+    // One form of version 9 appends the tokens that the consumer has claimed.
+    if (state.version >= 9 && saved.arity() > 9) {
+        saved[9].for_each_pair([](TermView, TermView) {
+            throw UnsupportedQueue("a consumer has claimed messages with a deferral token");
+        });
     }
     return consumer;
 }
