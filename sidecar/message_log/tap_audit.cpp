@@ -15,6 +15,10 @@ constexpr std::chrono::seconds tap_disorder{1};
 
 void TapAudit::add(const TapRecord& record) {
     using enum TapRecord::Type;
+    if (record.type == untapped) {
+        is_untapped_ = true;
+        return;
+    }
     if (record.type == start) {
         restart(record);
     } else if (is_interrupted_) {
@@ -94,6 +98,11 @@ std::map<std::uint64_t, SpoolCursor::Run> TapAudit::finish() {
     is_interrupted_ = is_interrupted_ || (spool_.is_of_stopped_node && !is_stopped_);
     if (is_interrupted_) {
         report({}, node_proven(), spool_.sealed, cause);
+    }
+    // Otherwise a queue without a run counts as one without messages.
+    if (is_untapped_) {
+        report({}, spool_.cursor.instant, spool_.sealed,
+               "the message log is turned off for classic queues on this version of RabbitMQ");
     }
     for (const auto& [number, run] : runs_) {
         if (run.proven < spool_.instant) {

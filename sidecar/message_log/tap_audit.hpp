@@ -34,6 +34,7 @@ private:
     bool is_new_spool_ = spool_.cursor.audited_tap == 0;
     bool is_stopped_ = false;
     bool is_interrupted_ = false;
+    bool is_untapped_ = false;
     // Drops that are close together form one gap.
     struct Drops {
         QueueName queue;

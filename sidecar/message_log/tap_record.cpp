@@ -49,6 +49,8 @@ std::optional<TapRecord> parse_tap_record(std::string_view body, std::uint64_t e
             record.is_seamless = record.type == start && reader.number(1) == 1;
             record.payload = reader.rest();
             return record;
+        case untapped:
+            return record;
     }
     return std::nullopt;
 } catch (const Error&) {

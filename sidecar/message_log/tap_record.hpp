@@ -10,7 +10,7 @@
 namespace hot_backup {
 
 struct TapRecord {
-    enum class Type { message = 1, mark, start, stop, restorer, inventory };
+    enum class Type { message = 1, mark, start, stop, restorer, inventory, untapped };
 
     Type type = Type::message;
     std::uint64_t end = 0;  // the file offset after the record

@@ -161,14 +161,15 @@ only_in_memory(Status) ->
 %% Copies nothing. Empty for a state of an unknown shape.
 contents(State) ->
     try
-        [lane_contents(Lane) || Lane <- lanes(element(6, State), ?WRAPPERS)]
+        Messages = rabbit_hot_backup_layout:queue_field(backing_queue_state, State),
+        [lane_contents(Lane) || Lane <- lanes(Messages, ?WRAPPERS)]
     catch
         error:_ -> []
     end.
 
 -spec lane_contents(tuple()) -> tuple().
 %% The state has no accessors for these. The guards check the field `durable`: 3.13 to 4.2,
-%% then 4.3.
+%% then 4.3. For an untested release, rabbit_hot_backup_features checks these positions.
 lane_contents(S) when tuple_size(S) =:= 46, is_boolean(element(16, S)) ->
     {element(7, S), element(17, S), element(22, S), element(5, S), element(4, S),
      element(9, S), element(10, S)};

@@ -1,20 +1,18 @@
 %% Feature checks: whether a node's RabbitMQ has the internals that a feature relies on.
 %%
 %% A supported release has them. On any other, the feature is off unless the debug information of
-%% RabbitMQ's modules shows them. The check runs none of that code, and needs no plugin on the node.
+%% RabbitMQ's modules shows them.
 -module(rabbit_hot_backup_features).
 
 -export([is_supported_release/1, is_available/2, require/2, warnings/0]).
 
 -export_type([feature/0]).
 
--type feature() :: flush | quorum_queries | transient | dead_letters | message_log | streams
-                 | retained | delayed.
+-type feature() :: flush | quorum_queries | transient | dead_letters | message_log | undo_log
+                 | message_tap | undo_tap | standby | streams | retained | delayed.
+%% Without its tap, a log covers only quorum queues.
 
--type requirement() :: {accepts, Function :: atom(), FirstArgument :: term()}
-                     | {contains, Function :: atom(), atom()}
-                     | {fields, Record :: atom(), Position :: pos_integer(), [atom()]}.
-%% `'_'` in an argument matches any pattern. `'$end'` follows the last field of a record.
+-type requirement() :: rabbit_hot_backup_debug_info:requirement().
 
 -define(TIMEOUT, 10000).
 
@@ -30,18 +28,46 @@ requirements(quorum_queries) ->
 requirements(transient) ->
     Fields = [seq_id, msg_id, msg, is_persistent, is_delivered, msg_location, index_on_disk,
               persist_to],
-    [{rabbit_variable_queue, [{fields, msg_status, 2, Fields}]} | requirements(flush)];
+    [{rabbit_variable_queue, [{fields, msg_status, 2, Fields}, lane_layout()]}
+     | requirements(flush)];
 requirements(dead_letters) ->
     [{rabbit_amqqueue_process, [{contains, dead_letter_msgs, messages_dead_lettered}]},
      {rabbit_quorum_queue, [{contains, dead_letter_publish, messages_dead_lettered}]},
      {delegate, [{contains, start_link, gen_server2}]}
      | requirements(flush) ++ requirements(quorum_queries)];
-requirements(message_log) ->
-    [{rabbit_amqqueue_process, [{accepts, handle_call, {info, '_'}},
-                                {fields, delivery, 4, [sender, message]},
-                                {fields, q, 5, [backing_queue, backing_queue_state]},
-                                {fields, q, 22, [overflow]}]}
+requirements(Log) when Log =:= message_log; Log =:= undo_log ->
+    [{ra, [{exports, key_metrics, 1}]},
+     {ra_directory, [{exports, list_registered, 1}, {exports, uid_of, 2}]},
+     {ra_system, [{exports, fetch, 1}, {contains, default_config, wal_max_size_bytes}]}];
+requirements(message_tap) ->
+    Delivery = [mandatory, confirm, sender, message, msg_seq_no, flow, '$end'],
+    [{rabbit_amqqueue_process,
+      [{accepts, handle_call, {info, '_'}},
+       {accepts_only, handle_cast, [{deliver, 'Delivery', '_'}]},
+       {accepts_only, handle_call, [purge]},
+       {accepts_only, handle_call, [{delete, '_', '_', '_'}]},
+       {fields, delivery, 2, Delivery},
+       {has_fields, q, [backing_queue, backing_queue_state, overflow]},
+       {mentions, 'drop-head'}]},
+     {rabbit_variable_queue, [{fields, msg_status, 2, [seq_id]}, lane_layout()]}
      | requirements(flush)];
+requirements(undo_tap) ->
+    Fields = [q, consumers, ttl, dlx, dlx_routing_key, max_length, max_bytes],
+    QueueOfTags = [{contains, record_ack, lqueue}, {contains, record_ack, {'AckTag', none}}],
+    TagsById = [{contains, record_ack, next_ack_id}, {contains, record_ack, {'AckTag', none, '_'}}],
+    [{rabbit_amqqueue_process, [{has_fields, q, Fields} | undo_tap_requests()]},
+     {rabbit_queue_consumers, [{has_fields, cr, [acktags, unsent_message_count]},
+                               {contains, lookup_ch, {ch, 'ChPid'}},
+                               {either, QueueOfTags, TagsById}]}
+     | requirements(message_tap)];
+requirements(standby) ->
+    %% A renamed counter would hide that clients use the standby.
+    [{rabbit_global_counters, [{exports, overview, 0}, {mentions, messages_received_total},
+                               {mentions, messages_delivered_total}, {mentions, consumers}]},
+     {rabbit_queue_type, [{exports, dequeue, 5}, {exports, consume, 3}, {exports, settle, 5},
+                          {exports, handle_event, 3},
+                          {either, [{exports, cancel, 3}], [{exports, cancel, 5}]}]}
+     | requirements(quorum_queries)];
 requirements(streams) ->
     Commands = [{cast, {write, '_', '_', '_', '_'}},
                 {cast, {write_tracking, '_', '_', '_'}},
@@ -57,6 +83,44 @@ requirements(retained) ->
 requirements(delayed) ->
     [{rabbit_delayed_message, [{accepts, handle_call, {delay_message, '_', '_', '_'}}]}].
 
+-spec lane_layout() -> requirement().
+%% The two layouts that rabbit_hot_backup_classic_compat reads. These fields are not found by name,
+%% because a new field could hold messages that an inventory would miss.
+lane_layout() ->
+    {either,
+     [{fields, vqstate, 4, [delta, q3, q4, next_seq_id]},
+      {fields, vqstate, 9, [ram_pending_ack, disk_pending_ack]},
+      {fields, vqstate, 16, [durable, transient_threshold]},
+      {fields, vqstate, 22, [persistent_count]},
+      {fields, vqstate, 46, [waiting_bump, '$end']},
+      {fields, delta, 2, [start_seq_id, count, transient, end_seq_id, '$end']}],
+     [{fields, vqstate, 2, [q_head, q_tail, next_seq_id]},
+      {fields, vqstate, 7, [ram_pending_ack, disk_pending_ack]},
+      {fields, vqstate, 12, [durable, virtual_host, transient_threshold]},
+      {fields, vqstate, 23, [persistent_count]},
+      {fields, vqstate, 33, [disk_write_count, '$end']},
+      {fields, q_tail, 2, [start_seq_id, count, end_seq_id, '$end']}]}.
+
+-spec undo_tap_requests() -> [requirement()].
+%% What rabbit_hot_backup_discard_compat:step/1 recognizes. It would take the messages that another
+%% form of these requests removes for discarded ones.
+undo_tap_requests() ->
+    Answer = fun(Name) -> {Name, 'AckTags', 'ChPid'} end,
+    Consume = {basic_consume, 'NoAck', 'ChPid', '_', '_', '_', '_', '_', '_', '_', '_'},
+    [{accepts_only, handle_cast, [Answer(ack), Answer(complete)]},
+     {accepts_only, handle_cast, [Answer(discard), Answer(requeue),
+                                  {reject, true, 'AckTags', 'ChPid'},
+                                  {reject, false, 'AckTags', 'ChPid'},
+                                  {modify, 'AckTags', '_', true, '_', 'ChPid'},
+                                  {modify, 'AckTags', '_', false, '_', 'ChPid'}]},
+     {accepts_only, handle_cast, [{notify_sent, 'ChPid', 'Credit'}]},
+     {accepts_only, handle_cast, [policy_changed, {policy_changed, '_'}]},
+     {accepts_only, handle_call, [Answer(requeue), {notify_down, '_'}, {stop_consumer, '_'}]},
+     {accepts_only, handle_call, [{basic_get, '_', 'NoAck', '_'},
+                                  {basic_get, '_', 'NoAck', '_', '_'}]},
+     {accepts_only, handle_call, [Consume, erlang:append_element(Consume, '_')]},
+     {accepts_only, handle_info, [{maybe_expire, '_'}]}].
+
 -spec turned_off(feature(), node()) -> binary().
 turned_off(Feature, Node) ->
     unicode:characters_to_binary(
@@ -69,15 +133,30 @@ name(quorum_queries) -> "counting quorum queues";
 name(transient) -> "backing up transient messages";
 name(dead_letters) -> "validating dead letters";
 name(message_log) -> "the message log";
+name(undo_log) -> "the undo log";
+name(message_tap) -> "the message log for classic queues";
+name(undo_tap) -> "the undo log for classic queues";
+name(standby) -> "the warm standby";
 name(streams) -> "restoring streams";
 name(retained) -> "restoring retained messages";
 name(delayed) -> "restoring delayed messages".
 
 -spec warnings() -> [binary()].
-%% Warnings for the features that are off on this node, except those that depend on other plugins.
+%% Warnings for the features that are off on this node.
 warnings() ->
-    Features = [flush, quorum_queries, transient, dead_letters, message_log, streams],
-    [turned_off(Feature, node()) || Feature <- Features, not is_available(Feature, node())].
+    case is_supported_release(node()) of
+        true -> [];
+        false -> [turned_off(Feature, node()) || Feature <- relevant_features(),
+                                                 not has_internals(Feature, node())]
+    end.
+
+-spec relevant_features() -> [feature()].
+%% Omits those that serve a plugin which is not running.
+relevant_features() ->
+    Running = [Name || #{name := Name} <- rabbit_hot_backup_compat:plugins()],
+    Plugins = [{retained, <<"rabbitmq_mqtt">>}, {delayed, <<"rabbitmq_delayed_message_exchange">>}],
+    [flush, quorum_queries, transient, dead_letters, message_log, message_tap, undo_log, undo_tap,
+     standby, streams | [Feature || {Feature, Plugin} <- Plugins, lists:member(Plugin, Running)]].
 
 -spec require(feature(), node()) -> true.
 require(Feature, Node) ->
@@ -107,11 +186,19 @@ check_once(Key, Feature, Node) ->
     case persistent_term:get(Key, unchecked) of
         unchecked ->
             Result = lists:all(fun(Required) -> is_met(Required, Node) end, requirements(Feature)),
+            ok = prepare(Feature, Node),
             ok = persistent_term:put(Key, Result),
             Result;
         Result ->
             Result
     end.
+
+-spec prepare(feature(), node()) -> ok.
+%% Runs before any process can learn that the feature is available.
+prepare(Tap, Node) when Node =:= node(), Tap =:= message_tap orelse Tap =:= undo_tap ->
+    rabbit_hot_backup_layout:resolve();
+prepare(_, _) ->
+    ok.
 
 -spec is_supported_release(node()) -> boolean().
 %% Whether the node's release is in the range that docs/versions.md lists.
@@ -135,49 +222,5 @@ version(Node) ->
 
 -spec is_met({module(), [requirement()]}, node()) -> boolean().
 is_met({Module, Requirements}, Node) ->
-    Forms = abstract_code(Module, Node),
-    IsMet = fun(Requirement) -> lists:any(fun(Form) -> meets(Form, Requirement) end, Forms) end,
-    lists:all(IsMet, Requirements).
-
--spec abstract_code(module(), node()) -> [Form :: tuple()].
-%% Empty if the module is missing, or has no debug information.
-abstract_code(Module, Node) ->
-    case erpc:call(Node, code, get_object_code, [Module], ?TIMEOUT) of
-        {_, Beam, _} ->
-            case erpc:call(Node, beam_lib, chunks, [Beam, [abstract_code]], ?TIMEOUT) of
-                {ok, {_, [{abstract_code, {_, Forms}}]}} -> Forms;
-                _ -> []
-            end;
-        error ->
-            []
-    end.
-
--spec meets(Form :: tuple(), requirement()) -> boolean().
-meets({function, _, Name, _, Clauses}, {accepts, Name, Message}) ->
-    lists:any(fun matches/1, [{Pattern, Message} || {clause, _, [Pattern | _], _, _} <- Clauses]);
-meets({function, _, Name, _, Clauses}, {contains, Name, Atom}) ->
-    contains(Clauses, Atom);
-meets({attribute, _, record, {Name, Fields}}, {fields, Name, Position, Expected}) ->
-    Names = [Name | lists:map(fun field_name/1, Fields)] ++ ['$end'],
-    length(Names) >= Position andalso lists:prefix(Expected, lists:nthtail(Position - 1, Names));
-meets(_, _) ->
-    false.
-
--spec matches({Pattern :: tuple(), Message :: term()}) -> boolean().
-matches({_, '_'}) -> true;
-matches({{atom, _, Atom}, Atom}) -> true;
-matches({{match, _, Left, Right}, Message}) ->
-    matches({Left, Message}) orelse matches({Right, Message});
-matches({{tuple, _, Patterns}, Message}) when length(Patterns) =:= tuple_size(Message) ->
-    lists:all(fun matches/1, lists:zip(Patterns, tuple_to_list(Message)));
-matches(_) -> false.
-
--spec contains(term(), atom()) -> boolean().
-contains(Form, Atom) when is_tuple(Form) -> contains(tuple_to_list(Form), Atom);
-contains([First | Rest], Atom) -> contains(First, Atom) orelse contains(Rest, Atom);
-contains(Leaf, Atom) -> Leaf =:= Atom.
-
--spec field_name(tuple()) -> atom().
-field_name({typed_record_field, Field, _}) -> field_name(Field);
-field_name({record_field, _, {atom, _, Name}}) -> Name;
-field_name({record_field, _, {atom, _, Name}, _Default}) -> Name.
+    Forms = rabbit_hot_backup_debug_info:read(Module, Node),
+    rabbit_hot_backup_debug_info:meets_all(Forms, Requirements).

@@ -110,7 +110,7 @@ fire_timer(Server, Message, Timeout) ->
 -spec install_tap(pid(), {Id :: atom(), function(), State :: term()}, ReplyTo :: pid()) -> ok.
 %% sys:install/2 without waiting. OTP removes a debug function that raises an exception.
 install_tap(Queue, Tap, ReplyTo) when node(Queue) =:= node() ->
-    checked(message_log, Queue) ! {system, {ReplyTo, none}, {debug, {install, Tap}}},
+    checked(message_tap, Queue) ! {system, {ReplyTo, none}, {debug, {install, Tap}}},
     ok.
 
 -spec call_tap(pid(), Tag :: term(), IsLeader :: fun((State :: term()) -> boolean()),
@@ -124,7 +124,7 @@ call_tap(Queue, Tag, IsLeader, ReplyTo) when node(Queue) =:= node() ->
                        false -> false
                    end
            end,
-    checked(message_log, Queue) ! {'$with_state', {ReplyTo, none}, Send},
+    checked(message_tap, Queue) ! {'$with_state', {ReplyTo, none}, Send},
     ok.
 
 -spec remind_tap(Milliseconds :: pos_integer(), Tag :: term(), ReplyTo :: pid()) -> reference().

@@ -5,7 +5,7 @@
 -export([name/1, unsupported/0, unsupported/1, is_before_recovery/0, disk_headroom/0]).
 -export([start_child/4, stop_child/1]).
 -export([add_decorator/2, remove_decorator/1, is_declaration/1, queues/0, durable_queues/0]).
--export([describe/1, inspect/1, delivery/1, record/1, declaration/1]).
+-export([describe/1, inspect/1, backing_queue/1, delivery/1, record/1, declaration/1]).
 -export([ra_system/0, members/0, member_uid/1, member_index/1]).
 
 -export_type([queue/0]).
@@ -28,7 +28,7 @@ unsupported(Log) ->
     Version = rabbit_hot_backup_compat:rabbitmq_version(),
     case Version =:= <<"unknown">> orelse rabbit_hot_backup_compat:has(mc, prepare, 2) of
         true ->
-            try rabbit_hot_backup_features:require(message_log, node()) of
+            try rabbit_hot_backup_features:require(Log, node()) of
                 true -> none
             catch
                 error:{turned_off, Why} -> Why
@@ -104,17 +104,25 @@ describe(Queue) ->
 
 -spec inspect(State :: term()) -> {IsEmpty :: boolean(), RejectsPublishes :: boolean()} | unknown.
 %% Reads the state of a classic queue's process. `unknown`: a mirror, or not initialized yet.
-inspect(State)
-  when element(1, State) =:= q, tuple_size(State) >= 22, element(6, State) =/= undefined ->
-    BackingQueue = element(5, State),
-    %% If the field has moved, rejections are assumed, which a replay reports.
-    {BackingQueue:depth(element(6, State)) =:= 0, element(22, State) =/= 'drop-head'};
+inspect(State) when element(1, State) =:= q ->
+    case backing_queue(State) of
+        {_, undefined} ->
+            unknown;
+        {Module, Messages} ->
+            Overflow = rabbit_hot_backup_layout:queue_field(overflow, State),
+            {Module:depth(Messages) =:= 0, Overflow =/= 'drop-head'}
+    end;
 inspect(_) ->
     unknown.
 
+-spec backing_queue(ClassicQueueState :: tuple()) -> {module(), State :: term()}.
+backing_queue(State) ->
+    {rabbit_hot_backup_layout:queue_field(backing_queue, State),
+     rabbit_hot_backup_layout:queue_field(backing_queue_state, State)}.
+
 -spec record(ClassicQueueState :: tuple()) -> Record :: tuple().
 record(State) ->
-    element(2, State).
+    rabbit_hot_backup_layout:queue_field(q, State).
 
 -spec declaration(Record :: tuple()) -> binary().
 %% A queue's record, as a chunk of a backup's metadata would have it.

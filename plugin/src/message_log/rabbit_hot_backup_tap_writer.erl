@@ -168,6 +168,14 @@ add_mark(Run, {Count, Time, EmptyAt}, State) ->
 add_delivery(Pid, State) ->
     add([<<?DELIVERY, (os:system_time(microsecond)):64>>, term_to_binary(Pid)], State).
 
+-spec add_untapped(#state{}) -> #state{}.
+%% The program takes a queue without a run for one without messages, unless it finds this record.
+add_untapped(State) ->
+    case rabbit_hot_backup_features:is_available(message_tap, node()) of
+        true -> State;
+        false -> add(<<7>>, State)
+    end.
+
 -spec add(Body :: iodata(), #state{}) -> #state{}.
 add(Body, #state{batch = Batch, batch_size = Size} = State) ->
     _ = Batch =:= [] andalso erlang:send_after(?BATCH_DELAY, self(), flush),
@@ -224,7 +232,7 @@ close(State) ->
 open_file(Number, State) ->
     Next = State#state{number = Number, size = 0, synced = 0},
     case file:open(path(Number), [append, raw, binary]) of
-        {ok, File} -> Next#state{file = File, problem = none};
+        {ok, File} -> add_untapped(Next#state{file = File, problem = none});
         Error -> checked(Error, Next)
     end.
 

@@ -112,7 +112,10 @@ private:
             if (queue.name.empty()) {
                 slice_.cursor.covered = spool_.cursor.covered;
             }
-            add_gap({queue, false, {}, seal_.instant, "the undo log or the queue did not respond"});
+            const auto* cause = queue.name.empty()
+                                    ? "the undo log did not respond, or is off for classic queues"
+                                    : "the undo log or the queue did not respond";
+            add_gap({queue, false, {}, seal_.instant, cause});
         }
     }
 
