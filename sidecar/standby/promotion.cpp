@@ -116,8 +116,8 @@ void Promotion::check_activity() {
             throw;
         }
         may_remove_ = false;
-        source_.problems.push_back(
-            std::string("queues that depend on one node may be unavailable: ") + error.what());
+        source_.problems.push_back(std::string("queues may be unavailable or out of date: ") +
+                                   error.what());
     }
     if (!state_.used_by_clients && activity.empty()) {
         return;

@@ -203,6 +203,11 @@ bool QueueSync::remove_from_head(HeadRemoval removal, std::uint64_t batch) {
         if (error.code() != ErrorCode::failed) {
             throw;
         }
+        // A classic queue has requeued them in order, also after a consumer timeout, so a
+        // comparison by content can take them again.
+        if (subject_.queue.type == QueueType::classic) {
+            held_.clear();
+        }
         return false;
     }
 }

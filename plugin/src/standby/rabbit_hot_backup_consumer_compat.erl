@@ -113,18 +113,27 @@ collect(Missing, Messages, Timeout, Consumer) ->
             error(delivery_timeout)
     end.
 
--spec event(Cast :: term(), consumer()) -> {ok, consumer(), [message()]} | ended.
+-spec event(Cast :: term(), consumer()) -> {ok, consumer(), [message()]} | requeued | ended.
+%% `requeued`: the queue has taken messages back after a consumer timeout, and will ignore their
+%% acknowledgements. A classic queue has no other reason to send an event after basic.get.
+event({queue_event, _, _}, #consumer{type = <<"classic">>}) ->
+    requeued;
 event({queue_event, Name, Event}, #consumer{state = State} = Consumer) ->
     case rabbit_queue_type:handle_event(Name, Event, State) of
         {ok, Next, Actions} ->
-            {ok, Consumer#consumer{state = Next},
-             [message(Tag, Delivery) || {deliver, Tag, _, Deliveries} <- Actions,
-                                        Delivery <- Deliveries]};
+            case lists:keymember(released, 1, Actions) of
+                true -> requeued;
+                false -> {ok, Consumer#consumer{state = Next}, deliveries(Actions)}
+            end;
         _ ->
             ended
     end;
 event(_, Consumer) ->
     {ok, Consumer, []}.
+
+-spec deliveries(Actions :: [term()]) -> [message()].
+deliveries(Actions) ->
+    [message(Tag, Delivery) || {deliver, Tag, _, Deliveries} <- Actions, Delivery <- Deliveries].
 
 -spec message(Tag :: binary(), Delivery :: tuple()) -> message().
 %% Messages are containers from 3.13.

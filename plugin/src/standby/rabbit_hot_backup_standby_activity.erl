@@ -65,6 +65,10 @@ on_all(Function, Arguments) ->
           || {Node, Answer} <- lists:zip(Nodes, Answers), element(1, Answer) =/= ok] of
         [] ->
             {ok, [Answer || {ok, Answer} <- Answers]};
+        [{_, {error, {exception, {turned_off, Why}, _}}} | _] ->
+            {error, rabbit_hot_backup_protocol:error(
+                      failed, "~ts", [Why],
+                      "Upgrade the plugin. `standby promote --as-is` still works.")};
         [{Node, {_, Reason}} | _] ->
             {error, rabbit_hot_backup_protocol:error(
                       failed,
@@ -82,8 +86,10 @@ explain({exception, {badmatch, false}, _}) -> "RabbitMQ is not running on it";
 explain(Reason) -> rabbit_hot_backup_reason:describe(Reason).
 
 -spec of_node() -> {Boot :: binary(), counts()}.
+%% Following and every removal depend on this answer, so the standby's feature check is here.
 of_node() ->
     true = rabbit_hot_backup_compat:is_booted(),
+    true = rabbit_hot_backup_features:require(standby, node()),
     {rabbit_hot_backup_compat:boot(), without_probes(merge(saved(), counts()))}.
 
 -spec watch_node(Reset :: [atom()]) -> ok.

@@ -2,7 +2,8 @@
 %% docs/internals/protocol.md, "Standby".
 %%
 %% A process holds the messages that were taken from one queue. It ends when it holds none, and with
-%% the session or the queue; RabbitMQ then requeues what it held.
+%% the session or the queue; RabbitMQ then requeues what it held. It also ends if the queue takes
+%% any of them back, so the caller never believes that it holds or has removed such a message.
 -module(rabbit_hot_backup_standby_queue).
 
 -behaviour(gen_server).
@@ -121,7 +122,7 @@ handle_call(Request, _, #state{queue = Queue} = State) ->
 handle_cast(Event, #state{consumer = Consumer} = State) ->
     case rabbit_hot_backup_consumer_compat:event(Event, Consumer) of
         {ok, Next, _} -> {noreply, State#state{consumer = Next}};
-        ended -> {stop, normal, State}
+        _ -> {stop, normal, State}
     end.
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}} | {stop, normal, #state{}}.
@@ -143,20 +144,26 @@ serve({take, Count, _}, #state{queue = Queue, held = Held, next = First} = State
     Taken = maps:from_list([{Id, Receipt} || {Id, {Receipt, _, _}} <- Numbered]),
     {{ok, #{messages => [{Id, Priority, Received} || {Id, {_, Priority, Received}} <- Numbered]}},
      State#state{consumer = Next, held = maps:merge(Held, Taken), next = Last + 1}};
-serve({settle, Ids}, #state{queue = Queue, consumer = Consumer, held = Held} = State) ->
+serve({settle, Ids}, #state{queue = Queue, held = Held} = State) ->
     case [Id || Id <- Ids, not is_map_key(Id, Held)] of
         [] ->
-            Next = rabbit_hot_backup_consumer_compat:settle([map_get(Id, Held) || Id <- Ids],
-                                                            Consumer),
-            {_, Settled} = await_held(State#state{consumer = Next, held = maps:without(Ids, Held)}),
-            {ok, Settled};
+            %% A queue ignores the acknowledgement of a message that it has requeued. The count
+            %% shows an earlier requeue, and an event one that comes in between.
+            {_, Checked} = await_held(State),
+            {ok, handle_events(0, acknowledge(Ids, Checked))};
         [Id | _] ->
             {{error, failure(Queue, "has no held message ~b", [Id])}, State}
     end;
 serve(purge, #state{held = Held} = State) ->
     %% Requeued messages would count against a delivery limit, and could be dead-lettered.
-    {ok, Settled} = serve({settle, lists:sort(maps:keys(Held))}, State),
+    Settled = acknowledge(lists:sort(maps:keys(Held)), State),
     {rabbit_hot_backup_consumer_compat:purge(Settled#state.consumer), Settled}.
+
+-spec acknowledge([id()], #state{}) -> #state{}.
+acknowledge(Ids, #state{consumer = Consumer, held = Held} = State) ->
+    Next = rabbit_hot_backup_consumer_compat:settle([map_get(Id, Held) || Id <- Ids], Consumer),
+    {_, Settled} = await_held(State#state{consumer = Next, held = maps:without(Ids, Held)}),
+    Settled.
 
 -spec await_held(#state{}) -> {Ready :: non_neg_integer(), #state{}}.
 %% Waits until the queue's unacknowledged messages are exactly those held here.
@@ -175,11 +182,19 @@ await_held(#state{queue = Queue, held = Held} = State, Pause, Deadline) ->
                           [Unacknowledged, map_size(Held)]));
         _ ->
             %% After a change of leader, an event has the acknowledgements sent again.
-            receive
-                {'$gen_cast', Event} ->
-                    {noreply, Next} = handle_cast(Event, State),
-                    await_held(Next, Pause, Deadline)
-            after Pause ->
-                    await_held(State, min(2 * Pause, 200), Deadline)
+            await_held(handle_events(Pause, State), min(2 * Pause, 200), Deadline)
+    end.
+
+-spec handle_events(Wait :: non_neg_integer(), #state{}) -> #state{}.
+%% Waits for the queue's next event, and handles all that have arrived.
+handle_events(Wait, #state{queue = Queue, consumer = Consumer} = State) ->
+    receive
+        {'$gen_cast', Event} ->
+            case rabbit_hot_backup_consumer_compat:event(Event, Consumer) of
+                {ok, Next, _} -> handle_events(0, State#state{consumer = Next});
+                requeued -> throw(failure(Queue, "has requeued held messages after a timeout", []));
+                ended -> throw(failure(Queue, "was deleted", []))
             end
+    after Wait ->
+            State
     end.
