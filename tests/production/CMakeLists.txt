@@ -2,13 +2,18 @@
 add_library(retry_loop STATIC retry_loop.cpp)
 target_link_libraries(retry_loop PUBLIC test_harness)
 
-foreach(name dead_letters disk internals resources upgrade)
+foreach(name dead_letters disk resources upgrade)
     add_hot_backup_test(production.${name}
         LABEL integration
         TIMEOUT 1800
         SOURCES ${name}_test.cpp
         LIBRARIES integration_support retry_loop)
 endforeach()
+add_hot_backup_test(production.internals
+    LABEL integration
+    TIMEOUT 1800
+    SOURCES internals_test.cpp changed_internals_test.cpp
+    LIBRARIES standby_support)
 foreach(name growth memory)
     add_hot_backup_test(production.${name}
         LABEL integration
