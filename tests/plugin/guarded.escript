@@ -16,7 +16,7 @@ rules() ->
      %% children.
      {"gen_(server|statem):(call|cast)\\((?!\\?MODULE)",
       ["guard", "classic_compat", "task", "standby_queue", "catalogue", "read_limiter", "delivery",
-       "session", "cluster"]}].
+       "session", "cluster", "log_sink", "log_spool"]}].
 
 main([Plugin]) ->
     [_ | _] = Files = filelib:wildcard(Plugin ++ "/{src,management}/**/*.erl"),

@@ -504,15 +504,20 @@ TEST_CASE("dropped messages are counted and reported, and one backup closes the 
     logged.await_status("#{dropping := false, dropped := 0}");
 }
 
-TEST_CASE("a backup follows the migration to Khepri, so a later purge is undone") {
-    if (harness::metadata_stores().size() < 2) {
-        harness::skip("this release has only one metadata store");
-    }
-    harness::Broker broker({.metadata_store = "mnesia"});
+TEST_CASE("a backup follows the loss of the spool, so a later purge is undone") {
+    harness::Broker broker;
     Logged logged("classic", broker);
     logged.publish(10, large);
     logged.await_status("#{spool_bytes := B} when B > 500000");
-    broker.eval("ok = rabbit_feature_flags:enable(khepri_db).", 2min);
+    SECTION("someone deletes it") {
+        std::filesystem::rename(logged.spool(), broker.directory() / "deleted");
+    }
+    SECTION("it has missed the migration to Khepri") {
+        broker.eval(R"(rabbit_hot_backup_spool_files:change_store(
+                           rabbit_hot_backup_compat:store_fingerprint(), {mnesia, earlier}).)");
+        broker.stop();
+        broker.start();
+    }
     logged.await_log("the undo log is incomplete: it was interrupted");
     logged.await_log("closed the gap in the undo log");
     logged.publish(7);

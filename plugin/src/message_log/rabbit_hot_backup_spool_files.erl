@@ -55,16 +55,23 @@ open(Spool) ->
     case read(Spool, "origin") of
         {Store, Started} ->
             Started;
+        {_OtherStore, _} ->
+            ok = rabbit_hot_backup_log_gap:note_interruption(Spool),
+            create(Spool, Store);
         _ ->
-            ok = remove(Spool),
-            Parent = rabbit_hot_backup_data_files:directory(),
-            ok = must("create", prim_file:make_dir(Parent)),
-            Directory = make_directory_in(Parent, Spool),
-            ok = make_directory(filename:join(Directory, "members")),
-            Started = os:system_time(microsecond),
-            ok = write(Spool, "origin", term_to_binary({Store, Started})),
-            Started
+            create(Spool, Store)
     end.
+
+-spec create(spool(), rabbit_hot_backup_compat:store_fingerprint()) -> Started :: integer().
+create(Spool, Store) ->
+    ok = remove(Spool),
+    Parent = rabbit_hot_backup_data_files:directory(),
+    ok = must("create", prim_file:make_dir(Parent)),
+    Directory = make_directory_in(Parent, Spool),
+    ok = make_directory(filename:join(Directory, "members")),
+    Started = os:system_time(microsecond),
+    ok = write(Spool, "origin", term_to_binary({Store, Started})),
+    Started.
 
 -spec change_store(Old :: Store, New :: Store) -> ok
               when Store :: rabbit_hot_backup_compat:store_fingerprint().
