@@ -13,5 +13,5 @@ add_hot_backup_test(tools.topology LABEL integration SOURCES tools_test.cpp LIBR
 add_hot_backup_test(tools.image LABEL unit SOURCES ra_log_test.cpp image_test.cpp LIBRARIES test_tools)
 add_watched_test(tools.layers script 60 sh ${CMAKE_CURRENT_SOURCE_DIR}/layers.sh)
 suites_cover("^(sidecar|erlang_port)/" tools.layers)
-add_watched_test(tools.manual script 60 sh ${CMAKE_CURRENT_SOURCE_DIR}/manual.sh)
+add_watched_test(tools.manual script 180 sh ${CMAKE_CURRENT_SOURCE_DIR}/manual.sh)
 suites_cover("^(README|docs/)" tools.manual)

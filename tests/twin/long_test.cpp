@@ -26,7 +26,7 @@ TEST_CASE("the twins stay alike through the procedures of RabbitMQ's guides") {
     procedures.insert(procedures.begin(), reset_with_peer_discovery());
     const auto seeds = seeds_of_turn(procedures.size());
     for (std::size_t number = 0; number < procedures.size(); ++number) {
-        if (harness::has_turn(number, 3) && (!getenv("FROM") || number >= std::stoul(getenv("FROM")))) {
+        if (harness::has_turn(number, 3)) {
             twins.compare(random_traffic(seeds[number], procedures[number]));
         }
     }

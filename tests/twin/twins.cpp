@@ -10,7 +10,6 @@
 
 #include <algorithm>
 #include <array>
-#include <iostream>
 
 namespace twin {
 namespace {
@@ -120,7 +119,6 @@ void Twins::compare(const Script& script, std::chrono::seconds patience) {
         const auto plain_binaries = footprint_of(plain_node).binaries;
         const auto found = protected_player.play(script.acts[number]);
         const auto binaries_under_load = footprint_of(protected_node).binaries - plain_binaries;
-        std::cerr << "DBG " << script.name << " act " << number + 1 << " lines " << found.size() << " load " << binaries_under_load / 1024 << " t " << time(nullptr) % 1000;
         CHECK(binaries_under_load <= memory_limit_ + idle_binaries);
         compare_lines(expected, found);
         compare_idle_footprint(script.node, patience);
@@ -153,7 +151,6 @@ void Twins::compare_idle_footprint(Node node, std::chrono::seconds patience) con
     roll_over_write_ahead_log(protected_.at(node));
     Footprint extra;
     std::int64_t allowed_memory = 0;
-    const auto t0 = std::chrono::steady_clock::now();
     give_time(patience, [&] {
         const auto found = footprint_of(protected_.at(node));
         const auto expected = footprint_of(plain_.at(node));
@@ -163,7 +160,6 @@ void Twins::compare_idle_footprint(Node node, std::chrono::seconds patience) con
         return extra.binaries <= idle_binaries && extra.memory <= allowed_memory &&
                extra.processes <= idle_processes && extra.programs <= idle_programs;
     });
-    std::cerr << " idle bin " << extra.binaries / 1024 << " mem " << extra.memory / 1024 << " procs " << extra.processes << " programs " << extra.programs << " after ms " << (std::chrono::steady_clock::now() - t0).count() / 1000000 << " DBG\n";
     INFO("with the plugin: " << largest_holders_of(protected_.at(node)));
     CHECK(extra.binaries <= idle_binaries);
     CHECK(extra.memory <= allowed_memory);
@@ -186,7 +182,6 @@ void Twins::compare_disk_use() {
                 disk_use_of(protected_.nodes()[number]) - disk_use_of(plain_.nodes()[number]);
             return extra_disk_use <= idle_disk_use;
         });
-        std::cerr << "DBG disk " << extra_disk_use / 1024 << " t " << time(nullptr) % 1000 << '\n';
         CHECK(extra_disk_use <= idle_disk_use);
     }
 }

@@ -142,8 +142,19 @@ TEST_CASE("an upgrade from 1.3.0 keeps the data files, and a reset without the p
     CHECK_FALSE(site.has_fence());
     CHECK_FALSE(fs::exists(site.files() / "hot_backup_fence"));
     site.declare_queues();
-    const auto search = "grep -rl before-reset " + (site.files() / "hot_backup_spool").string();
-    CHECK(node.shell(search, harness::default_deadline).output == "");
+    site.run("create");
+    // A reset leaves the files of quorum queues, so the spool may have links to those.
+    const auto search = "find " + (site.files() / "hot_backup_spool").string() +
+                        " -type f -links 1 -exec grep -l before-reset {} +";
+    CHECK(node.shell(search, harness::default_deadline).output.empty());
+    site.publish("after-reset");
+    for (const std::string queue : {"classic", "quorum"}) {
+        AmqpClient client(node.amqp_port());
+        client.purge_queue(queue);
+        site.run("undo " + queue);
+        CHECK(client.get(queue) == "after-reset");
+        CHECK(client.get(queue) == std::nullopt);
+    }
 }
 
 TEST_CASE("the migration to Khepri keeps the data files") {
