@@ -6,7 +6,7 @@
 #include "sidecar/definitions/records.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 #include "sidecar/rabbitmq/queue/ra_log.hpp"
-#include "sidecar/rabbitmq/salvage/ra_tables.hpp"
+#include "sidecar/rabbitmq/queue/ra_tables.hpp"
 
 #include <memory>
 #include <set>

@@ -1,7 +1,7 @@
 #include "sidecar/rabbitmq/salvage/khepri_rebuild.hpp"
 
+#include "sidecar/rabbitmq/queue/ra_terms.hpp"
 #include "sidecar/rabbitmq/salvage/ra_segments.hpp"
-#include "sidecar/rabbitmq/salvage/ra_terms.hpp"
 
 namespace hot_backup {
 

@@ -1,6 +1,6 @@
 #include "sidecar/rabbitmq/salvage/quorum_names.hpp"
 
-#include "sidecar/rabbitmq/salvage/ra_terms.hpp"
+#include "sidecar/rabbitmq/queue/ra_terms.hpp"
 
 #include <cctype>
 

@@ -1,8 +1,8 @@
 #include "sidecar/rabbitmq/salvage/quorum_rebuild.hpp"
 
 #include "sidecar/rabbitmq/queue/fifo_commands.hpp"
+#include "sidecar/rabbitmq/queue/ra_terms.hpp"
 #include "sidecar/rabbitmq/salvage/ra_segments.hpp"
-#include "sidecar/rabbitmq/salvage/ra_terms.hpp"
 
 #include <utility>
 

@@ -1,7 +1,7 @@
 #include "sidecar/rabbitmq/salvage/ra_remains.hpp"
 
+#include "sidecar/rabbitmq/queue/ra_terms.hpp"
 #include "sidecar/rabbitmq/salvage/ra_segments.hpp"
-#include "sidecar/rabbitmq/salvage/ra_terms.hpp"
 
 #include <algorithm>
 #include <numeric>

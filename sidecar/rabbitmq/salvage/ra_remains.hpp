@@ -2,9 +2,9 @@
 #pragma once
 
 #include "sidecar/rabbitmq/queue/ra_log.hpp"
+#include "sidecar/rabbitmq/queue/ra_tables.hpp"
 #include "sidecar/rabbitmq/ra_segment.hpp"
 #include "sidecar/rabbitmq/salvage/ra_server_config.hpp"
-#include "sidecar/rabbitmq/salvage/ra_tables.hpp"
 #include "sidecar/rabbitmq/salvage/ra_wal.hpp"
 
 #include <algorithm>

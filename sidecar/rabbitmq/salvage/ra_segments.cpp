@@ -1,7 +1,7 @@
 #include "sidecar/rabbitmq/salvage/ra_segments.hpp"
 
 #include "sidecar/base/big_endian.hpp"
-#include "sidecar/rabbitmq/salvage/ra_terms.hpp"
+#include "sidecar/rabbitmq/queue/ra_terms.hpp"
 #include "sidecar/rabbitmq/zlib_checksums.hpp"
 
 #include <algorithm>

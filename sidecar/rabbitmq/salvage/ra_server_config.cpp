@@ -5,7 +5,7 @@
 #include "sidecar/rabbitmq/erlang_text.hpp"
 #include "sidecar/rabbitmq/queue/fifo_terms.hpp"
 #include "sidecar/rabbitmq/queue/ra_config.hpp"
-#include "sidecar/rabbitmq/salvage/ra_terms.hpp"
+#include "sidecar/rabbitmq/queue/ra_terms.hpp"
 
 #include <algorithm>
 

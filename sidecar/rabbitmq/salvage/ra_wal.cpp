@@ -1,6 +1,6 @@
 #include "sidecar/rabbitmq/salvage/ra_wal.hpp"
 
-#include "sidecar/rabbitmq/salvage/ra_terms.hpp"
+#include "sidecar/rabbitmq/queue/ra_terms.hpp"
 #include "sidecar/rabbitmq/wal_record.hpp"
 #include "sidecar/rabbitmq/zlib_checksums.hpp"
 

@@ -1,7 +1,7 @@
-#include "sidecar/rabbitmq/salvage/ra_tables.hpp"
+#include "sidecar/rabbitmq/queue/ra_tables.hpp"
 
 #include "sidecar/rabbitmq/dets.hpp"
-#include "sidecar/rabbitmq/salvage/ra_terms.hpp"
+#include "sidecar/rabbitmq/queue/ra_terms.hpp"
 
 namespace hot_backup {
 namespace {
