@@ -322,10 +322,24 @@ const RaSystem::Member* RaSystem::find_member(const std::string& vhost, const st
         }
         return nullptr;
     }
-    if (std::next(member) != end) {
+    if (std::next(member) == end) {
+        return &member->second;
+    }
+    // A reset of Khepri leaves the files of all queues.
+    const auto current =
+        std::find_if(member, end, [&](const auto& entry) { return is_registered(entry.second); });
+    if (current == end) {
         throw UnsupportedQueue("files of a deleted queue with the same name remain");
     }
-    return &member->second;
+    return &current->second;
+}
+
+// A table that was not closed may still have the deleted queue.
+bool RaSystem::is_registered(const Member& member) {
+    if (!names_) {
+        names_ = read_ra_names(data_, directory_);
+    }
+    return names_->closed && names_->rows.contains(member.uid());
 }
 
 RaEntries RaSystem::written_ahead(const std::string& uid, Part part) {

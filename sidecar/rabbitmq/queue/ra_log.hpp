@@ -7,6 +7,7 @@
 
 #include "sidecar/rabbitmq/queue/merged_log.hpp"
 #include "sidecar/rabbitmq/queue/queue_contents.hpp"
+#include "sidecar/rabbitmq/queue/ra_tables.hpp"
 #include "sidecar/rabbitmq/queue/wal_scan.hpp"
 
 #include <deque>
@@ -160,6 +161,7 @@ private:
     };
 
     const Member* find_member(const std::string& vhost, const std::string& queue);
+    bool is_registered(const Member& member);
     std::shared_ptr<const Members> find_members();
     Members parse_members(const std::vector<DataFile>& configs);
     RaEntries written_ahead(const std::string& uid, Part part);
@@ -169,6 +171,7 @@ private:
     DataDirectory& data_;
     std::string directory_;
     std::shared_ptr<const Members> members_;
+    std::optional<RaNames> names_;
     Shared* shared_ = nullptr;
     bool scanned_ = false;
     std::vector<DataFile> write_ahead_logs_;
