@@ -187,7 +187,7 @@ double report(const char* what, std::map<bool, std::vector<Round>>& rounds, doub
 }
 
 bool measure(const std::string& name, int pairs) {
-    constexpr double goal = 5;
+    const double goal = loads.at(name).has_backlog ? 10 : 5;
     LoadedNode node(loads.at(name));
     node.run();
     std::map<bool, std::vector<Round>> rounds;

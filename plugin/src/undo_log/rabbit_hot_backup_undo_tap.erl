@@ -68,7 +68,10 @@
 
 %% In milliseconds. The reminder comes before the queue can hibernate.
 -define(WAIT, 400).
-%% The tap checks what it holds after this many new bytes. With more messages, it is a backlog.
+%% Behind a backlog on disk, messages are spooled in small batches. If they were held longer, they
+%% would cause full garbage collections of the queue.
+-define(BACKLOG_BYTES, (32 bsl 10)).
+%% Otherwise the tap checks what it holds after this many new bytes, and spools too many messages.
 -define(CHECK_BYTES, (256 bsl 10)).
 -define(MOST_HELD, 2048).
 
@@ -217,7 +220,7 @@ observe(State, #tap{handling = deletion} = Tap) ->
     observe(State, take_inventory(backlog, Tap#tap{handling = none}));
 observe(State, #tap{contents = Before, depth = DepthBefore, handling = Handled} = Tap) ->
     [_ | _] = Contents = ?COMPAT:contents(State),
-    {Depth, _, _} = ?COMPAT:sizes(Contents),
+    {Depth, _, OnlyOnDisk} = ?COMPAT:sizes(Contents),
     Seen = Tap#tap{contents = Contents, depth = Depth, handling = none},
     Next = case Handled of
                {delivery, Message} ->
@@ -229,7 +232,7 @@ observe(State, #tap{contents = Before, depth = DepthBefore, handling = Handled} 
                _ ->
                    Seen
            end,
-    ensure_reminder(bound(Next)).
+    ensure_reminder(bound(OnlyOnDisk > 0, Next)).
 
 -spec hold(rabbit_hot_backup_classic_compat:key() | none, Message :: term(), #tap{}) -> #tap{}.
 %% A message has no key if it was rejected, or delivered without the need for an acknowledgement.
@@ -260,28 +263,23 @@ note_change(#tap{run = #{changed := Flag}, sink = Sink} = Tap) ->
         false -> Tap#tap{has_changed = true}
     end.
 
--spec bound(#tap{}) -> #tap{}.
+-spec bound(HasBacklog :: boolean(), #tap{}) -> #tap{}.
 %% Keeps the tap's memory in proportion to the queue's. The held messages at least double between
 %% two checks, or a check halves them, so the cost for each message is constant.
-bound(#tap{held = []} = Tap) ->
+bound(_, #tap{held = []} = Tap) ->
     Tap;
-bound(#tap{depth = 0, is_watching = false} = Tap) ->
+bound(_, #tap{depth = 0, is_watching = false} = Tap) ->
     cancel_reminder(set_held([], Tap));
-bound(#tap{held_count = Count, held_bytes = Bytes, checked_bytes = Checked, depth = Depth} = Tap)
+bound(true, #tap{held_bytes = Bytes} = Tap) when Bytes > ?BACKLOG_BYTES ->
+    spool_all(forget_departed(Tap));
+bound(_, #tap{held_count = Count, held_bytes = Bytes, checked_bytes = Checked, depth = Depth} = Tap)
   when Bytes > 2 * Checked + ?CHECK_BYTES; Count > 2 * Depth ->
-    Pruned = forget_departed(Tap),
-    case has_backlog(Pruned) of
-        true -> spool_all(Pruned);
-        false -> Pruned
+    case forget_departed(Tap) of
+        #tap{held_count = Left} = Pruned when Left > ?MOST_HELD -> spool_all(Pruned);
+        Pruned -> Pruned
     end;
-bound(Tap) ->
+bound(_, Tap) ->
     Tap.
-
--spec has_backlog(#tap{}) -> boolean().
-%% Whether the held messages are unlikely to be consumed before the reminder.
-has_backlog(#tap{contents = Contents, held_count = Count, held_bytes = Bytes}) ->
-    {_, _, OnlyOnDisk} = ?COMPAT:sizes(Contents),
-    (OnlyOnDisk > 0 andalso Bytes > ?CHECK_BYTES) orelse Count > ?MOST_HELD.
 
 -spec ensure_reminder(#tap{}) -> #tap{}.
 ensure_reminder(#tap{held = []} = Tap) -> Tap;
