@@ -108,9 +108,8 @@ UndoLogPlan plan_undo_log(const std::vector<MemberSettings>& members, bool is_wa
     plan.spool_bytes = parse_size(spool).value_or(largest_undo_spool);
     plan.note = "The undo log makes the undo of a purge or a deletion exact. It costs up to " +
                 spool +
-                " on each node's data disk, and up to about a tenth more broker CPU, or more for "
-                "backlogs of large messages. Purged "
-                "messages stay in the backups until retention deletes those.";
+                " on each node's data disk, and broker CPU (measured in docs/benchmarks.md). "
+                "Purged messages stay in the backups until retention deletes those.";
     if (plan.changes.contains("undo_log")) {
         plan.note += " You can leave it off (--no-undo-log).";
     }
