@@ -57,12 +57,15 @@ close(Log, Covered, Counters) ->
     case IsCovered andalso atomics:compare_exchange(Counters, ?LAST_LOSS, LastLoss, 0) of
         ok ->
             ok = atomics:sub(Counters, ?DROPPED, Dropped),
-            Text = "a backup has closed the gap in ~s, which had dropped ~b messages",
-            Name = rabbit_hot_backup_log_compat:name(Log),
-            rabbit_hot_backup_compat:log(info, Text, [Name, Dropped]);
+            rabbit_hot_backup_compat:log(info, "a backup has closed the gap in ~s, which ~s",
+                                         [rabbit_hot_backup_log_compat:name(Log), cause(Dropped)]);
         _ ->
             ok
     end.
+
+-spec cause(Dropped :: non_neg_integer()) -> iolist().
+cause(0) -> "had been interrupted";
+cause(Dropped) -> io_lib:format("had dropped ~b messages", [Dropped]).
 
 -spec read(log()) -> #{dropped := non_neg_integer(), gap := none | growing | ended}.
 %% A gap has `ended` when nothing was lost for a moment.

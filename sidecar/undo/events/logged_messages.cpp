@@ -234,8 +234,8 @@ private:
         const auto time = removal_.time;
         QueueResult result{removal_.queue, QueueResult::Source::undo_log, time, time};
         if (found_.size() != removal_.messages || certain_left_ != 0) {
-            const auto reason = reason_.empty() ? "the node has crashed, its spool was full or too "
-                                                  "slow, or an earlier backup was deleted"
+            const auto reason = reason_.empty() ? "the undo log was interrupted or has dropped "
+                                                  "messages, or an earlier backup was deleted"
                                                 : reason_;
             result.gaps.push_back(
                 {time, time,
@@ -245,8 +245,8 @@ private:
                      reason});
         } else if (oldest_time_ < head_.proven_since) {
             result.gaps.push_back({head_.proven_since, head_.proven_since,
-                                   "the undo log began then, or had been interrupted, and some of "
-                                   "the messages are older"});
+                                   "some of the messages are older than the last start or "
+                                   "interruption of the undo log"});
         }
         return result;
     }
