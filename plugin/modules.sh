@@ -11,9 +11,10 @@ mkdir -p "$ebin" "$behaviours"
 "$erlc" +debug_info -o "$behaviours" "$plugin"/behaviours/*.erl
 
 # One call, because erlc takes longer to start than to compile. Our own behaviours come before the modules that implement them.
-for option in -l -L; do
+for wanted in behaviour module; do
     for source in "$plugin"/src/*.erl "$plugin"/src/*/*.erl "$plugin"/management/*.erl "$plugin"/cli/*.erl "$plugin"/offline/*.erl; do
-        [ -z "$(grep "$option" '^-callback ' "$source")" ] || set -- "$@" "$source"
+        if grep -q '^-callback ' "$source"; then kind=behaviour; else kind=module; fi
+        [ "$kind" != "$wanted" ] || set -- "$@" "$source"
     done
 done
 exec "$erlc" +debug_info +deterministic +warn_missing_spec +warn_unused_import \

@@ -84,8 +84,8 @@ int undo(const Broker& broker, const std::string& queue) {
 }
 
 CliResult replay(const Broker& broker, const std::string& queue, const std::string& since) {
-    return run_on(broker, {"restore", "--queue", queue, "--since", since, "--as",
-                           queue + ".again", "--into", broker.node()});
+    return run_on(broker, {"restore", "--queue", queue, "--since", since, "--as", queue + ".again",
+                           "--into", broker.node()});
 }
 
 void start_logs(const Broker& broker) {

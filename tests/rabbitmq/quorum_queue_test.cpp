@@ -146,13 +146,13 @@ TEST_CASE("a snapshot of version 9 is declined while a consumer has claimed a de
         settings.front() = atom("cfg");
         settings.back() = atom("disabled");
         const auto no_entries = tuple({list({}), list({})});
-        const auto state = external(tuple(
-            {atom("rabbit_fifo"), tuple(settings), tuple({atom("rabbit_fifo_pq"), empty}), zero,
-             tuple({zero, list({}), list({})}), zero, empty, zero, zero, empty,
-             tuple({atom("queue"), list({}), list({}), zero}),
-             tuple({atom("dlx"), none, no_entries}), zero, zero,
-             list({tuple({integer(1), consumer})}), zero, zero,
-             tuple({atom("delayed"), tuple({zero, atom("nil")}), none, empty}), empty}));
+        const auto state = external(
+            tuple({atom("rabbit_fifo"), tuple(settings), tuple({atom("rabbit_fifo_pq"), empty}),
+                   zero, tuple({zero, list({}), list({})}), zero, empty, zero, zero, empty,
+                   tuple({atom("queue"), list({}), list({}), zero}),
+                   tuple({atom("dlx"), none, no_entries}), zero, zero,
+                   list({tuple({integer(1), consumer})}), zero, zero,
+                   tuple({atom("delayed"), tuple({zero, atom("nil")}), none, empty}), empty}));
         return hot_backup::fifo::decode_state(erlang::TermView::of_message(state), 9, 1);
     };
     CHECK(decode(erlang::map({})).waiting.size() == 1);

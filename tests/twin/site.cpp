@@ -43,8 +43,8 @@ void Site::back_up() const {
 void Site::start(const std::string& name, const std::string& configuration) {
     nodes_.emplace_back(harness::BrokerOptions{
         .hot_backup = has_plugin_,
-        .configuration = configuration + "vm_memory_high_watermark.absolute = " +
-                         std::to_string(watermark) + '\n',
+        .configuration = configuration +
+                         "vm_memory_high_watermark.absolute = " + std::to_string(watermark) + '\n',
         .metadata_store = hot_backup::environment_value("HOT_BACKUP_TEST_METADATA").value_or(""),
         // RabbitMQ's own boot: the harness's quick one is a module of the plugin.
         .environment = {{"RABBITMQ_BOOT_MODULE", std::nullopt},

@@ -170,8 +170,8 @@ void Twins::compare_idle_footprint(Node node, std::chrono::seconds patience) con
 void Twins::compare_disk_use() {
     for (const auto* site : {&plain_, &protected_}) {
         // That deletes the message store, which frees its space whenever it sees fit.
-        site->at(Node::first).call("rabbit_vhost", "delete",
-                                   {erlang::binary(vhost), erlang::binary("tests")});
+        site->at(Node::first)
+            .call("rabbit_vhost", "delete", {erlang::binary(vhost), erlang::binary("tests")});
         site->back_up();
         std::ranges::for_each(site->nodes(), roll_over_write_ahead_log);
     }
