@@ -1,7 +1,7 @@
 #include "sidecar/message_log/wal_slicer.hpp"
 
 #include "sidecar/rabbitmq/queue/fifo_commands.hpp"
-#include "sidecar/rabbitmq/queue/wal_scan.hpp"
+#include "sidecar/rabbitmq/queue/wal_reader.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -87,40 +87,33 @@ private:
     // Stores the records up to `limit`.
     void scan(const std::string& path, std::uint64_t limit) {
         const auto file = files_.find(path);
-        if (!file || files_.read(*file, 0, wal_magic.size()) != wal_magic) {
+        if (!file) {
             return;
         }
         const bool resumes = has_cursor(path);
-        auto writers = resumes ? spool_.cursor.writers : decltype(SpoolCursor::writers)();
+        auto writers = resumes ? spool_.cursor.writers : WalWriters();
         auto offset = resumes ? spool_.cursor.wal_offset : wal_magic.size();
-        const auto read_until = [&](std::uint64_t end, const auto& consume) {
-            for (auto record = wal_record_at(files_, *file, offset);
-                 record && record->end <= end && has_valid_checksum(files_, *file, *record);
-                 record = wal_record_at(files_, *file, offset)) {
-                auto& uid = writers[record->writer];
-                if (record->uid_size) {
-                    uid = files_.read(*file, record->uid_offset, *record->uid_size);
-                }
-                // Some releases begin a log with an empty entry 0.
-                if (record->index > 0) {
-                    consume(uid, *record);
-                }
-                spool_.on_read(record->end - offset);
-                offset = record->end;
+        const auto store_until_limit = [&](const std::string& uid, const WalRecord& record) {
+            if (record.end > limit) {
+                return false;
             }
-        };
-        read_until(limit, [&](const std::string& uid, const WalRecord& record) {
             store(*file, uid, record);
-        });
-        if (limit > 0) {
+            spool_.on_read(record.end - offset);
+            return true;
+        };
+        const auto note_later = [&](const std::string& uid, const WalRecord& record) {
+            auto& first = members_[uid].first_later;
+            first = std::min(first, record.index);
+            spool_.on_read(record.end - offset);
+            return true;
+        };
+        const auto stop = read_wal(files_, *file, offset, writers, store_until_limit);
+        if (limit > 0 && stop != WalStop::unknown_format) {
             release_.cursor.wal = path;
             release_.cursor.wal_offset = offset;
             release_.cursor.writers = writers;
         }
-        read_until(UINT64_MAX, [&](const std::string& uid, const WalRecord& record) {
-            auto& first = members_[uid].first_later;
-            first = std::min(first, record.index);
-        });
+        read_wal(files_, *file, offset, writers, note_later);
     }
 
     void store(const DataFile& file, const std::string& uid, const WalRecord& record) {
@@ -128,7 +121,7 @@ private:
         if (state.sealed != nullptr && !state.sealed->queue) {
             return;
         }
-        const auto entry = files_.read(file, record.entry_offset, record.end - record.entry_offset);
+        const auto entry = entry_of(files_, file, record);
         const auto [recorded, is_message] = facts_of_entry(entry, spool_.instant);
         const auto time = recorded.value_or(state.last_time);
         if (state.sealed == nullptr && !state.log && time < spool_.cursor.instant) {

@@ -2,6 +2,7 @@
 // whatever it is unsure of as notable.
 #include "sidecar/message_log/slice_table.hpp"
 #include "sidecar/rabbitmq/queue/ra_config.hpp"
+#include "sidecar/rabbitmq/queue/wal_reader.hpp"
 #include "sidecar/undo/log/discard_replay.hpp"
 #include "sidecar/undo/log/raft_outline.hpp"
 
@@ -212,15 +213,21 @@ private:
                 member.complete_after = member.last;
             }
         }
-        if (!wal_magic.starts_with(image_.read(log, 0, wal_magic.size()))) {
+        const auto add = [&](const std::string& uid, const WalRecord& record) {
+            if (!request_.goes_on(examined_)) {
+                return false;
+            }
+            add_entry(uid, record.index, record.term,
+                      [&] { return entry_of(image_, log, record); });
+            position.last_record = position.end;
+            return true;
+        };
+        const auto stop = read_wal(image_, log, position.end, position.writers, add);
+        if (stop == WalStop::unknown_format) {
             throw UnsupportedQueue(log.path + " has an unknown format");
         }
-        auto record = wal_record_at(image_, log, position.end);
-        while (record && request_.goes_on(examined_) && add_record(log, *record)) {
-            record = wal_record_at(image_, log, position.end);
-        }
         position.anchor = anchor_of(log, position);
-        return !record && !is_preallocated(log);
+        return stop == WalStop::end && !is_preallocated(log);
     }
 
     // The node's file may then have more records than the image.
@@ -228,23 +235,6 @@ private:
         constexpr std::uint64_t record_header = 24;
         return image_.read(log, outline_.position.end, record_header) ==
                std::string(record_header, '\0');
-    }
-
-    // False: the record is corrupt.
-    bool add_record(const DataFile& log, const WalRecord& record) {
-        auto& position = outline_.position;
-        if (record.uid_size) {
-            position.writers[record.writer] = image_.read(log, record.uid_offset, *record.uid_size);
-        }
-        const auto writer = position.writers.find(record.writer);
-        if (writer == position.writers.end() || !has_valid_checksum(image_, log, record)) {
-            return false;
-        }
-        add_entry(writer->second, record.index, record.term, [&] {
-            return image_.read(log, record.entry_offset, record.end - record.entry_offset);
-        });
-        position.last_record = std::exchange(position.end, record.end);
-        return true;
     }
 
     std::uint64_t initial_limits(const std::string& uid) try {

@@ -2,7 +2,7 @@
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/rabbitmq/queue/fifo_commands.hpp"
-#include "sidecar/rabbitmq/queue/wal_scan.hpp"
+#include "sidecar/rabbitmq/queue/wal_reader.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -54,7 +54,7 @@ public:
         }
         for (auto wal = first; wal != wals.end(); ++wal) {
             throw_if_interrupted();
-            const bool is_intact = read_wal(*wal);
+            const bool is_intact = read_link(*wal);
             const bool follows = wal == first || !skips_a_wal(*std::prev(wal), *wal);
             is_complete = is_complete && is_intact && follows;
         }
@@ -68,32 +68,22 @@ public:
 
 private:
     // Returns false if it is missing or corrupt. Its last record may still be incomplete.
-    bool read_wal(const SweepRequest::Wal& wal) {
+    bool read_link(const SweepRequest::Wal& wal) {
         if (progress_.wal != link_name_of(wal)) {
             progress_.wal = link_name_of(wal);
             progress_.offset = wal_magic.size();
             progress_.writers.clear();
         }
         const auto file = files_.find(wal.path);
-        if (!file || !wal_magic.starts_with(files_.read(*file, 0, wal_magic.size()))) {
+        if (!file) {
             return false;
         }
-        while (const auto record = wal_record_at(files_, *file, progress_.offset)) {
-            if (!has_valid_checksum(files_, *file, *record)) {
-                return !wal_record_at(files_, *file, record->end);
-            }
-            auto& uid = progress_.writers[record->writer];
-            if (record->uid_size) {
-                uid = files_.read(*file, record->uid_offset, *record->uid_size);
-            }
-            // Some releases begin a log with an empty entry 0.
-            if (record->index > 0) {
-                const auto size = record->end - record->entry_offset;
-                add_entry(uid, *record, files_.read(*file, record->entry_offset, size));
-            }
-            progress_.offset = record->end;
-        }
-        return true;
+        const auto add = [&](const std::string& uid, const WalRecord& record) {
+            add_entry(uid, record, entry_of(files_, *file, record));
+            return true;
+        };
+        const auto stop = read_wal(files_, *file, progress_.offset, progress_.writers, add);
+        return stop == WalStop::end || stop == WalStop::torn;
     }
 
     // An entry of an unknown shape leaves a hole.
