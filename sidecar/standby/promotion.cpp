@@ -30,7 +30,7 @@ std::uint64_t estimate_new_messages(const QueueName& name, const BackupQueue& wa
                                        : std::min(counts.messages, counts.end_offset - end);
     }
     const auto difference = compare_keys(key_order_of(*previous), key_order_of(wanted));
-    return difference ? difference->appended.size() : counts.messages;
+    return difference.has_insertion ? counts.messages : difference.appended.size();
 }
 
 // Grows with a restore, an import or a declaration, which do not count as clients' activity.

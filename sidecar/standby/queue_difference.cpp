@@ -7,10 +7,6 @@
 namespace hot_backup {
 namespace {
 
-std::uint64_t lane_of_key(const KeyedPosition& message) {
-    return message.key >> 56U;
-}
-
 // A restore may drop an AMQP 1.0 sender's bytes, so they are not compared.
 auto comparable_part(const Fingerprint& message, bool with_arrival) {
     return std::tuple(message.content_high, message.content_low,
@@ -18,35 +14,6 @@ auto comparable_part(const Fingerprint& message, bool with_arrival) {
 }
 
 }  // namespace
-
-std::optional<KeyDifference> compare_keys(const KeyOrder& before, const KeyOrder& after) {
-    KeyDifference difference{std::vector<bool>(before.size(), true), {}, {}};
-    std::optional<std::uint64_t> lane_with_new;
-    std::optional<std::uint64_t> lane_with_kept;
-    std::size_t old = 0;
-    for (const auto& message : after) {
-        while (old < before.size() && before[old].key < message.key) {
-            ++old;
-        }
-        const auto lane = lane_of_key(message);
-        if (old == before.size() || before[old].key != message.key) {
-            difference.appended.push_back(message.position);
-            lane_with_new = lane;
-            continue;
-        }
-        if (lane_with_new == lane) {
-            return std::nullopt;
-        }
-        const std::pair sample(before[old].position, message.position);
-        if (lane_with_kept != lane) {
-            difference.samples.insert(difference.samples.end(), 2, sample);
-            lane_with_kept = lane;
-        }
-        difference.samples.back() = sample;
-        difference.removed[old++] = false;
-    }
-    return difference;
-}
 
 ContentMatcher::ContentMatcher(std::deque<Fingerprint> live)
     : live_(std::move(live)), surplus_(live_.size(), true) {}

@@ -5,6 +5,7 @@
 // of their arrival. The order in which the primary would have redelivered them does not count.
 #pragma once
 
+#include "sidecar/contents/key_comparison.hpp"
 #include "sidecar/transfer/messages/fingerprint.hpp"
 #include "sidecar/transfer/target/held_messages.hpp"
 
@@ -14,23 +15,6 @@
 #include <vector>
 
 namespace hot_backup {
-
-struct KeyedPosition {
-    std::uint64_t key = 0;
-    std::uint64_t position = 0;  // in the backup's queue
-    auto operator<=>(const KeyedPosition&) const = default;
-};
-using KeyOrder = std::vector<KeyedPosition>;  // ascending
-
-struct KeyDifference {
-    std::vector<bool> removed;            // for each of the old messages
-    std::vector<std::uint64_t> appended;  // positions in the new backup
-    // Positions in the old and the new backup of the first and last kept message of each lane. Keys
-    // are comparable between the backups only if these pairs are equal messages.
-    std::vector<std::pair<std::uint64_t, std::uint64_t>> samples;
-};
-// Nothing if a new message belongs before one that is kept.
-std::optional<KeyDifference> compare_keys(const KeyOrder& before, const KeyOrder& after);
 
 // Finds a backup's messages, in the order of their keys, among those that the standby has.
 class ContentMatcher {

@@ -40,17 +40,6 @@ bool is_near_head(const std::vector<bool>& removed) {
 
 }  // namespace
 
-KeyOrder key_order_of(const BackupQueue& queue) {
-    KeyOrder order(queue.counts().messages);
-    for (std::uint64_t position = 0; position < order.size(); ++position) {
-        order[position] = {queue.key(position), position};
-    }
-    if (!std::ranges::is_sorted(order)) {
-        std::ranges::sort(order);
-    }
-    return order;
-}
-
 QueueSync::QueueSync(Broker& standby, const Subject& subject, std::vector<TakenMessage>& held,
                      BackupQueue& wanted)
     : standby_(standby),
@@ -71,13 +60,13 @@ QueueChange QueueSync::apply_difference(BackupQueue& previous) {
 bool QueueSync::try_difference(BackupQueue& previous) {
     const auto before = key_order_of(previous);
     const auto difference = compare_keys(before, order_);
-    if (!difference || subject_.count != before.size() ||
-        std::ranges::any_of(difference->samples, [&](const auto& sample) {
+    if (difference.has_insertion || subject_.count != before.size() ||
+        std::ranges::any_of(difference.samples, [&](const auto& sample) {
             return fingerprint_at(previous, sample.first) != fingerprint_at(wanted_, sample.second);
         })) {
         return false;
     }
-    const auto& removed = difference->removed;
+    const auto& removed = difference.removed;
     if (count_removed(removed) == before.size()) {
         if (subject_.count > 0) {
             purge();
@@ -98,7 +87,7 @@ bool QueueSync::try_difference(BackupQueue& previous) {
             return false;
         }
     }
-    append(difference->appended);
+    append(difference.appended);
     return true;
 }
 

@@ -13,8 +13,6 @@
 
 namespace hot_backup {
 
-KeyOrder key_order_of(const BackupQueue& queue);
-
 // The queue would drop one of the messages, or has done so.
 class MustBeDeferred : public std::exception {};
 

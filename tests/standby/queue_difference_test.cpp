@@ -27,17 +27,18 @@ Fingerprint message(std::uint64_t content, std::uint64_t received = 0) {
 }  // namespace
 
 TEST_CASE("keys give the consumed and the new messages") {
-    const auto difference =
-        compare_keys(order_of({1, 2, 3, 4, 5}), order_of({2, 4, 5, 8, 9})).value();
+    const auto difference = compare_keys(order_of({1, 2, 3, 4, 5}), order_of({2, 4, 5, 8, 9}));
+    CHECK_FALSE(difference.has_insertion);
     CHECK(difference.removed == std::vector{true, false, true, false, false});
     CHECK(difference.appended == std::vector<std::uint64_t>{3, 4});
     CHECK(difference.samples == decltype(difference.samples){{1, 0}, {4, 2}});
 }
 
 TEST_CASE("a new message before a kept one is no difference, unless it has another priority") {
-    CHECK_FALSE(compare_keys(order_of({1, 3}), order_of({1, 2, 3})));
+    CHECK(compare_keys(order_of({1, 3}), order_of({1, 2, 3})).has_insertion);
     constexpr auto low = std::uint64_t{1} << 56U;
-    const auto difference = compare_keys(order_of({1, low + 1}), order_of({1, 2, low + 1})).value();
+    const auto difference = compare_keys(order_of({1, low + 1}), order_of({1, 2, low + 1}));
+    CHECK_FALSE(difference.has_insertion);
     CHECK(difference.appended == std::vector<std::uint64_t>{1});
     CHECK(difference.samples.size() == 4);
 }

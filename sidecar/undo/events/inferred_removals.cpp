@@ -1,9 +1,8 @@
 // Inferred removals: what two images show of a queue whose log does not explain their difference.
-#include "sidecar/contents/replay/classic_replay.hpp"
+#include "sidecar/undo/events/gone_messages.hpp"
 #include "sidecar/undo/events/removal_rules.hpp"
 
 #include <algorithm>
-#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -63,31 +62,15 @@ std::uint64_t most_unacknowledged(const BackupInterval& interval, const QueueTra
 // messages than consumers held: a purge spares only unacknowledged messages.
 std::vector<std::uint64_t> vanished_positions(BackupQueue& earlier, BackupQueue& later,
                                               std::uint64_t unacknowledged) {
-    std::vector<std::pair<std::uint64_t, std::uint64_t>> kept;
-    kept.reserve(later.counts().messages);
-    for (std::uint64_t position = 0; position < later.counts().messages; ++position) {
-        kept.emplace_back(later.key(position), position);
-    }
-    std::ranges::sort(kept);
-    // A queue that was declared again reuses the keys.
-    const auto is_kept = [&](std::uint64_t position) {
-        const auto key = earlier.key(position);
-        const auto found = std::ranges::lower_bound(kept, std::pair(key, std::uint64_t{0}));
-        return found != kept.end() && found->first == key &&
-               replay_identity(earlier.read(position).value()) ==
-                   replay_identity(later.read(found->second).value());
+    const auto reaches_end = [&](const std::vector<std::uint64_t>& gone) {
+        return !gone.empty() && gone.back() + 1 + unacknowledged >= earlier.counts().messages;
     };
-    const auto count = earlier.counts().messages;
-    const auto tail = std::views::iota(count - std::min(count, unacknowledged + 1), count);
-    std::vector<std::uint64_t> vanished;
-    if (!std::ranges::all_of(tail, is_kept)) {
-        for (std::uint64_t position = 0; position < count; ++position) {
-            if (!is_kept(position)) {
-                vanished.push_back(position);
-            }
-        }
+    // Most queues have kept their last messages, which a few reads show.
+    if (!reaches_end(gone_positions(earlier, later, KeySampling::ends))) {
+        return {};
     }
-    return vanished;
+    auto gone = gone_positions(earlier, later, KeySampling::all);
+    return reaches_end(gone) ? gone : std::vector<std::uint64_t>();
 }
 
 // The result has one gap for the whole time, unless `gap_cause` is empty. No `positions`: all.

@@ -1,11 +1,10 @@
 #include "sidecar/undo/plan/recent_past.hpp"
 
-#include "sidecar/contents/replay/classic_replay.hpp"
 #include "sidecar/definitions/backup_diff.hpp"
+#include "sidecar/undo/events/gone_messages.hpp"
 #include "sidecar/undo/events/removal_search.hpp"
 
 #include <algorithm>
-#include <numeric>
 
 namespace hot_backup {
 namespace {
@@ -24,35 +23,6 @@ bool has_stored_backlog(BackupQueues& files, const QueueName& queue) {
     return files.is_durable(queue) && !files.is_stream(queue) && files.has_members(queue);
 }
 
-// It compares keys, and reads only the newest message that seems to be kept. If that one differs,
-// a restart or a new declaration has reused the keys, and all messages count as gone.
-std::vector<std::uint64_t> gone_positions(BackupQueue& earlier, BackupQueue& later) {
-    std::vector<std::pair<std::uint64_t, std::uint64_t>> kept;
-    kept.reserve(later.counts().messages);
-    for (std::uint64_t position = 0; position < later.counts().messages; ++position) {
-        kept.emplace_back(later.key(position), position);
-    }
-    std::ranges::sort(kept);
-    std::vector<std::uint64_t> gone;
-    std::optional<std::pair<std::uint64_t, std::uint64_t>> sample;  // its position in both
-    for (std::uint64_t position = 0; position < earlier.counts().messages; ++position) {
-        const auto key = earlier.key(position);
-        const auto found = std::ranges::lower_bound(kept, std::pair(key, std::uint64_t{0}));
-        if (found != kept.end() && found->first == key) {
-            sample = {position, found->second};
-        } else {
-            gone.push_back(position);
-        }
-    }
-    const bool has_reused_keys = sample && replay_identity(earlier.read(sample->first).value()) !=
-                                               replay_identity(later.read(sample->second).value());
-    if (has_reused_keys) {
-        gone.resize(earlier.counts().messages);
-        std::iota(gone.begin(), gone.end(), std::uint64_t{0});
-    }
-    return gone;
-}
-
 // From the files, because recorded counts may lag behind an accident.
 std::optional<ShrunkenQueue> loss_after(BackupChain& chain, std::size_t backup,
                                         const QueueName& queue) {
@@ -67,7 +37,7 @@ std::optional<ShrunkenQueue> loss_after(BackupChain& chain, std::size_t backup,
         return std::nullopt;
     }
     const auto after = later->files().open(queue);
-    auto gone = gone_positions(*before, *after);
+    auto gone = gone_positions(*before, *after, KeySampling::ends);
     if (gone.empty()) {
         return std::nullopt;
     }
