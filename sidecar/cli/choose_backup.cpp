@@ -202,8 +202,7 @@ Period choose_period(const Repository& repository, const PeriodArguments& argume
                                    !origin.skipped_because.empty() &&
                                    !origin.nodes.contains(destination().node);
         if (!is_other_side && choice.chosen != nullptr &&
-            origin.lineage == choice.chosen->lineage && is_in_history_of(origin, *choice.chosen) &&
-            origin.matches(source)) {
+            is_in_history_of(origin, *choice.chosen) && origin.matches(source)) {
             instants[origin.id] = origin.instant;
         }
     }

@@ -63,12 +63,10 @@ bool is_on_new_volume(const Path& location) {
 const BackupOrigin* newest_complete_backup(const std::vector<BackupOrigin>& origins,
                                            const BackupOrigin& selected) {
     const BackupOrigin* newest = nullptr;
-    for (const auto& origin : origins) {
-        const bool is_complete = origin.of_cluster && origin.bootable &&
-                                 origin.missing_nodes().empty() && origin.absent_parts.empty();
-        if (is_complete && origin.lineage == selected.lineage &&
-            origin.position <= selected.position && is_in_history_of(origin, selected)) {
-            newest = &origin;
+    for (const auto* origin : history_up_to(origins, selected.id)) {
+        if (origin->of_cluster && origin->bootable && origin->missing_nodes().empty() &&
+            origin->absent_parts.empty()) {
+            newest = origin;
         }
     }
     return newest;

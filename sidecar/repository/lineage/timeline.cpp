@@ -93,8 +93,21 @@ std::uint64_t timeline_start(const NodeState& node) {
 }
 
 bool is_in_history_of(const BackupOrigin& origin, const BackupOrigin& last) {
-    return origin.timeline == last.timeline || origin.timeline == last.head ||
-           origin.sequence < last.head_since;
+    const bool is_on_timeline = origin.timeline == last.timeline || origin.timeline == last.head;
+    return origin.lineage == last.lineage && (is_on_timeline || origin.sequence < last.head_since);
+}
+
+std::vector<const BackupOrigin*> history_up_to(const std::vector<BackupOrigin>& origins,
+                                               const std::string& id) {
+    const auto last = std::ranges::find(origins, id, &BackupOrigin::id);
+    std::vector<const BackupOrigin*> backups;
+    for (const auto& origin : origins) {
+        const bool is_earlier = last != origins.end() && origin.position <= last->position;
+        if (is_earlier && is_in_history_of(origin, *last)) {
+            backups.push_back(&origin);
+        }
+    }
+    return backups;
 }
 
 std::optional<std::uint64_t> foreign_sequence(const BackupOrigin& origin, const NodeState& node) {

@@ -17,8 +17,12 @@ void follow_successions(std::vector<BackupOrigin>& origins, const NodeState& nod
 // The sequence number at which the node's timeline began, or will begin.
 std::uint64_t timeline_start(const NodeState& node);
 
-// Whether the backup is on the same timeline as `last`, or older than that timeline.
+// Whether the backup is of the lineage of `last`, and on its timeline or older than that timeline.
 bool is_in_history_of(const BackupOrigin& origin, const BackupOrigin& last);
+
+// The backups that led to the one with this ID, oldest first, and ending with it.
+std::vector<const BackupOrigin*> history_up_to(const std::vector<BackupOrigin>& origins,
+                                               const std::string& id);
 
 // The sequence number of a backup that is on the node's timeline and under its name, but that the
 // node cannot have made: it was cloned, or its disk was reverted.

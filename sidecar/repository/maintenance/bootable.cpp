@@ -14,8 +14,7 @@ std::string newest_bootable(const Repository& repository, const std::string& bac
     const auto own = std::ranges::find(origins, backup_id, &BackupOrigin::id);
     std::string newest;
     for (const auto& origin : origins) {
-        if (own != origins.end() && origin.lineage == own->lineage &&
-            is_in_history_of(origin, *own) && origin.bootable) {
+        if (own != origins.end() && is_in_history_of(origin, *own) && origin.bootable) {
             newest = origin.id;
         }
     }

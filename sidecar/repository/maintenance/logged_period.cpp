@@ -178,7 +178,7 @@ std::optional<LoggedPeriod> find_logged_period(std::vector<const BackupOrigin*> 
         return std::nullopt;
     }
     std::erase_if(backups, [last = backups.back()](const BackupOrigin* backup) {
-        return backup->lineage != last->lineage || !is_in_history_of(*backup, *last);
+        return !is_in_history_of(*backup, *last);
     });
     const auto roles = log_roles(backups, time);
     SliceChain chain(filter);

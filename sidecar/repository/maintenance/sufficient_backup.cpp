@@ -29,12 +29,10 @@ Sufficiency sufficiency_of(const std::vector<Repository>& repositories, const st
 
 bool may_stand_in(const BackupOrigin& earlier, const BackupOrigin& newest,
                   const BackupSelector& wanted) {
-    const bool is_same_history =
-        earlier.lineage == newest.lineage && is_in_history_of(earlier, newest);
     const bool is_wanted = earlier.matches(wanted.source) &&
                            earlier.instant <= wanted.moment.value_or(earlier.instant);
     return earlier.position < newest.position && earlier.of_cluster &&
-           earlier.skipped_because.empty() && is_same_history && is_wanted;
+           earlier.skipped_because.empty() && is_in_history_of(earlier, newest) && is_wanted;
 }
 
 }  // namespace

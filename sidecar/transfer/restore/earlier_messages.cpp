@@ -142,19 +142,4 @@ AbsentSelection find_absent_selection(const ChosenForRestore& chosen) {
     return {};
 }
 
-std::vector<const BackupOrigin*> history_up_to(const std::vector<BackupOrigin>& origins,
-                                               const std::string& id) {
-    std::vector<const BackupOrigin*> backups;
-    if (const auto last = std::ranges::find(origins, id, &BackupOrigin::id);
-        last != origins.end()) {
-        for (const auto& origin : origins) {
-            if (origin.lineage == last->lineage && origin.position <= last->position &&
-                is_in_history_of(origin, *last)) {
-                backups.push_back(&origin);
-            }
-        }
-    }
-    return backups;
-}
-
 }  // namespace hot_backup

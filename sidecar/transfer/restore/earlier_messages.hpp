@@ -40,8 +40,4 @@ struct AbsentSelection {
 // Throws if the chosen backup cannot be read.
 AbsentSelection find_absent_selection(const ChosenForRestore& chosen);
 
-// The backups that led to the one with this ID, oldest first, and ending with it.
-std::vector<const BackupOrigin*> history_up_to(const std::vector<BackupOrigin>& origins,
-                                               const std::string& id);
-
 }  // namespace hot_backup

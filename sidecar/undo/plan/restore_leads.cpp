@@ -1,6 +1,7 @@
 #include "sidecar/undo/plan/restore_leads.hpp"
 
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/repository/lineage/timeline.hpp"
 #include "sidecar/undo/plan/event_choice.hpp"
 
 #include <algorithm>
