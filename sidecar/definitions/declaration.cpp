@@ -95,7 +95,8 @@ Term queue_declaration(const Term& record) {
 
 Term exchange_declaration(const Term& record) {
     const auto exchange = exchange_of(record);
-    return tuple({atom("exchange"), binary(exchange.resource.vhost), binary(exchange.resource.name),
+    return tuple({atom(exchange.durable ? "exchange" : "non_durable_exchange"),
+                  binary(exchange.resource.vhost), binary(exchange.resource.name),
                   binary(exchange.type), boolean_atom(exchange.auto_delete),
                   boolean_atom(exchange.internal), argument_table(*exchange.arguments)});
 }

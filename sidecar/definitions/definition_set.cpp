@@ -9,13 +9,6 @@
 namespace hot_backup {
 namespace {
 
-// Unlike RabbitMQ's export, it includes internal exchanges.
-void for_each_durable(Snapshot& snapshot, const std::string& rabbitmq_version,
-                      const ConsumeDefinition& consume) {
-    for_each_definition(
-        snapshot, {.rabbitmq_version = rabbitmq_version, .internal_exchanges = true}, consume);
-}
-
 void add_definition(DefinitionSet& set, DefinitionKey key, Definition definition) {
     if (!key.is_predeclared()) {
         definition.position = set.size();
@@ -36,6 +29,19 @@ std::string exchange_type_in(const DefinitionSet& set, const QueueName& exchange
     return found == set.end() ? "" : text_of(found->second.text, "type");
 }
 
+bool is_non_durable(const DefinitionSet& set, const DefinitionKey& key) {
+    const auto found = set.find(key);
+    if (found == set.end()) {
+        return false;
+    }
+    const auto& definition = found->second;
+    if (key.category == Category::bindings) {
+        return is_non_durable(set, as_exported(binding_source(definition.declaration))) ||
+               is_non_durable(set, as_exported(binding_destination(definition.declaration)));
+    }
+    return key.category == Category::exchanges && !definition.text.value("durable", true);
+}
+
 DefinitionSet read_all_definitions(Snapshot& snapshot, const std::string& rabbitmq_version) {
     DefinitionSet set;
     const auto add = [&](Category category, std::string_view text, const erlang::Term& record) {
@@ -44,7 +50,8 @@ DefinitionSet read_all_definitions(Snapshot& snapshot, const std::string& rabbit
         auto key = key_of(category, definition.declaration);
         add_definition(set, std::move(key), std::move(definition));
     };
-    for_each_durable(snapshot, rabbitmq_version, add);
+    for_each_definition(snapshot,
+                        {.rabbitmq_version = rabbitmq_version, .internal_exchanges = true}, add);
     return set;
 }
 
@@ -72,7 +79,10 @@ DefinitionSet read_definitions(Snapshot& snapshot, const std::string& rabbitmq_v
         auto key = as_exported(key_of(category, definition.declaration));
         add_definition(set, std::move(key), std::move(definition));
     };
-    for_each_durable(snapshot, rabbitmq_version, add);
+    const DefinitionsHeader header{.rabbitmq_version = rabbitmq_version,
+                                   .internal_exchanges = true,
+                                   .non_durable_exchanges = true};
+    for_each_definition(snapshot, header, add);
     return set;
 }
 

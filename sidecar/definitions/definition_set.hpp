@@ -1,4 +1,4 @@
-// Definition set: the durable definitions of a backup or a live broker, in memory.
+// Definition set: the definitions of a backup or a live broker, in memory.
 #pragma once
 
 #include "sidecar/definitions/definition.hpp"
@@ -20,8 +20,12 @@ std::ranges::subrange<DefinitionSet::const_iterator> in_category(const Definitio
 // Empty if the set does not contain the exchange.
 std::string exchange_type_in(const DefinitionSet& set, const QueueName& exchange);
 
-// Reads all definitions, including internal exchanges. Keys have the exact bytes of the names.
-// Bindings have no text, because their keys identify them completely. Throws Error as
+// Whether it is a non-durable exchange of the set, or a binding from or to one. Its clients declare
+// it again after a restart, so it matters only as a route to a restored queue.
+bool is_non_durable(const DefinitionSet& set, const DefinitionKey& key);
+
+// Reads all durable definitions, including internal exchanges. Keys have the exact bytes of the
+// names. Bindings have no text, because their keys identify them completely. Throws Error as
 // write_definitions() does.
 DefinitionSet read_all_definitions(Snapshot& snapshot, const std::string& rabbitmq_version);
 
@@ -31,8 +35,9 @@ struct DefinitionScope {
     std::optional<std::string> to_vhost = {};  // a new name for the only vhost
 };
 
-// Reads the same definitions within `scope`, with keys as_exported(). A policy with an
-// unsupported pattern becomes a skipped record. Throws Error as write_definitions() does.
+// Reads the same definitions within `scope`, and the non-durable exchanges, with keys
+// as_exported(). A policy with an unsupported pattern becomes a skipped record. Throws Error as
+// write_definitions() does.
 DefinitionSet read_definitions(Snapshot& snapshot, const std::string& rabbitmq_version,
                                const DefinitionScope& scope);
 

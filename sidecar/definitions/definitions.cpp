@@ -47,6 +47,7 @@ public:
         : json_(text_),
           tags_as_string_(header.rabbitmq_version.starts_with("3.8.")),
           with_internal_exchanges_(header.internal_exchanges),
+          with_non_durable_exchanges_(header.non_durable_exchanges),
           with_log_exchange_(RabbitmqVersion::of(header.rabbitmq_version) >=
                              RabbitmqVersion{4, 2, 4}) {}
 
@@ -194,7 +195,7 @@ private:
 
     void exchange(const Term& record) {
         const auto exchange = exchange_of(record);
-        if (!exchange.durable) {
+        if (!exchange.durable && !with_non_durable_exchanges_) {
             leave_out(exchange.resource);
             return;
         }
@@ -270,6 +271,7 @@ private:
     JsonWriter json_;
     const bool tags_as_string_;
     const bool with_internal_exchanges_;
+    const bool with_non_durable_exchanges_;
     const bool with_log_exchange_;
     std::unordered_set<std::string> left_out_;
     bool has_backup_settings_ = false;

@@ -26,9 +26,10 @@
 namespace hot_backup {
 
 struct DefinitionsHeader {
-    std::string rabbitmq_version;     // of the node
-    bool for_rabbitmq_4 = false;      // write_definitions() leaves out the removed settings
-    bool internal_exchanges = false;  // RabbitMQ's own export omits them
+    std::string rabbitmq_version;        // of the node
+    bool for_rabbitmq_4 = false;         // write_definitions() leaves out the removed settings
+    bool internal_exchanges = false;     // RabbitMQ's own export omits them
+    bool non_durable_exchanges = false;  // with their bindings, except those to omitted queues
 };
 
 struct DefinitionsReport {

@@ -32,6 +32,7 @@ knows_releases(Module) ->
                           rabbit_hot_backup_classic_compat, rabbit_hot_backup_routing, rabbit_hot_backup_log_compat,
                           rabbit_hot_backup_guard, rabbit_hot_backup_dead_letter_compat,
                           rabbit_hot_backup_flow_compat, rabbit_hot_backup_discard_compat,
+                          rabbit_hot_backup_exchange_compat,
                           rabbit_hot_backup_prometheus, rabbit_hot_backup_mgmt_compat]).
 
 is_rabbitmq(Module) ->

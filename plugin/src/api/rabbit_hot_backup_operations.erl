@@ -218,6 +218,7 @@ plan(definition_rules, _, _) ->
     {now, {ok, #{policy_keys => rabbit_hot_backup_compat:policy_keys(),
                  refused_arguments => rabbit_hot_backup_declaration:refused_arguments(),
                  exchange_types => rabbit_hot_backup_declaration:exchange_types(),
+                 non_durable_exchanges => true,
                  quorum_arguments => rabbit_hot_backup_declaration:quorum_arguments()}, #{}}};
 plan(declare, #{definitions := Definitions}, _) when is_list(Definitions) ->
     case lists:all(fun rabbit_hot_backup_declaration:is_definition/1, Definitions) of

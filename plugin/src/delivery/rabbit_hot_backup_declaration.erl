@@ -26,7 +26,7 @@
          Write :: binary(), Read :: binary()}
       | {parameter, VHost :: binary(), Component :: binary(), Name :: binary(), Value :: term()}
       | {global_parameter, Name :: binary(), Value :: term()}
-      | {exchange, VHost :: binary(), Name :: binary(), Type :: binary(),
+      | {exchange | non_durable_exchange, VHost :: binary(), Name :: binary(), Type :: binary(),
          AutoDelete :: boolean(), Internal :: boolean(), table()}
       | {queue, VHost :: binary(), Name :: binary(), Type :: binary(),
          AutoDelete :: boolean(), table()}
@@ -34,7 +34,7 @@
          Destination :: binary(), Key :: binary(), table()}
       | {delayed, VHost :: binary(), Exchange :: binary(), QueueVHost :: binary(),
          Queue :: binary()}.
-%% Exchanges and queues are durable. Policies and vhost limits are parameters. `vhost_metadata`
+%% Queues are durable. Policies and vhost limits are parameters. `vhost_metadata`
 %% updates an existing vhost, which keeps its default queue type unless one is given. `delayed`
 %% copies this node's delayed messages for the exchange into an existing queue.
 
@@ -46,6 +46,8 @@
 %% of a group runs concurrently.
 -define(MOST_CONCURRENT, 8).
 -define(DEFINITIONS_PER_PROCESS, 10).
+
+-define(IS_EXCHANGE(Kind), (Kind =:= exchange orelse Kind =:= non_durable_exchange)).
 
 %% The acting user in RabbitMQ's events and records.
 -define(ACTOR, <<"rmq-hot-backup">>).
@@ -148,7 +150,7 @@ is_definition({parameter, VHost, Component, Name, _}) ->
     lists:all(fun is_binary/1, [VHost, Component, Name]);
 is_definition({global_parameter, Name, _}) ->
     is_binary(Name);
-is_definition({exchange, VHost, Name, Type, AutoDelete, Internal, Arguments}) ->
+is_definition({Kind, VHost, Name, Type, AutoDelete, Internal, Arguments}) when ?IS_EXCHANGE(Kind) ->
     lists:all(fun is_binary/1, [VHost, Name, Type]) andalso is_boolean(AutoDelete)
         andalso is_boolean(Internal) andalso is_list(Arguments);
 is_definition({queue, VHost, Name, Type, AutoDelete, Arguments}) ->
@@ -220,9 +222,9 @@ add({parameter, VHost, Component, Name, Value}) ->
     rabbit_runtime_parameters:set_any(VHost, Component, Name, Value, ?ACTOR);
 add({global_parameter, Name, Value}) ->
     rabbit_runtime_parameters:set_global(Name, Value, ?ACTOR);
-add({exchange, VHost, Name, Type, AutoDelete, Internal, Arguments}) ->
+add({Kind, VHost, Name, Type, AutoDelete, Internal, Arguments}) when ?IS_EXCHANGE(Kind) ->
     rabbit_exchange:declare(rabbit_misc:r(VHost, exchange, Name), rabbit_exchange:check_type(Type),
-                            true, AutoDelete, Internal, Arguments, ?ACTOR);
+                            Kind =:= exchange, AutoDelete, Internal, Arguments, ?ACTOR);
 add({queue, VHost, Name, Type, AutoDelete, Arguments}) ->
     rabbit_amqqueue:declare(rabbit_misc:r(VHost, queue, Name), true, AutoDelete,
                             typed(Type, Arguments), none, ?ACTOR);
@@ -263,10 +265,11 @@ is_there({parameter, VHost, Component, Name, Value}) ->
     rabbit_runtime_parameters:value(VHost, Component, Name) =:= Value;
 is_there({global_parameter, Name, Value}) ->
     rabbit_runtime_parameters:value_global(binary_to_atom(Name)) =:= Value;
-is_there({exchange, VHost, Name, Type, _, _, Arguments}) ->
+is_there({Kind, VHost, Name, Type, _, _, Arguments}) when ?IS_EXCHANGE(Kind) ->
     {ok, Exchange} = rabbit_exchange:lookup(rabbit_misc:r(VHost, exchange, Name)),
     %% #exchange.type, #exchange.durable and #exchange.arguments.
-    atom_to_binary(element(3, Exchange)) =:= Type andalso element(4, Exchange)
+    atom_to_binary(element(3, Exchange)) =:= Type
+        andalso element(4, Exchange) =:= (Kind =:= exchange)
         andalso element(7, Exchange) =:= Arguments;
 is_there({queue, VHost, Name, Type, _, Arguments}) ->
     {ok, Queue} = rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name)),

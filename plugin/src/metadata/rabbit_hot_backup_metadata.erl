@@ -36,7 +36,8 @@
 -record(sink, {hand_over :: rabbit_hot_backup_stream:hand_over(),
                batch = [] :: [[term()]],  % newest first
                items = 0 :: non_neg_integer(),
-               bytes = 0 :: non_neg_integer()}).
+               bytes = 0 :: non_neg_integer(),
+               is_of_mnesia = false :: boolean()}).
 
 -opaque sink() :: #sink{}.
 
@@ -126,7 +127,7 @@ skipped(Table, Reason) ->
 -spec run(checkpoint(), rabbit_hot_backup_stream:hand_over()) -> ok | {error, term()}.
 %% Hands over everything in a checkpoint; returns when the last batch is accepted.
 run({mnesia, Name}, HandOver) ->
-    mnesia:backup_checkpoint(Name, sink(HandOver), ?MODULE);
+    mnesia:backup_checkpoint(Name, #sink{hand_over = HandOver, is_of_mnesia = true}, ?MODULE);
 run({khepri, Content}, HandOver) ->
     Write = fun(Item, {ok, Sink}) -> write(Sink, [Item]);
                (_, {error, Reason}) -> {error, Reason}
@@ -170,6 +171,14 @@ write_all([Item | Items], Sink) ->
     end.
 
 -spec commit_write(sink()) -> {ok, sink()} | {error, term()}.
+commit_write(#sink{is_of_mnesia = true} = Sink) ->
+    Write = fun(Exchange, {ok, Written}) -> write(Written, non_durable_items(Exchange));
+               (_, {error, Reason}) -> {error, Reason}
+            end,
+    case lists:foldl(Write, {ok, Sink}, rabbit_hot_backup_exchange_compat:non_durable()) of
+        {ok, Complete} -> commit_write(Complete#sink{is_of_mnesia = false});
+        {error, Reason} -> {error, Reason}
+    end;
 commit_write(Sink) ->
     case hand_over(Sink) of
         {ok, #sink{hand_over = HandOver} = Empty} ->
@@ -180,6 +189,12 @@ commit_write(Sink) ->
         {error, Reason} ->
             {error, Reason}
     end.
+
+-spec non_durable_items(Exchange :: tuple()) -> [tuple()].
+%% They are in no table of the checkpoint, so they get the form that Khepri's have.
+non_durable_items(Exchange) ->
+    [{put, [], {p_data, Record}, #{}}
+     || Record <- [Exchange | rabbit_hot_backup_exchange_compat:bindings(Exchange)]].
 
 -spec finish(sink()) -> ok | {error, term()}.
 %% Hands over the rest, and that it was all.

@@ -14,7 +14,8 @@ is_removable({user_limits, User}) ->
     is_binary(User);
 is_removable(Definition) ->
     rabbit_hot_backup_declaration:is_definition(Definition)
-        andalso not lists:member(element(1, Definition), [delayed, vhost_metadata, user_limits]).
+        andalso not lists:member(element(1, Definition),
+                                 [delayed, vhost_metadata, user_limits, non_durable_exchange]).
 
 -spec remove(Session :: pid(), [removable()]) ->
           #{refused := [#{number := non_neg_integer(), reason := binary()}]}.

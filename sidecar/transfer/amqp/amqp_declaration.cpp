@@ -67,13 +67,13 @@ void declare_queue(AmqpConnection& connection, const erlang::Term& queue) {
     connection.call(AMQP_QUEUE_DECLARE_METHOD, &request);
 }
 
-// `{exchange, VHost, Name, Type, AutoDelete, Internal, Arguments}`
+// `{exchange | non_durable_exchange, VHost, Name, Type, AutoDelete, Internal, Arguments}`
 void declare_exchange(AmqpConnection& connection, const erlang::Term& exchange) {
     const ArgumentTable arguments(exchange, {});
     amqp_exchange_declare_t request{};
     request.exchange = name_at(exchange, 2);
     request.type = name_at(exchange, 3);
-    request.durable = 1;
+    request.durable = exchange.element(0)->is_atom("exchange") ? 1 : 0;
     request.auto_delete = flag_at(exchange, 4);
     request.internal = flag_at(exchange, 5);
     request.arguments = arguments.get();
@@ -107,7 +107,7 @@ std::optional<AmqpRefusal> send_declaration(AmqpConnection& connection,
     try {
         if (kind.is_atom("queue")) {
             declare_queue(connection, declaration);
-        } else if (kind.is_atom("exchange")) {
+        } else if (kind.is_atom("exchange") || kind.is_atom("non_durable_exchange")) {
             declare_exchange(connection, declaration);
         } else if (kind.is_atom("binding")) {
             declare_binding(connection, declaration);

@@ -284,7 +284,8 @@ private:
 
     void collect_whole_vhosts() {
         for (const auto& [key, definition] : backup_) {
-            if (!is_whole(key.category == Category::vhosts ? key.name : key.vhost)) {
+            if (!is_whole(key.category == Category::vhosts ? key.name : key.vhost) ||
+                (key.category == Category::exchanges && is_non_durable(backup_, key))) {
                 continue;
             }
             if (key.category == Category::vhosts) {
@@ -295,7 +296,8 @@ private:
                 exchanges_.insert(key);
             } else if (key.category == Category::bindings) {
                 const auto destination = as_exported(binding_destination(definition.declaration));
-                if (destination.category == Category::exchanges) {
+                if (destination.category == Category::exchanges &&
+                    !is_non_durable(backup_, destination)) {
                     collect_bindings(destination);
                 }
             }
@@ -428,7 +430,8 @@ private:
             }
         }
         for (const auto& [name, exchange] : in_category(target_, Category::exchanges)) {
-            if (name.vhost == vhost && policy.applies_to_exchange(name.name)) {
+            if (name.vhost == vhost && !is_non_durable(target_, name) &&
+                policy.applies_to_exchange(name.name)) {
                 return "exchange " + name.name;
             }
         }
@@ -443,12 +446,20 @@ private:
         return !exists(exchange) && !backup_.contains(exchange);
     }
 
-    // Whether the target has no exchanges of its type.
-    bool is_foreign(const Key& exchange) const {
+    // Why a missing exchange of the backup cannot be declared. Empty if it can, or is not missing.
+    std::string obstacle_to(const Key& exchange) const {
         const auto ours = backup_.find(exchange);
-        return !exists(exchange) && ours != backup_.end() &&
-               !rules_.exchange_types.contains(text_of(ours->second.text, "type"));
+        if (exists(exchange) || ours == backup_.end()) {
+            return {};
+        }
+        if (is_non_durable(backup_, exchange) && !rules_.takes_non_durable_exchanges) {
+            return "it is not durable, which needs a newer plugin on that node";
+        }
+        const auto type = text_of(ours->second.text, "type");
+        return rules_.exchange_types.contains(type) ? "" : reason_against_type(type);
     }
+
+    bool is_foreign(const Key& exchange) const { return !obstacle_to(exchange).empty(); }
 
     std::string reason_against_type(const std::string& type) const {
         const auto plugin = exchange_type_plugin(type);
@@ -463,7 +474,7 @@ private:
             if (is_unknown(key)) {
                 find(State::withheld, key, "the backup's definitions do not have it");
             } else if (is_foreign(key)) {
-                find(State::withheld, key, reason_against_type(text_of(ours->second.text, "type")));
+                find(State::withheld, key, obstacle_to(key));
             } else if (ours != backup_.end() && !report_existing(key, ours->second)) {
                 declare(key, ours->second);
             }

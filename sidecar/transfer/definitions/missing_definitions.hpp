@@ -4,8 +4,8 @@
 // queue needs: its vhost, with its limits if it is new; the exchanges it is bound to, directly or
 // indirectly, with those bindings; the dead-letter exchanges that its arguments or policies name,
 // and the alternate exchanges of all these (their definitions only); the policies that apply to it.
-// A whole vhost gets everything in it. More is declared on request (DefinitionWishes). A policy
-// that would also change an existing queue or exchange is withheld.
+// A whole vhost gets everything durable in it. More is declared on request (DefinitionWishes). A
+// policy that would also change an existing queue or exchange is withheld.
 #pragma once
 
 #include "sidecar/definitions/policy_matching.hpp"
@@ -64,9 +64,10 @@ struct DefinitionRules {
     std::set<std::string> policy_keys;
     std::set<std::string> refused_arguments;
     std::set<std::string> exchange_types;
-    std::set<std::string> quorum_arguments;  // that a quorum queue may have
-    bool only_amqp = false;                  // it can neither declare policies nor list bindings
-    bool has_default_queue_type = true;      // for each vhost
+    std::set<std::string> quorum_arguments;   // that a quorum queue may have
+    bool only_amqp = false;                   // it can neither declare policies nor list bindings
+    bool has_default_queue_type = true;       // for each vhost
+    bool takes_non_durable_exchanges = true;  // plugins up to 1.3.0 cannot declare them
 };
 
 // What is wanted besides what the queues need.

@@ -335,9 +335,15 @@ Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* jo
         finding.state = DefinitionFinding::State::refused;
         finding.detail = reason;
         if (missing[number]->may_exist && reason.find("ACCESS_REFUSED") != std::string::npos) {
-            plan.unverified_bindings.push_back("this user may not declare binding " + finding.name +
-                                               " in vhost " + finding.vhost +
-                                               ": check that it exists");
+            plan.refusal_warnings.push_back("this user may not declare binding " + finding.name +
+                                            " in vhost " + finding.vhost +
+                                            ": check that it exists");
+            continue;
+        }
+        if (is_non_durable(*plan.definitions, missing[number]->key)) {
+            plan.refusal_warnings.push_back(
+                describe(missing[number]->key) + " is not restored: " + reason +
+                ". The exchange is not durable, so its clients normally declare and bind it");
             continue;
         }
         const bool is_in_vhost = !missing[number]->key.vhost.empty();

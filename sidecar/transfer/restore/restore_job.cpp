@@ -374,7 +374,7 @@ private:
         changed_target_ = true;
         fail(declare_missing(plan_, *target_, journal_.get(), DeclarationStage::topology,
                              listener_));
-        for (const auto& text : plan_.unverified_bindings) {
+        for (const auto& text : plan_.refusal_warnings) {
             listener_.warning(text);
         }
         result_.declared = static_cast<std::uint64_t>(

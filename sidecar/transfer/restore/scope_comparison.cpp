@@ -56,13 +56,15 @@ ScopeComparison compare_scope(const TransferPlan& plan, const DefinitionSet& liv
     const QueuePolicies policies(live);
     std::map<DefinitionKey, const Definition*> unmatched;
     for (const auto& [key, theirs] : live) {
-        unmatched[comparable_key(key, theirs.text)] = &theirs;
+        if (!is_non_durable(live, key)) {
+            unmatched[comparable_key(key, theirs.text)] = &theirs;
+        }
     }
     ScopeComparison result;
     for (const auto& [key, ours] : *plan.definitions) {
         const auto match = unmatched.extract(comparable_key(key, ours.text));
         const auto wanted = expected.find(key);
-        if (wanted == expected.end() ||
+        if (wanted == expected.end() || is_non_durable(*plan.definitions, key) ||
             !plan.scope.contains(key.category == Category::vhosts ? key.name : key.vhost)) {
             continue;
         }

@@ -105,8 +105,9 @@ struct TransferPlan {
     std::vector<LeftOutQueue> left_out;
     std::vector<Error> uninterpretable;  // one for each chosen queue whose record was skipped
     DefinitionDifference difference;
-    // After declare_missing(): a warning for each binding that may exist and cannot be declared.
-    std::vector<std::string> unverified_bindings;
+    // After declare_missing(): a warning for each refusal that is no failure, because the binding
+    // may exist, or the exchange is not durable.
+    std::vector<std::string> refusal_warnings;
     std::vector<QueueNotice> changes;    // by the target's version: of queues to be declared
     std::vector<QueueNotice> lifetimes;  // set by the job, which knows the empty queues
     std::vector<PlannedRing> rings;

@@ -37,7 +37,8 @@ DefinitionRules PluginTarget::definition_rules() {
             names("exchange_types"),
             names("quorum_arguments"),
             false,
-            RabbitmqVersion::of(broker_.identity().rabbitmq_version) >= RabbitmqVersion{3, 12, 0}};
+            RabbitmqVersion::of(broker_.identity().rabbitmq_version) >= RabbitmqVersion{3, 12, 0},
+            fields.find("non_durable_exchanges") != nullptr};
 }
 
 std::vector<Refusal> PluginTarget::declare(const std::vector<erlang::Term>& declarations) {

@@ -16,7 +16,7 @@ bool is_session_queue_name(const std::string& name) {
     return std::ranges::any_of(prefixes, [&](const char* one) { return name.starts_with(one); });
 }
 
-// Whether a client's session, RabbitMQ or this program manages the definition. Those that are
+// Whether a client's session, RabbitMQ or this program manages the definition. Queues that are
 // exclusive or not durable are in no DefinitionSet.
 bool is_managed_definition(const DefinitionKey& key, const Json& text) {
     const bool is_for_federation = part_of(text, "arguments").contains("x-internal-purpose");
@@ -25,7 +25,7 @@ bool is_managed_definition(const DefinitionKey& key, const Json& text) {
             return is_for_federation || text.value("auto_delete", false) ||
                    is_session_queue_name(key.name);
         case Category::exchanges:
-            return is_for_federation;
+            return is_for_federation || !text.value("durable", true);
         case Category::policies:
             return key.name.starts_with(shielding_policy_name({}));
         case Category::global_parameters:

@@ -69,6 +69,9 @@ bool has_topology_of(const DefinitionKey& subject, const DefinitionSet& backup,
     const bool is_vhost = subject.category == Category::vhosts;
     return std::ranges::all_of(backup, [&](const DefinitionSet::value_type& entry) {
         const auto& [key, definition] = entry;
+        if (is_non_durable(backup, key)) {
+            return true;
+        }
         if (key.category != Category::bindings) {
             const bool routes =
                 key.category == Category::queues || key.category == Category::exchanges;
