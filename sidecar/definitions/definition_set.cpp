@@ -9,10 +9,11 @@
 namespace hot_backup {
 namespace {
 
+// A later record replaces an earlier one.
 void add_definition(DefinitionSet& set, DefinitionKey key, Definition definition) {
     if (!key.is_predeclared()) {
         definition.position = set.size();
-        set.emplace(std::move(key), std::move(definition));
+        set.insert_or_assign(std::move(key), std::move(definition));
     }
 }
 

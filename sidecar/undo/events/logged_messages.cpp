@@ -116,7 +116,7 @@ public:
         const auto open = [&chain = chain_, removal = removal_, files = files_, places] {
             return std::make_unique<KeyedMessages>(chain, removal, files, places);
         };
-        return {result(), places->size(), oldest_backup_, open, head_.declaration};
+        return {result(), places->size(), oldest_backup_, open};
     }
 
 private:
@@ -143,7 +143,6 @@ private:
         const auto& [files, file] = reader_.removal_file(number);
         const auto head = read_removal_head(*files, file.path);
         head_.proven_since = std::max(head_.proven_since, head.proven_since);
-        head_.declaration = head.declaration;
         logs_.insert(head.removal.log);
         if (!has_given_keys_) {
             expect(head.keys);

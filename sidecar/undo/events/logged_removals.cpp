@@ -2,11 +2,22 @@
 #include "sidecar/repository/format/log_pattern.hpp"
 #include "sidecar/undo/events/logged_messages.hpp"
 #include "sidecar/undo/events/witnesses.hpp"
+#include "sidecar/undo/log/removal_file.hpp"
 
 #include <algorithm>
 
 namespace hot_backup {
 namespace {
+
+// A corrupt file has none. The search for its messages reports that.
+std::string read_declaration(DataDirectory& files, std::size_t number) try {
+    return read_removal_head(files, undo_removal_path(number)).declaration;
+} catch (const Error& error) {
+    if (!is_about_backup(error)) {
+        throw;
+    }
+    return {};
+}
 
 class UndoTableSearch {
 public:
@@ -28,7 +39,7 @@ public:
         FoundRemovals found;
         for (const auto& [index, backup] : backups_) {
             for (const auto& [node, log] : backup->undo_logs()) {
-                merge_events(found.removals, events_in(log.table, index, node));
+                merge_events(found.removals, events_in(log, index, node));
             }
             merge_events(found.removals, find_logged_discards(interval_, *backup, index));
         }
@@ -38,8 +49,9 @@ public:
     }
 
 private:
-    std::vector<RemovalEvent> events_in(const UndoTable& table, std::size_t backup,
+    std::vector<RemovalEvent> events_in(const LoggedBackup::UndoLog& log, std::size_t backup,
                                         const std::string& node) const {
+        const auto& table = log.table;
         std::vector<RemovalEvent> events;
         for (std::size_t number = 0; number < table.removals.size(); ++number) {
             const auto& removal = table.removals[number];
@@ -55,6 +67,7 @@ private:
             event.before = *before;
             event.messages = removal.messages;
             event.is_expiry = removal.is_expiry;
+            event.declaration = removal.is_deletion ? read_declaration(*log.files, number) : "";
             event.locate = [&chain = interval_.chain, removal,
                             place = RemovalFilePlace{backup, node, number}] {
                 return find_logged_messages(chain, removal, {place});

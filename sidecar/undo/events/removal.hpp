@@ -14,7 +14,6 @@ struct RemovedMessages {
     std::uint64_t count = 0;
     std::size_t oldest_backup = 0;
     std::function<std::unique_ptr<MessageSource>()> open;
-    std::string declaration = {};  // as in RemovalHead
 };
 
 struct RemovalEvent {
@@ -42,6 +41,7 @@ struct RemovalEvent {
     std::optional<Discard> discard = {};
     bool is_expiry = false;                            // a deletion by the setting `expires`
     std::optional<DeadLetterRoute> failed_route = {};  // which a discard's messages took
+    std::string declaration = {};                      // as in RemovalHead
 
     bool is_at_delivery_limit() const noexcept {
         return discard && discard->cause == Discard::Cause::delivery_limit;

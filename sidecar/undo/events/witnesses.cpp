@@ -25,6 +25,9 @@ void add_witness(RemovalEvent& event, const RemovalEvent& other) {
     }
     event.is_expiry = event.is_expiry || other.is_expiry;
     event.after = std::max(event.after, other.after);
+    if (event.declaration.empty()) {
+        event.declaration = other.declaration;
+    }
     event.locate = [first = event.locate, second = other.locate] {
         auto preferred = first();
         if (preferred.result.gaps.empty()) {

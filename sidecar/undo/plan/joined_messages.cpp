@@ -59,9 +59,6 @@ RemovedMessages join_messages(const std::vector<RemovedMessages>& parts) {
         all.result.to = std::max(all.result.to, part->result.to);
         std::ranges::copy(part->result.gaps, std::back_inserter(all.result.gaps));
         std::ranges::copy(part->result.not_covered, std::back_inserter(all.result.not_covered));
-        if (all.declaration.empty()) {
-            all.declaration = part->declaration;
-        }
     }
     all.open = [parts, total = all.count] {
         return std::make_unique<JoinedMessages>(parts, total);

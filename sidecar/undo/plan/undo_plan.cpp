@@ -7,6 +7,7 @@
 #include "sidecar/undo/plan/receipt_rules.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -123,11 +124,7 @@ private:
             return;
         }
         auto& result = request->messages.result;
-        const auto opened = chain_.open(backup);
-        if (!request->messages.declaration.empty() && !opened->files().has_queue(name)) {
-            declare_from_log(request->messages, backup);
-            queue.is_defined = true;
-        }
+        define_as_deleted(queue, request->messages, backup);
         if (queue.is_defined) {
             scope_.queues.push_back(name);
         } else if (queue.vhost_backup) {
@@ -146,7 +143,7 @@ private:
         }
         request->resumes = request->resumes && !request->only_missing;
         if (queue.events.back().type == QueueType::stream) {
-            request->stream_backup = opened;
+            request->stream_backup = chain_.open(backup);
         }
         undo_.queues[name] = std::move(*request);
     }
@@ -247,9 +244,33 @@ private:
         return !has_other_events && !is_overtaken && !is_forgotten;
     }
 
-    // The undo log has the arguments of a queue that no backup has seen, but not its bindings.
-    void declare_from_log(RemovedMessages& messages, std::size_t backup) {
-        logged_queues_[backup] += chunk_header(messages.declaration) + messages.declaration;
+    // The queue may have been declared again since the backup. The undo log has its last type and
+    // arguments, but not its bindings.
+    void define_as_deleted(UndoneQueue& queue, RemovedMessages& messages, std::size_t backup) {
+        const auto last_first = queue.events | std::views::reverse;
+        const auto deletion =
+            std::ranges::find(last_first, RemovalEvent::Kind::deletion, &RemovalEvent::kind);
+        if (deletion == last_first.end()) {
+            return;
+        }
+        const auto opened = chain_.open(backup);
+        const auto& definitions = opened->files().definitions();
+        const auto stored = definitions.find(deletion->name);
+        if (const auto& record = deletion->declaration; !record.empty()) {
+            logged_queues_[backup] += chunk_header(record) + record;
+            queue.is_defined = true;
+            if (stored == definitions.end()) {
+                name_unknown_bindings(messages);
+            }
+        } else if (stored != definitions.end() && stored->second.type != deletion->type &&
+                   !chain_.open(chain_.ids().size() - 1)->files().has_queue(deletion->name)) {
+            messages.result.gaps.push_back({deletion->to, deletion->to,
+                                            "it was deleted as a " + deletion->type.name() +
+                                                " queue, but only an older definition is known"});
+        }
+    }
+
+    void name_unknown_bindings(RemovedMessages& messages) {
         auto& result = messages.result;
         if (scope_.as) {
             return;
