@@ -58,10 +58,12 @@ function follows_group(event) {
 
 // The events by accident, newest first: [{id, events, checked, ordinary}]. A group's checkbox checks its
 // `ordinary` events. Only the last accident starts out checked: earlier events may have been deliberate.
+// Routine deletions belong to no accident.
 function event_groups(view) {
     if (!view.events.ok) return [];
     var list = view.events.body;
-    var events = plan_of(list.findings.concat(list.result.other_events || [])).events.sort(function(left, right) {
+    var listed = plan_of(list.findings.concat(list.result.other_events || [])).events;
+    var events = listed.filter(function(event) { return !event.routine; }).sort(function(left, right) {
         return Date.parse(right.to) - Date.parse(left.to);
     });
     var last = events.find(function(event) { return !event.repair; });

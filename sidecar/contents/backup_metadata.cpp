@@ -1,19 +1,6 @@
 #include "sidecar/contents/backup_metadata.hpp"
 
 namespace hot_backup {
-namespace {
-
-std::optional<std::int64_t> max_priority_of(const Queue& queue) {
-    for (const auto& argument : table_of(*queue.arguments)) {
-        if (const auto* value = argument.value->as<std::int64_t>();
-            value != nullptr && argument.name == "x-max-priority") {
-            return *value;
-        }
-    }
-    return std::nullopt;
-}
-
-}  // namespace
 
 BackupMetadata::BackupMetadata(const Repository& repository, const std::string& backup_id,
                                const FileTable& files, std::shared_ptr<Parsed>* carried)
@@ -44,8 +31,9 @@ const BackupMetadata::Definitions& BackupMetadata::definitions() {
             const auto found = queue_of(record);
             all->insert_or_assign(
                 QueueName{std::string(found.resource.vhost), std::string(found.resource.name)},
-                Definition{found.type, placement_of(record), max_priority_of(found),
-                           found.is_lasting()});
+                Definition{found.type, placement_of(record),
+                           integer_argument(found, "x-max-priority"), found.is_lasting(),
+                           end_of(found)});
         });
         parsed_->definitions = std::move(all);
     }

@@ -20,6 +20,7 @@ public:
         Placement placement;
         std::optional<std::int64_t> max_priority;
         bool is_lasting = true;  // as in Queue
+        QueueEnd end = {};
     };
     using Definitions = std::map<QueueName, Definition>;
     // Parsed metadata, shared by successive backups while it is unchanged.

@@ -277,7 +277,7 @@ std::map<QueueName, Lifecycle> BackupQueues::irregular_lifecycles() {
 }
 
 AbsentMembers BackupQueues::absent_members(const QueueName& queue) {
-    const auto& [type, placement, max_priority, is_lasting] = definition_of(queue);
+    const auto& [type, placement, max_priority, is_lasting, end] = definition_of(queue);
     return {backup_,
             type == QueueType::classic ? std::vector{placement.leader} : placement.members};
 }
@@ -300,7 +300,7 @@ bool BackupQueues::has_type(const QueueName& queue, QueueType type) {
 }
 
 Digest BackupQueues::fingerprint(const QueueName& queue, bool with_shared_store) {
-    const auto& [type, placement, max_priority, is_lasting] = definition_of(queue);
+    const auto& [type, placement, max_priority, is_lasting, end] = definition_of(queue);
     Checksum sum;
     sum.update(type.name());
     const auto members =
@@ -413,7 +413,7 @@ BackupQueues::Node& BackupQueues::open_node(const BackedUpNode& node) {
 std::unique_ptr<QueueContents> BackupQueues::open_contents(const QueueName& queue,
                                                            const Definition& definition,
                                                            bool with_transient) try {
-    const auto& [type, placement, max_priority, is_lasting] = definition;
+    const auto& [type, placement, max_priority, is_lasting, end] = definition;
     if (placement.leader.empty() && (type == QueueType::classic || placement.members.empty())) {
         throw UnsupportedQueue("its definition does not name its node");
     }

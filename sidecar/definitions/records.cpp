@@ -367,6 +367,20 @@ std::vector<Argument> table_of(const Term& table) {
     return rows;
 }
 
+std::optional<std::int64_t> integer_argument(const Queue& queue, std::string_view name) {
+    for (const auto& argument : table_of(*queue.arguments)) {
+        if (const auto* value = argument.value->as<std::int64_t>();
+            value != nullptr && argument.name == name) {
+            return *value;
+        }
+    }
+    return std::nullopt;
+}
+
+QueueEnd end_of(const Queue& queue) {
+    return {queue.auto_delete, integer_argument(queue, "x-expires")};
+}
+
 std::vector<Argument> array_of(const Term& array) {
     std::vector<Argument> elements;
     for (const auto& element : elements_of("an AMQP array", array)) {

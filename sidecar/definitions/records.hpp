@@ -11,6 +11,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -123,6 +124,12 @@ struct Queue {
     bool is_lasting() const noexcept { return durable && !exclusive; }
 };
 
+// What ends a queue without a request to delete it.
+struct QueueEnd {
+    bool auto_delete = false;
+    std::optional<std::int64_t> expires = {};  // its own argument, in milliseconds
+};
+
 // Where a queue lives.
 struct Placement {
     std::string leader;  // the node of a classic queue, too; empty where the record does not say
@@ -157,6 +164,8 @@ Parameter parameter_of(const erlang::Term& record);
 GlobalParameter global_parameter_of(const erlang::Term& record);
 Policy policy_of(const erlang::Term& record);
 Queue queue_of(const erlang::Term& record);
+std::optional<std::int64_t> integer_argument(const Queue& queue, std::string_view name);
+QueueEnd end_of(const Queue& queue);
 Placement placement_of(const erlang::Term& record);
 Exchange exchange_of(const erlang::Term& record);
 Binding binding_of(const erlang::Term& record);

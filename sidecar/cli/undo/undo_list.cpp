@@ -15,6 +15,7 @@
 #include "sidecar/undo/plan/selected_definitions.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace hot_backup {
 namespace {
@@ -27,6 +28,7 @@ struct ListedEvent {
     bool is_guess = false;
     bool is_access = false;
     bool is_repair = false;  // it has probably corrected an earlier event
+    bool is_routine = false;
     std::string group = {};
 };
 
@@ -44,8 +46,8 @@ public:
                            moment_text(from_) + " to " + moment_text(to_) + '.' +
                            (is_cut_short_ ? " The search stopped at its time limit." : "") +
                            (has_drop ? " A drop may be a purge, or the work of consumers." : "");
-        output_.paragraph(total + " --since looks further back.");
-        if (rows_.empty()) {
+        output_.paragraph(total + hidden_rows_text() + " --since looks further back.");
+        if (std::ranges::all_of(rows_, &ListedEvent::is_routine)) {
             advise_on_empty_list(advice, output_);
         }
         suggest();
@@ -68,6 +70,18 @@ private:
     std::ptrdiff_t count(const char* field, const char* value) const {
         return std::ranges::count_if(
             rows_, [&](const ListedEvent& event) { return event.json.at(field) == value; });
+    }
+
+    bool is_shown(const ListedEvent& event) const {
+        return !event.is_routine || output_.is_verbose();
+    }
+
+    std::string hidden_rows_text() const {
+        const auto hidden = static_cast<std::size_t>(
+            std::ranges::count_if(rows_, [&](const auto& event) { return !is_shown(event); }));
+        return hidden == 0 ? ""
+                           : " --verbose also shows " +
+                                 plural(hidden, "routine deletion.", "routine deletions.");
     }
 
     std::chrono::steady_clock::time_point deadline() const {
@@ -166,7 +180,8 @@ private:
             name_of(event.object) + ' ' +
             (event.name.name.empty() ? event.name.vhost : queue_argument(event.name)) +
             (event.discard ? ", by " + describe(*event.discard) : "") +
-            (event.is_expiry ? ", expired" : "") + (undone ? " (undone)" : "");
+            (event.is_expiry ? ", expired" : "") + (event.is_routine ? " (routine)" : "") +
+            (undone ? " (undone)" : "");
         // A discard stands at its beginning, so that this time works with --since.
         EventTime time{event.from, event.to};
         if (const auto& discard = episode.parts.front().discard) {
@@ -175,8 +190,12 @@ private:
         const auto line =
             row(event.id(), (event.is_recorded() ? "at " : "by ") + moment_text(time.to),
                 name_of(event.kind), messages, subject);
-        rows_.push_back(
-            {event.id(), time, event_json(event, line), undone, is_queue && is_guess(event, {})});
+        rows_.push_back({.id = event.id(),
+                         .time = time,
+                         .json = event_json(event, line),
+                         .is_undone = undone,
+                         .is_guess = is_queue && is_guess(event, {}),
+                         .is_routine = event.is_routine});
     }
 
     void add(const DefinitionEvent& event) {
@@ -190,13 +209,29 @@ private:
                          .is_access = event.is_access()});
     }
 
+    // The accidents have places in `events`, except those of routine ones.
     static std::vector<Accident> accidents_of(const std::vector<ListedEvent>& events) {
+        std::vector<std::size_t> places;
         std::vector<EventTime> times;
-        std::ranges::transform(events, std::back_inserter(times), &ListedEvent::time);
-        return group_into_accidents(times);
+        for (std::size_t place = 0; place < events.size(); ++place) {
+            if (!events[place].is_routine) {
+                places.push_back(place);
+                times.push_back(events[place].time);
+            }
+        }
+        auto accidents = group_into_accidents(times);
+        for (auto& accident : accidents) {
+            for (auto& event : accident.events) {
+                event = places[event];
+            }
+        }
+        return accidents;
     }
 
     void group() {
+        for (auto& event : rows_) {
+            event.group = event.id;
+        }
         for (const auto& accident : accidents_of(rows_)) {
             const auto oldest = std::ranges::max(accident.events);
             for (const auto place : accident.events) {
@@ -205,19 +240,25 @@ private:
         }
     }
 
-    void print_rows() {
-        if (!rows_.empty()) {
+    void print_row(const ListedEvent& event, const ListedEvent* previous) {
+        if (previous == nullptr) {
             output_.line(row("EVENT", "TIME", "KIND", "MESSAGES", "OF"));
+        } else if (previous->group != event.group) {
+            output_.line("");
         }
-        for (std::size_t n = 0; n < rows_.size(); ++n) {
-            auto& event = rows_[n];
-            if (n > 0 && rows_[n - 1].group != event.group) {
-                output_.line("");
+        output_.line(event.json.at("line").get<std::string>());
+    }
+
+    void print_rows() {
+        const ListedEvent* previous = nullptr;
+        for (auto& event : rows_) {
+            if (is_shown(event)) {
+                print_row(event, std::exchange(previous, &event));
             }
-            output_.line(event.json.at("line").get<std::string>());
             event.json["undone"] = event.is_undone;
             event.json["guess"] = event.is_guess;
             event.json["repair"] = event.is_repair;
+            event.json["routine"] = event.is_routine;
             event.json["group"] = event.group;
             output_.message(event.json);
         }
@@ -234,10 +275,11 @@ private:
     void suggest() {
         auto open = rows_;
         std::erase_if(open, [](const auto& event) { return event.is_undone || event.is_repair; });
-        if (open.empty()) {
+        const auto accidents = accidents_of(open);
+        if (accidents.empty()) {
             return;
         }
-        const auto accident = accidents_of(open).front();
+        const auto& accident = accidents.front();
         std::vector<std::string> plain;
         std::vector<std::string> with_access;
         std::vector<std::string> guesses;

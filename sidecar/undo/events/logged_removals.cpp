@@ -132,7 +132,7 @@ private:
             const auto& table = log->second.table;
             const auto instant = backup->node(node)->instant;
             if (is_excluded_by(table.exclude, interval_.queue)) {
-                gaps.push_back({reached, instant, "undo_log.exclude matched the queue"});
+                gaps.push_back({reached, instant, excluded_from_undo_log});
             } else if (table.from > reached) {
                 gaps.push_back({reached, table.from, no_table});
             }

@@ -42,6 +42,7 @@ struct RemovalEvent {
     bool is_expiry = false;                            // a deletion by the setting `expires`
     std::optional<DeadLetterRoute> failed_route = {};  // which a discard's messages took
     std::string declaration = {};                      // as in RemovalHead
+    bool is_routine = false;                           // see routine.hpp
 
     bool is_at_delivery_limit() const noexcept {
         return discard && discard->cause == Discard::Cause::delivery_limit;
@@ -86,6 +87,9 @@ struct BackupInterval {
 
 // The interval that ends with this backup, which has the queue's members.
 BackupInterval interval_before(BackupChain& chain, const QueueName& queue, std::size_t backup);
+
+// The cause of an unobserved time that the operator has chosen.
+inline constexpr const char* excluded_from_undo_log = "undo_log.exclude matched the queue";
 
 struct FoundRemovals {
     std::vector<RemovalEvent> removals;

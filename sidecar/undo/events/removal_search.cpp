@@ -4,6 +4,7 @@
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/log_pattern.hpp"
 #include "sidecar/undo/events/removal_rules.hpp"
+#include "sidecar/undo/events/routine.hpp"
 #include "sidecar/undo/events/witnesses.hpp"
 
 #include <algorithm>
@@ -185,6 +186,7 @@ FoundRemovals QueueRemovalSearch::before(std::size_t backup) try {
         return removal.to < since_ || !found_.insert(removal.id()).second;
     });
     keep_lost_discards(chain_, found.removals);
+    mark_routine(interval, found);
     sort_last_first(found.removals, later->files().has_queue(queue_));
     return found;
 } catch (const UnsupportedQueue& unsupported) {
@@ -230,7 +232,8 @@ std::vector<RemovalEvent> find_deleted_definitions(BackupChain& chain, std::size
                                 .from = earlier->set().instant,
                                 .to = later->set().instant,
                                 .before = backup - 1,
-                                .after = backup});
+                                .after = backup,
+                                .is_routine = is_auto_delete_exchange(*earlier, name)});
         }
     }
     return removals;

@@ -88,7 +88,8 @@ std::vector<RemovalEvent> deleted_queues_of(BackupChain& chain, const RemovalEve
                 continue;
             }
             for (auto& removal : QueueRemovalSearch(chain, queue).before(index).removals) {
-                if (removal.kind != RemovalEvent::Kind::purge && !removal.discard) {
+                if (removal.kind != RemovalEvent::Kind::purge && !removal.discard &&
+                    !removal.is_routine) {
                     deleted.try_emplace(queue, std::move(removal));
                 }
             }

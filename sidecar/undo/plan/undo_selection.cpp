@@ -165,22 +165,48 @@ private:
         };
         auto survey = survey_removals(
             chain_, {query_.since.value(), query_.until.value_or(Timestamp::max()), is_in_scope});
+        std::erase_if(survey.removals, [&](const auto& event) { return !is_in_scope(event.name); });
+        leave_out_routine(survey.removals);
         for (auto& episode : fold_episodes(std::move(survey.removals))) {
             const auto& event = episode.whole;
-            if (!is_in_scope(event.name)) {
-                continue;
-            }
             const bool may_be_partial =
                 is_of_window(event) && (query_.until || episode_start(event) < *query_.since);
             if (event.object == RemovalEvent::Object::exchange) {
                 add({event});
             } else if (event.object == RemovalEvent::Object::queue && !may_be_partial) {
                 add_without_guesses({event, std::move(episode.parts)});
-            } else if (auto chosen = expand(event)) {
+            } else if (auto chosen = expand(event); chosen && narrow_to_period(*chosen)) {
                 add_without_guesses(std::move(*chosen));
             }
         }
         name_unsearched(survey, *query_.since);
+    }
+
+    void leave_out_routine(std::vector<RemovalEvent>& events) {
+        const auto had_messages = [](const RemovalEvent& event) {
+            return event.is_routine && event.messages > 0U;
+        };
+        if (const auto last = std::ranges::find_if(events, had_messages); last != events.end()) {
+            const auto count =
+                static_cast<std::size_t>(std::ranges::count_if(events, had_messages));
+            selection_.not_undone.push_back(
+                {"this leaves " + plural(count, "routine deletion", "routine deletions") +
+                     " of queues with messages, such as " + describe(*last),
+                 last->id(),
+                 {{UndoStep::Kind::undo, event_arguments(*last)}},
+                 false});
+        }
+        std::erase_if(events, [](const RemovalEvent& event) { return event.is_routine; });
+    }
+
+    // A vhost's deletion is only known to lie between two backups, but a log may have the times of
+    // its queues. Returns false if they all ended before the period.
+    bool narrow_to_period(ChosenEvent& chosen) const {
+        if (chosen.event.object != RemovalEvent::Object::vhost || chosen.queues.empty()) {
+            return true;
+        }
+        std::erase_if(chosen.queues, [&](const auto& queue) { return queue.to < *query_.since; });
+        return !chosen.queues.empty();
     }
 
     void name_unsearched(const RemovalSurvey& survey, Timestamp since) {
@@ -207,9 +233,12 @@ private:
             const auto others = time.queues.size() - 1;
             selection_.not_undone.push_back(
                 {describe(*time.queues.begin()) +
-                 (others == 0 ? "" : " and " + plural(others, "other queue", "other queues")) +
-                 " may have lost messages without a record between " + moment_text(time.from) +
-                 " and " + moment_text(time.to) + ": " + cause});
+                     (others == 0 ? "" : " and " + plural(others, "other queue", "other queues")) +
+                     " may have lost messages without a record between " + moment_text(time.from) +
+                     " and " + moment_text(time.to) + ": " + cause,
+                 "",
+                 {},
+                 cause != excluded_from_undo_log});
         }
     }
 
