@@ -4,7 +4,7 @@
 
 -export([is_hibernating/1, count/2, sync/2, sync_stores/2, with_lanes/3]).
 -export([can_read_memory/0, list_memory/2, read_memory/4, encode/1, store_id/1]).
--export([contents/1, next_sequences/1, sizes/1, added/2, may_hold/1, inventory/3]).
+-export([contents/1, next_sequences/1, sizes/1, added/2, may_hold/1, inventory/3, omits_lanes/2]).
 -export([departures/3, persistent/1, keys_before_head/1]).
 
 -export_type([count/0, lane/0, contents/0, key/0, range/0, answered/0, inventory_kind/0]).
@@ -32,7 +32,7 @@
 -type answered() :: {settled, Tags :: list()} | {requeued, Tags :: list() | any}.
 %% What a request did with unacknowledged messages.
 
--type inventory_kind() :: backlog | purge | deletion.
+-type inventory_kind() :: backlog | whole_backlog | purge | deletion.
 
 %% The depth of wrappers around a backing queue: priorities, mirroring, plugins.
 -define(WRAPPERS, 4).
@@ -226,13 +226,17 @@ first_ready(Next, Head, Tail) ->
 
 -spec inventory(inventory_kind(), Count :: non_neg_integer(), contents()) -> binary().
 inventory(Kind, Count, Contents) ->
-    {Depth, _, Paged} = sizes(Contents),
-    Lanes = case Kind =:= backlog andalso Depth - Paged > ?MOST_ENTRIES of
+    Lanes = case omits_lanes(Kind, Contents) of
                 true -> [];
                 false -> lists:map(fun lane_inventory/1, Contents)
             end,
-    Code = case Kind of backlog -> 0; purge -> 1; deletion -> 2 end,
+    Code = case Kind of purge -> 1; deletion -> 2; _ -> 0 end,
     iolist_to_binary([<<Count:64, (os:system_time(microsecond)):64, Code>> | Lanes]).
+
+-spec omits_lanes(inventory_kind(), contents()) -> boolean().
+omits_lanes(Kind, Contents) ->
+    {Depth, _, Paged} = sizes(Contents),
+    Kind =:= backlog andalso Depth - Paged > ?MOST_ENTRIES.
 
 -spec lane_inventory(tuple()) -> iolist().
 lane_inventory({Next, Threshold, Persistent, Head, Tail, InMemory, OnDisk}) ->

@@ -103,7 +103,7 @@ prepare_stop() ->
     Flush = fun() ->
                     ok = rabbit_hot_backup_undo_sink:begin_closing(),
                     Changed = [Queue || {Queue, Run, _} <- ?WRITER:runs(?TIMEOUT),
-                                        ?TAP:has_changed(Run)],
+                                        ?TAP:needs_flush(Run)],
                     ?TAP:ask_all(flush, Changed, ?TIMEOUT)
             end,
     rabbit_hot_backup_guard:protect(Flush, ok).

@@ -13,7 +13,8 @@
 %% The tap never waits. If the writer is behind, messages are dropped and counted.
 -module(rabbit_hot_backup_undo_tap).
 
--export([install/3, ensure/2, ask_all/3, has_changed/1, unsent_discards/1, set_held_bytes/3]).
+-export([install/3, ensure/2, ask_all/3, has_changed/1, needs_flush/1, unsent_discards/1]).
+-export([set_held_bytes/3]).
 %% Called in the queue's process.
 -export([event/3]).
 
@@ -61,6 +62,12 @@
 -define(SINK, rabbit_hot_backup_undo_sink).
 -define(WINDOW, rabbit_hot_backup_discard_window).
 
+%% The run's first flag: the spool is current, lacks a change, or lacks only an inventory that was
+%% too long to take.
+-define(CURRENT, 0).
+-define(CHANGED, 1).
+-define(OMITTED, 2).
+
 %% The run's other flags: 0, or a unique number while discards are buffered; and the bytes of the
 %% held and the buffered messages.
 -define(UNSENT, 2).
@@ -106,9 +113,14 @@ ask(Request, Queue) ->
     end.
 
 -spec has_changed(run()) -> boolean().
-%% Whether the spool lacks messages of the queue, or its current inventory. Wakes no queue.
+%% Whether the queue has changed since its last inventory, or holds messages. Wakes no queue.
 has_changed(#{changed := Flag}) ->
-    atomics:get(Flag, 1) =:= 1.
+    atomics:get(Flag, 1) =:= ?CHANGED.
+
+-spec needs_flush(run()) -> boolean().
+%% Whether the spool lacks messages of the queue, or its current contents. Wakes no queue.
+needs_flush(#{changed := Flag}) ->
+    atomics:get(Flag, 1) =/= ?CURRENT.
 
 -spec unsent_discards(run()) -> integer() | none.
 %% Identifies the discards that the tap has yet to send. Wakes no queue.
@@ -208,7 +220,7 @@ prepare_deletion(IsExpiry, #tap{run = Run, record = Record} = Tap) ->
 -spec answer(request() | open | reminder, #tap{}) -> #tap{} | done.
 answer(open, Tap) -> Tap;
 answer(inventory, Tap) -> take_inventory(backlog, forget_departed(Tap));
-answer(flush, Tap) -> flush(backlog, Tap);
+answer(flush, Tap) -> flush(whole_backlog, Tap);
 answer(discards, Tap) -> send_discards(Tap);
 answer(reminder, Tap) ->
     spool_waiting(send_discards(forget_departed(Tap#tap{reminder = none})));
@@ -220,7 +232,7 @@ observe(State, #tap{handling = deletion} = Tap) ->
     observe(State, take_inventory(backlog, Tap#tap{handling = none}));
 observe(State, #tap{contents = Before, depth = DepthBefore, handling = Handled} = Tap) ->
     [_ | _] = Contents = ?COMPAT:contents(State),
-    {Depth, _, OnlyOnDisk} = ?COMPAT:sizes(Contents),
+    {Depth, Ready, OnlyOnDisk} = ?COMPAT:sizes(Contents),
     Seen = Tap#tap{contents = Contents, depth = Depth, handling = none},
     Next = case Handled of
                {delivery, Message} ->
@@ -232,7 +244,17 @@ observe(State, #tap{contents = Before, depth = DepthBefore, handling = Handled} 
                _ ->
                    Seen
            end,
-    ensure_reminder(bound(OnlyOnDisk > 0, Next)).
+    MayBeRequeued = Ready =:= Depth andalso Depth > 0,
+    ensure_reminder(bound(OnlyOnDisk > 0, note_requeue(MayBeRequeued, Before, Next))).
+
+-spec note_requeue(MayBeRequeued :: boolean(), Before :: contents(), #tap{}) -> #tap{}.
+%% During a shutdown, a long inventory after each acknowledgement would delay the queue. It is taken
+%% once more when the consumers hold nothing.
+note_requeue(MayBeRequeued, Before, #tap{sink = Sink} = Tap) ->
+    case MayBeRequeued andalso ?SINK:is_closing(Sink) andalso ?COMPAT:sizes(Before) of
+        {Depth, Ready, _} when Depth > Ready -> flush(whole_backlog, Tap);
+        _ -> Tap
+    end.
 
 -spec hold(rabbit_hot_backup_classic_compat:key() | none, Message :: term(), #tap{}) -> #tap{}.
 %% A message has no key if it was rejected, or delivered without the need for an acknowledgement.
@@ -257,7 +279,7 @@ count_bytes(#tap{sink = Sink, run = Run, held_bytes = Bytes, discards = Discards
 note_change(#tap{has_changed = true} = Tap) ->
     Tap;
 note_change(#tap{run = #{changed := Flag}, sink = Sink} = Tap) ->
-    ok = atomics:put(Flag, 1, 1),
+    ok = atomics:put(Flag, 1, ?CHANGED),
     case ?SINK:is_closing(Sink) of
         true -> flush(backlog, Tap);
         false -> Tap#tap{has_changed = true}
@@ -340,7 +362,10 @@ take_inventory(Kind, #tap{run = #{changed := Flag} = Run, inventories = Taken} =
                          ?COMPAT:inventory(Kind, Taken + 1, Contents)),
     case Tap#tap.held of
         [] ->
-            ok = atomics:put(Flag, 1, 0),
+            ok = atomics:put(Flag, 1, case ?COMPAT:omits_lanes(Kind, Contents) of
+                                          true -> ?OMITTED;
+                                          false -> ?CURRENT
+                                      end),
             Tap#tap{inventories = Taken + 1, has_changed = false};
         _ ->
             Tap#tap{inventories = Taken + 1}
