@@ -142,6 +142,10 @@ struct Summary : BackupSummary {
     bool operator==(const Summary&) const = default;
 };
 
+// The undo log's files have the message log's kind, which every version since 1.1.0 leaves out of a
+// restore.
+inline constexpr std::string_view undo_table_path = "message_log/undo-table";
+
 // All but a part that leaves the metadata to another one.
 bool has_metadata(const Summary& summary);
 

@@ -21,6 +21,7 @@
 #include <map>
 #include <mutex>
 #include <numeric>
+#include <ranges>
 #include <set>
 #include <tuple>
 
@@ -65,6 +66,18 @@ BackupOrigin read_candidate(const Repository& repository, PruneDecision& candida
         }
     }
     return origin;
+}
+
+bool may_have_undo_log(const Repository& repository, const PruneDecision& backup) {
+    return std::ranges::any_of(backup.manifests, [&](const std::string& manifest) {
+        try {
+            repository.find_file(manifest, undo_table_path);
+            return true;
+        } catch (const Error& error) {
+            throw_if_interrupted();
+            return error.code() != ErrorCode::not_found;
+        }
+    });
 }
 
 RetentionReason out_of_scope_reason(BackupRelation relation) {
@@ -232,6 +245,7 @@ private:
             apply_rules(branch, is_superseded(branch, branches, scope_));
             keep_departed(branch);
             keep_message_log(branch);
+            keep_start_of_undo_log(branch);
         }
         keep_locked();
     }
@@ -282,6 +296,26 @@ private:
                 decision.reasons.push_back(roles[index] == LogRole::slice
                                                ? RetentionReason::message_log
                                                : RetentionReason::message_log_start);
+            }
+        }
+    }
+
+    // The events in the oldest backup within the time need the messages of the backup before it.
+    void keep_start_of_undo_log(const Lineage& branch) {
+        const auto& backups = branch.backups;
+        const auto oldest = std::ranges::find_if(backups, [&](const BackupOrigin* backup) {
+            return request_.time - backup->instant < request_.rules.within;
+        });
+        if (oldest == backups.begin() || oldest == backups.end() ||
+            !may_have_undo_log(repository_, decision_of(**oldest))) {
+            return;
+        }
+        const auto earlier = std::ranges::subrange(backups.begin(), oldest) | std::views::reverse;
+        for (const auto& node : std::views::keys((*oldest)->nodes)) {
+            const auto start = std::ranges::find_if(
+                earlier, [&](const BackupOrigin* backup) { return backup->nodes.contains(node); });
+            if (start != earlier.end() && !decision_of(**start).kept()) {
+                decision_of(**start).reasons = {RetentionReason::undo};
             }
         }
     }

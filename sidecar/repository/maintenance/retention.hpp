@@ -48,7 +48,7 @@ enum class RetentionReason {
     monthly,
     yearly,
     tag,
-    undo,
+    undo,  // see undo_tag; or an event within the time needs it
     is_protected,
     newest_intact,      // the newest that is known to be intact
     newest_readable,    // none is known to be intact: the newest that may be

@@ -4,13 +4,12 @@
 #pragma once
 
 #include "sidecar/message_log/slice_table.hpp"
+#include "sidecar/repository/format/manifest.hpp"
 #include "sidecar/undo/log/discard.hpp"
 
 namespace hot_backup {
 
-// Its files have the message log's kind, which every version since 1.1.0 leaves out of a restore.
-inline constexpr std::string_view undo_table_path = "message_log/undo-table";
-// The removal file of UndoTable::removals[number].
+// The removal file of UndoTable::removals[number], beside undo_table_path.
 std::string undo_removal_path(std::size_t number);
 
 // How far the clock of a quorum queue's leader may differ from that of another node.
