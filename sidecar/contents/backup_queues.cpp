@@ -128,6 +128,16 @@ std::unique_ptr<BackupQueue> BackupQueues::open_recoverable(const QueueName& que
                : messages_of(queue, open_contents(queue, definition_of(queue), false));
 }
 
+std::unique_ptr<BackupQueue> BackupQueues::open_in_any_order(const QueueName& queue) try {
+    return open(queue);
+} catch (const UnsupportedQueue&) {
+    if (!has_type(queue, QueueType::quorum)) {
+        throw;
+    }
+    return messages_of(queue, open_quorum_queue(raft_systems_of(queue), queue.vhost, queue.name,
+                                                QuorumOrder::any));
+}
+
 std::unique_ptr<BackupQueue> BackupQueues::open_member(const QueueName& queue,
                                                        const std::string& node) {
     auto definition = definition_of(queue);
@@ -196,13 +206,18 @@ std::vector<RaLog> BackupQueues::open_logs(const std::set<std::string>& uids) {
     return logs;
 }
 
-std::optional<RaLog> BackupQueues::open_newest_log(const QueueName& queue) {
+std::vector<RaSystem*> BackupQueues::raft_systems_of(const QueueName& queue) {
     std::vector<RaSystem*> nodes;
     if (has_type(queue, QueueType::quorum)) {
         for (auto* member : members_of(definition_of(queue).placement)) {
             nodes.push_back(&member->quorum_queues);
         }
     }
+    return nodes;
+}
+
+std::optional<RaLog> BackupQueues::open_newest_log(const QueueName& queue) {
+    const auto nodes = raft_systems_of(queue);
     return MemberChoice(nodes, queue.vhost, queue.name).next();
 }
 

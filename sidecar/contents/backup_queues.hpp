@@ -83,6 +83,8 @@ public:
     std::unique_ptr<BackupQueue> open(const QueueName& queue);
     // Like open(), without the transient messages, which a booted broker discards.
     std::unique_ptr<BackupQueue> open_recoverable(const QueueName& queue);
+    // Like open(), but accepts a quorum queue of which only the order is unknown.
+    std::unique_ptr<BackupQueue> open_in_any_order(const QueueName& queue);
     // Opens a queue that will be read later, and keeps it for that open() while all kept queues
     // fit into about 32 MiB. Throws like open().
     QueueCounts open_ahead(const QueueName& queue);
@@ -148,6 +150,7 @@ private:
                                              std::shared_ptr<QueueContents> contents);
     Node& open_node(const BackedUpNode& node);
     std::vector<Node*> members_of(const Placement& placement);
+    std::vector<RaSystem*> raft_systems_of(const QueueName& queue);
     std::unique_ptr<QueueContents> open_contents(const QueueName& queue,
                                                  const Definition& definition,
                                                  bool with_transient = true);

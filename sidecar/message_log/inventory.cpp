@@ -23,9 +23,12 @@ Inventory::Lane read_inventory_lane(FieldReader& reader, Inventory::Kind kind) {
     }
     for (const bool is_ready : {true, false}) {
         for (auto left = reader.number(4); left > 0; --left) {
-            if (const auto range = read_sequence_range(reader);
-                is_ready || kind != Inventory::Kind::purge) {
+            const auto range = read_sequence_range(reader);
+            if (is_ready) {
                 lane.others.push_back(range);
+            } else if (kind != Inventory::Kind::purge) {
+                lane.others.push_back(range);
+                lane.unacknowledged.push_back(range);
             }
         }
     }
@@ -66,6 +69,24 @@ std::uint64_t Inventory::messages() const {
         }
     }
     return total;
+}
+
+HeldMessages Inventory::held() const {
+    HeldMessages held;
+    std::uint64_t position = 0;
+    for (const auto& lane : lanes) {
+        for (const auto& range : lane.unacknowledged) {
+            held.count += range.end - range.first;
+        }
+        for (const auto& range : lane.others) {
+            position += range.end - range.first;
+            if (!lane.unacknowledged.empty() && range.end == lane.unacknowledged.back().end) {
+                held.end = position;
+            }
+        }
+        position += lane.tail_count;
+    }
+    return held;
 }
 
 bool Inventory::has_transient() const {

@@ -13,6 +13,12 @@ namespace hot_backup {
 // A key, as in QueueContents::key(), has the lane above these bits of the sequence number.
 inline constexpr unsigned lane_shift = 56;
 
+// The unacknowledged ones among a queue's messages.
+struct HeldMessages {
+    std::uint64_t count = 0;
+    std::uint64_t end = 0;  // the position after the last of them, in queue order
+};
+
 struct Inventory {
     enum class Kind { backlog, purge, deletion };  // the last two were taken just before the event
     struct Range {
@@ -32,6 +38,7 @@ struct Inventory {
         std::uint64_t tail_count = 0;
         Range tail = {};
         std::vector<Range> others = {};  // ascending; a purge leaves the unacknowledged ones out
+        std::vector<Range> unacknowledged = {};  // ascending; part of `others`
 
         // The ranges whose numbers all are in the queue, in ascending order.
         std::vector<Range> certain() const;
@@ -46,6 +53,7 @@ struct Inventory {
     std::vector<Lane> lanes = {};  // in delivery order; none: the contents were not recorded
 
     std::uint64_t messages() const;
+    HeldMessages held() const;
     bool has_transient() const;  // of a backlog
 };
 

@@ -181,7 +181,11 @@ void give_back(State& state, const ConsumerKey& name, Ids ids, const ReturnTerms
         std::set<std::int64_t> held(ids.begin(), ids.end());
         std::erase_if(held,
                       [&](auto id) { return !state.consumers.at(*key).deliveries.contains(id); });
-        require_ordered_map(state, held.size());
+        std::vector<std::uint64_t> returned;
+        for (const auto id : held) {
+            returned.push_back(state.consumers.at(*key).deliveries.at(id).entry.index);
+        }
+        note_return_by_map(state, held.size(), returned);
         ids.assign(held.begin(), held.end());
     }
     return_messages(state, *key, ids, terms);
@@ -687,6 +691,15 @@ std::optional<Publication> publication_in(TermView command, TermView reply) {
 TermView message_in(TermView entry) {
     const auto command = entry[2];
     return command[command.is_record("e") ? 2 : command.is_record("enqueue") ? 3 : 5];
+}
+
+Shuffle shuffle_among(const State& state, const std::vector<std::uint64_t>& indexes) {
+    const auto selected = std::ranges::count_if(
+        indexes, [&](std::uint64_t index) { return state.shuffled.contains(index); });
+    if (selected == 0) {
+        return Shuffle::none;
+    }
+    return selected == std::ssize(state.shuffled) ? Shuffle::order : Shuffle::members;
 }
 
 Backlog backlog_of(const State& state) {

@@ -64,4 +64,6 @@ struct Backlog {
 };
 Backlog backlog_of(const State& state);
 
+Shuffle shuffle_among(const State& state, const std::vector<std::uint64_t>& indexes);
+
 }  // namespace hot_backup::fifo

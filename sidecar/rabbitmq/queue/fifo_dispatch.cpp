@@ -155,6 +155,25 @@ bool exceeds_delivery_limit(const State& state, const Entry& entry) {
     return limit && count > *limit;
 }
 
+bool is_ordered_map(const State& state, std::size_t keys) {
+    return state.version >= 6 || keys <= 32;
+}
+
+// A returned message is never among the others that are ready.
+bool has_shuffled_message(const State& state) {
+    const auto is_shuffled = [&](const Entry& entry) {
+        return state.shuffled.contains(entry.index);
+    };
+    for (const auto& [key, consumer] : state.consumers) {
+        for (const auto& [id, delivery] : consumer.deliveries) {
+            if (is_shuffled(delivery.entry)) {
+                return true;
+            }
+        }
+    }
+    return std::ranges::any_of(state.returned, is_shuffled);
+}
+
 }  // namespace
 
 std::int64_t ready_count(const State& state) {
@@ -420,9 +439,20 @@ std::int64_t spare_returns(const State& state) {
 }
 
 void require_ordered_map(const State& state, std::size_t keys) {
-    if (state.version < 6 && keys > 32) {
-        throw UnsupportedQueue("its order depends on an Erlang hash function");
+    if (!is_ordered_map(state, keys)) {
+        throw UnsupportedQueue(unknown_order);
     }
+}
+
+void note_return_by_map(State& state, std::size_t keys, const std::vector<std::uint64_t>& indexes) {
+    if (!state.allows_shuffle || is_ordered_map(state, keys)) {
+        require_ordered_map(state, keys);
+        return;
+    }
+    if (!has_shuffled_message(state)) {
+        state.shuffled.clear();
+    }
+    state.shuffled.insert(indexes.begin(), indexes.end());
 }
 
 }  // namespace hot_backup::fifo

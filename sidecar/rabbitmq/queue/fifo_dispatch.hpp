@@ -51,5 +51,9 @@ std::int64_t spare_returns(const State& state);
 
 // Up to version 5 RabbitMQ walks maps in their internal order, which is a hash beyond 32 keys.
 void require_ordered_map(const State& state, std::size_t keys);
+// The same for a walk that only returns the messages with these indexes, which a state may allow.
+void note_return_by_map(State& state, std::size_t keys, const std::vector<std::uint64_t>& indexes);
+
+inline constexpr const char* unknown_order = "its order depends on an Erlang hash function";
 
 }  // namespace hot_backup::fifo

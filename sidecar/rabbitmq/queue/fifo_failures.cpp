@@ -102,7 +102,13 @@ void process_down(State& state, const Pid& pid) {
     state.publishers.erase(pid);
     std::erase_if(state.waiting, [&](const auto& one) { return is_its(one.second); });
     const auto keys = keys_where(state, is_its);
-    require_ordered_map(state, keys.size());
+    std::vector<std::uint64_t> returned;
+    for (const auto& key : keys) {
+        for (const auto& [id, delivery] : state.consumers.at(key).deliveries) {
+            returned.push_back(delivery.entry.index);
+        }
+    }
+    note_return_by_map(state, keys.size(), returned);
     for (const auto& key : keys) {
         remove_consumer(state, key, Removal::down);
     }

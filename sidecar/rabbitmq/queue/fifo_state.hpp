@@ -154,6 +154,13 @@ struct State {
     // The last message that a basic.get took without the need for an acknowledgement.
     std::optional<Entry> fetched;
     std::int64_t last_used = 0;  // when it was created, or last had a consumer or a basic.get
+
+    // Whether the replay goes on when RabbitMQ returns messages in the order of a hash.
+    bool allows_shuffle = false;
+    std::set<std::uint64_t> shuffled;  // their indexes; each may stand for any other
 };
+
+// What the shuffled messages leave unknown about a selection of a state's messages.
+enum class Shuffle : std::uint8_t { none, order, members };
 
 }  // namespace hot_backup::fifo

@@ -2,6 +2,7 @@
 
 #include "erlang_port/external_term.hpp"
 #include "sidecar/base/big_endian.hpp"
+#include "sidecar/rabbitmq/queue/fifo_dispatch.hpp"
 #include "sidecar/rabbitmq/queue/member_choice.hpp"
 #include "sidecar/rabbitmq/queue/scan_cache.hpp"
 
@@ -33,7 +34,7 @@ struct EarlierReplay {
 };
 
 // Every entry counts: a member that is elected commits all that it has.
-QuorumMessages replay_log(const RaLog& log) {
+QuorumMessages replay_log(const RaLog& log, QuorumOrder order) {
     auto* cache = log.data().scan_cache();
     auto* kept = cache != nullptr
                      ? &cache->value_of<std::optional<EarlierReplay>>(log.directory() + "/config")
@@ -41,6 +42,7 @@ QuorumMessages replay_log(const RaLog& log) {
     auto earlier = kept != nullptr ? std::exchange(*kept, std::nullopt) : std::nullopt;
     auto state =
         earlier && earlier->is_continued_by(log) ? std::move(earlier->state) : first_state(log);
+    state.allows_shuffle = true;
     for (const auto last = log.last().second; state.index < last;) {
         const auto bytes = log.read(state.index + 1);
         decode_or_decline([&] {
@@ -48,6 +50,10 @@ QuorumMessages replay_log(const RaLog& log) {
         });
     }
     QuorumMessages backlog(state);
+    if (order == QuorumOrder::exact &&
+        fifo::shuffle_among(state, backlog.indexes()) != fifo::Shuffle::none) {
+        throw UnsupportedQueue(fifo::unknown_order);
+    }
     if (kept != nullptr && log.has(state.index)) {
         const auto last_entry = checksum(log.read(state.index));
         *kept = EarlierReplay{std::move(state), last_entry};
@@ -68,7 +74,8 @@ void append_annotated(erlang::TermView message, fifo::Annotations added, std::st
 
 class QuorumContents final : public QueueContents {
 public:
-    explicit QuorumContents(RaLog log) : log_(std::move(log)), backlog_(replay_log(log_)) {
+    QuorumContents(RaLog log, QuorumOrder order)
+        : log_(std::move(log)), backlog_(replay_log(log_, order)) {
         for (const auto index : backlog_.indexes()) {
             if (!log_.has(index)) {
                 throw UnsupportedQueue("its log lacks message " + std::to_string(index));
@@ -179,9 +186,24 @@ std::vector<std::uint64_t> QuorumMessages::removed_by(fifo::State state, std::ui
     return positions;
 }
 
+fifo::Shuffle QuorumMessages::shuffle_at(const std::vector<std::uint64_t>& positions,
+                                         const fifo::State& state) const {
+    std::vector<std::uint64_t> selected;
+    selected.reserve(positions.size());
+    for (const auto position : positions) {
+        selected.push_back(indexes()[position]);
+    }
+    return fifo::shuffle_among(state, selected);
+}
+
+std::uint64_t QuorumMessages::count_held(const std::vector<std::uint64_t>& positions) const {
+    const auto first_ready = std::ranges::lower_bound(positions, backlog_.ready_begin);
+    return static_cast<std::uint64_t>(first_ready - positions.begin());
+}
+
 std::unique_ptr<QueueContents> open_quorum_queue(std::span<RaSystem* const> nodes,
-                                                 const std::string& vhost,
-                                                 const std::string& name) {
+                                                 const std::string& vhost, const std::string& name,
+                                                 QuorumOrder order) {
     MemberChoice members(nodes, vhost, name);
     std::exception_ptr first_failure;
     while (true) {
@@ -190,7 +212,7 @@ std::unique_ptr<QueueContents> open_quorum_queue(std::span<RaSystem* const> node
             if (!log) {
                 break;
             }
-            return std::make_unique<QuorumContents>(std::move(*log));
+            return std::make_unique<QuorumContents>(std::move(*log), order);
         } catch (const Error& error) {
             const bool is_unsupported = dynamic_cast<const UnsupportedQueue*>(&error) != nullptr;
             if (!is_unsupported && error.code() != ErrorCode::damaged) {

@@ -12,10 +12,14 @@
 
 namespace hot_backup {
 
+// `any` also accepts a queue with shuffled messages, for a reader that looks up keys.
+enum class QuorumOrder { exact, any };
+
 // Reads the first member of MemberChoice whose log has no hole. It has every confirmed message if
 // `nodes` include a majority of the members. Throws UnsupportedQueue, and Error damaged.
 std::unique_ptr<QueueContents> open_quorum_queue(std::span<RaSystem* const> nodes,
-                                                 const std::string& vhost, const std::string& name);
+                                                 const std::string& vhost, const std::string& name,
+                                                 QuorumOrder order = QuorumOrder::exact);
 
 // A queue's state after its entries before some time.
 struct PastState {
@@ -50,6 +54,10 @@ public:
     // The positions of the messages that a purge or a deletion at `index` takes from their state.
     std::vector<std::uint64_t> removed_by(fifo::State state, std::uint64_t index,
                                           erlang::TermView entry) const;
+    // Both describe the messages at these ascending positions. Held ones come first.
+    fifo::Shuffle shuffle_at(const std::vector<std::uint64_t>& positions,
+                             const fifo::State& state) const;
+    std::uint64_t count_held(const std::vector<std::uint64_t>& positions) const;
 
 private:
     fifo::Backlog backlog_;

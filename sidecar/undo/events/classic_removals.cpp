@@ -30,7 +30,8 @@ void add_tapped_removal(const BackupInterval& interval, const SlicedLog& run,
             located.oldest_backup,
             [&chain, queue = request.queue, places = located.places] {
                 return std::make_unique<PlacedMessages>(chain, queue, places);
-            }};
+            },
+            request.inventory.held()};
     };
     found.removals.push_back(std::move(removal));
 }

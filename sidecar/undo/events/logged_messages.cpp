@@ -40,7 +40,9 @@ public:
     BackupQueue& image(std::size_t backup) {
         auto& opened = images_[backup];
         if (!opened) {
-            opened = backups_.emplace_back(chain_.open(backup))->files().open(removal_.queue);
+            opened = backups_.emplace_back(chain_.open(backup))
+                         ->files()
+                         .open_in_any_order(removal_.queue);
         }
         return *opened;
     }
@@ -116,7 +118,9 @@ public:
         const auto open = [&chain = chain_, removal = removal_, files = files_, places] {
             return std::make_unique<KeyedMessages>(chain, removal, files, places);
         };
-        return {result(), places->size(), oldest_backup_, open};
+        RemovedMessages removed{result(), places->size(), oldest_backup_, open, head_.held};
+        removed.note_shuffle(head_.shuffle);
+        return removed;
     }
 
 private:
@@ -143,6 +147,8 @@ private:
         const auto& [files, file] = reader_.removal_file(number);
         const auto head = read_removal_head(*files, file.path);
         head_.proven_since = std::max(head_.proven_since, head.proven_since);
+        head_.shuffle = head.shuffle;
+        head_.held = head.held;
         logs_.insert(head.removal.log);
         if (!has_given_keys_) {
             expect(head.keys);

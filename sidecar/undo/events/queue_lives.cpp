@@ -14,7 +14,7 @@ public:
         : removed_(std::move(removed)) {}
 
     std::optional<Message> next() override {
-        auto& [life, backlog, version, positions] = *removed_;
+        auto& [life, backlog, version, positions, shuffle] = *removed_;
         if (next_ == positions.size()) {
             return std::nullopt;
         }
@@ -191,8 +191,11 @@ std::function<RemovedMessages()> locate_entries(const BackupInterval& interval, 
              "no backup has the log entries of " + plural(lost, "message", "messages")});
     }
     return [result, removed, before = interval.before] {
-        return RemovedMessages{result, removed->positions.size(), before,
-                               [removed] { return std::make_unique<RemovedEntryReader>(removed); }};
+        const auto open = [removed] { return std::make_unique<RemovedEntryReader>(removed); };
+        const auto held = removed->backlog.count_held(removed->positions);
+        RemovedMessages messages{result, removed->positions.size(), before, open, {held, held}};
+        messages.note_shuffle(removed->shuffle);
+        return messages;
     };
 }
 

@@ -33,6 +33,7 @@ struct RemovedEntries {
     QuorumMessages backlog;
     RabbitmqVersion version;
     std::vector<std::uint64_t> positions = {};  // in the backlog
+    fifo::Shuffle shuffle = fifo::Shuffle::none;
 };
 
 // RemovalEvent::locate of an event that removed `count` messages. Those that `removed` lacks are

@@ -60,6 +60,7 @@ private:
     // old enough.
     void replay_to(std::uint64_t index) {
         const auto advance = [&](fifo::State state) {
+            state.allows_shuffle = true;
             state_ = replay_until(std::move(state), life_->entries, fifo::never, index).state;
         };
         advance(state_ ? std::move(*state_) : life_->oldest_state());
@@ -113,6 +114,7 @@ private:
         std::uint64_t count = 0;
         const auto positions =
             removed->backlog.removed_by(std::move(state), index, life_->entry(index));
+        removed->shuffle = removed->backlog.shuffle_at(positions, *state_);
         for (const auto position : positions) {
             if (std::ranges::binary_search(kept, held[position])) {
                 continue;

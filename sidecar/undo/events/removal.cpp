@@ -23,6 +23,15 @@ std::string event_phrase(const RemovalEvent& removal) {
 
 }  // namespace
 
+void RemovedMessages::note_shuffle(fifo::Shuffle shuffle) {
+    has_unknown_order = shuffle != fifo::Shuffle::none;
+    if (shuffle == fifo::Shuffle::members) {
+        result.gaps.push_back({result.to, result.to,
+                               "consumers took some of the messages that were returned in an "
+                               "unknown order, so those may be confused with the others"});
+    }
+}
+
 std::string RemovalEvent::id() const {
     const auto part = discard ? name_of(discard->cause) + to_text(discard->first) : "";
     return checksum(name_of(object) + '\n' + name.vhost + '\n' + name.name + '\n' + to_text(from) +

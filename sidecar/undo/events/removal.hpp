@@ -3,6 +3,8 @@
 
 #include "sidecar/contents/queue_result.hpp"
 #include "sidecar/contents/replay/backup_chain.hpp"
+#include "sidecar/message_log/inventory.hpp"
+#include "sidecar/rabbitmq/queue/fifo_state.hpp"
 #include "sidecar/undo/events/traffic.hpp"
 #include "sidecar/undo/log/discard.hpp"
 
@@ -14,6 +16,11 @@ struct RemovedMessages {
     std::uint64_t count = 0;
     std::size_t oldest_backup = 0;
     std::function<std::unique_ptr<MessageSource>()> open;
+    HeldMessages held = {};  // by consumers, at a deletion
+    bool has_unknown_order = false;
+
+    // Adds a gap if not only the order is unknown.
+    void note_shuffle(fifo::Shuffle shuffle);
 };
 
 struct RemovalEvent {

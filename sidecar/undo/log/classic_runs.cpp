@@ -291,6 +291,7 @@ std::vector<ClassicRemoval> ClassicRuns::removals(Timestamp instant) const {
                 assign_keys(run, lane, keys_of_lane(mark->inventory, lane), keys);
             }
             head.keys = in_key_order(keys);
+            head.held = mark->inventory.held();
             const auto finished = head.removal.is_deletion ? end_of(run) : head.removal.time;
             all.push_back({std::move(head), std::move(keys), finished});
         }

@@ -28,6 +28,9 @@ std::string encode_removal_head(const RemovalHead& head) {
         out += static_cast<char>(range.is_certain);
         append_log_time(out, range.since);
     }
+    out += static_cast<char>(head.shuffle);
+    append_big_endian(out, head.held.count, 8);
+    append_big_endian(out, head.held.end, 8);
     return spool_record(out);
 }
 
@@ -41,6 +44,12 @@ RemovalHead read_removal_head(DataDirectory& files, std::string_view path) {
                                  .end = reader.number(8),
                                  .is_certain = reader.number(1) != 0,
                                  .since = read_log_time(reader)});
+        }
+        // Version 1.3.0 ends here.
+        if (!reader.at_end()) {
+            head.shuffle =
+                std::min(static_cast<fifo::Shuffle>(reader.number(1)), fifo::Shuffle::members);
+            head.held = {reader.number(8), reader.number(8)};
         }
         return head;
     } catch (const Error&) {

@@ -3,7 +3,9 @@
 // docs/internals/format.md, "The undo log".
 #pragma once
 
+#include "sidecar/message_log/inventory.hpp"
 #include "sidecar/message_log/spool_record.hpp"
+#include "sidecar/rabbitmq/queue/fifo_state.hpp"
 #include "sidecar/undo/log/undo_table.hpp"
 
 #include <functional>
@@ -39,6 +41,8 @@ struct RemovalHead {
     // Of a deleted queue: its record, as the payload of a metadata chunk. Empty if it is unknown.
     std::string declaration = {};
     std::vector<KeyRange> keys = {};  // in queue order
+    fifo::Shuffle shuffle = fifo::Shuffle::none;
+    HeldMessages held = {};
 };
 
 std::string encode_removal_head(const RemovalHead& head);

@@ -54,6 +54,10 @@ RemovedMessages join_messages(const std::vector<RemovedMessages>& parts) {
         return all;
     }
     for (auto part = parts.begin() + 1; part != parts.end(); ++part) {
+        if (part->held.count > 0) {
+            all.held = {all.held.count + part->held.count, all.count + part->held.end};
+        }
+        all.has_unknown_order = all.has_unknown_order || part->has_unknown_order;
         all.count += part->count;
         all.oldest_backup = std::min(all.oldest_backup, part->oldest_backup);
         all.result.to = std::max(all.result.to, part->result.to);

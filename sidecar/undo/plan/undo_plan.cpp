@@ -145,6 +145,11 @@ private:
         if (queue.events.back().type == QueueType::stream) {
             request->stream_backup = chain_.open(backup);
         }
+        if (request->messages.has_unknown_order) {
+            listener_.warning("the first messages of " + describe(name) +
+                              " may be in another order than before, because RabbitMQ had "
+                              "returned them in the order of a hash");
+        }
         undo_.queues[name] = std::move(*request);
     }
 

@@ -17,6 +17,7 @@ const fifo::State& MemberReplay::state_before(std::uint64_t index) {
     } else if (!start) {
         start = fifo::initial_state(TermView::of_message(config_));
     }
+    start->allows_shuffle = true;
     const auto& state =
         state_.emplace(replay_until(std::move(*start), log_, fifo::never, index - 1).state);
     if (state.index + 1 != index || !log_.has(index)) {
@@ -37,6 +38,9 @@ bool MemberReplay::write_removal(LoggedRemoval removal, Timestamp new_since, std
     removal.messages = positions.size();
     RemovalHead head{std::move(removal)};
     head.declaration = head.removal.is_deletion ? declaration_ : "";
+    head.shuffle = backlog.shuffle_at(positions, state);
+    const auto held = backlog.count_held(positions);
+    head.held = {held, held};
     for (const auto position : positions) {
         const auto index = backlog.indexes()[position];
         if (head.keys.empty() || head.keys.back().end != index) {
