@@ -211,6 +211,8 @@ void UndoReport::conclude(UndoResult result, const std::string& node, RestorePri
          {"event", ids.empty() ? OrderedJson() : OrderedJson(ids.front())},
          {"event_ids", ids},
          {"already_undone", result.earlier.size()},
+         {"unacknowledged", result.unacknowledged},
+         {"redelivered", result.redelivered},
          {"result", sentences},
          {"line", is_plan ? "Nothing was changed"
                           : "Restored " + plural(restore.messages, "message", "messages") +

@@ -76,6 +76,19 @@ std::string delivery_in_prose(const UndoSelection& selection, const UndoResult& 
            '.';
 }
 
+std::string held_in_prose(const UndoResult& result) {
+    const auto text = "Consumers held " + messages_in_prose(result.unacknowledged) +
+                      " at the deletion, and may have processed them.";
+    if (result.redelivered == 0) {
+        return text;
+    }
+    return text +
+           (result.redelivered == result.unacknowledged
+                ? " They are"
+                : ' ' + std::to_string(result.redelivered) + " of them are") +
+           " marked as redelivered.";
+}
+
 // Empty if nothing is declared.
 std::string declarations_in_prose(const std::vector<DefinitionFinding>& findings) {
     std::map<std::string, std::vector<std::string>> by_kind;
@@ -124,6 +137,9 @@ std::vector<std::string> undo_sentences(const UndoSelection& selection, const Un
     std::vector<std::string> sentences;
     if (!restore.counts.empty()) {
         sentences.push_back(verb + delivery_in_prose(selection, result));
+    }
+    if (result.unacknowledged > 0) {
+        sentences.push_back(held_in_prose(result));
     }
     if (restore.delayed > 0) {
         sentences.push_back(verb + messages_in_prose(restore.delayed) + " to delaying exchanges.");

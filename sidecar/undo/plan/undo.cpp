@@ -5,6 +5,7 @@
 #include "sidecar/undo/plan/blocked_queues.hpp"
 #include "sidecar/undo/plan/live_check.hpp"
 #include "sidecar/undo/plan/merged_definitions.hpp"
+#include "sidecar/undo/plan/redelivery.hpp"
 
 #include <algorithm>
 
@@ -25,14 +26,19 @@ public:
             environment.connect = [this] { return claim(input_.environment.connect()); };
             result_ = restore_queues(request_, environment, listener);
         }
+        UndoResult undone;
+        account_for_held_messages(undone);
         const auto defects = check_live_broker();
         std::ranges::move(plan_.skipped, std::back_inserter(result_.queues));
         for (auto& queue : result_.queues) {
             conclude_queue(queue, defects);
         }
         conclude_definitions();
-        return {std::move(result_), std::move(plan_.earlier), std::move(plan_.not_undone),
-                requested_events()};
+        undone.restore = std::move(result_);
+        undone.earlier = std::move(plan_.earlier);
+        undone.not_undone = std::move(plan_.not_undone);
+        undone.events = requested_events();
+        return undone;
     }
 
 private:
@@ -45,6 +51,28 @@ private:
             }
         }
         return events;
+    }
+
+    void account_for_held_messages(UndoResult& undone) const {
+        for (const auto& [name, queue] : request_.undo->queues) {
+            const auto held = queue.messages.held.count;
+            if (held == 0 || !result_.counts.contains(input_.target_of(name))) {
+                continue;
+            }
+            undone.unacknowledged += held;
+            const bool can_mark = !request_.dry_run && !queue.only_missing && is_classic(name);
+            if (can_mark && mark_as_redelivered(*input_.environment.connect(),
+                                                input_.target_of(name), queue.messages)) {
+                undone.redelivered += held;
+            }
+        }
+    }
+
+    // In the live broker, where it may have been declared with another type.
+    bool is_classic(const QueueName& queue) const {
+        return std::ranges::any_of(result_.plan.queues, [&](const PlannedQueue& planned) {
+            return planned.move.from == queue && planned.type == QueueType::classic;
+        });
     }
 
     static Error busy(const std::string& vhost) {

@@ -32,6 +32,9 @@ struct UndoResult {
     // Including those of the selection. These are not among the restore's failures.
     std::vector<NotUndone> not_undone = {};
     std::vector<RemovalEvent> events = {};  // whose messages the restore job was asked for
+    // Of those messages, consumers held some at a deletion. The second counts the marked ones.
+    std::uint64_t unacknowledged = 0;
+    std::uint64_t redelivered = 0;
 };
 
 // Error locked: another undo has run since the receipts were read.
