@@ -122,6 +122,7 @@ function event_text(event) {
 function event_kind_text(event) {
     var causes = {length: 'length limit', ttl: 'TTL'};
     if (event.kind === 'discard') return 'discard: ' + (causes[event.cause] || fmt_label(event.cause));
+    if (event.cause === 'restart') return 'drop: transient messages at a restart';
     return event.kind === 'drop' ? 'drop: purged or consumed' : event.kind;
 }
 

@@ -18,6 +18,8 @@ OrderedJson event_json(const RemovalEvent& event, const std::string& line) {
                      {"line", line}};
     if (event.discard) {
         json["cause"] = name_of(event.discard->cause);
+    } else if (event.is_by_restart) {
+        json["cause"] = "restart";
     }
     return json;
 }

@@ -41,7 +41,9 @@ public:
         search();
         group();
         print_rows();
-        const bool has_drop = count("kind", "drop") > 0;
+        const bool has_drop = std::ranges::any_of(rows_, [](const ListedEvent& event) {
+            return event.json.at("kind") == "drop" && !event.json.contains("cause");
+        });
         const auto total = plural(rows_.size(), "event", "events") + " in the backups from " +
                            moment_text(from_) + " to " + moment_text(to_) + '.' +
                            (is_cut_short_ ? " The search stopped at its time limit." : "") +
@@ -180,6 +182,7 @@ private:
             name_of(event.object) + ' ' +
             (event.name.name.empty() ? event.name.vhost : queue_argument(event.name)) +
             (event.discard ? ", by " + describe(*event.discard) : "") +
+            (event.is_by_restart ? ", transient messages at a restart" : "") +
             (event.is_expiry ? ", expired" : "") + (event.is_routine ? " (routine)" : "") +
             (undone ? " (undone)" : "");
         // A discard stands at its beginning, so that this time works with --since.

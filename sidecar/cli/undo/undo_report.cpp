@@ -100,6 +100,8 @@ void UndoReport::warn_of_event(const ChosenEvent& chosen) {
     const auto& event = chosen.event;
     if (event.is_consumed) {
         output_.warning("the broker's counters show that consumers took these messages");
+    } else if (event.is_by_restart) {
+        output_.warning("consumers may have taken some of these messages before the restart");
     } else if (event.kind == RemovalEvent::Kind::drop) {
         output_.warning(event.object == RemovalEvent::Object::queue
                             ? "nothing proves a purge: consumers may have taken these messages"

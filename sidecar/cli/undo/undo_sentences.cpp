@@ -30,6 +30,8 @@ std::string event_in_prose(const RemovalEvent& event) {
     auto noun = event.is_expiry ? "the expiry" : "the " + name_of(event.kind);
     if (event.discard) {
         noun = describe(*event.discard);
+    } else if (event.is_by_restart) {
+        noun = "the restart";
     } else if (event.object != RemovalEvent::Object::queue) {
         noun += " of the " + name_of(event.object);
     }

@@ -1,4 +1,5 @@
 // Inferred removals: what two images show of a queue whose log does not explain their difference.
+#include "sidecar/rabbitmq/message/message_properties.hpp"
 #include "sidecar/undo/events/gone_messages.hpp"
 #include "sidecar/undo/events/removal_rules.hpp"
 
@@ -156,6 +157,58 @@ std::optional<RemovalEvent> find_vanished_backlog(const BackupInterval& interval
     return drop;
 }
 
+// The transient messages of the earlier image, except those before a persistent one that is gone:
+// consumers have got past them.
+std::vector<std::uint64_t> unconsumed_transient(BackupQueue& earlier, BackupQueue& later) {
+    std::vector<std::uint64_t> positions;
+    for (const auto position : gone_positions(earlier, later, KeySampling::all)) {
+        if (BasicProperties::decode(earlier.read(position).value().properties).delivery_mode == 2) {
+            positions.clear();
+        } else {
+            positions.push_back(position);
+        }
+    }
+    return positions;
+}
+
+// No log records what a restart discards.
+std::optional<RemovalEvent> find_loss_by_restart(const BackupInterval& interval) {
+    const auto& queue = interval.queue;
+    auto& earlier = *interval.earlier;
+    const bool may_have_lost = interval.had_type(QueueType::classic) &&
+                               has_restarted(earlier.flow(), interval.later->flow(), queue,
+                                             earlier.files().home_of(queue)) &&
+                               earlier.recorded().of(queue).transient_included > 0U;
+    if (!may_have_lost) {
+        return std::nullopt;
+    }
+    const auto lost =
+        unconsumed_transient(*earlier.files().open(queue), *interval.later->files().open(queue));
+    if (lost.empty()) {
+        return std::nullopt;
+    }
+    auto drop = removal_from_image(interval, RemovalEvent::Kind::drop, lost,
+                                   "no log shows which transient messages arrived or were consumed "
+                                   "between the backup and the restart");
+    drop.is_by_restart = true;
+    return drop;
+}
+
+// The discards that a log has recorded explain a vanished backlog of their size.
+std::optional<RemovalEvent> find_hidden_purge(const BackupInterval& interval,
+                                              FoundRemovals& found) {
+    if (!may_hide_purge(found) || interval.had_type(QueueType::stream)) {
+        return std::nullopt;
+    }
+    const auto traffic = interval.traffic();
+    const auto discarded = count_discarded(found.removals);
+    if (const auto departed = unexplained_departures(traffic)) {
+        found.unexplained = excess_over(*departed, discarded);
+    }
+    auto removal = find_vanished_backlog(interval, traffic);
+    return removal && removal->messages > discarded ? removal : std::nullopt;
+}
+
 }  // namespace
 
 void infer_removal(const BackupInterval& interval, FoundRemovals& found) {
@@ -165,16 +218,15 @@ void infer_removal(const BackupInterval& interval, FoundRemovals& found) {
     }
     if (was_deleted(interval)) {
         found.removals.push_back(inferred_deletion(interval));
-    } else if (may_hide_purge(found) && !interval.had_type(QueueType::stream)) {
-        const auto traffic = interval.traffic();
-        const auto discarded = count_discarded(found.removals);
-        if (const auto departed = unexplained_departures(traffic)) {
-            found.unexplained = excess_over(*departed, discarded);
-        }
-        auto removal = find_vanished_backlog(interval, traffic);
-        if (removal && removal->messages > discarded) {
-            found.removals.push_back(std::move(*removal));
-        }
+        return;
+    }
+    auto removal = find_hidden_purge(interval, found);
+    auto transient = found.removals.empty() ? find_loss_by_restart(interval) : std::nullopt;
+    if (transient && (!removal || removal->messages <= transient->messages)) {
+        removal = std::move(transient);
+    }
+    if (removal) {
+        found.removals.push_back(std::move(*removal));
     }
 }
 

@@ -15,6 +15,9 @@ std::string event_phrase(const RemovalEvent& removal) {
     if (removal.kind == RemovalEvent::Kind::withdrawal) {
         return "withdrawal from ";
     }
+    if (removal.is_by_restart) {
+        return "loss of transient messages at a restart of ";
+    }
     if (removal.is_expiry) {
         return "expiry of ";
     }

@@ -50,6 +50,7 @@ struct RemovalEvent {
     std::optional<DeadLetterRoute> failed_route = {};  // which a discard's messages took
     std::string declaration = {};                      // as in RemovalHead
     bool is_routine = false;                           // see routine.hpp
+    bool is_by_restart = false;                        // a drop of transient messages
 
     bool is_at_delivery_limit() const noexcept {
         return discard && discard->cause == Discard::Cause::delivery_limit;

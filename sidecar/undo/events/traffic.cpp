@@ -94,6 +94,19 @@ QueueTraffic traffic_between(const FlowReading& earlier, const FlowReading& late
     return {own_traffic(earlier, later, queue), channel_traffic(earlier.flow, later.flow, queue)};
 }
 
+bool has_restarted(const BackupFlow& earlier, const BackupFlow& later, const QueueName& queue,
+                   const std::string& node) {
+    const auto* before = find_own_flow(earlier, queue);
+    const auto* after = find_own_flow(later, queue);
+    if (before != nullptr && after != nullptr) {
+        return before->process != after->process;
+    }
+    const auto run_in = [&](const BackupFlow& flow) {
+        return flow.contains(node) ? flow.at(node).run : std::nullopt;
+    };
+    return run_in(earlier) && run_in(later) && run_in(earlier) != run_in(later);
+}
+
 std::optional<std::uint64_t> unexplained_departures(const QueueTraffic& traffic) {
     const auto& [own, channels] = traffic;
     if (!own) {

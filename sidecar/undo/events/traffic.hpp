@@ -32,6 +32,10 @@ struct FlowReading {
 QueueTraffic traffic_between(const FlowReading& earlier, const FlowReading& later,
                              const QueueName& queue);
 
+// Whether the classic queue on this node got a new process. False if that is unknown.
+bool has_restarted(const BackupFlow& earlier, const BackupFlow& later, const QueueName& queue,
+                   const std::string& node);
+
 // At most how many messages left a classic queue other than to consumers. None: unknown.
 std::optional<std::uint64_t> unexplained_departures(const QueueTraffic& traffic);
 

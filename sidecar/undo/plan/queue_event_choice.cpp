@@ -85,11 +85,14 @@ public:
             episode = take_episode(find_last());
         }
         const auto& event = episode.whole;
-        if (is_drop(event) && !is_undone(event)) {
+        if (is_drop(event) && !event.is_by_restart && !is_undone(event)) {
             refuse_if_outweighed(event);
         }
         if (event.kind == RemovalEvent::Kind::purge) {
             check_for_later_discard(event);
+        }
+        if (restart_ && !event.is_by_restart) {
+            passed_over.push_back(*restart_);
         }
         ChosenEvent chosen{event, episode.parts, doubts_since(episode), {}, passed_over};
         for (const auto& other : pending_episodes()) {
@@ -275,9 +278,18 @@ private:
     }
 
     // A drop that consumers explain is passed over, unless somebody has chosen to undo it before.
+    // So is a restart after an event that was not undone by then.
     RemovalEvent find_last() {
         std::string consumed_hint;
         while (auto event = next_event()) {
+            if (event->is_by_restart && !was_attempted(*event, past_.receipts)) {
+                restart_ = restart_.value_or(*event);
+                continue;
+            }
+            const auto undo = find_undo(past_.receipts, *event);
+            if (restart_ && undo && undo->time < restart_->to) {
+                break;
+            }
             if (!is_explained(*event) || was_attempted(*event, past_.receipts)) {
                 return std::move(*event);
             }
@@ -292,7 +304,10 @@ private:
                                 "purged, add --event " +
                                 event->id()});
         }
-        throw nothing_found(consumed_hint);
+        if (!restart_) {
+            throw nothing_found(consumed_hint);
+        }
+        return *restart_;
     }
 
     NoSuchEvent nothing_found(std::string hint) const {
@@ -339,7 +354,8 @@ private:
     const UndoSubject& subject_;
     std::deque<RemovalEvent> pending_;  // found and not yet considered, the last first
     std::vector<ResultGap> doubts_;
-    bool is_fully_logged_ = true;  // the time that was searched so far
+    std::optional<RemovalEvent> restart_;  // the last one that was met
+    bool is_fully_logged_ = true;          // the time that was searched so far
 };
 
 }  // namespace
