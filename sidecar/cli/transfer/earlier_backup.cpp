@@ -69,8 +69,8 @@ std::vector<std::string> EarlierBackupAdvice::alternatives(
     if (leads.messages) {
         texts.push_back(describe(*leads.messages) + " Consumers may have taken them.");
     }
-    if (leads.former_host) {
-        texts.push_back(describe(*leads.former_host));
+    if (leads.former_data) {
+        texts.push_back(describe(*leads.former_data));
     }
     return texts;
 }

@@ -16,7 +16,12 @@ std::string describe(const MessagesLead& lead) {
            ", and the next one lacks " + std::to_string(lead.shrunken.gone.size()) + " of them.";
 }
 
-std::string describe(const FormerHostLead& lead) {
+std::string describe(const FormerDataLead& lead) {
+    if (lead.has_same_name) {
+        return "This broker has lost its data since " + moment_text(lead.last_backup.instant) +
+               ", as by a reset or by joining another cluster. The data is in " +
+               describe_origin(lead.last_backup) + '.';
+    }
     return "If this broker had another host name at " + moment_text(lead.last_backup.instant) +
            ", its data is in " + describe_origin(lead.last_backup) + '.';
 }

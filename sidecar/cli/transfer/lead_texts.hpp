@@ -9,6 +9,6 @@ namespace hot_backup {
 std::string describe(const DatedBackup& backup);
 // These are whole sentences.
 std::string describe(const MessagesLead& lead);
-std::string describe(const FormerHostLead& lead);
+std::string describe(const FormerDataLead& lead);
 
 }  // namespace hot_backup

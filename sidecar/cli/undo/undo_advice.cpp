@@ -105,10 +105,15 @@ public:
                             "To undo it, run", "undo --event " + event.id() + undo_options(false));
     }
 
-    // The command is a dry run, because the backups may be those of an unrelated broker.
-    Advice operator()(const FormerHostLead& lead) const {
+    // Under another name, the backups may be those of an unrelated broker.
+    Advice operator()(const FormerDataLead& lead) const {
+        const auto restore = restore_of(lead.last_backup.id) + " --everything --missing";
+        if (lead.has_same_name) {
+            return with_command(describe(lead), "To restore it, run",
+                                restore + cautious_options(false));
+        }
         return with_command(describe(lead), "To see what a restore would add, run",
-                            restore_of(lead.last_backup.id) + " --everything --missing --dry-run");
+                            restore + " --dry-run");
     }
 
 private:
@@ -160,7 +165,14 @@ std::vector<Advice> advice_for_leads(const std::vector<UndoLead>& leads,
 
 AdvisedError with_undo_advice(const UndoAdviceContext& context, const UndoSubject& subject,
                               const Error& error) {
-    return {error, advice_for_leads(leads_without_event(lead_scope(context), subject), context)};
+    const auto leads = leads_without_event(lead_scope(context), subject);
+    const auto* former = leads.empty() ? nullptr : std::get_if<FormerDataLead>(&leads.front());
+    if (former != nullptr && former->has_same_name) {
+        // No list, setting or other lead helps then.
+        return {Error(error, error.what(), "Nothing was restored."),
+                {UndoAdviser(context)(*former)}};
+    }
+    return {error, advice_for_leads(leads, context)};
 }
 
 void advise_on_empty_list(const UndoAdviceContext& context, Output& output) {

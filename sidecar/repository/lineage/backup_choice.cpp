@@ -15,6 +15,7 @@ struct Contender {
     const BackupOrigin* backup = nullptr;  // null: all are later than the moment
 
     bool has_queues() const { return backup != nullptr && backup->queues > 0; }
+    bool has_wanted_queues() const { return has_queues() && !backup->is_incidental; }
     const std::string& timeline() const { return lineage.newest().head; }
     bool began_before(const Contender& other) const {
         return lineage.oldest().position < other.lineage.oldest().position;
@@ -103,10 +104,11 @@ void narrow_down(Contenders& contenders, const DataIdentity& own) {
                other.timeline() == own.timeline && one.timeline() != own.timeline;
     });
     eliminate(contenders, is_rolled_back_by);
-    // An empty successor, or a node that was backed up empty before it joined its cluster.
+    // An empty successor, one that only `undo` has backed up, or a node that was backed up empty
+    // before it joined its cluster.
     eliminate(contenders, [](const Contender& one, const Contender& other) {
-        return !one.has_queues() && other.has_queues() && !has_same_identity(one, other) &&
-               one.lineage.shares_name_with(other.lineage);
+        return !one.has_wanted_queues() && other.has_wanted_queues() &&
+               !has_same_identity(one, other) && one.lineage.shares_name_with(other.lineage);
     });
     // A former name, from a version without timelines.
     eliminate(contenders, [](const Contender& one, const Contender& other) {

@@ -63,7 +63,8 @@ struct BackupOrigin {
     std::string_view skipped_because = {};
     // Those of `parts_not_here` that belong in the repository. See absent_parts.hpp.
     std::vector<std::string> absent_parts = {};
-    bool is_fenced = false;  // see separate_fenced()
+    bool is_fenced = false;      // see separate_fenced()
+    bool is_incidental = false;  // see mark_incidental()
 
     // Whether this is the name of its node, of its cluster, or of a member.
     bool is_of(std::string_view node) const;

@@ -153,6 +153,7 @@ void assign_lineages(const Repository& repository, std::vector<BackupOrigin>& or
                 .first->second;
     }
     mark_absent_parts(repository, origins);
+    mark_incidental(repository, origins);
 }
 
 std::vector<std::string> RepositoryOrigins::ids() const {

@@ -83,4 +83,21 @@ void skip_recovery_backups(const Repository& repository, std::vector<BackupOrigi
     throw_if_interrupted();  // otherwise the tags are corrupt, which must not prevent a restore
 }
 
+void mark_incidental(const Repository& repository, std::vector<BackupOrigin>& origins) try {
+    const auto is_of_newest = [&](const BackupOrigin& origin) {
+        return origin.lineage == origins.back().lineage;
+    };
+    const auto is_for_undo = [&](const BackupOrigin& origin) {
+        return std::ranges::count(read_tags(repository, origin.id), undo_tag) > 0;
+    };
+    auto newest = origins | std::views::filter(is_of_newest);
+    if (!std::ranges::all_of(origins, is_of_newest) && std::ranges::all_of(newest, is_for_undo)) {
+        for (auto& origin : newest) {
+            origin.is_incidental = true;
+        }
+    }
+} catch (const std::runtime_error&) {
+    throw_if_interrupted();  // as above
+}
+
 }  // namespace hot_backup

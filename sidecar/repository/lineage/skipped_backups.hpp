@@ -18,4 +18,8 @@ void skip_partitioned(std::vector<BackupOrigin>& origins);
 // Marks the newest backups if `recover-cluster` has created them: they lack the lost nodes' queues.
 void skip_recovery_backups(const Repository& repository, std::vector<BackupOrigin>& origins);
 
+// Marks the backups of the newest lineage if `undo` has created them all, as after a reset. Nobody
+// has asked for a backup of that data. The lineages are assigned.
+void mark_incidental(const Repository& repository, std::vector<BackupOrigin>& origins);
+
 }  // namespace hot_backup

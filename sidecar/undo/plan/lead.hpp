@@ -21,9 +21,4 @@ struct MessagesLead {
     ShrunkenQueue shrunken;
 };
 
-// See last_backup_of_former_host().
-struct FormerHostLead {
-    BackupOrigin last_backup;
-};
-
 }  // namespace hot_backup

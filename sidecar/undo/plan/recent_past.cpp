@@ -173,20 +173,24 @@ std::optional<std::size_t> RecentPast::last_with_removed_definitions(
     return found;
 }
 
-const BackupOrigin* last_backup_of_former_host(const std::vector<BackupOrigin>& origins,
+std::optional<FormerDataLead> find_former_data(const std::vector<BackupOrigin>& origins,
                                                const std::string& own) {
     const auto own_origin = std::ranges::find(origins, own, &BackupOrigin::id);
     if (own_origin == origins.end()) {
-        return nullptr;
+        return std::nullopt;
     }
     const auto lineages = lineages_of(origins);
     const auto& ours = lineages[own_origin->lineage];
     const auto found = std::find_if(origins.rbegin(), origins.rend(), [&](const BackupOrigin& one) {
         const auto& theirs = lineages[one.lineage];
         const bool had_ended = theirs.newest().position < ours.oldest().position;
-        return one.queues > 0 && had_ended && !theirs.shares_name_with(ours);
+        const bool is_acknowledged = std::ranges::count(ours.newest().supersedes, one.identity) > 0;
+        return one.queues > 0 && had_ended && !is_acknowledged;
     });
-    return found == origins.rend() ? nullptr : &*found;
+    if (found == origins.rend()) {
+        return std::nullopt;
+    }
+    return FormerDataLead{*found, lineages[found->lineage].shares_name_with(ours)};
 }
 
 }  // namespace hot_backup

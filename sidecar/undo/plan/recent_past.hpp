@@ -27,6 +27,11 @@ struct ShrunkenQueue {
     bool has_fallen() const { return before.messages >= left + notable_loss; }
 };
 
+struct FormerDataLead {
+    BackupOrigin last_backup;
+    bool has_same_name = false;
+};
+
 class RecentPast {
 public:
     // The chain outlives it. The searches include the last backup before `since`.
@@ -53,10 +58,11 @@ private:
     Timestamp since_;
 };
 
-// A node that returns under another host name starts empty, and so begins a new lineage. This is
-// the last backup with queues of a lineage that had ended before that of the backup `own` began.
-// Null if there is none. `origins` are as assign_lineages() leaves them.
-const BackupOrigin* last_backup_of_former_host(const std::vector<BackupOrigin>& origins,
+// A node that was reset, or returns under another host name, starts empty, and so begins a new
+// lineage. This finds the last backup with queues of a lineage that had ended before that of the
+// backup `own` began, unless the operator has acknowledged the change. `origins` are as
+// assign_lineages() leaves them.
+std::optional<FormerDataLead> find_former_data(const std::vector<BackupOrigin>& origins,
                                                const std::string& own);
 
 }  // namespace hot_backup

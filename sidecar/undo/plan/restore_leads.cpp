@@ -67,9 +67,7 @@ RestoreLeads find_restore_leads(const ChosenForRestore& chosen, const TransferPl
     if (!chosen.request.definitions_only) {
         leads.messages = find_messages_lead(chain, past, plan);
     }
-    if (const auto* former = last_backup_of_former_host(origins, chosen.backup)) {
-        leads.former_host = FormerHostLead{*former};
-    }
+    leads.former_data = find_former_data(origins, chosen.backup);
     return leads;
 } catch (const Error&) {
     return {};

@@ -17,7 +17,7 @@ struct DefinitionsLead {
 struct RestoreLeads {
     std::optional<DefinitionsLead> definitions;
     std::optional<MessagesLead> messages;
-    std::optional<FormerHostLead> former_host;
+    std::optional<FormerDataLead> former_data;
 };
 
 // `plan` is that of the restore. If the search fails, there are no leads.

@@ -54,12 +54,12 @@ public:
             suggest_other_vhosts(known, *named);
         }
         suggest_definition_events([&](const auto& event) { return concerns_name(event, typed); });
-        suggest_former_host();
+        suggest_former_data();
         return std::move(leads_);
     }
 
     std::vector<UndoLead> on_empty_list() {
-        suggest_former_host();
+        suggest_former_data();
         return std::move(leads_);
     }
 
@@ -209,10 +209,10 @@ private:
         std::ranges::move(events, std::back_inserter(leads_));
     }
 
-    void suggest_former_host() {
+    void suggest_former_data() {
         const auto origins = read_origins(scope_.repository).readable;
-        if (const auto* former = last_backup_of_former_host(origins, chain_.ids().back())) {
-            leads_.emplace_back(FormerHostLead{*former});
+        if (const auto former = find_former_data(origins, chain_.ids().back())) {
+            leads_.emplace(former->has_same_name ? leads_.begin() : leads_.end(), *former);
         }
     }
 

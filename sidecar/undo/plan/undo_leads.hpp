@@ -39,7 +39,7 @@ struct TransientLead {
 };
 
 using UndoLead = std::variant<EventLead, NameLead, UnknownNameLead, Withdrawal, UnexplainedLossLead,
-                              TransientLead, DefinitionEvent, FormerHostLead>;
+                              TransientLead, DefinitionEvent, FormerDataLead>;
 
 struct UndoLeadScope {
     const Repository& repository;
