@@ -8,6 +8,7 @@
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/lineage/backup_order.hpp"
+#include "sidecar/repository/maintenance/bootable.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/sandbox/revived_node.hpp"
 #include "sidecar/storage/noatime_read.hpp"
@@ -219,12 +220,14 @@ private:
                                          const std::optional<std::string>& bootable) {
         checked_.rebuild_declined_queues();
         DirectoryReport report(checked_, arguments_.salvage);
-        const auto result =
-            back_up_files(node_, checked_, likely_version(node_, arguments_), reason,
-                          storage_of(repository_), request(report), progress());
+        auto result = back_up_files(node_, checked_, likely_version(node_, arguments_), reason,
+                                    storage_of(repository_), request(report), progress());
         OrderedJson more{{"bootable", false}};
         if (bootable) {
             more["bootable_backup"] = *bootable;
+        }
+        if (auto advice = advise_on_definitions(open_repository(repository_), result.id)) {
+            result.warnings.push_back(std::move(*advice));
         }
         print(result, report, std::move(more));
         throw_if_changed(node_);

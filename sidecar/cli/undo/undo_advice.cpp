@@ -80,10 +80,15 @@ public:
                                        ? " It already got messages from a restore at " +
                                              moment_text(*lead.restored_at) + '.'
                                        : "";
-        return with_command(
+        const auto loss =
             describe(lead.loss) +
-                " Consumers may have taken them, or Get messages, Move messages or a limit." +
-                later_restore +
+            " Consumers may have taken them, or Get messages, Move messages or a limit." +
+            later_restore;
+        if (!has_kept_some && lead.log != UnexplainedLossLead::Log::none) {
+            return replay_since(lead, loss);
+        }
+        return with_command(
+            loss +
                 " A restore also repeats those that consumers have processed, and lacks messages "
                 "that arrived after that backup. If they were moved, move them back instead.",
             "To restore them, run",
@@ -117,6 +122,20 @@ public:
     }
 
 private:
+    // Whatever has emptied the backlog has probably taken the later messages too.
+    Advice replay_since(const UnexplainedLossLead& lead, const std::string& loss) const {
+        const auto& [backup, shrunken] = lead.loss;
+        const auto* consumed = lead.log == UnexplainedLossLead::Log::raft ? " --consumed" : "";
+        return with_command(
+            loss +
+                " A log also has those that arrived later. A restore repeats all that "
+                "consumers have processed since that backup; --until narrows that.",
+            "To restore them, run",
+            "restore --since " + to_text(backup.instant) + consumed + into_options(context_.node) +
+                " --queue " + shell_word(queue_argument(shrunken.before.queue)) + " --missing" +
+                cautious_options(true));
+    }
+
     Advice with_command(const std::string& text, const std::string& purpose,
                         const std::string& arguments) const {
         return {text + ' ' + purpose + ':',

@@ -36,4 +36,15 @@ void require_bootable(const Repository& repository, const std::string& backup_id
                     (other.empty() ? "" : " The node's newest bootable backup is " + other + "."));
 }
 
+std::optional<std::string> advise_on_definitions(const Repository& repository,
+                                                 const std::string& backup_id) {
+    const auto other = newest_bootable(repository, backup_id);
+    if (other.empty()) {
+        return std::nullopt;
+    }
+    return "backup " + backup_id + " has no users, policies or bindings. To get those of backup " +
+           other + ", first run `rabbitmq-hot-backup restore " + other +
+           " --everything --definitions-only` with the same --into and --repository";
+}
+
 }  // namespace hot_backup

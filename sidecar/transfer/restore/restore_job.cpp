@@ -1,5 +1,6 @@
 #include "sidecar/transfer/restore/restore_job.hpp"
 
+#include "sidecar/repository/maintenance/bootable.hpp"
 #include "sidecar/transfer/restore/amqp_limitations.hpp"
 #include "sidecar/transfer/restore/audit_log.hpp"
 #include "sidecar/transfer/restore/backlogs.hpp"
@@ -59,6 +60,7 @@ public:
                 "declares it with them is refused. --keep-dead-lettering keeps them, as version "
                 "1.0.0 did");
         }
+        warn_of_missing_definitions();
         warn_of_other_restores(request_, journal_location(), plan_, warn_);
         fail(plan_.uninterpretable);
         if (request_.dry_run) {
@@ -88,6 +90,16 @@ public:
 
 private:
     bool only_missing() const { return request_.non_empty == NonEmptyPolicy::only_missing; }
+
+    void warn_of_missing_definitions() const {
+        const auto& node = backup_.with_metadata();
+        if (!node.summary.not_bootable || plan_.difference.missing.empty()) {
+            return;
+        }
+        if (const auto advice = advise_on_definitions(*node.repository, node.backup)) {
+            warn_(*advice);
+        }
+    }
 
     SourceContext source_context() {
         return {.request = request_,

@@ -190,7 +190,16 @@ private:
             return;
         }
         const MessagesLead loss{DatedBackup::of(chain_, before.backup), shrunken};
-        leads_.emplace_back(UnexplainedLossLead{loss, later_restore(before)});
+        leads_.emplace_back(UnexplainedLossLead{loss, later_restore(before), log_after(before)});
+    }
+
+    UnexplainedLossLead::Log log_after(const CountedQueue& lost) const {
+        using enum UnexplainedLossLead::Log;
+        const auto next = chain_.open(lost.backup + 1);
+        if (next->has_log(lost.queue)) {
+            return message;
+        }
+        return next->files().has_type(lost.queue, QueueType::quorum) ? raft : none;
     }
 
     void suggest_definition_events(const std::function<bool(const DefinitionEvent&)>& is_meant) {

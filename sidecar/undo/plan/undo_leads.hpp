@@ -30,6 +30,9 @@ struct UnknownNameLead {
 struct UnexplainedLossLead {
     MessagesLead loss;
     std::optional<Timestamp> restored_at;  // the queue's last restore, if it followed that backup
+    // Where the messages are that came and went after that backup.
+    enum class Log { none, raft, message };
+    Log log = Log::none;
 };
 
 // The backup has omitted transient messages of the queue.
