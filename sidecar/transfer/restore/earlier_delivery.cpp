@@ -60,11 +60,12 @@ std::optional<std::string> check_earlier_delivery(const QueueName& queue,
     return std::nullopt;
 }
 
-std::string absence_hint(TransferTarget& target, const Journal& journal) {
+std::string absence_hint(TransferTarget& target, const Journal& journal, bool is_undo) {
+    const std::string option = is_undo ? "--again" : "--missing";
     return "If they were consumed or expired, finish with " + discard_command(journal.path()) +
            ". If they were purged, " +
            (target.plugin() != nullptr
-                ? "repeat the command with --missing instead."
+                ? "repeat the command with " + option + " instead."
                 : "also restore them with --message from the same backup ID.");
 }
 

@@ -33,7 +33,7 @@ std::optional<std::string> check_earlier_delivery(const QueueName& queue,
                                                   const WarningSink& warn);
 
 // The hint for a restore that finds previously delivered messages missing.
-std::string absence_hint(TransferTarget& target, const Journal& journal);
+std::string absence_hint(TransferTarget& target, const Journal& journal, bool is_undo);
 
 // The first messages of a source, which must outlive it.
 class FirstMessages final : public MessageSource {

@@ -200,7 +200,7 @@ std::map<QueueName, Error> RestoreForecast::check_earlier_attempts() {
             warn_(*finding);
         } else if (finding) {
             failures.try_emplace(queue.move.from, ErrorCode::failed, *finding,
-                                 absence_hint(target_, *journal_));
+                                 absence_hint(target_, *journal_, request_.undo.has_value()));
         }
     }
     return failures;

@@ -35,7 +35,8 @@ public:
                          is_quorum,
                          {},
                          seal_.instant,
-                         "there were too many purges and deletions for one backup"});
+                         "there were too many purges and deletions for one backup; repeat the "
+                         "command, whose backup stores more of them"});
             }
         }
         return std::move(slice_);

@@ -95,6 +95,7 @@ public:
             passed_over.push_back(*restart_);
         }
         ChosenEvent chosen{event, episode.parts, doubts_since(episode), {}, passed_over};
+        look_for_previous_event(event);
         for (const auto& other : pending_episodes()) {
             if (!is_drop(other.whole) && !is_undone(other.whole)) {
                 chosen.earlier.push_back(other.whole);
@@ -181,6 +182,15 @@ private:
             }
         }
         return false;
+    }
+
+    // A script that runs twice purges little the second time. Only undo tables are quick to search.
+    void look_for_previous_event(const RemovalEvent& event) {
+        constexpr std::chrono::hours shortly_before{1};
+        bool has_more = past_.has_undo_log && event.is_recorded() && !event.discard;
+        while (has_more && pending_.empty() && is_fully_logged_) {
+            has_more = search_further(event.to - shortly_before);
+        }
     }
 
     // The purge may have been deliberate.
