@@ -36,6 +36,13 @@ harness::AmqpTable dead_lettering_to(const std::string& queue) {
     return {{"x-dead-letter-exchange", {std::string()}}, {"x-dead-letter-routing-key", {queue}}};
 }
 
+// The deletion of a vhost closes its connections.
+void acknowledge_if_connected(harness::AmqpClient& client, const harness::Delivery& delivery) try {
+    client.acknowledge(delivery.tag);
+} catch (const hot_backup::Error&) {
+    return;
+}
+
 }  // namespace
 
 Application::Application(Profile profile, const harness::Broker& node, History& history)
@@ -143,10 +150,7 @@ void Application::declare(const harness::Broker& node) {
     const std::lock_guard lock(mutex_);
     harness::AmqpClient client(node.amqp_port(), profile_.vhost);
     client.declare_queue(profile_.queue, declaration());
-    if (!profile_.exchange.empty()) {
-        client.declare_exchange(profile_.exchange, "topic");
-        client.bind_queue(profile_.queue, profile_.exchange, profile_.queue);
-    }
+    declare_route(client);
     if (profile_.has_retry_loop) {
         auto arguments = dead_lettering_to(profile_.queue);
         arguments.push_back({"x-message-ttl", {100}});
@@ -154,6 +158,19 @@ void Application::declare(const harness::Broker& node) {
     }
     harness::await_metadata_replication(node);
     note("declared on " + node.node());
+}
+
+void Application::migrate(const harness::Broker& node) {
+    {
+        const std::lock_guard lock(mutex_);
+        drain();
+        client_->delete_queue(profile_.queue);
+        close();
+        profile_.is_quorum = !profile_.is_quorum;
+    }
+    harness::await_metadata_replication(*node_);
+    declare(node);
+    connect(node);
 }
 
 void Application::connect(const harness::Broker& node) {
@@ -182,6 +199,7 @@ void Application::disconnect_for_restart_of(const harness::Broker& node) {
         }
     }
     close();
+    may_lack_route_ = !profile_.has_durable_exchange;
     note(drops_messages ? "disconnected; transient messages will be dropped" : "disconnected");
 }
 
@@ -204,13 +222,29 @@ void Application::lose_messages(const std::function<std::size_t()>& accident) {
     note("ACCIDENT: " + std::to_string(messages) + " messages removed");
 }
 
-void Application::lose_queue(const std::function<void()>& accident) {
+std::size_t Application::lose_queue(const std::function<void()>& accident) {
     const std::lock_guard lock(mutex_);
     ensure_backlog();
+    while (has_consumer(pace_) && held_.size() < prefetch) {
+        held_.push_back(*harness::wait_for("a prefetched message of " + address(),
+                                           [&] { return client_->next_delivery(1s); }));
+    }
     accident();
     note("ACCIDENT: queue deleted");
+    // The broker has not seen these acknowledgements, so the ledger expects the messages again.
+    for (const auto& delivery : held_) {
+        acknowledged_too_late_.insert(Ledger::number_of(delivery.body));
+        acknowledge_if_connected(*client_, delivery);
+    }
     removed_ = ledger_.outstanding();
+    const auto processed = held_.size();
     close();
+    return processed;
+}
+
+void Application::expect_redeliveries() {
+    const std::lock_guard lock(mutex_);
+    expects_redeliveries_ = true;
 }
 
 std::string Application::audit() {
@@ -219,6 +253,8 @@ std::string Application::audit() {
     // This message is lost if a recovery has left out the binding.
     publish(1);
     drain();
+    acknowledged_too_late_.clear();
+    expects_redeliveries_ = false;
     return ledger_.audit();
 }
 
@@ -250,11 +286,22 @@ void Application::note(const std::string& step) {
                  address());
 }
 
+void Application::declare_route(harness::AmqpClient& client) const {
+    if (!profile_.exchange.empty()) {
+        client.declare_exchange(profile_.exchange, "topic",
+                                {.durable = profile_.has_durable_exchange});
+        client.bind_queue(profile_.queue, profile_.exchange, profile_.queue);
+    }
+}
+
 void Application::open() {
     client_.emplace(node_->amqp_port(), profile_.vhost);
     client_->disable_confirms();
     // The broker refuses this if a recovery has changed the queue's type or arguments.
     client_->declare_queue(profile_.queue, declaration());
+    if (std::exchange(may_lack_route_, false)) {
+        declare_route(*client_);
+    }
     if (has_consumer(pace_)) {
         client_->consume(profile_.queue, prefetch, {.acknowledge = !profile_.has_auto_ack});
     }
@@ -309,6 +356,10 @@ bool Application::take_delivery(std::chrono::milliseconds timeout) {
         return false;
     }
     const auto number = Ledger::number_of(delivery->body);
+    if (acknowledged_too_late_.erase(number) > 0 && expects_redeliveries_ &&
+        !delivery->redelivered) {
+        ledger_.report("back without being marked as redelivered", number);
+    }
     const bool is_retry = retrying_.erase(number) > 0;
     if (profile_.has_retry_loop && number % retry_every == 0 && !is_retry) {
         retrying_.insert(number);

@@ -21,6 +21,7 @@ struct Profile {
     std::string vhost = "/";
     std::string queue;
     std::string exchange = "work";  // empty: the default exchange
+    bool has_durable_exchange = true;
     bool is_quorum = false;
     std::size_t transient_every = 0;  // every nth message is transient; 0: none
     bool has_priorities = false;
@@ -69,6 +70,8 @@ public:
 
     // Declares the queue and its binding, as applications do when they start.
     void declare(const harness::Broker& node);
+    // Empties and deletes the queue, and declares it with the other type.
+    void migrate(const harness::Broker& node);
     // Does nothing if it is connected, or if the queue does not exist.
     void connect(const harness::Broker& node);
     void disconnect_for_restart_of(const harness::Broker& node);
@@ -76,10 +79,12 @@ public:
     // Runs `accident` on a backlog, while the clients continue. It returns how many messages it
     // has removed, which the ledger still expects.
     void lose_messages(const std::function<std::size_t()>& accident);
-    // Runs `accident`, which deletes the queue with a backlog, and disconnects. The clients pause
-    // first, because RabbitMQ would drop the messages and acknowledgements that are in flight.
-    void lose_queue(const std::function<void()>& accident);
-
+    // Runs `accident`, which deletes the queue with a backlog. The consumer goes on to process and
+    // acknowledge what it has prefetched, and then disconnects. Returns how many messages that
+    // were. The publisher pauses, because RabbitMQ would drop the messages that are in flight.
+    std::size_t lose_queue(const std::function<void()>& accident);
+    // Those messages must come back marked as redelivered.
+    void expect_redeliveries();
     // Processes all that the queue has, and returns the ledger's discrepancies.
     std::string audit();
 
@@ -90,6 +95,7 @@ private:
     harness::QueueOptions declaration() const;
     void note(const std::string& step);
 
+    void declare_route(harness::AmqpClient& client) const;
     void open();
     void close();
     void change_pace(Pace pace);
@@ -113,6 +119,9 @@ private:
     std::deque<harness::Delivery> held_;
     std::set<std::size_t> requeued_;
     std::set<std::size_t> retrying_;
+    std::set<std::size_t> acknowledged_too_late_;
+    bool expects_redeliveries_ = false;
+    bool may_lack_route_ = false;    // a restart of Mnesia ends a non-durable exchange
     std::size_t removed_ = 0;        // by accidents since the last audit
     bool has_acknowledged_ = false;  // since the queue's depth last matched the ledger
 };

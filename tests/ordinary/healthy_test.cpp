@@ -62,7 +62,7 @@ void await_notifier(const harness::Broker& node) {
 
 }  // namespace
 
-TEST_CASE("healthy traffic causes no event and no extra backup") {
+TEST_CASE("healthy traffic causes only routine events, and no extra backup") {
     auto& site = shared_site();
     CAPTURE(harness::seed());
     const auto expected_backups = count_backups(site) + 1;
@@ -82,9 +82,11 @@ TEST_CASE("healthy traffic causes no event and no extra backup") {
     const auto list = type_command(site.any_node(), "undo --since '1 day ago' --json");
     CAPTURE(list.output);
     REQUIRE(list.exit_code == 0);
-    for (const std::string type : {"event", "discard", "definition_event"}) {
+    for (const std::string type : {"discard", "definition_event"}) {
         CHECK_THAT(list.output, Catch::Contains('"' + type + "s\":0"));
     }
+    CHECK_THAT(list.output, !Catch::Contains(R"("routine":false)"));
+    CHECK_THAT(list.output, Catch::Contains(R"("command":null)"));
 }
 
 TEST_CASE("healthy rounds give green verdicts, and no notification of a change") {

@@ -23,6 +23,9 @@ public:
     // Records the next message, and returns its body. Messages are numbered from 0.
     std::string publish(bool is_transient, std::size_t padding);
     void process(const std::string& body);
+    void report(const std::string& discrepancy, std::size_t number) {
+        discrepancies_[discrepancy].insert(number);
+    }
     // A restart has dropped the outstanding transient messages, which must not come back.
     void drop_transient();
 

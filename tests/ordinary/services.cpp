@@ -32,6 +32,7 @@ void Services::disconnect() {
     stream_writer_.reset();
     server_.reset();
     caller_.reset();
+    subscriber_.reset();
 }
 
 void Services::tick() {
@@ -57,7 +58,18 @@ std::string Services::audit() {
         events_.process(event.body);
         reader.acknowledge(event.tag);
     }
-    return calls_.audit() + events_.audit();
+    return calls_.audit() + events_.audit() + revived_queues();
+}
+
+// The queue of the previous subscriber may still be ending.
+std::string Services::revived_queues() const {
+    const auto names = node_->eval(R"(
+        [Name || {resource, _, _, <<"subscriber.", Number/binary>>} = Name <- rabbit_amqqueue:list_names(),
+                 binary_to_integer(Number) + 1 < )" +
+                                   std::to_string(callers_) + "].");
+    return names.as<erlang::List>()->elements.empty()
+               ? ""
+               : "revived: " + erlang::to_string(names) + '\n';
 }
 
 // The broker deletes the reply queue of the previous caller.
@@ -67,6 +79,14 @@ void Services::replace_caller() {
     caller_->disable_confirms();
     caller_->declare_queue(reply_queue_, {.durable = false, .exclusive = true});
     caller_->consume(reply_queue_, 0, {.acknowledge = false});
+
+    const auto number = std::to_string(callers_);
+    subscriber_.emplace(node_->amqp_port());
+    subscriber_->declare_queue("result." + number, {.arguments = {{"x-expires", {10'000}}}});
+    subscriber_->declare_queue("subscriber." + number, {.auto_delete = true});
+    subscriber_->publish("", "result." + number, "unread");
+    subscriber_->publish("", "subscriber." + number, "unacknowledged");
+    subscriber_->consume("subscriber." + number, 1);
 }
 
 void Services::call() {

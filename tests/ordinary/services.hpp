@@ -1,4 +1,5 @@
-// The traffic beside the work queues: a stream, and remote procedure calls with reply queues.
+// The traffic beside the work queues: a stream, and remote procedure calls with reply queues. Each
+// caller also leaves two durable queues with a message, which end by themselves.
 //
 // Thread safety: tick() runs on the traffic's thread, and all other functions on the test's.
 #pragma once
@@ -19,18 +20,21 @@ public:
     void tick();
     // The confirmed messages of the stream that no audit has read.
     Fingerprints unread_events();
-    // Reads what is new in the stream, and returns the discrepancies of both ledgers.
+    // Reads what is new in the stream, and returns the discrepancies of both ledgers, and the
+    // auto-delete queues that have come back.
     std::string audit();
 
 private:
     void replace_caller();
     void call();
+    std::string revived_queues() const;
 
     std::mutex mutex_;
     const harness::Broker* node_ = nullptr;
     std::optional<harness::AmqpClient> stream_writer_;
     std::optional<harness::AmqpClient> server_;
     std::optional<harness::AmqpClient> caller_;
+    std::optional<harness::AmqpClient> subscriber_;
     std::string reply_queue_;
     std::size_t callers_ = 0;
     Ledger calls_{"//rpc"};

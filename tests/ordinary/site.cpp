@@ -14,13 +14,17 @@ std::vector<Profile> profiles_of_a_vhost() {
     return {
         {.queue = "orders"},
         {.queue = "mails", .exchange = "", .transient_every = 1},
-        {.queue = "jobs", .transient_every = 3},
+        {.queue = "jobs", .exchange = "tasks", .has_durable_exchange = false, .transient_every = 3},
         {.queue = "alerts", .transient_every = 3, .has_priorities = true},
         {.queue = "documents", .transient_every = 3, .has_large_bodies = true},
         {.queue = "metrics", .transient_every = 2, .has_auto_ack = true},
         {.queue = "webhooks", .has_retry_loop = true},
         {.queue = "payments", .is_quorum = true, .has_delayed_retries = true},
-        {.queue = "invoices", .is_quorum = true, .has_large_bodies = true},
+        {.queue = "invoices",
+         .exchange = "billing",
+         .has_durable_exchange = false,
+         .is_quorum = true,
+         .has_large_bodies = true},
         {.queue = "shipments", .is_quorum = true, .transient_every = 3, .has_priorities = true},
     };
 }

@@ -21,9 +21,9 @@ using Steps = std::vector<Routine>;
 
 enum class Accident { purge, deletion, redeclaration };
 
-// Twelve cover the two new queues and each of the site's profiles.
+// Thirteen cover the two new queues, the migrated one, and each of the site's profiles.
 std::size_t accidents_per_round() {
-    return harness::is_soak() ? 20 : 12;
+    return harness::is_soak() ? 20 : 13;
 }
 
 std::size_t accidents_per_case() {
@@ -32,6 +32,11 @@ std::size_t accidents_per_case() {
     }
     return harness::is_soak() ? 100 : accidents_per_round();
 }
+
+struct Damage {
+    Accident kind = Accident::purge;
+    std::size_t processed_too_late = 0;  // prefetched messages, after a deletion
+};
 
 struct Plan {
     Steps before_accidents;
@@ -93,8 +98,12 @@ Accident choose_accident(std::size_t turn, Dice& dice) {
     return cycle.at(harness::is_soak() ? dice.below(cycle.size()) : turn % cycle.size());
 }
 
-// Returns the accident's description.
-std::string cause_accident(Site& site, Application& victim, Accident accident) {
+std::string describe(Accident accident) {
+    return std::array{"purge", "deletion", "deletion and redeclaration"}.at(
+        static_cast<std::size_t>(accident));
+}
+
+Damage cause_accident(Site& site, Application& victim, Accident accident) {
     const auto& node = site.any_node();
     const auto& profile = victim.profile();
     if (accident == Accident::purge) {
@@ -102,22 +111,22 @@ std::string cause_accident(Site& site, Application& victim, Accident accident) {
         const auto purge = harness::lookup_queue(profile.vhost, profile.queue) +
                            "{ok, Count} = rabbit_amqqueue:purge(Q), Count.";
         victim.lose_messages([&] { return node.eval(purge).as_unsigned().value(); });
-        return "purge";
+        return {accident};
     }
-    victim.lose_queue([&] {
+    const auto processed = victim.lose_queue([&] {
         harness::AmqpClient(node.amqp_port(), profile.vhost).delete_queue(profile.queue);
         harness::await_metadata_replication(node);
     });
-    if (accident == Accident::deletion) {
-        return "deletion";
+    if (accident == Accident::redeclaration) {
+        victim.declare(site.any_node());
+        victim.connect(site.any_node());
     }
-    victim.declare(site.any_node());
-    victim.connect(site.any_node());
-    return "deletion and redeclaration";
+    return {accident, processed};
 }
 
 // Returns the report of a failure, or an empty text.
-std::string undo_and_audit(Site& site, Application& victim, bool creates_backup) {
+std::string undo_and_audit(Site& site, Application& victim, const Damage& damage,
+                           bool creates_backup) {
     const auto& node = site.any_node();
     const auto command = "undo " + victim.address() + (creates_backup ? "" : " --no-backup");
     site.history().add(command + " on " + node.node(), victim.address());
@@ -127,6 +136,13 @@ std::string undo_and_audit(Site& site, Application& victim, bool creates_backup)
     if (result.exit_code != 0) {
         problems += "exit status " + std::to_string(result.exit_code) + '\n';
     }
+    const auto held = "Consumers held " + std::to_string(damage.processed_too_late) + " messages";
+    if (damage.processed_too_late > 0 && result.output.find(held) == std::string::npos) {
+        problems += "it does not say: " + held + '\n';
+    }
+    if (damage.kind == Accident::deletion && !victim.profile().is_quorum) {
+        victim.expect_redeliveries();
+    }
     harness::await_metadata_replication(node);
     if (!victim.queue_exists(node)) {
         problems += "the queue does not exist\n";
@@ -134,11 +150,11 @@ std::string undo_and_audit(Site& site, Application& victim, bool creates_backup)
     }
     victim.connect(site.any_node());
     problems += victim.audit();
+    // This throws if the broker refuses any of it.
+    victim.declare(node);
     if (problems.empty()) {
         return {};
     }
-    // In case its binding is missing, which would also fail the next rounds.
-    victim.declare(node);
     return problems + "history:\n" + site.history().of(victim.address()) + "output of undo:\n" +
            result.output + result.error_output;
 }
@@ -151,17 +167,26 @@ std::size_t play_round(Site& site, std::size_t round, std::size_t accidents) {
     for (auto* application : victims) {
         site.vary(*application);
     }
+    auto& migrated = site.deploy({.queue = "migrated." + std::to_string(round),
+                                  .is_quorum = dice.one_in(2),
+                                  .has_priorities = true});
+    site.perform(Routine::backup);
     site.live_through(plan.before_accidents);
-    const auto new_queues = deploy_new_queues(site, round);
+    // The backups have its bindings, but not its new type and arguments.
+    migrated.migrate(site.any_node());
+    auto new_queues = deploy_new_queues(site, round);
+    new_queues.push_back(&migrated);
     victims.insert(victims.begin(), new_queues.begin(), new_queues.end());
     victims.resize(accidents);
 
-    std::map<const Application*, std::string> kinds;
+    std::map<const Application*, Damage> damages;
     std::size_t classic_turn = round;
     std::size_t quorum_turn = round;
     for (auto* victim : victims) {
         auto& turn = victim->profile().is_quorum ? quorum_turn : classic_turn;
-        kinds[victim] = cause_accident(site, *victim, choose_accident(turn++, dice));
+        const auto accident =
+            victim == &migrated ? Accident::deletion : choose_accident(turn++, dice);
+        damages[victim] = cause_accident(site, *victim, accident);
     }
     site.live_through(plan.before_undo);
 
@@ -170,18 +195,18 @@ std::size_t play_round(Site& site, std::size_t round, std::size_t accidents) {
     for (auto* victim : victims) {
         // The first undo's backup has all accidents of the round, so most others save the time.
         const bool creates_backup = victim == victims.front() || dice.one_in(4);
-        const auto failure = undo_and_audit(site, *victim, creates_backup);
+        const auto failure = undo_and_audit(site, *victim, damages.at(victim), creates_backup);
         if (failure.empty()) {
             ++exact;
         } else {
             std::cout << "\nNOT EXACT: HOT_BACKUP_SEED=" << harness::seed() << ", round " << round
-                      << ": " << kinds.at(victim) << " of the "
+                      << ": " << describe(damages.at(victim).kind) << " of the "
                       << (victim->profile().is_quorum ? "quorum" : "classic") << " queue "
                       << victim->address() << '\n'
                       << failure << std::flush;
         }
     }
-    // No undo may have touched another queue.
+    // No undo may have touched another queue, or revived one that had ended by itself.
     CHECK(site.audit() == "");
     for (const auto* application : new_queues) {
         site.retire(*application);
