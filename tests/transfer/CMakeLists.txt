@@ -53,6 +53,8 @@ add_hot_backup_test(transfer.undo_definitions
     LABEL integration
     SOURCES undo_definitions_test.cpp
     LIBRARIES transfer_support)
+add_hot_backup_test(transfer.undo_habits LABEL integration TIMEOUT 1200 SOURCES undo_habits_test.cpp)
+also_on_debian(transfer.undo_habits)
 add_hot_backup_test(transfer.undo_advice
     LABEL integration
     SOURCES undo_advice_test.cpp

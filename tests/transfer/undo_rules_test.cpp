@@ -34,6 +34,12 @@ RemovalEvent consumed(int hours, Count messages) {
     return event;
 }
 
+RemovalEvent restart(int hours) {
+    auto event = drop(hours, 50);
+    event.is_by_restart = true;
+    return event;
+}
+
 RemovalEvent recorded(Kind kind, int hours, Count messages) {
     auto event = inferred(kind, hours, messages);
     event.from = event.to;
@@ -130,6 +136,12 @@ TEST_CASE("undo chooses the event that the user most likely means") {
         {"a drop after an undo", {none, {drop(0, 5), purge(2)}, {undo_of(purge(2))}}, 2, true},
         {"a day after an undo", {none, {drop(0, 5)}, {undo_of(purge(26))}}, 0, false},
         {"--since after the undo", {none, {drop(0, 5)}, {undo_of(purge(2))}, "", ago(1)}, 0, false},
+        {"a restart", {log, {restart(1)}}, 1, false},
+        {"a purge before a restart", {log, {restart(1), purge(3)}}, 3, false},
+        {"unless it was undone by then",
+         {log, {restart(1), purge(3)}, {undo_of(purge(3))}},
+         1,
+         false},
         {"an interrupted undo of the drop",
          {none, {drop(0, 5), purge(2)}, {undo_of(purge(2)), undo_of(drop(0, 5), {})}},
          0,

@@ -16,11 +16,11 @@ namespace fs = std::filesystem;
 
 // Plays Ra and the plugin. Entry 1 is the leader's first.
 struct Node : DiskSpool {
-    ra_files::Member member{7};
+    ra_files::Member member;
     fs::path ra = root / "quorum";
     SweepRequest request{directory, directory, ra, ra, {}, second(1), "", 1 << 20};
 
-    Node() {
+    explicit Node(std::int64_t version = 7) : member(version) {
         member.now = 5000;
         append_to(ra / "UID/config", member.directory.files.at("quorum/rabbit@a/UID/config"));
         begin_wal("1.wal");
@@ -116,6 +116,31 @@ TEST_CASE_METHOD(Node, "a sweep saves each purge before it lets go of the log") 
     CHECK(back_up(20).empty());
     CHECK_FALSE(fs::exists(directory + "/UID-4.removal"));
     CHECK(fs::is_empty(directory + "/members"));
+}
+
+TEST_CASE("a purge is recorded although RabbitMQ 3.13 returned its messages in an unknown order") {
+    using erlang::tuple;
+    Node node(3);
+    const auto get = [&](int number, const char* mode) {
+        const auto id = tuple({erlang::binary(std::to_string(number)), ra_files::pid(1)});
+        node.member.apply(
+            {atom("checkout"), id, tuple({atom("dequeue"), atom(mode)}), erlang::map({})});
+    };
+    node.publish(std::string(60, 'm'));
+    for (int number = 0; number < 50; ++number) {
+        get(number, "unsettled");
+    }
+    node.member.apply({atom("down"), ra_files::pid(1), atom("normal")});
+    const bool takes_one = GENERATE(false, true);
+    if (takes_one) {
+        get(50, "settled");
+    }
+    node.purge();
+    node.sweep();
+
+    CHECK_THAT(node.back_up(10), Contains("= " + std::string(takes_one ? 59 : 60, 'm') + ']'));
+    CHECK(read_removal_head(node.stored, undo_removal_path(0)).shuffle ==
+          (takes_one ? fifo::Shuffle::members : fifo::Shuffle::order));
 }
 
 TEST_CASE_METHOD(Node, "a purge after a forced change of the members is exact") {
