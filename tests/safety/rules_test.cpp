@@ -446,4 +446,19 @@ TEST_CASE("copy publishes nothing on damage that the source cannot repair either
     CHECK(scene.second.open().list() == Ids{first});
 }
 
+TEST_CASE("retention keeps the backup that the oldest events within the time need") {
+    using namespace std::chrono_literals;
+    Scene scene(Storage::disk);
+    const bool has_undo_log = GENERATE(false, true);
+    if (has_undo_log) {
+        scene.node.files[std::string(undo_table_path)] = "table";
+    }
+    const Ids ids{scene.back_up(), scene.back_up(), scene.back_up(), scene.back_up()};
+    const auto& repository = scene.home.open();
+    const Lock lock(repository.file_system(), repository.directory(), "prune");
+    const auto plan = plan_prune(repository, {.rules = {.within = 90s}, .time = scene.time});
+    CHECK(prune(repository, lock, plan).removed ==
+          (has_undo_log ? Ids{ids[0]} : Ids{ids[0], ids[1]}));
+}
+
 }  // namespace rules_cases

@@ -184,6 +184,10 @@ TEST_CASE("without a boot: restore --into brings the queues and keeps what the t
                                           "--everything", "--cookie-file", target.cookie_file(),
                                           "--scratch", repository.files.path()});
     CHECK(restored.line("summary").at("messages") == killed.queues.size() * messages_per_queue);
+    CHECK_THAT(restored.line("summary").at("warnings").dump(),
+               Contains("restore " + killed.live_backup + " --everything --definitions-only"));
+    repository.run({"restore", killed.live_backup, "--everything", "--definitions-only", "--into",
+                    target.node(), "--cookie-file", target.cookie_file(), "--dry-run"});
 
     AmqpClient client(target.amqp_port());
     client.declare_queue("classic", with_ttl);

@@ -251,6 +251,10 @@ test('one button undoes the damage of a script to 50 queues', async () => {
     await open_events();
     await admin.see(/^0 events/);
 
+    // A routine deletion joins no accident.
+    if (has_log) await broker.addQueue('work', 'mqtt-subscription-aqos1', 1, 'classic');
+    if (has_log) await broker.api('DELETE', task_path('mqtt-subscription-aqos1'));
+
     for (const name of tasks) await publish('amq.direct', name, `late for ${name}`);
     for (const name of tasks.slice(0, 40)) await broker.api('DELETE', task_path(name, '/contents'));
     for (const name of tasks.slice(40)) await broker.api('DELETE', task_path(name));
@@ -289,8 +293,9 @@ test('one button undoes the damage of a script to 50 queues', async () => {
 test('the lists of the API and rabbitmqctl keep the new kinds apart', async () => {
     const job = await broker.finished((await broker.api('POST', '/hot-backup/undo', {no_backup: true})).id);
     for (const {findings, result} of [job, await broker.api('POST', '/hot-backup/undo/plan', {no_backup: true})]) {
-        assert.deepEqual(findings.map(finding => finding.message_type), tasks.map(() => 'event'));
-        assert.equal(result.events, 50);
+        const accident = findings.filter(finding => !finding.routine);
+        assert.deepEqual(accident.map(finding => finding.message_type), tasks.map(() => 'event'));
+        assert.equal(result.events, findings.length);
         assert.ok(result.other_events.some(event => event.object === 'binding'));
     }
     const list = await undo_with_ctl('--no-backup');
