@@ -41,7 +41,7 @@ after(async () => {
     await broker?.stop();
 });
 
-// It has one message and one dead letter, and two directories claim to be its own.
+// It has one message and one dead letter, and its log has a command that no release knows.
 async function add_queue_that_needs_boot() {
     await broker.api('PUT', '/queues/%2F/twice', {durable: true, arguments: {
         'x-queue-type': 'quorum', 'x-dead-letter-exchange': 'nowhere',
@@ -54,10 +54,7 @@ async function add_queue_that_needs_boot() {
     }
     await broker.api('POST', '/queues/%2F/twice/get',
                      {count: 1, ackmode: 'reject_requeue_false', encoding: 'auto'});
-    await broker.eval('Own = unicode:characters_to_list(ra_env:server_data_dir(quorum_queues, ' +
-                      "ra_directory:uid_of(quorum_queues, '%2F_twice'))), " +
-                      'ok = file:make_dir(Own ++ "X"), ' +
-                      '{ok, _} = file:copy(Own ++ "/config", Own ++ "X/config").');
+    await broker.eval("ra:process_command({'%2F_twice', node()}, {future_command, 1}, 60000).");
 }
 
 function readers() {
@@ -229,7 +226,7 @@ test('the page says why a broker was booted, and what that does not give', async
                 () => broker.api('POST', `/hot-backup/backups/${backup}/messages`, {queue: '//twice'}));
     await admin.visit(`#/hot-backup/backups/${backup}/messages/%2F/twice`);
     await admin.see('still ready');
-    await admin.see(/A sandbox broker was booted.*a deleted queue with the same name/);
+    await admin.see(/A sandbox broker was booted.*unknown command future_command/);
     await admin.see('Not shown: 1 dead letter that');
     assert_no_complaints(admin);
 
