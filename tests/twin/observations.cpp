@@ -25,6 +25,7 @@ constexpr const char* state_query = R"(
                Mask({internal_user, Name, _SaltedHash, Tags, Hashing, Limits}) ->
                    {internal_user, Name, Tags, Hashing, Limits};
                Mask({runtime_parameters, internal_cluster_id, _Random}) -> cluster_id;
+               Mask({nodes, RandomUids}) when is_map(RandomUids) -> {nodes, maps:keys(RandomUids)};
                Mask(Term) when is_tuple(Term) -> list_to_tuple(Mask(tuple_to_list(Term)));
                Mask(Term) when is_map(Term) -> Mask(lists:sort(maps:to_list(Term)));
                Mask([Head | Tail]) -> [Mask(Head) | Mask(Tail)];
