@@ -71,6 +71,8 @@ struct UpgradedNode {
         std::istringstream lines(output);
         for (std::string text; std::getline(lines, text);) {
             if (auto line = json::parse(text); line.contains("event")) {
+                CHECK_FALSE(line.value("routine", false));
+                line.erase("routine");
                 events.push_back(std::move(line));
             }
         }

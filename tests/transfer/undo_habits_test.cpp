@@ -145,6 +145,7 @@ TEST_CASE_METHOD(Logged, "routine deletions are marked, and only a name undoes t
         fill(queue, 1);
     }
     fill("orders", 3);
+    client().purge_queue("instance");
     client().consume("instance", 1);
     client().delete_queue("mqtt-subscription-aqos1");
     client().purge_queue("orders");
@@ -155,7 +156,8 @@ TEST_CASE_METHOD(Logged, "routine deletions are marked, and only a name undoes t
     CHECK_THAT(list, Contains("orders") && Contains("3 routine deletions") && !Contains("result"));
     CHECK_THAT(type("undo --no-backup --verbose" + since), Contains("//result, expired (routine)"));
     CHECK_THAT(type("undo --no-backup --json" + since), Contains(R"("routine":true)"));
-    CHECK_THAT(type("undo --all" + since), Contains("routine deletions"));
+    CHECK_THAT(type("undo '*' --dry-run" + since), Contains("3 messages to orders"));
+    CHECK_THAT(type("undo --all" + since), Contains("ended routinely"));
     CHECK(depth("orders") == 3U);
     for (const auto& queue : routine) {
         CHECK_FALSE(exists(queue));
@@ -259,7 +261,7 @@ TEST_CASE_METHOD(Logged, "after a faulty consumer, the advice restores what arri
     }
     harness::await_depth(node, "payments", 0);
     consumer.reset();
-    paste(type("undo payments", 1));
+    CHECK_THAT(paste(type("undo payments", 1)), !Contains("partial"));
     harness::await_depth(node, "payments", 70);
 }
 

@@ -299,7 +299,7 @@ test('the lists of the API and rabbitmqctl keep the new kinds apart', async () =
         assert.ok(result.other_events.some(event => event.object === 'binding'));
     }
     const list = await undo_with_ctl('--no-backup');
-    assert.equal(list.match(/^[0-9a-f]{8} /gm).length, 50);
+    assert.equal(list.match(/^[0-9a-f]{8} (?!.*routine)/gm).length, 50);
     assert.match(list, /^also: [0-9a-f]{8} .*user monitoring/m);
 });
 

@@ -128,11 +128,12 @@ private:
         const auto* consumed = lead.log == UnexplainedLossLead::Log::raft ? " --consumed" : "";
         return with_command(
             loss +
-                " A log also has those that arrived later. A restore repeats all that "
-                "consumers have processed since that backup; --until narrows that.",
+                " The queue's log also has the messages that arrived after that backup. A restore "
+                "repeats all that consumers have processed in this period.",
             "To restore them, run",
-            "restore --since " + to_text(backup.instant) + consumed + into_options(context_.node) +
-                " --queue " + shell_word(queue_argument(shrunken.before.queue)) + " --missing" +
+            "restore --since " + to_text(backup.instant) + " --until " +
+                to_text(lead.logged_until) + consumed + into_options(context_.node) + " --queue " +
+                shell_word(queue_argument(shrunken.before.queue)) + " --missing" +
                 cautious_options(true));
     }
 

@@ -201,7 +201,12 @@ void undo_selected(UndoArguments arguments, UndoOptions options, const BrokerPas
     auto result = undo_events(input, printer);
     report.print(result, request.dry_run);
     if (selection.is_single && !query.queues.empty() && query.events.empty()) {
-        advise_on_later_loss(advice, selection.removals.front().event, output);
+        const auto& chosen = selection.removals.front();
+        const bool is_explained =
+            std::ranges::any_of(chosen.passed_over, &RemovalEvent::is_by_restart);
+        if (!is_explained) {
+            advise_on_later_loss(advice, chosen.event, output);
+        }
     }
     back_up_after_undo(arguments, result, output);
     report.conclude(std::move(result), node, printer);

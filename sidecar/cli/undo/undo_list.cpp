@@ -81,9 +81,10 @@ private:
     std::string hidden_rows_text() const {
         const auto hidden = static_cast<std::size_t>(
             std::ranges::count_if(rows_, [&](const auto& event) { return !is_shown(event); }));
-        return hidden == 0 ? ""
-                           : " --verbose also shows " +
-                                 plural(hidden, "routine deletion.", "routine deletions.");
+        return hidden == 0
+                   ? ""
+                   : " That includes " + plural(hidden, "routine deletion", "routine deletions") +
+                         ", which only --verbose shows.";
     }
 
     std::chrono::steady_clock::time_point deadline() const {
@@ -189,6 +190,10 @@ private:
         EventTime time{event.from, event.to};
         if (const auto& discard = episode.parts.front().discard) {
             time = {discard->first, discard->first};
+        }
+        // A restart is often the reaction to an accident, and then must not hide it.
+        if (event.is_by_restart) {
+            time.from -= longest_pause_in_accident;
         }
         const auto line =
             row(event.id(), (event.is_recorded() ? "at " : "by ") + moment_text(time.to),

@@ -6,7 +6,6 @@
 namespace hot_backup {
 
 std::vector<Accident> group_into_accidents(const std::vector<EventTime>& events) {
-    constexpr std::chrono::minutes longest_pause{1};
     std::vector<std::size_t> last_first(events.size());
     std::iota(last_first.begin(), last_first.end(), std::size_t{0});
     std::ranges::stable_sort(last_first, std::greater(),
@@ -17,7 +16,8 @@ std::vector<Accident> group_into_accidents(const std::vector<EventTime>& events)
         const auto& time = events[place];
         if (time.from != time.to) {
             unrecorded.push_back(place);
-        } else if (accidents.empty() || accidents.back().since - time.to > longest_pause) {
+        } else if (accidents.empty() ||
+                   accidents.back().since - time.to > longest_pause_in_accident) {
             accidents.push_back({{place}, time.to, time.to});
         } else {
             accidents.back().events.push_back(place);

@@ -7,6 +7,8 @@
 
 namespace hot_backup {
 
+inline constexpr std::chrono::minutes longest_pause_in_accident{1};
+
 // Equal for a recorded event. Otherwise the times of the backups around it.
 struct EventTime {
     Timestamp from;

@@ -97,7 +97,7 @@ public:
         ChosenEvent chosen{event, episode.parts, doubts_since(episode), {}, passed_over};
         look_for_previous_event(event);
         for (const auto& other : pending_episodes()) {
-            if (!is_drop(other.whole) && !is_undone(other.whole)) {
+            if (!is_drop(other.whole) && other.whole.messages != 0U && !is_undone(other.whole)) {
                 chosen.earlier.push_back(other.whole);
             }
         }

@@ -190,7 +190,9 @@ private:
             return;
         }
         const MessagesLead loss{DatedBackup::of(chain_, before.backup), shrunken};
-        leads_.emplace_back(UnexplainedLossLead{loss, later_restore(before), log_after(before)});
+        const auto newest = chain_.open(chain_.ids().size() - 1)->set().instant;
+        leads_.emplace_back(
+            UnexplainedLossLead{loss, later_restore(before), log_after(before), newest});
     }
 
     UnexplainedLossLead::Log log_after(const CountedQueue& lost) const {

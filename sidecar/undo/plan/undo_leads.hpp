@@ -33,6 +33,7 @@ struct UnexplainedLossLead {
     // Where the messages are that came and went after that backup.
     enum class Log { none, raft, message };
     Log log = Log::none;
+    Timestamp logged_until = {};
 };
 
 // The backup has omitted transient messages of the queue.

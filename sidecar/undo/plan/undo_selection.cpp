@@ -182,7 +182,26 @@ private:
         name_unsearched(survey, *query_.since);
     }
 
+    // The undo of an earlier event would revive a queue that has ended routinely since.
+    void extend_routine_to_ended_queues(std::vector<RemovalEvent>& events) const {
+        const auto newest = chain_.open(chain_.ids().size() - 1);
+        std::map<QueueName, const RemovalEvent*> last_events;
+        for (const auto& event : events) {
+            if (event.object == RemovalEvent::Object::queue) {
+                auto& last = last_events[event.name];
+                last = last == nullptr || last->to < event.to ? &event : last;
+            }
+        }
+        for (auto& event : events) {
+            const bool has_ended = event.object == RemovalEvent::Object::queue &&
+                                   last_events.at(event.name)->is_routine &&
+                                   !newest->files().has_queue(event.name);
+            event.is_routine = event.is_routine || has_ended;
+        }
+    }
+
     void leave_out_routine(std::vector<RemovalEvent>& events) {
+        extend_routine_to_ended_queues(events);
         const auto had_messages = [](const RemovalEvent& event) {
             return event.is_routine && event.messages > 0U;
         };
@@ -190,10 +209,11 @@ private:
             const auto count =
                 static_cast<std::size_t>(std::ranges::count_if(events, had_messages));
             selection_.not_undone.push_back(
-                {"this leaves " + plural(count, "routine deletion", "routine deletions") +
-                     " of queues with messages, such as " + describe(*last),
+                {"this leaves " + plural(count, "event", "events") +
+                     " of queues that ended routinely with messages, such as " + describe(*last) +
+                     ". `undo --verbose` lists them",
                  last->id(),
-                 {{UndoStep::Kind::undo, event_arguments(*last)}},
+                 {},
                  false});
         }
         std::erase_if(events, [](const RemovalEvent& event) { return event.is_routine; });
@@ -314,23 +334,28 @@ private:
                 patterns_, [&](const std::string& pattern) { return matches(pattern, queue); });
         };
         auto survey = survey_removals(chain_, {since, Timestamp::max(), is_matched});
-        std::set<QueueName> queues;
+        leave_out_routine(survey.removals);
+        std::map<QueueName, RemovalEvent> queues;  // with the last event of each
         for (const auto& event : survey.removals) {
             if (event.object == RemovalEvent::Object::queue) {
-                queues.insert(event.name);
+                queues.try_emplace(event.name, event);
             }
         }
         auto accident = Timestamp::max();
-        for (const auto& queue : queues) {
+        for (const auto& [queue, last] : queues) {
             survey.unobserved.erase(queue);  // its choice has its own doubts
-            if (auto chosen = last_event_of({queue})) {
+            auto chosen = last_event_of({queue});
+            if (chosen && chosen->event.is_routine) {
+                chosen = expand(last);
+            }
+            if (chosen) {
                 accident = std::min(accident, chosen->event.from);
                 add_without_guesses(std::move(*chosen));
             }
         }
         for (const auto& pattern : patterns_) {
             if (std::ranges::none_of(queues,
-                                     [&](auto& queue) { return matches(pattern, queue); })) {
+                                     [&](auto& queue) { return matches(pattern, queue.first); })) {
                 selection_.not_undone.push_back(
                     {"no queue that matches " + pattern + " has an event since " +
                      moment_text(since) + ". Outside vhost /, use VHOST/PATTERN or --vhost"});
