@@ -47,10 +47,8 @@ private:
                    std::vector<UndoStep> remedy) {
         requested_.erase(event.name);
         std::erase(scope_.queues, event.name);
-        const bool is_routine_expiry =
-            event.is_expiry && event.messages == 0U && remedy.back().kind != UndoStep::Kind::repeat;
-        plan_.not_undone.push_back({describe(event.name) + " gets nothing: " + reason, event.id(),
-                                    std::move(remedy), !is_routine_expiry});
+        plan_.not_undone.push_back(
+            {describe(event.name) + " gets nothing: " + reason, event.id(), std::move(remedy)});
     }
 
     static UndoStep restore_as_copy(const RemovalEvent& event) {
@@ -131,14 +129,12 @@ private:
                 continue;
             }
             if (event.is_expiry && input_.selection.is_single) {
-                plan_.not_undone.push_back(
-                    {cause->text + ", so the queue will expire again", "", {}, false});
-                if (!cause->command.empty()) {
-                    plan_.not_undone.back().remedy = {lift(*cause), {UndoStep::Kind::repeat}};
-                }
+                plan_.not_undone.push_back({cause->text + ", so the queue will expire again",
+                                            "",
+                                            {lift(*cause), {UndoStep::Kind::repeat}},
+                                            false});
             } else if (cause->command.empty()) {
-                const UndoStep by_name{UndoStep::Kind::undo, event_arguments(event)};
-                leave_out(event, cause->text, {event.is_expiry ? by_name : restore_as_copy(event)});
+                leave_out(event, cause->text, {restore_as_copy(event)});
             } else {
                 by_policy.emplace_back(&event, cause->text);
                 if (auto step = lift(*cause); std::ranges::count(remedy, step) == 0) {

@@ -55,12 +55,15 @@ public:
     // When a policy is removed, one of a lower priority takes its place.
     std::optional<CauseInForce> run() {
         while (is_in_force()) {
-            if (!remove_policy(false) && !remove_policy(true)) {
+            if (remove_policy(false) || remove_policy(true)) {
+                continue;
+            }
+            if (!event_.is_expiry) {
                 add_source(key_, "an argument of the queue",
                            threatening_setting(event_, settings()));
                 cause_.command.clear();
-                break;
             }
+            break;
         }
         return cause_.sources.empty() ? std::nullopt : std::optional(cause_);
     }

@@ -18,8 +18,9 @@ struct CauseInForce {
 };
 
 // `event` is an Episode::whole. `live` has the queue and the policies, as they will be when the
-// messages are delivered. A deletion has a cause if it is marked as an expiry, and `expires` still
-// applies. The delivery limit and a message's own TTL are never reported: they start again.
+// messages are delivered. A deletion has a cause if it is marked as an expiry, and a policy still
+// sets `expires`. The delivery limit, a message's own TTL and a queue's own expiry are never
+// reported: they start again.
 std::optional<CauseInForce> find_cause_in_force(const RemovalEvent& event,
                                                 const DefinitionSet& live);
 
