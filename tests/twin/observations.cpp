@@ -48,7 +48,11 @@ constexpr const char* footprint_query = R"(
                  end,
     [garbage_collect(Pid) || Pid <- processes(), not IsOfPlugin(Pid)],
     [{_, Binaries}, {_, Total}] = erlang:memory([binary, total]),
-    {Binaries, Total, erlang:system_info(process_count),
+    %% RabbitMQ's own write cache keeps up to a file of messages, depending on its timing.
+    Cached = lists:sum([erlang:external_size(ets:tab2list(Table))
+                        || Table <- ets:all(),
+                           ets:info(Table, name) =:= rabbit_msg_store_cur_file]),
+    {max(0, Binaries - Cached), Total - Cached, erlang:system_info(process_count),
      length(rabbit_amqqueue:list_local_names())}.)";
 
 }  // namespace
