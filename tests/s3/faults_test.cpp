@@ -31,6 +31,13 @@ TEST_CASE("what may pass is tried again") {
     }
 }
 
+TEST_CASE("an upload that was damaged on its way is repeated") {
+    const StandIn server(
+        in_turn({refusal(400, "BadDigest"), refusal(400, "ClientDisconnect"), stored()}));
+    open_s3_store(place_of(server))->put("a", "content");
+    CHECK(server.requests().size() == 3);
+}
+
 TEST_CASE("a connection is used again, and a new one made when it was closed") {
     bool close_it = false;
     const StandIn server([&](const StandInRequest&) {

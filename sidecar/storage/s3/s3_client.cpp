@@ -94,9 +94,10 @@ std::optional<S3Client::Complaint> S3Client::complaint_in(const S3Request& reque
 }
 
 bool S3Client::may_pass(const HttpAnswer& answer, const Complaint& complaint) {
-    static constexpr std::array<std::string_view, 6> codes{"InternalError",  "OperationAborted",
-                                                           "RequestTimeout", "ServiceUnavailable",
-                                                           "SlowDown",       "TooManyRequests"};
+    // The first two mean that an upload was damaged or cut off on its way.
+    static constexpr std::array<std::string_view, 8> codes{
+        "BadDigest",      "ClientDisconnect",   "InternalError", "OperationAborted",
+        "RequestTimeout", "ServiceUnavailable", "SlowDown",      "TooManyRequests"};
     return is_transient_status(answer.status) ||
            std::find(codes.begin(), codes.end(), complaint.code) != codes.end();
 }
