@@ -86,11 +86,19 @@ TEST_CASE("what will not get better is not tried again, and is said plainly") {
     CHECK_THAT(error_with(refusal(403, "SignatureDoesNotMatch")),
                Contains("Check the secret access key"));
     CHECK_THAT(error_with(refusal(404, "NoSuchBucket")), Contains("Create the bucket"));
+    CHECK_THAT(error_with(refusal(403, "SecondLevelDomainForbidden")),
+               Contains("path-style") && !Contains("bucket permissions"));
     CHECK_THAT(error_with({.status = 403, .body = "<html>no"}), Contains("(403)"));
 
     StandInAnswer late = refusal(403, "RequestTimeTooSkewed");
     late.headers["Date"] = http_date(std::time(nullptr) + 20 * 60);
     CHECK_THAT(error_with(late), Contains("is 20 minutes behind the object storage's clock"));
+}
+
+TEST_CASE("an endpoint that includes the bucket is named as the cause") {
+    const StandIn server(in_turn({refusal(404, "NoSuchKey")}));
+    CHECK_THAT(error_of([&] { open_s3_store(place_of(server))->list(""); }),
+               Contains("include the bucket's name"));
 }
 
 TEST_CASE("the time for tries is limited, and they can be interrupted") {

@@ -44,6 +44,14 @@ std::string refusal_hint(const S3Place& place, const S3Request& request, unsigne
     if (place.dialect.access_hint != nullptr && (status == 401 || status == 403)) {
         return place.dialect.access_hint;
     }
+    // Those of Alibaba and Tencent.
+    if (code == "SecondLevelDomainForbidden" || code == "PathStyleDomainForbidden") {
+        return "This provider rejects path-style URLs. Set " +
+               setting_name(place.config.role(), "path_style") + " to `virtual`.";
+    }
+    if (code == "NoSuchKey" && request.is_bucket) {
+        return "The endpoint seems to include the bucket's name. Remove that from the endpoint.";
+    }
     const std::map<std::string, std::string> hints{
         {"AllAccessDisabled", "The storage account is disabled."},
         {"AuthorizationHeaderMalformed",
