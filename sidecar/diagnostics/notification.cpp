@@ -34,6 +34,20 @@ std::string read_notification_url(const std::string& setting) {
     return std::string(trimmed(read_optional_file(setting).value_or(""), " \t\r\n"));
 }
 
+// A self-hosted Healthchecks may have any path before /ping/UUID.
+bool has_ping_path(std::string_view path) {
+    constexpr std::string_view ping = "/ping/";
+    constexpr std::size_t uuid_size = 36;
+    const auto at = path.find(ping);
+    if (at == path.npos) {
+        return false;
+    }
+    const auto id = path.substr(at + ping.size(), uuid_size);
+    const bool is_uuid =
+        id.size() == uuid_size && id.find_first_not_of("0123456789abcdef-") == id.npos;
+    return at == 0 || is_uuid;
+}
+
 // Healthchecks and Uptime Kuma ignore the body, and would take a failure for a heartbeat if the URL
 // were used as they display it.
 HttpRequest notification_request(std::string address, const Json& event) {
@@ -51,7 +65,7 @@ HttpRequest notification_request(std::string address, const Json& event) {
     auto& target = request.url.target;
     const auto path = target.substr(0, target.find('?'));
     const bool is_kuma = path.find("/api/push/") != path.npos;
-    const bool is_healthchecks = url->host == "hc-ping.com" || path.starts_with("/ping/");
+    const bool is_healthchecks = url->host == "hc-ping.com" || has_ping_path(path);
     if (has_failed && !has_code && !has_status) {
         if (is_kuma) {
             target = path + "?status=down&msg=" +
@@ -158,9 +172,15 @@ void deliver_notification(const HttpRequest& request) {
 
 void post_event(const std::string& setting, Json event) {
     auto request = notification_request(read_notification_url(setting), event);
-    if (const auto& target = request.url.target;
-        target.find("/triggers/manual/", target.find("/workflows/")) != target.npos) {
+    const auto& target = request.url.target;
+    const bool is_teams =
+        target.find("/triggers/manual/", target.find("/workflows/")) != target.npos;
+    const bool is_google_chat =
+        target.starts_with("/v1/spaces/") && target.find("/messages") != target.npos;
+    if (is_teams) {
         add_teams_card(event);
+    } else if (is_google_chat) {
+        event = Json{{"text", event.at("text")}};  // it rejects unknown fields
     }
     const auto body = to_line(event);
     if (request.method == "POST") {

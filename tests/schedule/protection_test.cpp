@@ -281,6 +281,8 @@ struct WatchedNode {
         set(broker, "notify_url", '"' + (files / "url").string() + '"');
         for (const auto& [path, line] :
              {std::pair{"/ping/s3cret?a=1", "POST /ping/s3cret/fail?a=1"},
+              {"/checks/ping/5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278",
+               "POST /checks/ping/5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278/fail"},
               {"/api/push/s3cret?status=up&msg=OK",
                "GET /api/push/s3cret?status=down&msg=the%20hook"}}) {
             write_file(files / "url", webhook.origin() + path + '\n');
@@ -288,6 +290,9 @@ struct WatchedNode {
             const auto request = webhook.next();
             CHECK_THAT(request.method + ' ' + request.target, StartsWith(line));
         }
+        write_file(files / "url", webhook.origin() + "/v1/spaces/A/messages?key=s3cret");
+        fail_once();
+        CHECK_THAT(webhook.next().body, StartsWith(R"({"text":)") && !Contains("outcome"));
         write_file(files / "url", webhook.origin() + "/ping/unknown");
         fail_once();
         webhook.next();
