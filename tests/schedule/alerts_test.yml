@@ -135,6 +135,16 @@ tests:
           - {labels: '{alertname="RabbitMQBackupRepositoryUnreadable", rabbitmq_node="rabbit@a"}', value: 1}
           - {labels: '{alertname="RabbitMQBackupTakesTooLong", rabbitmq_node="rabbit@a"}', value: 1}
 
+  - name: a backup that is running at the first scrape
+    interval: 1m
+    input_series:
+      - {series: 'rabbitmq_identity_info{instance="a", rabbitmq_cluster="shop", rabbitmq_node="rabbit@a"}', values: 1+0x3}
+      - {series: 'rabbitmq_hot_backup_running{instance="a", kind="backup"}', values: 1+0x3}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 2m
+        exp_samples: []
+
   - name: a message log that is healthy, and then overflows
     interval: 5m
     input_series:

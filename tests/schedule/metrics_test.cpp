@@ -136,6 +136,7 @@ void expect_verified_then_damaged_backup(const Monitored& monitored) {
     CHECK(value(before, "completed_total", R"({kind="backup"})") == 0);
     CHECK(value(before, "running", R"({kind="backup"})") == 0);
     CHECK(value(before, "failures_total", R"({kind="backup",reason="failed"})") == 0);
+    CHECK(value(before, "failures_total", R"({kind="prune",reason="locked"})") == 0);
     // What is not known is not zero.
     CHECK_FALSE(before.contains(prefix + "last_success_timestamp_seconds"));
     monitored.expect("copy_configured", "", 0);

@@ -217,6 +217,7 @@ spec:
           expr: |
             (
               min_over_time(rabbitmq_hot_backup_running{kind="backup"}[6h]) == 1
+              and rabbitmq_hot_backup_running{kind="backup"} offset 6h
               unless increase(rabbitmq_hot_backup_completed_total{kind="backup"}[6h]) > 0
             )
             * on (instance) group_left (rabbitmq_cluster, rabbitmq_node) instance:rabbitmq_node:info

@@ -174,14 +174,10 @@ jobs(#{done := Done, failures := Failures, pauses := Pauses, running := Running,
 -spec no_failures() -> map().
 %% A counter that appears with its first failure never rises, as Prometheus sees it.
 no_failures() ->
-    maps:from_list([{{Job, Reason}, 0}
-                    || {Job, Reasons} <- [{backup, [failed, busy, stalled, hook, space, skipped]},
-                                          {verify, [failed, damaged]},
-                                          {drill, [failed, damaged, not_found, skipped]},
-                                          {restore, [failed]},
-                                          {prune, [failed, busy]},
-                                          {copy, [failed, damaged, not_found, locked, stalled]}],
-                       Reason <- Reasons]).
+    Reasons = [failed, busy, locked, unsupported, mismatch, stalled, usage, damaged, not_found,
+               protected, hook, space, skipped],
+    maps:from_list([{{Job, Reason}, 0} || Job <- [backup, verify, drill, restore, prune, copy],
+                                          Reason <- Reasons]).
 
 -spec repository(rabbit_hot_backup_monitor:metrics()) -> [family()].
 repository(#{repository := #{backups := Backups, protected := Protected, unreadable := Unreadable,
