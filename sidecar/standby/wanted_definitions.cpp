@@ -163,8 +163,9 @@ private:
     }
 
     void adapt_queue(const DefinitionKey& key, Definition& queue) {
+        const bool is_quorum = will_be_quorum(queue, wishes_.quorum);
         const auto refused = drop_settings(queue, [&](const std::string& name) {
-            return rules_.refused_arguments.contains(name);
+            return rules_.refuses_argument(name, is_quorum);
         });
         if (!refused.empty()) {
             notice(key, "without " + refused + ", which " + rules_.rabbitmq + " refuses");

@@ -284,6 +284,22 @@ TEST_CASE("a queue is declared without the arguments that the target refuses") {
     CHECK(compare(backup, target, "q")[1] == "same queue q");
 }
 
+TEST_CASE("from RabbitMQ 4.3.2, only a quorum queue keeps its consumer timeout") {
+    const auto is_dropped = [](const std::string& type, hot_backup::RabbitmqVersion version) {
+        auto target_rules = rules;
+        target_rules.version = version;
+        Builder backup;
+        backup.queue("q", type, {{"x-consumer-timeout", 7'200'000}});
+        const auto lines =
+            lines_of(compare_definitions(backup.set, {}, {{{"v", "q"}, {"v", "q"}}}, target_rules));
+        return lines.at(1).find("without x-consumer-timeout") != std::string::npos;
+    };
+    CHECK(is_dropped("classic", {4, 3, 2}));
+    CHECK(is_dropped("stream", {4, 3, 2}));
+    CHECK_FALSE(is_dropped("quorum", {4, 3, 2}));
+    CHECK_FALSE(is_dropped("classic", {4, 3, 1}));
+}
+
 TEST_CASE("what was mirrored may have become a quorum queue") {
     Builder backup;
     Builder target;

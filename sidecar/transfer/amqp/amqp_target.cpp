@@ -79,7 +79,8 @@ public:
         rules.rabbitmq = "RabbitMQ " + identity_.rabbitmq_version;
         rules.exchange_types = exchange_types_;
         rules.only_amqp = true;
-        if (RabbitmqVersion::of(identity_.rabbitmq_version) >= RabbitmqVersion{4, 3, 0}) {
+        rules.version = RabbitmqVersion::of(identity_.rabbitmq_version);
+        if (rules.version >= RabbitmqVersion{4, 3, 0}) {
             rules.refused_arguments = {"x-queue-master-locator", "x-queue-version"};
         }
         // Those of classic queues that quorum queues have too, from RabbitMQ 3.10 on.
@@ -246,8 +247,9 @@ private:
     Definition compared_queue(Definition ours, const std::string& name,
                               const DefinitionRules& rules) {
         rename_queue(ours.declaration, name);
+        const bool is_quorum = queue_type_of(ours) == QueueType::quorum;
         leave_out(ours.declaration,
-                  [&](const std::string& key) { return rules.refused_arguments.contains(key); });
+                  [&](const std::string& key) { return rules.refuses_argument(key, is_quorum); });
         auto theirs = compared(std::move(ours));
         if (const auto type = current_type_in(theirs.verdict->detail)) {
             theirs.text["type"] = queue_type_name(*type);

@@ -53,6 +53,11 @@ std::string drop_settings(Definition& definition,
     return joined(names, ", ");
 }
 
+bool will_be_quorum(const Definition& queue, bool converts) {
+    const auto type = queue_type_of(queue);
+    return type == QueueType::quorum || (converts && type == QueueType::classic);
+}
+
 bool is_obsolete_key(const std::string& key) {
     return key.starts_with("ha-") || key.starts_with("max-in-memory-") ||
            key == "queue-master-locator" || key == "queue-mode" || key == "queue-version";

@@ -17,6 +17,9 @@ std::string drop_settings(Definition& definition,
 // Policy keys of features that RabbitMQ has removed. Any other unknown key is a plugin's.
 bool is_obsolete_key(const std::string& key);
 
+// `converts`: classic queues become quorum queues.
+bool will_be_quorum(const Definition& queue, bool converts);
+
 // Adapts a classic queue, a policy or a vhost for --queue-type quorum. Returns what the operator
 // should know of the change; empty if there is nothing.
 std::string convert_to_quorum(const DefinitionKey& key, Definition& definition,

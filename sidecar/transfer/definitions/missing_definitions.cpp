@@ -199,8 +199,9 @@ private:
 
     void queue(const QueueMove& move) {
         auto adapted = backup_.at(queue_key(move.from));
+        const bool is_quorum = will_be_quorum(adapted, wishes_.quorum);
         const auto refused = drop_settings(adapted, [&](const std::string& key) {
-            return rules_.refused_arguments.contains(key);
+            return rules_.refuses_argument(key, is_quorum);
         });
         auto isolated = adapted;
         const auto lossy = is_isolated(move) ? drop_lossy_arguments(isolated) : "";

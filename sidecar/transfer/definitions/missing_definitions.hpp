@@ -8,6 +8,7 @@
 // policy that would also change an existing queue or exchange is withheld.
 #pragma once
 
+#include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/definitions/policy_matching.hpp"
 #include "sidecar/transfer/definitions/definition_reversal.hpp"
 
@@ -68,6 +69,13 @@ struct DefinitionRules {
     bool only_amqp = false;                   // it can neither declare policies nor list bindings
     bool has_default_queue_type = true;       // for each vhost
     bool takes_non_durable_exchanges = true;  // plugins up to 1.3.0 cannot declare them
+    std::optional<RabbitmqVersion> version = {};
+
+    bool refuses_argument(const std::string& name, bool is_quorum) const {
+        const bool is_only_for_quorum =
+            name == "x-consumer-timeout" && version >= RabbitmqVersion{4, 3, 2};
+        return refused_arguments.contains(name) || (is_only_for_quorum && !is_quorum);
+    }
 };
 
 // What is wanted besides what the queues need.

@@ -31,14 +31,16 @@ DefinitionRules PluginTarget::definition_rules() {
         const auto all = fields.texts(key);
         return std::set<std::string>(all.begin(), all.end());
     };
+    const auto version = RabbitmqVersion::of(broker_.identity().rabbitmq_version);
     return {"RabbitMQ " + broker_.identity().rabbitmq_version,
             names("policy_keys"),
             names("refused_arguments"),
             names("exchange_types"),
             names("quorum_arguments"),
             false,
-            RabbitmqVersion::of(broker_.identity().rabbitmq_version) >= RabbitmqVersion{3, 12, 0},
-            fields.find("non_durable_exchanges") != nullptr};
+            version >= RabbitmqVersion{3, 12, 0},
+            fields.find("non_durable_exchanges") != nullptr,
+            version};
 }
 
 std::vector<Refusal> PluginTarget::declare(const std::vector<erlang::Term>& declarations) {
