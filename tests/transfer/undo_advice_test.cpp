@@ -200,10 +200,13 @@ TEST_CASE("undo and a restore of latest name the backups of an earlier host name
 
     const auto answer = type(renamed, "undo orders", 1);
     CHECK_THAT(answer, Contains(node().node()));
-    CHECK_THAT(type(renamed, "restore latest --everything --into " + renamed.node(), 0),
+    const auto recovery = "restore latest --everything --into " + renamed.node();
+    CHECK_THAT(type(renamed, recovery, 2), Contains("ambiguous") && Contains(id));
+    CHECK_THAT(type(renamed, "restore latest --queue orders --into " + renamed.node(), 0),
                Contains(id));
     type(renamed, without_dry_run(suggestion(answer)), 0);
     CHECK(client.queue_length("orders") == 3);
+    type(renamed, recovery + " --dry-run", 0);
 
     // A broker that is still backed up only shares the repository.
     back_up(node());

@@ -1,6 +1,7 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/confirmation.hpp"
+#include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/cli/restore/restore_command.hpp"
 #include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/suggested_command.hpp"
@@ -11,6 +12,7 @@
 #include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/repository/format/log_pattern.hpp"
 #include "sidecar/transfer/restore/overdue.hpp"
+#include "sidecar/undo/plan/restore_leads.hpp"
 
 #include <algorithm>
 
@@ -86,6 +88,18 @@ void suggest_earlier_backups(const RestoreArguments& arguments, const RestoreRes
     }
 }
 
+// The recovery command that `setup` prints runs on a new machine, which may have been backed up.
+void reject_restore_of_replacement(const RestoreArguments& arguments, const BackupOrigin& chosen,
+                                   const RestoreEnvironment& environment, Output& output) {
+    const auto& wanted = arguments.backup;
+    const bool is_recovery = arguments.request.scope.definitions.everything && wanted.is_latest() &&
+                             !wanted.has_criteria() && wanted.source.empty();
+    if (const auto replaced =
+            is_recovery ? find_replaced_broker(chosen, environment) : std::nullopt) {
+        throw ambiguous_choice({&*replaced, &chosen}, output);
+    }
+}
+
 RestoreResult restore_with_advice(const RestoreArguments& arguments, const RestoreRequest& request,
                                   const RestoreEnvironment& environment, RestorePrinter& printer) {
     const auto earlier = [&] {
@@ -124,8 +138,10 @@ ExitCode restore_into_command(const RestoreArguments& arguments, Output& output)
         const auto suffice = [&](const BackupSet& backup) {
             return arguments.overdue || has_parts_for_restore(backup, request, environment);
         };
-        return choose_backup_to_restore(repository, arguments.backup, destination, output,
-                                        {environment.repositories, suffice});
+        auto chosen = choose_backup_to_restore(repository, arguments.backup, destination, output,
+                                               {environment.repositories, suffice});
+        reject_restore_of_replacement(arguments, chosen, environment, output);
+        return chosen;
     };
     environment.choose_period = [&] {
         return choose_period(repository, limits, arguments.backup.source, destination, output);

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/repository/lineage/timeline.hpp"
+#include "sidecar/transfer/restore/receipts.hpp"
 #include "sidecar/undo/plan/event_choice.hpp"
 
 #include <algorithm>
@@ -49,6 +50,29 @@ std::optional<MessagesLead> find_messages_lead(BackupChain& chain, const RecentP
 }
 
 }  // namespace
+
+std::optional<BackupOrigin> find_replaced_broker(const BackupOrigin& chosen,
+                                                 const RestoreEnvironment& environment) {
+    const auto& repositories = environment.repositories;
+    const auto former = find_former_data(read_origins(repositories.front()).readable, chosen.id);
+    if (!former) {
+        return std::nullopt;
+    }
+    const auto target = environment.connect();
+    const bool is_own = !chosen.identity.empty() && chosen.identity == target->identity().data.id;
+    if (!is_own || target->plugin() == nullptr) {
+        return std::nullopt;
+    }
+    // A receipt does not name its backup, so one for any of that broker's queues counts.
+    const Receipts receipts(*target->plugin());
+    BackupChain chain(repositories, {former->last_backup.id},
+                      [](std::uint64_t) { throw_if_interrupted(); });
+    const auto backup = chain.open(0);
+    const bool was_restored =
+        std::ranges::any_of(backup->files().definitions(),
+                            [&](const auto& queue) { return !receipts.of(queue.first).empty(); });
+    return was_restored ? std::nullopt : std::optional(former->last_backup);
+}
 
 RestoreLeads find_restore_leads(const ChosenForRestore& chosen, const TransferPlan& plan,
                                 const RestoreEnvironment& environment) try {

@@ -20,6 +20,11 @@ struct RestoreLeads {
     std::optional<FormerDataLead> former_data;
 };
 
+// If `chosen` is a backup of the target itself, and the target has replaced another broker without
+// having been restored from it: that broker's last backup.
+std::optional<BackupOrigin> find_replaced_broker(const BackupOrigin& chosen,
+                                                 const RestoreEnvironment& environment);
+
 // `plan` is that of the restore. If the search fails, there are no leads.
 RestoreLeads find_restore_leads(const ChosenForRestore& chosen, const TransferPlan& plan,
                                 const RestoreEnvironment& environment);
