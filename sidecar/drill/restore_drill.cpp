@@ -55,6 +55,20 @@ void check_lifecycles(const BackupSet& backup, const std::function<void()>& inte
     }
 }
 
+// RabbitMQ 4 records the cluster's tags, and gives each vhost a default queue type.
+bool is_added_by_upgrade(const Difference& difference) {
+    if (difference.expected.is_null()) {
+        return difference.vhost.empty() && difference.name == "cluster_tags";
+    }
+    const auto is_default_type = [](const Json& change) {
+        const auto path = change.at("path").get<std::string>();
+        return change.at("op") != "remove" && path.ends_with("/default_queue_type") &&
+               change.at("value") == "classic";
+    };
+    return difference.kind == "vhost" &&
+           std::ranges::all_of(Json::diff(difference.expected, difference.found), is_default_type);
+}
+
 // Collects what the checks report. A count that proves nothing is held back, since the comparison
 // of the queue's contents may decide the matter.
 class DrillVerdicts {
@@ -163,8 +177,14 @@ DrillReport hold_drill(const BackupSet& original, const SandboxOptions& options,
         Snapshot in_backup(stored, SnapshotIndex::scan(stored));
         BrokerSnapshot live(brokers.first());
         Snapshot in_broker(live, SnapshotIndex::scan(live));
-        drill.definitions =
-            find_definition_differences(in_backup, in_broker, backup.rabbitmq_version, count);
+        const bool is_upgrade = options.rabbitmq.version != backup.rabbitmq_version;
+        const auto count_definition = [&](Difference found) {
+            if (!is_upgrade || !is_added_by_upgrade(found)) {
+                count(std::move(found));
+            }
+        };
+        drill.definitions = find_definition_differences(in_backup, in_broker,
+                                                        backup.rabbitmq_version, count_definition);
         read_counts(backup, in_backup, expected);
         drill.skipped = in_backup.skipped();
         drill.queues = find_queue_differences(expected, served, count);
