@@ -93,7 +93,16 @@ UndoLogPlan plan_undo_log(const std::vector<MemberSettings>& members, bool is_wa
                         "Setup keeps existing settings. Omit the option, or run `rabbitmqctl "
                         "set_hot_backup undo_log false` first.");
         }
-        return without_undo_log("you declined it (--no-undo-log)");
+        auto declined = without_undo_log("you declined it (--no-undo-log)");
+        const auto is_declined = [](const MemberSettings& member) {
+            return chosen_on(member, "undo_log") == "false";
+        };
+        // The setting keeps a later run from turning it on.
+        if (std::ranges::all_of(members, &MemberSettings::knows_undo_log) &&
+            std::ranges::none_of(members, is_declined)) {
+            declined.changes["undo_log"] = "false";
+        }
+        return declined;
     }
     for (const auto& member : members) {
         if (const auto obstacle = undo_log_obstacle(member); !obstacle.empty()) {

@@ -66,6 +66,8 @@ TEST_CASE("setup turns on the undo log only if every member can run it") {
         CHECK(plan.changes == row.changes);
         CHECK_THAT(plan.note, Contains(row.note));
     }
+    CHECK(plan_undo_log({roomy}, false).changes == SettingValues{{"undo_log", "false"}});
+    roomy.chosen = {{"undo_log", "false"}};
     CHECK(plan_undo_log({roomy}, false).changes.empty());
     roomy.chosen = on_with("1GB");
     CHECK(plan_undo_log({roomy}, true).changes.empty());

@@ -94,8 +94,8 @@ struct NewBroker {
         CHECK(plan["set"].contains("undo_log") == has_undo_log());
         CHECK_THAT(plan["notes"].dump(),
                    Catch::Contains(has_undo_log() ? "Purged messages stay" : "older than 3.13"));
-        CHECK_FALSE(summary_of(broker, {"setup", "--no-undo-log", "--dry-run"})["set"].contains(
-            "undo_log"));
+        CHECK(summary_of(broker, {"setup", "--no-undo-log", "--dry-run"})["set"]["undo_log"] ==
+              "false");
         CHECK_THAT(run_on(broker, {"check"}).output, Catch::Contains("hot_backup.undo_log is off"));
 
         // This rule has never been applied.
