@@ -55,6 +55,15 @@ constexpr const char* footprint_query = R"(
     {max(0, Binaries - Cached), Total - Cached, erlang:system_info(process_count),
      length(rabbit_amqqueue:list_local_names())}.)";
 
+// If a node that joins by peer discovery stops Mnesia just after a schema transaction, Mnesia's own
+// coordinator may fail. That is before any plugin starts.
+std::string without_mnesia_race(std::string log) {
+    constexpr std::string_view heading = "Error in process";
+    const auto coordinator = log.find("{mnesia_schema,schema_coordinator,");
+    const auto report = coordinator == log.npos ? log.npos : log.rfind(heading, coordinator);
+    return report == log.npos ? log : log.erase(report, heading.size());
+}
+
 }  // namespace
 
 Facts state_of(const harness::Broker& node) {
@@ -71,7 +80,7 @@ Facts incidents_of(const harness::Broker& node) {
     static const std::regex incident(R"(\w+ resource limit alarm set|initial call: [\w:]+)"
                                      R"(|Error in process|Restarting crashed queue)");
     Facts found;
-    std::istringstream lines(node.log());
+    std::istringstream lines(without_mnesia_race(node.log()));
     for (std::string line; std::getline(lines, line);) {
         std::smatch match;
         if (line.find("[info]") == std::string::npos && std::regex_search(line, match, incident)) {

@@ -50,7 +50,9 @@ std::vector<Procedure> other_procedures() {
          .erases_node = true,
          .stages = {{{on_second("stop_app"), forget_second, on_second("reset"),
                       on_second("join_cluster first@localhost"), on_second("start_app")}}}},
+        // Even without the plugin, `revive` does not restart the only member of a quorum queue.
         {.name = "maintenance mode",
+         .allows_quorum_queues = false,
          .stages = {{{{Node::second, "rabbitmq-upgrade drain"},
                       {Node::second, "rabbitmq-upgrade revive"}}}}},
         {.name = "restart in maintenance mode",

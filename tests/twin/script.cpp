@@ -150,6 +150,11 @@ Script random_traffic(std::uint32_t seed, const Procedure& procedure) {
     Script script{.name = procedure.name + ", seed " + std::to_string(seed),
                   .node = procedure.node};
     author.add_queues(script);
+    for (auto& queue : script.queues) {
+        if (queue.kind == QueueKind::quorum && !procedure.allows_quorum_queues) {
+            queue.kind = QueueKind::classic;
+        }
+    }
     script.acts.push_back(author.traffic(script));
     if (procedure.erases_node) {
         script.acts.push_back(Author::ending(script));

@@ -111,6 +111,7 @@ struct Procedure {
     std::string name;
     Node node = Node::second;  // the one that it affects
     bool erases_node = false;
+    bool allows_quorum_queues = true;
     std::vector<Administer> stages;
 };
 

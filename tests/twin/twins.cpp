@@ -116,6 +116,7 @@ void Twins::compare(const Script& script, std::chrono::seconds patience) {
     for (std::size_t number = 0; number < script.acts.size(); ++number) {
         INFO(script.name << ", act " << number + 1);
         const auto expected = plain_player.play(script.acts[number]);
+        INFO("the twin without the plugin has played it");
         const auto plain_binaries = footprint_of(plain_node).binaries;
         const auto found = protected_player.play(script.acts[number]);
         const auto binaries_under_load = footprint_of(protected_node).binaries - plain_binaries;
