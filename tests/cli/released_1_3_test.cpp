@@ -11,6 +11,11 @@
 //   node      two encrypted backups, with a purge, a deletion and a length limit of each type
 //   beside    the files beside the data directory, including the secrets that `setup` stored
 //   expected  what `undo` listed
+//
+// habits.tar.xz has what the next version added, from RabbitMQ 3.13.7 with Mnesia. The queue
+// `basket` is bound to the non-durable exchange `bus`. Between its two backups, it was deleted with
+// five messages, of which a client held two.
+#include "sidecar/definitions/definition_set.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/undo/events/removal_search.hpp"
 #include "tests/cli/released.hpp"
@@ -148,6 +153,25 @@ TEST_CASE_METHOD(NodeSample, "the encrypted undo log of version 1.3.0 yields eve
                       [](std::uint64_t) {});
     CHECK(removed_bodies(chain) ==
           numbered_bodies({{".purged", 50}, {".deleted", 50}, {".limited", 41}}, 4));
+}
+
+TEST_CASE("a sample has a non-durable exchange, and the messages held at a deletion") {
+    const cli_test::Released sample("habits", "habits");
+    std::vector<Repository> repositories;
+    repositories.push_back(Repository::open(posix_file_system(), sample.path()));
+    BackupChain chain(repositories, repositories.front().list(), [](std::uint64_t) {});
+
+    const auto first = chain.open(0);
+    auto metadata = first->files().metadata();
+    const auto definitions = read_definitions(metadata, "3.13.7", {.vhosts = {"/"}});
+    CHECK(is_non_durable(definitions, {Category::exchanges, "/", "bus"}));
+    CHECK(std::ranges::distance(in_category(definitions, Category::bindings)) == 1);
+
+    const auto events = QueueRemovalSearch(chain, {"/", "basket"}).before(1).removals;
+    REQUIRE(events.size() == 1);
+    const auto messages = events.front().locate();
+    CHECK(messages.count == 5);
+    CHECK(messages.held.count == 2);
 }
 
 }  // namespace released_1_3_cases
