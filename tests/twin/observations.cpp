@@ -48,12 +48,14 @@ constexpr const char* footprint_query = R"(
                  end,
     [garbage_collect(Pid) || Pid <- processes(), not IsOfPlugin(Pid)],
     [{_, Binaries}, {_, Total}] = erlang:memory([binary, total]),
-    %% RabbitMQ's own write cache keeps up to a file of messages, depending on its timing.
     Cached = lists:sum([erlang:external_size(ets:tab2list(Table))
                         || Table <- ets:all(),
                            ets:info(Table, name) =:= rabbit_msg_store_cur_file]),
-    {max(0, Binaries - Cached), Total - Cached, erlang:system_info(process_count),
-     length(rabbit_amqqueue:list_local_names())}.)";
+    %% From the statistics, because a request would wake the queue and its tap.
+    InQueues = lists:sum([Bytes || {_, Metrics, 0} <- ets:tab2list(queue_metrics),
+                                   {message_bytes_ram, Bytes} <- Metrics, is_integer(Bytes)]),
+    {Binaries, Total, erlang:system_info(process_count),
+     length(rabbit_amqqueue:list_local_names()), Cached + InQueues}.)";
 
 // If a node that joins by peer discovery stops Mnesia just after a schema transaction, Mnesia's own
 // coordinator may fail. That is before any plugin starts.
@@ -99,7 +101,8 @@ Footprint footprint_of(const harness::Broker& node) {
             .memory = figure(1),
             .processes = figure(2),
             .programs = std::ssize(harness::descendants(node.pid())),
-            .queues = figure(3)};
+            .queues = figure(3),
+            .messages = figure(4)};
 }
 
 std::string largest_holders_of(const harness::Broker& node) {

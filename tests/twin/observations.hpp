@@ -24,6 +24,8 @@ struct Footprint {
     std::int64_t processes = 0;
     std::int64_t programs = 0;  // processes of the operating system below the VM
     std::int64_t queues = 0;
+    // Bytes in RabbitMQ's own queues and write cache. They depend on its timing.
+    std::int64_t messages = 0;
 };
 
 // It first collects the garbage of RabbitMQ's processes. That of the plugin's counts.

@@ -155,8 +155,10 @@ void Twins::compare_idle_footprint(Node node, std::chrono::seconds patience) con
     give_time(patience, [&] {
         const auto found = footprint_of(protected_.at(node));
         const auto expected = footprint_of(plain_.at(node));
-        extra = {found.binaries - expected.binaries, found.memory - expected.memory,
-                 found.processes - expected.processes, found.programs - expected.programs};
+        const auto of_rabbitmq = std::max<std::int64_t>(0, found.messages - expected.messages);
+        extra = {found.binaries - expected.binaries - of_rabbitmq,
+                 found.memory - expected.memory - of_rabbitmq, found.processes - expected.processes,
+                 found.programs - expected.programs};
         allowed_memory = idle_memory + expected.queues * idle_memory_per_queue;
         return extra.binaries <= idle_binaries && extra.memory <= allowed_memory &&
                extra.processes <= idle_processes && extra.programs <= idle_programs;
