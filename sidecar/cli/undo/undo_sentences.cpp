@@ -79,8 +79,8 @@ std::string delivery_in_prose(const UndoSelection& selection, const UndoResult& 
 }
 
 std::string held_in_prose(const UndoResult& result) {
-    const auto text = "Consumers held " + messages_in_prose(result.unacknowledged) +
-                      " at the deletion, and may have processed them.";
+    auto text = "Consumers held " + messages_in_prose(result.unacknowledged) +
+                " at the deletion, and may have processed them.";
     if (result.redelivered == 0) {
         return text;
     }
