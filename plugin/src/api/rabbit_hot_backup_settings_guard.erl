@@ -132,7 +132,7 @@ follow_migration(#{store := {mnesia, _} = Mnesia} = State) ->
     case rabbit_hot_backup_compat:store_fingerprint() of
         {khepri, _} = Khepri ->
             ok = rabbit_hot_backup_approval:save_if_missing(),
-            %% A spool that is not passed on starts anew at the next boot, which reports a gap.
+            %% If this fails, the next boot creates a new spool and reports a gap.
             _ = rabbit_hot_backup_spool_files:attempt(
                   fun() -> rabbit_hot_backup_spool_files:change_store(Mnesia, Khepri) end),
             State#{store := Khepri};

@@ -312,7 +312,8 @@ spool_need(#state{gap_due_at = GapDue}) ->
 -spec drain_spool(half_full | gap, #state{}) -> #state{}.
 %% The spools of a cluster fill at the same time and one backup drains them all, so the nodes take turns.
 drain_spool(Need, #state{spool_due_at = none} = State) ->
-    drain_spool(Need, State#state{spool_due_at = now_ms() + ?LOOK * length([Node || Node <- nodes(), Node < node()])});
+    EarlierNodes = length([Node || Node <- nodes(), Node < node()]),
+    drain_spool(Need, State#state{spool_due_at = now_ms() + ?LOOK * EarlierNodes});
 drain_spool(Need, #state{spool_due_at = Due, runs = Runs} = State) ->
     case now_ms() >= Due andalso not is_map_key(backup, Runs) andalso rabbit_hot_backup_jobs:running_in(backup) of
         none when Need =:= half_full ->
