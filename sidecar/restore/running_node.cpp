@@ -1,11 +1,11 @@
 #include "sidecar/restore/running_node.hpp"
 
+#include "sidecar/base/file_user.hpp"
 #include "sidecar/base/process_identity.hpp"
 #include "sidecar/base/sleep.hpp"
 #include "sidecar/storage/noatime_read.hpp"
 
 #include <fcntl.h>
-#include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -60,29 +60,18 @@ bool is_inspection_denied(pid_t pid) {
 }
 
 // A container's root lacks CAP_SYS_PTRACE, but may act as the owner of a process, who needs none.
-// This affects only the calling thread.
 class ProcessOwnerScope {
 public:
     explicit ProcessOwnerScope(pid_t pid) {
         struct stat status {};
-        is_changed_ = ::geteuid() == 0 && is_inspection_denied(pid) &&
-                      ::stat(process_directory(pid).c_str(), &status) == 0;
-        if (is_changed_) {
-            ::setfsgid(status.st_gid);
-            ::setfsuid(status.st_uid);
-        }
-    }
-    ProcessOwnerScope(const ProcessOwnerScope&) = delete;
-    ProcessOwnerScope& operator=(const ProcessOwnerScope&) = delete;
-    ~ProcessOwnerScope() {
-        if (is_changed_) {
-            ::setfsuid(::geteuid());
-            ::setfsgid(::getegid());
+        if (::geteuid() == 0 && is_inspection_denied(pid) &&
+            ::stat(process_directory(pid).c_str(), &status) == 0) {
+            owner_.emplace(status);
         }
     }
 
 private:
-    bool is_changed_ = false;
+    std::optional<FileUserScope> owner_;
 };
 
 // The open files of all VMs on one device, and whose they are.

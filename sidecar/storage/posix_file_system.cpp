@@ -1,5 +1,6 @@
 // POSIX file system: the implementation of FileSystem for local disks and network shares.
 #include "sidecar/base/descriptor.hpp"
+#include "sidecar/base/file_user.hpp"
 #include "sidecar/base/parallel.hpp"
 #include "sidecar/storage/disk_guard.hpp"
 #include "sidecar/storage/file_server.hpp"
@@ -53,8 +54,29 @@ FileStatus to_status(const struct stat& status) {
     return result;
 }
 
+// Runs a system call on the path. NFS gives root no rights by default (root_squash), so if root is
+// denied, it tries again as the owner of the path or of its nearest visible ancestor.
+template <class Call>
+int with_access_to(const Path& path, Call call) {
+    const int result = retry(call);
+    if (result >= 0 || errno != EACCES || ::geteuid() != 0) {
+        return result;
+    }
+    struct stat nearest {};
+    for (Path place = path; ::stat(place.c_str(), &nearest) != 0 && place != directory_of(place);) {
+        place = directory_of(place);
+    }
+    const FileUserScope owner(nearest);
+    return retry(call);
+}
+
+int examine_path(const Path& path, struct stat& status) {
+    return with_access_to(path, [&] { return ::stat(path.c_str(), &status); });
+}
+
 int open_descriptor(const Path& path, int flags, std::string_view action) {
-    const int number = retry([&] { return ::open(path.c_str(), flags | O_CLOEXEC, file_mode); });
+    const int number =
+        with_access_to(path, [&] { return ::open(path.c_str(), flags | O_CLOEXEC, file_mode); });
     if (number < 0) {
         fail(action, path);
     }
@@ -63,8 +85,12 @@ int open_descriptor(const Path& path, int flags, std::string_view action) {
 
 // In no order, and without what a file server has added.
 std::vector<std::string> names_in(const Path& directory) {
-    const std::unique_ptr<DIR, int (*)(DIR*)> stream(::opendir(directory.c_str()), ::closedir);
-    if (!stream) {
+    std::unique_ptr<DIR, int (*)(DIR*)> stream(nullptr, ::closedir);
+    const auto open_stream = [&] {
+        stream.reset(::opendir(directory.c_str()));
+        return stream ? 0 : -1;
+    };
+    if (with_access_to(directory, open_stream) < 0) {
         fail("list", directory);
     }
     std::vector<std::string> names;
@@ -241,7 +267,7 @@ public:
 
     std::optional<FileStatus> status(const Path& path) override {
         struct stat status {};
-        if (::stat(path.c_str(), &status) == 0) {
+        if (examine_path(path, status) == 0) {
             return to_status(status);
         }
         if (errno == ENOENT || errno == ENOTDIR) {
@@ -253,7 +279,8 @@ public:
     Space space(const Path& path) override {
         struct statvfs space {};
         struct stat status {};
-        if (::statvfs(path.c_str(), &space) != 0 || ::stat(path.c_str(), &status) != 0) {
+        if (with_access_to(path, [&] { return ::statvfs(path.c_str(), &space); }) != 0 ||
+            examine_path(path, status) != 0) {
             fail("examine the file system of", path);
         }
         return {std::uint64_t{space.f_bavail} * space.f_frsize, status.st_dev,
@@ -267,8 +294,9 @@ public:
     }
 
     void make_directory(const Path& path) override {
-        if (::mkdir(path.c_str(), directory_mode) == 0) {
-            if (::chmod(path.c_str(), directory_mode) < 0 && !is_attribute_refused(errno)) {
+        if (with_access_to(path, [&] { return ::mkdir(path.c_str(), directory_mode); }) == 0) {
+            if (with_access_to(path, [&] { return ::chmod(path.c_str(), directory_mode); }) < 0 &&
+                !is_attribute_refused(errno)) {
                 fail("set the permissions of", path);
             }
             return;
@@ -281,7 +309,7 @@ public:
     }
 
     void rename(const Path& from, const Path& to) override {
-        if (::rename(from.c_str(), to.c_str()) < 0) {
+        if (with_access_to(from, [&] { return ::rename(from.c_str(), to.c_str()); }) < 0) {
             fail("rename to", to);
         }
     }
@@ -305,7 +333,7 @@ public:
     }
 
     void remove(const Path& path) override {
-        if (::unlink(path.c_str()) < 0 && errno != ENOENT) {
+        if (with_access_to(path, [&] { return ::unlink(path.c_str()); }) < 0 && errno != ENOENT) {
             fail("remove", path);
         }
     }
@@ -319,7 +347,7 @@ public:
         struct stat own {};
         const Descriptor descriptor(
             open_descriptor(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK, "open"));
-        if (::stat(directory_of(path).c_str(), &parent) < 0 ||
+        if (examine_path(directory_of(path), parent) < 0 ||
             ::fstat(descriptor.number(), &own) < 0) {
             fail("examine", path);
         }
@@ -337,8 +365,8 @@ public:
 
     void sync_parent(const Path& path) override {
         const Path parent = directory_of(path);
-        const Descriptor descriptor(
-            retry([&] { return ::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); }));
+        const Descriptor descriptor(with_access_to(
+            parent, [&] { return ::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); }));
         if (descriptor.number() < 0) {
             if (errno == EACCES) {
                 return;
@@ -358,7 +386,10 @@ public:
         std::atomic<std::uint64_t> bytes = 0;
         for_each_index(names.size(), reads_at_once(), [&](std::size_t index) {
             struct stat status {};
-            if (::fstatat(place.number(), names[index].c_str(), &status, 0) == 0) {
+            const auto examine = [&] {
+                return ::fstatat(place.number(), names[index].c_str(), &status, 0);
+            };
+            if (with_access_to(directory, examine) == 0) {
                 bytes += allocated(status);
             }
         });
