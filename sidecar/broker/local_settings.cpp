@@ -44,10 +44,19 @@ public:
         for (const auto& [node, member] : members_) {
             if (!member.has(name)) {
                 change(node, name, content);
-            } else if (!is_same_local_content(name, read_(node, name), content)) {
+                continue;
+            }
+            const auto old = read_(node, name);
+            // Version 1.3.0 stored only the access key of a profile.
+            const bool completes = name.ends_with("s3.credentials_file") &&
+                                   member.stored.contains(name) && old.ends_with('\n') &&
+                                   content.starts_with(old);
+            if (!is_same_local_content(name, old, content)) {
                 require_changeable(node, name);
-                plan_.replaced.insert(name);
                 change(node, name, content);
+                if (!completes) {
+                    plan_.replaced.insert(name);
+                }
             }
         }
         required_.insert(name);

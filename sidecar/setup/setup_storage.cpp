@@ -50,7 +50,65 @@ std::string aws_credentials_text(const std::string& id, const std::string& secre
     return "[default]\naws_access_key_id = " + id + "\naws_secret_access_key = " + secret + '\n';
 }
 
+// The lines that say where the key applies, and with which role.
+std::string further_profile_lines(const SettingValues& profile) {
+    const auto lines_of = [&](const std::string& parent, const std::vector<std::string>& names) {
+        std::string lines;
+        for (const auto& name : names) {
+            if (const auto found = profile.find(parent + name); found != profile.end()) {
+                lines += (parent.empty() ? "" : "  ") + name + " = " + found->second + '\n';
+            }
+        }
+        return lines;
+    };
+    const auto of_s3 = lines_of("s3.", {"addressing_style", "endpoint_url"});
+    return lines_of("", {"endpoint_url", "region", "role_arn", "role_session_name", "external_id",
+                         "duration_seconds"}) +
+           (of_s3.empty() ? "" : "s3 =\n" + of_s3);
+}
+
+// The profile whose key assumes the role of `profile`.
+SettingValues caller_of_role(SettingValues profile, const std::string& text,
+                             const std::string& path) {
+    const auto reject_line = [&](const std::string& name) {
+        return Error(ErrorCode::usage,
+                     path + " has the line `" + name + " = " + profile[name] +
+                         "`, with which the nodes cannot assume its role",
+                     "Use a profile with role_arn and an access key, or with a source_profile that "
+                     "has one in this file.");
+    };
+    for (const auto* name : {"mfa_serial", "credential_source", "web_identity_token_file"}) {
+        if (!profile[name].empty()) {
+            throw reject_line(name);
+        }
+    }
+    if (profile["source_profile"].empty()) {
+        return profile;
+    }
+    auto source = read_profile_section(text, profile["source_profile"]);
+    if (source["aws_access_key_id"].empty()) {
+        throw reject_line("source_profile");
+    }
+    return source;
+}
+
 // Other profiles stay on this machine.
+std::string stored_aws_profile(const std::string& text, const std::string& path) {
+    const auto profile = read_default_profile(text);
+    auto key = profile.contains("role_arn") ? caller_of_role(profile, text, path) : profile;
+    if (key["aws_access_key_id"].empty() || key["aws_secret_access_key"].empty()) {
+        throw Error(ErrorCode::usage,
+                    path +
+                        " has no access key in a [default] section, and is not a provider's file "
+                        "with one key",
+                    "Expected three lines: `[default]`, `aws_access_key_id = KEY` and "
+                    "`aws_secret_access_key = SECRET`. For variables, use --credentials-from-env.");
+    }
+    return aws_credentials_text(key["aws_access_key_id"], key["aws_secret_access_key"],
+                                key["aws_session_token"]) +
+           further_profile_lines(profile);
+}
+
 SettingValues credentials_in_file(StoreKind kind, const std::string& path) {
     const auto text = read_option_file("--credentials-file", path);
     if (kind == StoreKind::azure) {
@@ -59,15 +117,7 @@ SettingValues credentials_in_file(StoreKind kind, const std::string& path) {
     if (kind == StoreKind::google) {
         return {{text.starts_with('{') ? "credentials_file" : "hmac_file", text}};
     }
-    auto profile = read_profile_section(text, "default");
-    if (profile["aws_access_key_id"].empty() || profile["aws_secret_access_key"].empty()) {
-        throw Error(ErrorCode::usage, path + " has no access key in a [default] section",
-                    "Expected three lines: `[default]`, `aws_access_key_id = KEY` and "
-                    "`aws_secret_access_key = SECRET`. For variables, use --credentials-from-env.");
-    }
-    return {{"credentials_file",
-             aws_credentials_text(profile["aws_access_key_id"], profile["aws_secret_access_key"],
-                                  profile["aws_session_token"])}};
+    return {{"credentials_file", stored_aws_profile(text, path)}};
 }
 
 // The endpoint belongs to the key: without it, the requests would go to AWS.

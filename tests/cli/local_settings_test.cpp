@@ -73,6 +73,16 @@ TEST_CASE("a member that lacks a setting gets only what another one has stored")
     CHECK(plan.by_member.at("a") == LocalChanges{{key, "old"}});
 }
 
+TEST_CASE("a profile gains the lines that 1.3.0 has dropped, without --replace") {
+    constexpr const char* name = "copy_to.s3.credentials_file";
+    const LocalMembers members{{"a", {.stored = {name}}}};
+    const auto plan = plan_for(members, {.files = {{name, "key = a\nregion = r\n"}}}, "key = a\n");
+    CHECK(plan.changed == Names{name});
+    CHECK(plan.replaced.empty());
+    CHECK(plan_for(members, {.files = {{name, "key = ab\n"}}}, "key = a\n").replaced ==
+          Names{name});
+}
+
 TEST_CASE("what a node has kept through a reset is required again, but does not spread") {
     LocalMembers members{{"a", {.stored = {url}}}};
     CHECK(plan_for(members, {}).runtime_changes.at("required_settings") == url);

@@ -32,9 +32,16 @@ struct GivenFile {
 TEST_CASE_METHOD(GivenFile, "a restore reads each AWS credentials file that setup accepts") {
     const Variables variables{{"AWS_SHARED_CREDENTIALS_FILE", path}};
     const std::vector<std::string> texts{
-        aws_file, std::string(utf8_byte_order_mark) + aws_file, to_utf16_file(aws_file),
+        aws_file,
+        std::string(utf8_byte_order_mark) + aws_file,
+        to_utf16_file(aws_file),
         "[admin]\naws_secret_access_key = other\n" + aws_file + "credential_process = x\n",
-        "# note\r\n[default]\r\nAWS_ACCESS_KEY_ID=id \r\nAWS_SECRET_ACCESS_KEY=hush"};
+        "# note\r\n[default]\r\nAWS_ACCESS_KEY_ID=id \r\nAWS_SECRET_ACCESS_KEY=hush",
+        "[backup]\naws_access_key_id = id\naws_secret_access_key = hush\n",
+        std::string(utf8_byte_order_mark) + "Access key ID,Secret access key\r\nid,hush\r\n",
+        "User name,Password,Access key ID,Secret access key\nbackup,\"a,\\\",id,hush\n",
+        R"({"url":"http://localhost:9001/api","accessKey":"id","secretKey":"hush","api":"s3v4"})",
+        "{\n  \"AccessKey\": {\"AccessKeyId\": \"id\", \"SecretAccessKey\": \"hush\"}\n}\n"};
     for (const auto& text : texts) {
         CHECK(read(text).settings.files ==
               SettingValues{{"copy_to.s3.credentials_file", aws_file}});
@@ -42,13 +49,29 @@ TEST_CASE_METHOD(GivenFile, "a restore reads each AWS credentials file that setu
     }
 }
 
+TEST_CASE_METHOD(GivenFile, "the nodes get the role and the endpoint of a profile") {
+    const std::string lines =
+        "endpoint_url = http://localhost\nrole_arn = arn\ns3 =\n  addressing_style = virtual\n";
+    const SettingValues expected{{"copy_to.s3.credentials_file", aws_file + lines}};
+    CHECK(read(aws_file + "output = json\n" + lines).settings.files == expected);
+    CHECK(read("[base]\naws_access_key_id = id\naws_secret_access_key = hush\n"
+               "[default]\nsource_profile = base\n" +
+               lines)
+              .settings.files == expected);
+}
+
 TEST_CASE_METHOD(GivenFile, "setup rejects unusable credentials without quoting them") {
-    const SettingValues reasons{{"\n", "is empty"},
-                                {aws_file + std::string(70'000, '#'), "64 KiB"},
-                                {"AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=hush\n", "[default]"},
-                                {aws_file + "aws_secret_access_key = \"hush\"", "quoted"},
-                                {aws_file + "aws_secret_access_key = hush # note", "spaces"},
-                                {aws_file + "aws_session_token = hush", "expire"}};
+    const SettingValues reasons{
+        {"\n", "is empty"},
+        {aws_file + std::string(70'000, '#'), "64 KiB"},
+        {"AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=hush\n", "[default]"},
+        {aws_file + "aws_secret_access_key = \"hush\"", "quoted"},
+        {aws_file + "aws_secret_access_key = hush # note", "spaces"},
+        {aws_file + "aws_session_token = hush", "expire"},
+        {"Access key ID,Secret access key\nid,hush\nother,hush\n", "one key"},
+        {"[a]\naws_access_key_id = id\naws_secret_access_key = hush\n[b]\n", "[default]"},
+        {aws_file + "role_arn = arn\nmfa_serial = token", "`mfa_serial = token`"},
+        {"[default]\nrole_arn = arn\nsource_profile = base", "`source_profile = base`"}};
     for (const auto& [text, reason] : reasons) {
         CHECK_THROWS_WITH(read(text), Contains(reason) && !Contains("hush"));
     }

@@ -2,6 +2,7 @@
 // token answers refuse them, or return what can be put into a request.
 #include "sidecar/storage/azure/connection_string.hpp"
 #include "sidecar/storage/http/token_service.hpp"
+#include "sidecar/storage/s3/profile.hpp"
 #include "sidecar/storage/store_address.hpp"
 
 #include <cstdint>
@@ -34,6 +35,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (const auto token = parse_token_answer(text)) {
         require_one_word(token->value);
     }
+    read_default_profile(text);
     if (const auto kind = store_kind(text)) {
         if (!has_scheme(text)) {
             std::abort();

@@ -5,11 +5,13 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/base/unicode.hpp"
+#include "sidecar/storage/s3/issued_credentials.hpp"
 
 #include <fcntl.h>
 
 #include <algorithm>
 #include <array>
+#include <set>
 
 namespace hot_backup {
 namespace {
@@ -20,6 +22,7 @@ ProfileFile locate_profile_file(const StoreConfig& config, const char* variable,
     const auto named = config.setting(variable);
     ProfileFile file;
     file.path = named ? named->value : usual;
+    file.is_usual = file.path.ends_with(std::string("/.aws/") + name);
     file.is_named_by_node = named && config.is_adopted(named->name) && file.path != usual;
     return file;
 }
@@ -49,7 +52,36 @@ bool has_own_profile(const StoreConfig& config) {
     return profile_owner(config).role() == config.role();
 }
 
+std::string_view section_name(std::string_view heading) {
+    return trimmed(heading.substr(1, heading.find(']') - 1));
+}
+
+std::string_view take_line(std::string_view& text) {
+    const auto end = std::min(text.find('\n'), text.size());
+    const std::string_view line = text.substr(0, end);
+    text.remove_prefix(std::min(end + 1, text.size()));
+    return line;
+}
+
+std::set<std::string_view> section_names(std::string_view text) {
+    std::set<std::string_view> names;
+    while (!text.empty()) {
+        if (const auto line = trimmed(take_line(text)); line.starts_with('[')) {
+            names.insert(section_name(line));
+        }
+    }
+    return names;
+}
+
 }  // namespace
+
+std::map<std::string, std::string> read_default_profile(std::string_view text) {
+    const auto names = section_names(text);
+    if (names.empty()) {
+        return read_issued_key(text);
+    }
+    return read_profile_section(text, names.size() == 1 ? *names.begin() : "default");
+}
 
 std::map<std::string, std::string> read_profile_section(std::string_view text,
                                                         std::string_view section) {
@@ -58,16 +90,14 @@ std::map<std::string, std::string> read_profile_section(std::string_view text,
     std::string parent;  // a setting without a value: those that are indented more belong to it
     std::size_t parent_indent = 0;
     while (!text.empty()) {
-        const auto end = std::min(text.find('\n'), text.size());
-        const std::string_view line = text.substr(0, end);
-        text.remove_prefix(std::min(end + 1, text.size()));
+        const std::string_view line = take_line(text);
         const std::string_view content = trimmed(line);
         if (content.empty() || content.front() == '#' || content.front() == ';') {
             continue;
         }
         const auto equals = content.find('=');
         if (content.front() == '[') {
-            is_inside = trimmed(content.substr(1, content.find(']') - 1)) == section;
+            is_inside = section_name(content) == section;
             parent.clear();
         } else if (is_inside && equals != content.npos) {
             // As in the AWS CLI, setting names are case-insensitive and profile names are not.
@@ -102,7 +132,11 @@ Profile::Profile(const StoreConfig& config, std::string name)
 void Profile::read(const StoreConfig& config) {
     credentials_file_ = locate_profile_file(config, "AWS_SHARED_CREDENTIALS_FILE", "credentials");
     config_file_ = locate_profile_file(config, "AWS_CONFIG_FILE", "config");
-    credentials_ = read_profile_section(read_profile_file(credentials_file_), name_);
+    const std::string credentials = read_profile_file(credentials_file_);
+    // In ~/.aws, a named profile may be meant for another tool.
+    const bool takes_any_key = named_by_.empty() && !credentials_file_.is_usual;
+    credentials_ = takes_any_key ? read_default_profile(credentials)
+                                 : read_profile_section(credentials, name_);
     const std::string text = read_profile_file(config_file_);
     config_ = read_profile_section(text, "profile " + name_);
     if (name_ == "default") {

@@ -14,6 +14,7 @@ namespace hot_backup {
 // Where a setting was read. That decides whether a command in it may be run.
 struct ProfileFile {
     std::string path;
+    bool is_usual = false;  // in somebody's ~/.aws
     bool is_named_by_node = false;
     struct stat status {};  // of the file that was read
 };
@@ -21,6 +22,9 @@ struct ProfileFile {
 // The settings of one section of such a file, by their names in lower case.
 std::map<std::string, std::string> read_profile_section(std::string_view text,
                                                         std::string_view section);
+
+// The same of the section `default`, or of the only one, or of a file as a provider issues it.
+std::map<std::string, std::string> read_default_profile(std::string_view text);
 
 class Profile {
 public:
