@@ -120,10 +120,20 @@ private:
         plan_.changed.insert(name);
     }
 
-    // A value in a configuration file may be meant for that node only, so it is not copied.
-    void copy_where_missing(const std::string& name) {
-        const auto source = std::ranges::find_if(
+    // A value in a configuration file may be meant for that node only, so it is not copied. The key
+    // is the exception: changing it means naming the new one there.
+    LocalMembers::const_iterator source_of(const std::string& name) const {
+        const auto configured = std::ranges::find_if(
+            members_, [&](const auto& member) { return member.second.configured.contains(name); });
+        if (name == local_key_name && configured != members_.end()) {
+            return configured;
+        }
+        return std::ranges::find_if(
             members_, [&](const auto& member) { return member.second.stored.contains(name); });
+    }
+
+    void copy_where_missing(const std::string& name) {
+        const auto source = source_of(name);
         for (const auto& [node, member] : members_) {
             if (member.has(name)) {
                 continue;

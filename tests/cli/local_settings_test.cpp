@@ -65,12 +65,21 @@ TEST_CASE("a key in use is recognized in any form, and never replaced") {
 }
 
 TEST_CASE("a member that lacks a setting gets only what another one has stored") {
-    LocalMembers members{{"a", {.required = {key}}}, {"b", {.configured = {key}}}};
+    LocalMembers members{{"a", {.required = {url}}}, {"b", {.configured = {url}}}};
     CHECK_THROWS_WITH(plan_for(members, {}), Contains("a lacks the required setting"));
-    members["c"].stored = {key};
+    members["c"].stored = {url};
     const auto plan = plan_for(members, {});
     CHECK(plan.by_member.size() == 1);
-    CHECK(plan.by_member.at("a") == LocalChanges{{key, "old"}});
+    CHECK(plan.by_member.at("a") == LocalChanges{{url, "old"}});
+}
+
+TEST_CASE("after a change of the key, a new member gets the one in the configuration file") {
+    const LocalMembers members{
+        {"a", {.stored = {key}}}, {"b", {.configured = {key}}}, {"c", {.required = {key}}}};
+    const auto plan = plan_local_settings(
+        members, {}, [](const auto& node, const auto&) { return "key of " + node; });
+    CHECK(plan.by_member.size() == 1);
+    CHECK(plan.by_member.at("c") == LocalChanges{{key, "key of b"}});
 }
 
 TEST_CASE("a profile gains the lines that 1.3.0 has dropped, without --replace") {
