@@ -211,8 +211,10 @@ void add_retention_effect(NodeControl& node, const std::string& member, const st
         return;
     }
     const auto preview = node.preview_retention(member, location, is_copy, plan.changes);
+    const auto expiring =
+        preview.at("kept").get<std::uint64_t>() - preview.value("out_of_scope", 0U);
     const RetentionEffect effect{member, location, is_new ? prefix : "", preview.at("removed"),
-                                 preview.at("kept")};
+                                 expiring};
     if (!effect.removed.empty() || effect.kept > 0) {
         plan.effects.push_back(effect);
     }

@@ -190,9 +190,21 @@ void report_all(const PrunePlan& candidates, const PruneArguments& prune, bool d
     }
 }
 
-void summarize(std::size_t backups, const PruneResult& result, const PruneArguments& prune,
+bool is_out_of_scope(const PruneDecision& decision) {
+    return std::ranges::any_of(decision.reasons, [](RetentionReason reason) {
+        return reason == RetentionReason::other_node || reason == RetentionReason::other_identity ||
+               reason == RetentionReason::other_timeline;
+    });
+}
+
+struct PlanSize {
+    std::size_t backups = 0;
+    std::ptrdiff_t out_of_scope = 0;
+};
+
+void summarize(const PlanSize& size, const PruneResult& result, const PruneArguments& prune,
                Output& output) {
-    const auto kept = backups - result.removed.size();
+    const auto kept = size.backups - result.removed.size();
     output.line(plural(result.removed.size(), "backup", "backups") +
                 (prune.dry_run ? " would be removed, " : " removed, ") + std::to_string(kept) +
                 " kept, " + format_bytes(result.bytes_freed) +
@@ -202,6 +214,7 @@ void summarize(std::size_t backups, const PruneResult& result, const PruneArgume
                                    : prune.named_zone.empty() ? "local"
                                                               : prune.named_zone},
                      {"kept", kept},
+                     {"out_of_scope", size.out_of_scope},
                      {"removed", result.removed},
                      {"bytes_freed", result.bytes_freed}};
     if (prune.rules.within.count() > 0) {
@@ -289,7 +302,7 @@ ExitCode prune_command(const PruneArguments& given, Output& output) {
         refresh_from_node(arguments, given);
     }
     auto plan = plan_prune(repository, request());
-    const auto backups = plan.size();
+    const PlanSize size{plan.size(), std::ranges::count_if(plan, is_out_of_scope)};
     auto failed = failed_in_scope(repository, plan);
     if (confirmed) {
         const auto is_unconfirmed = [&](const std::string& id) {
@@ -309,7 +322,7 @@ ExitCode prune_command(const PruneArguments& given, Output& output) {
                            " was kept: it has just been protected or pinned");
         }
     }
-    summarize(backups, result, arguments, output);
+    summarize(size, result, arguments, output);
     return exit_done;
 }
 
