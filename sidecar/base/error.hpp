@@ -37,7 +37,8 @@ enum class ErrorCause {
     node_missing,
     repository_absent,
     repository_empty,
-    repository_lost
+    repository_lost,
+    not_started
 };
 inline constexpr std::array error_cause_names{"",
                                               "no_space",
@@ -46,7 +47,8 @@ inline constexpr std::array error_cause_names{"",
                                               "node_missing",
                                               "repository_absent",
                                               "repository_empty",
-                                              "repository_lost"};
+                                              "repository_lost",
+                                              "not_started"};
 
 class Error : public std::runtime_error {
 public:

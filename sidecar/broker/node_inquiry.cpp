@@ -29,7 +29,11 @@ Timestamp time_of_event(const MapFields& event) {
 
 JobFailure job_failure_of(const MapFields& failure) {
     const auto error = failure.object("error");
-    return {time_of_event(failure), error.text("message"), error.text("hint")};
+    const auto cause = error.find("cause") != nullptr ? error.text("cause") : "";
+    const bool had_obstacle = cause == "not_started" || cause == "no_space";
+    const bool was_refused = failure.find("id") == nullptr;  // so it never became a job
+    return {time_of_event(failure), error.text("message"), error.text("hint"),
+            !had_obstacle && !was_refused};
 }
 
 void add_job_facts(const MapFields& metrics, PluginFacts& facts) {

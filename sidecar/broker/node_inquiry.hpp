@@ -54,6 +54,7 @@ struct JobFailure {
     Timestamp time;
     std::string message;
     std::string hint;
+    bool has_started = true;  // only drills report this
 };
 
 struct PluginFacts {

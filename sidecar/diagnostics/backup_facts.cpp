@@ -132,7 +132,7 @@ DrillFact find_last_drill(const Repository& repository, const RepositoryOrigins&
             if (!std::ranges::binary_search(drilled, origin.id) || is_foreign(origin.id)) {
                 continue;
             }
-            if (const auto drill = annotations.read(origin.id).booted) {
+            if (const auto drill = drill_of(origin, annotations.read(origin.id))) {
                 return {origin.id, drill->when, drill->findings == 0};
             }
         }

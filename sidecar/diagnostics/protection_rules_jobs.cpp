@@ -126,14 +126,19 @@ CheckResult ProtectionRules::drill() const {
                              : "`rabbitmqctl verify_hot_backup --boot`";
     auto failure =
         failure_of("drill", "restore drill", "drill_failed", last.passed ? last.time : Timestamp());
-    if (failure.status == CheckResult::warning) {
+    const auto* attempt =
+        failure.status == CheckResult::warning ? &plugin_->failures.at("drill") : nullptr;
+    if (attempt != nullptr && attempt->has_started) {
         failure.fix += " Then run " + command + '.';
         return failure;
     }
     const bool has_run = !last.backup.empty();
-    const auto outcome = has_run ? last.backup + (last.passed ? " passed" : " failed") +
-                                       " a restore drill " + time_ago(last.time)
-                                 : "no restore drill is on record";
+    auto outcome = has_run ? last.backup + (last.passed ? " passed" : " failed") +
+                                 " a restore drill " + time_ago(last.time)
+                           : "no restore drill is on record";
+    if (attempt != nullptr) {
+        outcome += "; the last attempt did not start: " + attempt->message;
+    }
     if (has_run && !last.passed) {
         return {CheckResult::warning, outcome, "Run " + command + ", and read its findings.",
                 "drill_failed"};

@@ -167,13 +167,18 @@ void print(const BackupSet& backup, const DrillReport& drill, Output& output) {
     }
 }
 
-void throw_unless_drill_passed(const BackupSet& backup, const DrillReport& drill) {
+void throw_unless_drill_passed(const BackupSet& backup, const DrillReport& drill,
+                               bool is_rehearsal) {
     if (drill.findings > 0) {
-        throw Error(ErrorCode::damaged,
-                    plural(drill.findings, "difference", "differences") + " between the backup " +
-                        backup.id + " and the broker booted from it",
-                    "Create a new backup and run the drill again. If it also differs, report a bug "
-                    "with this output.");
+        throw Error(
+            ErrorCode::damaged,
+            plural(drill.findings, "difference", "differences") + " between the backup " +
+                backup.id + " and the broker booted from it",
+            is_rehearsal
+                ? "An upgrade to this RabbitMQ would change the data in the same way. This does "
+                  "not count against the backup."
+                : "Create a new backup and run the drill again. If it also differs, report a bug "
+                  "with this output.");
     }
     if (!backup.unavailable.empty()) {
         const auto& reason = backup.unavailable.front().reason;
@@ -182,9 +187,7 @@ void throw_unless_drill_passed(const BackupSet& backup, const DrillReport& drill
     }
 }
 
-}  // namespace
-
-ExitCode drill_command(const VerifyArguments& arguments, Output& output) {
+void run_drill(const VerifyArguments& arguments, bool& has_started, Output& output) {
     const auto repositories =
         open_cluster_repositories(arguments.repository, {arguments.backup.ids}, output);
     const auto& repository = repositories.front();
@@ -196,6 +199,10 @@ ExitCode drill_command(const VerifyArguments& arguments, Output& output) {
 
     auto callbacks = boot_callbacks(backup, output);
     callbacks.interrupt = throw_if_interrupted;
+    callbacks.restored = [&, report = callbacks.restored](const std::vector<RestoredNode>& nodes) {
+        has_started = true;
+        report(nodes);
+    };
     const auto progress = [&](std::uint64_t done) { output.progress("compare " + id, done, 0); };
     const auto begin = std::chrono::steady_clock::now();
     std::vector<OrderedJson> findings;
@@ -243,7 +250,23 @@ ExitCode drill_command(const VerifyArguments& arguments, Output& output) {
     // A drill of some parts is no verdict on the backup.
     json["recorded"] = backup.unavailable.empty() && record(drill.findings, drill.bytes);
     output.summary(std::move(json));
-    throw_unless_drill_passed(backup, drill);
+    throw_unless_drill_passed(backup, drill, is_rehearsal);
+}
+
+}  // namespace
+
+ExitCode drill_command(const VerifyArguments& arguments, Output& output) {
+    bool has_started = false;
+    try {
+        run_drill(arguments, has_started, output);
+    } catch (const Error& error) {
+        const bool is_obstacle =
+            error.code() != ErrorCode::damaged && error.code() != ErrorCode::interrupted;
+        if (has_started || !is_obstacle || error.cause() != ErrorCause::none) {
+            throw;
+        }
+        throw Error(error.code(), error.what(), error.hint(), ErrorCause::not_started);
+    }
     return exit_done;
 }
 

@@ -21,6 +21,7 @@ BackupOrigin common_origin(const std::string& backup_id, const BackupSummary& su
     origin.timeline_since = summary.identity.since;
     origin.succeeds = summary.identity.succeeds;
     origin.recoveries = summary.identity.recoveries;
+    origin.rabbitmq_version = summary.rabbitmq_version;
     if (const auto& coverage = summary.coverage) {
         origin.lacks_messages = coverage->unflushed_queues > 0 ||
                                 (coverage->transient_requested && coverage->transient_omitted > 0);

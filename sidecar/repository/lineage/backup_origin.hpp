@@ -41,6 +41,7 @@ struct BackupOrigin {
     std::uint64_t timeline_since = 0;
     std::vector<Succession> succeeds;
     std::vector<RecordedRecovery> recoveries = {};
+    std::string rabbitmq_version = {};
     bool offline = false;        // made from a stopped node's files
     std::uint64_t sequence = 0;  // backup_order.hpp
     std::uint64_t queues = 0;

@@ -57,13 +57,22 @@ BackupCondition BackupJudge::judge(const BackupOrigin& origin,
         return check && check->findings > 0;
     };
     add_if(has_damage(origin.id) || failed(annotations.verified), BackupProblem::corrupt);
-    add_if(failed(annotations.booted), BackupProblem::drill_failed);
+    const auto drill = drill_of(origin, annotations);
+    add_if(failed(drill), BackupProblem::drill_failed);
     add_if(!origin.missing_nodes().empty(), BackupProblem::missing_nodes);
     add_if(origin.lacks_messages, BackupProblem::missing_messages);
     add_if(!origin.bootable, BackupProblem::not_bootable);
     add_if(!origin.absent_parts.empty(), BackupProblem::absent_parts);
-    condition.checked = (annotations.verified || annotations.booted) && !condition.is_bad();
+    condition.checked = (annotations.verified || drill) && !condition.is_bad();
     return condition;
+}
+
+std::optional<Check> drill_of(const BackupOrigin& origin, const Annotations& annotations) {
+    const auto& drill = annotations.booted;
+    const bool is_failed_rehearsal = drill && drill->findings > 0 &&
+                                     !drill->rabbitmq_version.empty() &&
+                                     drill->rabbitmq_version != origin.rabbitmq_version;
+    return is_failed_rehearsal ? std::nullopt : drill;
 }
 
 std::string describe_problems(const BackupOrigin& origin, const BackupCondition& condition) {

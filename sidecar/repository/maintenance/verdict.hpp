@@ -52,6 +52,9 @@ private:
     std::set<std::string> damaged_;
 };
 
+// The backup's drill, unless it is a failure on another RabbitMQ, which 1.3.0 has recorded too.
+std::optional<Check> drill_of(const BackupOrigin& origin, const Annotations& annotations);
+
 // Text to follow "the backup": "lacks rabbit@c", "is corrupt and failed its restore drill".
 std::string describe_problems(const BackupOrigin& origin, const BackupCondition& condition);
 
