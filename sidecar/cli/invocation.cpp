@@ -8,6 +8,8 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/given_keys.hpp"
+#include "sidecar/repository/encryption/key_ring.hpp"
+#include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/storage/disk_guard.hpp"
@@ -55,7 +57,8 @@ void use_node_key_if_it_opens(const std::string& location) {
         return;
     }
     try {
-        Repository::open(storage_of(location), absolute_directory(location), node_key);
+        const auto directory = absolute_directory(location);
+        open_ring(KeyRing(storage_of(location), directory / "keys"), directory, node_key);
         keys_at_hand().key_file = node_key.key_file;
     } catch (const Error&) {
         throw_if_interrupted();  // the command itself reports any other problem

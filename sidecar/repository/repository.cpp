@@ -2,6 +2,7 @@
 
 #include "sidecar/base/json_fields.hpp"
 #include "sidecar/base/parallel.hpp"
+#include "sidecar/base/shell_word.hpp"
 #include "sidecar/repository/encryption/encrypted_file_system.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/format/identifier.hpp"
@@ -200,7 +201,12 @@ Repository Repository::open(FileSystem& file_system, const Path& directory, cons
         case Place::foreign:
             throw foreign_error(path);
         case Place::broken:
-            throw missing_error(path, "repository.json");
+            throw Error(ErrorCode::damaged,
+                        "repository " + path.string() + " is corrupt: repository.json is missing",
+                        "Stop whatever deletes files there. Then recreate it with "
+                        "`rabbitmq-hot-backup upgrade-repository -r " +
+                            shell_word(path) + "`, and its key if it has one." +
+                            undelete_advice(path.native()));
         case Place::repository:
             break;
     }
@@ -276,6 +282,29 @@ Repository Repository::open_or_create(FileSystem& file_system, const Path& direc
     auto repository = open(file_system, path, keys);
     repository.refuse_if_plain(keys);
     return repository;
+}
+
+bool Repository::recreate_description(FileSystem& file_system, const Path& directory,
+                                      const std::function<RepositoryBirth()>& birth,
+                                      const KeySource& keys) {
+    const Path path = absolute_directory(directory);
+    if (examine(file_system, path) != Place::broken || file_system.probe(description_path(path))) {
+        return false;
+    }
+    Repository repository(file_system, path, "");
+    const bool is_encrypted = file_system.status(repository.keys()).has_value();
+    if (is_encrypted) {
+        repository.unlock(keys);
+    }
+    repository.refuse_if_plain(keys);
+    repository.throw_if_incomplete();
+    // Otherwise encrypted backups that have also lost their key ring would be declared plain.
+    if (const auto ids = repository.list_manifests(); !ids.empty()) {
+        repository.read_manifest(ids.back());
+    }
+    // This version allows everything that an earlier one does.
+    write_description(file_system, path, {sharing_repository_version, is_encrypted, birth()});
+    return true;
 }
 
 unsigned Repository::version() const {

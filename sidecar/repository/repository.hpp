@@ -29,6 +29,8 @@
 #include "sidecar/repository/format/pack.hpp"
 #include "sidecar/repository/lock.hpp"
 
+#include <functional>
+
 namespace hot_backup {
 
 // Where keys come from: sidecar/repository/encryption/key_source.hpp.
@@ -77,7 +79,12 @@ public:
     static Repository open_or_create(FileSystem& file_system, const Path& directory,
                                      const RepositoryBirth& birth = {},
                                      const KeySource& keys = keys_at_hand());
-    // The same refusal, for who writes contents into one that he has opened.
+    // Writes a new repository.json where backups exist without one, and returns whether it did.
+    // Throws unless the newest manifest can be read, with a key if it is encrypted.
+    static bool recreate_description(FileSystem& file_system, const Path& directory,
+                                     const std::function<RepositoryBirth()>& birth,
+                                     const KeySource& keys = keys_at_hand());
+    // The refusal of open_or_create(), for a caller that writes into an opened repository.
     void refuse_if_plain(const KeySource& keys) const;
     // The files that `file_system` shows in `directory`, unchecked and without decryption. The ID
     // and the keys are those of `original`, or empty.

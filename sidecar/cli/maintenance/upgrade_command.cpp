@@ -1,7 +1,10 @@
 // The `upgrade-repository` command.
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/broker/broker.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/parser.hpp"
 #include "sidecar/cli/writer_lock.hpp"
+#include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/sharing.hpp"
 #include "sidecar/repository/open.hpp"
 
@@ -21,8 +24,32 @@ void bind_upgrade(CLI::App& command, UpgradeArguments& arguments) {
     add_retry_lock(command, arguments.retry_lock);
 }
 
+// With another ID, the node would take the repository for a replacement.
+RepositoryBirth birth_known_to_node(const Path& location) {
+    try {
+        const auto access = local_node_access({}, default_node());
+        const auto id = access ? connect_to_plugin(*access).describe(location).repository_id : "";
+        if (!id.empty()) {
+            return {.id = id};
+        }
+    } catch (const Error&) {
+        throw_if_interrupted();  // the node may be lost
+    }
+    return {};
+}
+
 ExitCode upgrade_command(const UpgradeArguments& arguments, Output& output) {
-    const auto repository = open_repository(arguments.repository.path);
+    const auto location = absolute_directory(arguments.repository.path);
+    if (Repository::recreate_description(storage_of(location), location,
+                                         [&] { return birth_known_to_node(location); })) {
+        output.paragraph(
+            "Recreated repository.json, with format 5. Run `verify --all` to find out whether "
+            "other files are missing.");
+        output.summary(
+            {{"version", sharing_repository_version}, {"upgraded", true}, {"recreated", true}});
+        return exit_done;
+    }
+    const auto repository = open_repository(location);
     const auto before = repository.version();
     if (before == sharing_repository_version) {
         output.line("the repository already has format 5");
@@ -51,7 +78,7 @@ ExitCode upgrade_command(const UpgradeArguments& arguments, Output& output) {
 void define_upgrade(Commands& commands) {
     commands.add<UpgradeArguments>({
         .name = "upgrade-repository",
-        .description = "Let the nodes that share a repository store replicated data once.",
+        .description = "Store replicated data once, or recreate a lost repository.json.",
         .examples = "  sudo rabbitmq-hot-backup upgrade-repository\n",
         .bind = bind_upgrade,
         .run = upgrade_command,
