@@ -14,16 +14,17 @@ namespace {
 
 constexpr const char* how_to_name = "specify it with --repository DIR";
 
-std::optional<ChosenRepository> ask_node_here(const NodeCredentials& credentials,
-                                              const std::string& node) {
+// Does nothing if the node does not run, or this user may not talk to it.
+void ask_node_here(const NodeCredentials& credentials, const std::string& node,
+                   const std::function<void(const erlang::NodeOptions&)>& ask) {
     try {
-        const auto access = local_node_access(credentials, node);
-        return access ? ask_for_repository(*access) : std::nullopt;
+        if (const auto access = local_node_access(credentials, node)) {
+            ask(*access);
+        }
     } catch (const Error& error) {
         if (error.code() == ErrorCode::interrupted) {
             throw;
         }
-        return std::nullopt;  // it does not run, or this user may not talk to it
     }
 }
 
@@ -46,6 +47,23 @@ std::optional<ChosenRepository> ask_for_repository(const erlang::NodeOptions& no
                                 how_to_name + "."};
     chosen.key_file = inquiry.text_setting("key_file");
     return chosen;
+}
+
+void adopt_settings_for_copies(NodeInquiry& node, const std::string& location) {
+    if (has_scheme(location) && is_same_location(node.text_setting("copy_to"), location)) {
+        adopt_store_variables(node.store_variables(), program_store_config());
+    }
+}
+
+void adopt_settings_of_node(const NodeCredentials& credentials, const std::string& node,
+                            const std::string& location) {
+    ask_node_here(credentials, node, [&](const auto& access) {
+        NodeInquiry inquiry(access);
+        if (backs_up_into(inquiry, location)) {
+            adopt_store_variables(inquiry.store_variables(), program_store_config());
+        }
+        adopt_settings_for_copies(inquiry, location);
+    });
 }
 
 ChosenRepository choose_configured_repository() {
@@ -88,7 +106,9 @@ void use_key_of(const ChosenRepository& chosen) {
 }
 
 ChosenRepository choose_repository(const NodeCredentials& credentials, const std::string& node) {
-    auto answer = ask_node_here(credentials, node);
+    std::optional<ChosenRepository> answer;
+    ask_node_here(credentials, node,
+                  [&](const auto& access) { answer = ask_for_repository(access); });
     return answer ? std::move(*answer) : choose_configured_repository();
 }
 

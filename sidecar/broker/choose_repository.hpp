@@ -30,6 +30,13 @@ std::optional<ChosenRepository> ask_for_repository(const erlang::NodeOptions& no
 // Asks a local node, with a short timeout, and falls back to the configuration files.
 ChosenRepository choose_repository(const NodeCredentials& credentials, const std::string& node);
 
+// Takes the storage settings of the node, with its proxy and CA, if it copies to that object
+// storage.
+void adopt_settings_for_copies(NodeInquiry& node, const std::string& location);
+// The same for the copies or the repository of a local node, if it runs.
+void adopt_settings_of_node(const NodeCredentials& credentials, const std::string& node,
+                            const std::string& location);
+
 // Reads only the configuration files.
 ChosenRepository choose_configured_repository();
 

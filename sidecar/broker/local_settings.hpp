@@ -11,9 +11,6 @@
 
 namespace hot_backup {
 
-// Appended to the data directory, it names their directory: rabbit_hot_backup_local_settings.
-inline constexpr const char* local_settings_suffix = "-backup_secrets";
-
 using SettingValues = std::map<std::string, std::string>;  // by name without `hot_backup.`
 
 inline constexpr const char* local_key_name = "encryption.key_file";

@@ -104,6 +104,12 @@ ExitCode set_up_and_run(const Invocation& invocation, Output& output) {
             program_store_config().propose_copy_destination(destination);
         }
         configure_object_storage(repository, destination);
+        const bool is_run_by_plugin = environment_value("HOT_BACKUP_NODE_LIMITS").has_value();
+        for (const auto& location : {repository.path, destination}) {
+            if (is_in_store(location) && !is_run_by_plugin) {
+                adopt_settings_of_node(traits.node.credentials, traits.node.name, location);
+            }
+        }
     }
     if (traits.setup == RepositorySetup::locate && !repository.given) {
         return run_in_node_repository(invocation, output);

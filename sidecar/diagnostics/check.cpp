@@ -151,6 +151,9 @@ public:
 
     CheckResult copies() {
         return rules_.copies([&](const Path& destination, bool is_manual) {
+            if (rules_.plugin_facts()) {
+                adopt_settings_for_copies(*rules_.node, destination);
+            }
             storage_of(destination);
             const auto location = absolute_directory(destination);
             const auto target = open_if_initialized(location);

@@ -23,6 +23,9 @@ enum class StoreRole { repository, copy };
 inline constexpr std::string_view copy_variable_prefix = "HOT_BACKUP_COPY_";
 inline constexpr const char* copy_destination_variable = "HOT_BACKUP_COPY_TO";
 
+// Appended to a node's data directory, it names the directory of the settings that `setup` stores.
+inline constexpr const char* local_settings_suffix = "-backup_secrets";
+
 // Compares two locations, ignoring trailing slashes.
 bool is_same_location(std::string_view one, std::string_view other);
 

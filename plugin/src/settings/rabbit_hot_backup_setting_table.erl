@@ -197,13 +197,15 @@ google() ->
       "File with a service account key"}].
 
 -spec other_store_variables() -> [{Variable :: string(), word | path}].
-%% Variables without a setting that the CLI also takes from the node's environment. Never add a
-%% secret.
+%% Variables without a setting that the CLI also takes from the node's environment. Add no
+%% credentials. A proxy's URL may have a password, so none of these values may be printed.
 other_store_variables() ->
     [{"AWS_ENDPOINT_URL", word}, {"AWS_ENDPOINT_URL_STS", word}, {"AWS_DEFAULT_REGION", word},
      {"AWS_USE_FIPS_ENDPOINT", word}, {"AWS_USE_DUALSTACK_ENDPOINT", word},
      {"AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE", word},
-     {"AWS_CONFIG_FILE", path}, {"HOT_BACKUP_MISSING_SETTINGS", word}].
+     {"AWS_CONFIG_FILE", path}, {"HOT_BACKUP_MISSING_SETTINGS", word},
+     {"HTTPS_PROXY", word}, {"https_proxy", word}, {"HTTP_PROXY", word}, {"http_proxy", word},
+     {"NO_PROXY", word}, {"no_proxy", word}, {"SSL_CERT_FILE", path}, {"SSL_CERT_DIR", path}].
 
 %% ------------------------------------------------------------------
 

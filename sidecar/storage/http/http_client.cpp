@@ -4,6 +4,7 @@
 #include "sidecar/base/name_services.hpp"
 #include "sidecar/base/system_ca_file.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/storage/store_settings.hpp"
 
 #include <utility>  // which Asio 1.74 forgets
 
@@ -39,7 +40,7 @@ constexpr std::size_t most_text = 64 << 20;
 
 // Adds the directories in SSL_CERT_DIR, whose files OpenSSL looks up by hash. Whether it names any.
 bool trust_certificate_directories(asio::ssl::context& context) {
-    const auto directories = environment_value("SSL_CERT_DIR");
+    const auto directories = program_store_config().value("SSL_CERT_DIR");
     error_code error;
     if (directories) {
         context.add_verify_path(*directories, error);
@@ -49,7 +50,9 @@ bool trust_certificate_directories(asio::ssl::context& context) {
 
 void trust_certificates(asio::ssl::context& context, const HttpOptions& options) {
     const bool has_directories = options.ca_file.empty() && trust_certificate_directories(context);
-    const auto file = options.ca_file.empty() ? system_ca_file() : options.ca_file;
+    const auto named =
+        options.ca_file.empty() ? program_store_config().value("SSL_CERT_FILE") : options.ca_file;
+    const auto file = named ? named : system_ca_file();
     if (!file && !has_directories) {
         throw HttpFailure(
             "no trusted CA certificates were found on this system", false,

@@ -1,8 +1,8 @@
 #include "sidecar/storage/http/http_url.hpp"
 
-#include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/storage/store_settings.hpp"
 
 #include <arpa/inet.h>
 
@@ -111,9 +111,9 @@ bool goes_without_proxy(const HttpUrl& server) {
     if (is_loopback(server.host)) {
         return true;
     }
-    auto list = environment_value("NO_PROXY");
+    auto list = program_store_config().value("NO_PROXY");
     if (!list) {
-        list = environment_value("no_proxy");
+        list = program_store_config().value("no_proxy");
     }
     std::string_view rest = list ? std::string_view(*list) : std::string_view();
     while (!rest.empty()) {
@@ -173,7 +173,7 @@ std::optional<HttpUrl> proxy_for(const HttpUrl& server) {
     static constexpr std::array secure{"HTTPS_PROXY", "https_proxy"};
     static constexpr std::array plain{"HTTP_PROXY", "http_proxy"};
     for (const char* name : server.tls ? secure : plain) {
-        const auto value = environment_value(name);
+        const auto value = program_store_config().value(name);
         if (!value) {
             continue;
         }

@@ -169,6 +169,11 @@ S3Refusal S3Client::refusal(const S3Request& request, const HttpAnswer& answer,
     if (const std::string source = answer.status == 403 ? credentials_.source() : "";
         !source.empty()) {
         hint += " The access key in use comes from " + source + '.';
+        if (source.find(local_settings_suffix) != source.npos) {
+            hint +=
+                " To replace it, run `rabbitmq-hot-backup setup --replace --credentials-file "
+                "FILE`.";
+        }
     }
     return {is_absent ? ErrorCode::not_found : ErrorCode::failed,
             subject(request) + ": the object storage rejected the request (" + reason + ')',
