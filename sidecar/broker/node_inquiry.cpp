@@ -244,6 +244,20 @@ Json NodeInquiry::protection() {
     return report.as<erlang::Map>() != nullptr ? as_json(report) : Json();
 }
 
+std::optional<std::string> NodeInquiry::check(std::optional<std::chrono::seconds> max_age) {
+    const auto limit = max_age ? erlang::integer(static_cast<std::uint64_t>(max_age->count()))
+                               : erlang::atom("null");
+    const auto answer = connection().rpc("rabbit_hot_backup_protection", "check", {limit},
+                                         std::chrono::minutes(12));
+    if (answer.is_atom("timeout")) {
+        throw Error(ErrorCode::failed,
+                    name() + " did not finish the test of its storage within ten minutes",
+                    "Check its disks and its network.");
+    }
+    return answer.as<erlang::Binary>() != nullptr ? std::optional(binary_text(answer))
+                                                  : std::nullopt;
+}
+
 Json NodeInquiry::member_reports() {
     const auto reports = connection().rpc("rabbit_hot_backup_protection", "member_reports", {},
                                           std::chrono::minutes(3));

@@ -123,6 +123,9 @@ public:
     PluginFacts plugin_facts();
     // The answer to GET /protection; null if the plugin has none.
     Json protection();
+    // Has the node run check_as_node(), and returns its report. Nothing if the plugin is older than
+    // 1.4, or cannot run its program. Error failed: the test timed out.
+    std::optional<std::string> check(std::optional<std::chrono::seconds> max_age);
     // The report of each cluster member about itself, by node; null up to plugin 1.2.0.
     Json member_reports();
     // What the other members have cached of their repositories: diagnostics/backup_facts.hpp.

@@ -5,6 +5,7 @@
 #include "sidecar/base/environment.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/diagnostics/cached_check.hpp"
+#include "sidecar/diagnostics/check.hpp"
 #include "sidecar/diagnostics/check_storage.hpp"
 #include "sidecar/diagnostics/notification.hpp"
 #include "sidecar/restore/running_node.hpp"
@@ -29,6 +30,12 @@ Json read_plugin_request() {
 
 ExitCode protection_command(Output& output) {
     output.summary(check_from_cache(read_plugin_request()));
+    return exit_done;
+}
+
+ExitCode self_check_command(Output& output) {
+    enable_object_cache(true);
+    output.summary(check_as_node(read_plugin_request()));
     return exit_done;
 }
 
@@ -100,6 +107,7 @@ void define_plugin_requests(Commands& commands) {
         .run = port_command,
     });
     commands.add(plugin_request<protection_command>("protection"));
+    commands.add(plugin_request<self_check_command>("self-check"));
     commands.add(plugin_request<acceptance_command>("acceptance"));
     commands.add(plugin_request<probe_command>("probe"));
     commands.add(plugin_request<survey_command>("survey"));

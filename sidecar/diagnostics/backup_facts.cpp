@@ -33,11 +33,19 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupFacts, last_good, last_checked, failure
                                    format, messages, is_shared, log_pattern, logged_queues,
                                    manual_copy, corrupt, oldest, usual_interval, inspection,
                                    is_counted, covered_messages, omitted_messages, parts,
-                                   transient_messages, unavailable_queues)
+                                   transient_messages, unavailable_queues, damage)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(MemberFacts, backups, drill, is_logging, accepted_warnings,
                                    own_copy, copied, off_site, volume, is_exposed, overrules_peers)
 
 namespace {
+
+// The text of an earlier version lacks the newer fields.
+template <class Facts>
+Json with_defaults(const Json& known) {
+    Json json = Facts();
+    json.update(known);
+    return json;
+}
 
 CheckResult check_coverage(const std::optional<Coverage>& coverage) {
     if (!coverage) {
@@ -210,12 +218,7 @@ std::string encode_backup_facts(const BackupFacts& facts) {
 }
 
 std::optional<BackupFacts> decode_backup_facts(const std::string& text) try {
-    auto json = Json::parse(text);
-    // Version 1.2.0 lacks these.
-    json.emplace("parts", PartFacts());
-    json.emplace("transient_messages", 0);
-    json.emplace("unavailable_queues", 0);
-    return json.get<BackupFacts>();
+    return with_defaults<BackupFacts>(Json::parse(text)).get<BackupFacts>();
 } catch (const Json::exception&) {
     return std::nullopt;
 }
@@ -225,7 +228,9 @@ std::string encode_member_facts(const MemberFacts& facts) {
 }
 
 std::optional<MemberFacts> decode_member_facts(const std::string& text) try {
-    return Json::parse(text).get<MemberFacts>();
+    auto json = with_defaults<MemberFacts>(Json::parse(text));
+    json["backups"] = with_defaults<BackupFacts>(json["backups"]);
+    return json.get<MemberFacts>();
 } catch (const Json::exception&) {
     return std::nullopt;
 }

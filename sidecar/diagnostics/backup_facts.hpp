@@ -32,6 +32,7 @@ struct BackupFacts {
     BackupSketch last_checked;
     PartFacts parts;
     std::string failure;
+    CheckResult damage;  // a failure if the repository is too corrupt to be listed
     std::vector<OtherIdentityFact> other_identities;
     std::vector<std::string> other_timelines;
     bool has_foreign_backup = false;

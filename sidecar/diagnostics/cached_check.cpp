@@ -5,6 +5,7 @@
 #include "sidecar/diagnostics/problem_codes.hpp"
 #include "sidecar/diagnostics/protection_rules.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/storage/responsiveness.hpp"
 
 namespace hot_backup {
 namespace {
@@ -66,6 +67,15 @@ std::optional<JudgedRepository> cached_copies(const Json& copy, const Path& dest
     return JudgedRepository{*facts, {}};
 }
 
+// What was known before the destination stopped responding is no evidence any more.
+Json without_facts(Json copy) {
+    if (copy.is_object()) {
+        copy["facts"] = "";
+        copy.erase("node");
+    }
+    return copy;
+}
+
 JudgedRepository facts_of_manual_copy(const Evidence& copy) {
     JudgedRepository facts;
     if (!is_directory_gone(copy.destination)) {
@@ -90,8 +100,15 @@ OrderedJson check_from_cache(const Json& cache) {
     };
     auto last_copy = last_recorded_copy(cache.at("copy"));
     const auto read_copies = [&](const Path& destination, bool is_manual) {
+        if (is_manual) {
+            require_responsive(destination);
+        } else {
+            rules.is_destination_responsive = is_responsive(destination);
+        }
+        const auto known =
+            rules.is_destination_responsive ? cache.at("copy") : without_facts(cache.at("copy"));
         auto copies = is_manual ? facts_of_manual_copy(rules.backups->manual_copy)
-                                : cached_copies(cache.at("copy"), destination, cache.at("node"));
+                                : cached_copies(known, destination, cache.at("node"));
         if (copies) {
             copies->node = rules.plugin_facts().value_or(NodeFacts()).state.value_or(NodeState());
             last_copy = copies->last_good;

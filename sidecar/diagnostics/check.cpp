@@ -1,5 +1,6 @@
 #include "sidecar/diagnostics/check.hpp"
 
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/diagnostics/check_keys.hpp"
 #include "sidecar/diagnostics/check_storage.hpp"
@@ -9,6 +10,8 @@
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/storage/object/cache_control.hpp"
+#include "sidecar/storage/responsiveness.hpp"
+#include "sidecar/storage/store_settings.hpp"
 
 namespace hot_backup {
 namespace {
@@ -73,6 +76,7 @@ public:
         storage_of(path);  // rejects a malformed address before it can be taken for a directory
         rules_.location = absolute_directory(path);
         rules_.is_configured = !request_.repository || *rules_.location == Path(chosen.path);
+        require_responsive(*rules_.location);
         if (rules_.is_configured) {
             use_key_of(chosen);
             node_key_file_ = chosen.key_file;
@@ -154,15 +158,19 @@ public:
             if (rules_.plugin_facts()) {
                 adopt_settings_for_copies(*rules_.node, destination);
             }
-            storage_of(destination);
-            const auto location = absolute_directory(destination);
-            const auto target = open_if_initialized(location);
-            if (!is_manual) {
-                check_storage(location, node_or_null());
+            if (is_manual) {
+                require_responsive(destination);
+                return read_facts(open_if_initialized(destination));
             }
-            return read_facts(target);
+            copy_facts_ = "";
+            auto facts = read_scheduled_copies(destination);
+            copy_facts_ = encode_backup_facts(facts);
+            return facts;
         });
     }
+
+    // Encoded. Empty if the destination could not be read, and nothing if there is none.
+    const std::optional<std::string>& copy_facts() const { return copy_facts_; }
 
     CheckResult space() {
         if (!exists_ && !is_new_) {
@@ -178,6 +186,24 @@ private:
         if (rules_.plugin_facts()) {
             throw_if_repository_replaced(rules_.access, *rules_.location, id);
         }
+    }
+
+    JudgedRepository read_scheduled_copies(const Path& destination) try {
+        storage_of(destination);  // rejects a malformed address
+        const auto location = absolute_directory(destination);
+        rules_.is_destination_responsive = false;
+        require_responsive(location);
+        rules_.is_destination_responsive = true;
+        const auto target = open_if_initialized(location);
+        check_storage(location, node_or_null());
+        return read_facts(target);
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::damaged) {
+            throw;
+        }
+        JudgedRepository corrupt;
+        corrupt.damage = {CheckResult::failed, error.what(), error.hint()};
+        return corrupt;
     }
 
     // `repository`: none before the first backup.
@@ -201,7 +227,68 @@ private:
     bool exists_ = false;
     bool is_new_ = false;  // the first backup will initialize it
     std::optional<Repository> repository_;
+    std::optional<std::string> copy_facts_;
 };
+
+// All items from "repository" on. Returns the outcome.
+OrderedJson check_storage_and_backups(SetupCheck& check, ProtectionRules& rules,
+                                      const CheckListener& listener) {
+    const auto report = rules.with_acceptance(listener);
+    const auto run = [&](const char* item, const auto& rule) {
+        run_check_item(item, rule, report);
+    };
+    run("repository", [&] { return check.repository(); });
+    run("key", [&] { return check.key(); });
+    run("storage", [&] { return check.storage(); });
+    rules.ask_members();
+    check.read_backups();
+    run("copies", [&] { return check.copies(); });
+    run("hooks", [&] { return rules.hooks(); });
+    run("space", [&] { return check.space(); });
+    rules.report_remaining(report);
+    rules.report_members(listener);
+    return rules.outcome();
+}
+
+OrderedJson result_json(const CheckResult& result) {
+    auto findings = OrderedJson::array();
+    std::ranges::transform(result.findings, std::back_inserter(findings), result_json);
+    return {{"status", result.status}, {"message", result.message},
+            {"fix", result.fix},       {"code", result.code},
+            {"findings", findings},    {"accepted", result.is_accepted},
+            {"nodes", result.nodes},   {"inconclusive", result.is_inconclusive}};
+}
+
+CheckResult result_in_json(const OrderedJson& json) {
+    std::vector<CheckResult> findings;
+    std::ranges::transform(json.at("findings"), std::back_inserter(findings), result_in_json);
+    return {json.at("status"), json.at("message"),  json.at("fix"),   json.at("code"),
+            findings,          json.at("accepted"), json.at("nodes"), json.at("inconclusive")};
+}
+
+// Returns the outcome, or nothing if the node has not tested its storage.
+std::optional<OrderedJson> check_through_node(const CheckRequest& request, ProtectionRules& rules,
+                                              const CheckListener& listener) try {
+    if (!rules.plugin_facts() || request.key_given ||
+        (request.repository &&
+         !is_same_location(*request.repository, rules.node->text_setting("repository")))) {
+        return std::nullopt;
+    }
+    const auto text = rules.node->check(request.max_age);
+    if (!text) {
+        return std::nullopt;
+    }
+    const auto report = OrderedJson::parse(*text);
+    for (const auto& item : report.at("items")) {
+        listener(item.at("name").get_ref<const std::string&>().c_str(),
+                 result_in_json(item.at("result")));
+    }
+    return std::optional<OrderedJson>(std::in_place, report.at("outcome"));
+} catch (const Error& error) {
+    throw_if_interrupted();
+    listener("storage", {CheckResult::failed, error.what(), error.hint()});
+    return std::optional<OrderedJson>(std::in_place, describe_protection({}));
+}
 
 }  // namespace
 
@@ -219,17 +306,42 @@ OrderedJson check_setup(const CheckRequest& request, const CheckListener& listen
     run("plugin", [&] { return rules.plugin(); });
     run("settings", [&] { return check.settings(); });
     run("applied", [&] { return rules.applied(); });
-    run("repository", [&] { return check.repository(); });
-    run("key", [&] { return check.key(); });
-    run("storage", [&] { return check.storage(); });
-    rules.ask_members();
-    check.read_backups();
-    run("copies", [&] { return check.copies(); });
-    run("hooks", [&] { return rules.hooks(); });
-    run("space", [&] { return check.space(); });
-    rules.report_remaining(report);
-    rules.report_members(listener);
-    return rules.outcome();
+    if (auto outcome = check_through_node(request, rules, listener)) {
+        return std::move(*outcome);
+    }
+    return check_storage_and_backups(check, rules, listener);
+}
+
+OrderedJson check_as_node(const Json& request) {
+    CheckRequest own;
+    own.node = request.at("node");
+    own.node_given = true;
+    ProtectionRules rules;
+    if (request.at("max_age").is_number()) {
+        rules.demanded_age = std::chrono::seconds(request.at("max_age").get<std::int64_t>());
+    }
+    SetupCheck check(own, rules);
+    check.node();
+    // The caller has reported these items. Here they only gather facts.
+    const auto ignore = [](const char*, const CheckResult&) {};
+    run_check_item(
+        "plugin", [&] { return rules.plugin(); }, ignore);
+    run_check_item(
+        "settings", [&] { return rules.settings(); }, ignore);
+
+    OrderedJson report;
+    auto items = OrderedJson::array();
+    report["outcome"] =
+        check_storage_and_backups(check, rules, [&](const char* item, const CheckResult& result) {
+            items.push_back({{"name", item}, {"result", result_json(result)}});
+        });
+    report["items"] = items;
+    OrderedJson answer{{"report", to_line(report)},
+                       {"unreadable", rules.backups && !rules.backups->inspection.problem.empty()}};
+    if (check.copy_facts()) {
+        answer["copy_facts"] = *check.copy_facts();
+    }
+    return answer;
 }
 
 }  // namespace hot_backup

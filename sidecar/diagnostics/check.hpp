@@ -16,13 +16,18 @@ struct CheckRequest {
     std::string node;
     NodeCredentials credentials;
     bool node_given = false;                      // false: `node` is only a default
+    bool key_given = false;                       // that key is tested, and not the node's
     bool offline = false;                         // do not contact the node
     std::optional<std::chrono::seconds> max_age;  // none: derived from the schedule
     std::optional<std::string> rabbitmq_home;  // parses the configuration; none: the installed one
 };
 
-// Reports each item as soon as it is known, and returns the outcome. Only an interruption is
-// thrown.
+// Reports each item, and returns the outcome. Only an interruption is thrown. If it can, the node
+// tests its own storage, because its user, variables and mounts may differ from the caller's.
 OrderedJson check_setup(const CheckRequest& request, const CheckListener& listener);
+
+// That test, for rabbit_hot_backup_protection:check/1. Returns the `report` for check_setup(), and
+// what the plugin should remember: `copy_facts`, and whether the newest backup is `unreadable`.
+OrderedJson check_as_node(const Json& request);
 
 }  // namespace hot_backup

@@ -28,6 +28,11 @@ std::optional<Path> local_place_of(Path path) {
 
 CheckResult check_copy(const std::string& destination, const JudgedRepository& copy,
                        const AgeLimit& limit, const std::string& fix) {
+    if (copy.damage.status == CheckResult::failed) {
+        CheckResult result;
+        result.add(copy.damage);
+        return result;
+    }
     const auto newest = check_backups(copy, limit, fix);
     auto findings = newest.findings.empty() ? std::vector{newest} : newest.findings;
     CheckResult result;

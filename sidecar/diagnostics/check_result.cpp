@@ -14,7 +14,7 @@ enum class ProblemRank { failure, nothing_to_restore, no_new_backups, other };
 ProblemRank rank_of_problem(const CheckResult& problem) {
     const auto& code = problem.code;
     if (problem.status == CheckResult::failed) {
-        return ProblemRank::failure;
+        return problem.is_inconclusive ? ProblemRank::no_new_backups : ProblemRank::failure;
     }
     // These are only warnings, so that `check` passes on a new installation.
     if (code == "no_backup" || code == "standby_waiting") {

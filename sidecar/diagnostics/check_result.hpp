@@ -17,6 +17,8 @@ struct CheckResult {
     std::vector<CheckResult> findings = {};
     bool is_accepted = false;
     std::vector<std::string> nodes = {};  // the cluster members that report this problem
+    // A failure to look. It makes `check` fail, but does not prove that the node is unprotected.
+    bool is_inconclusive = false;
 
     static CheckResult needs(const std::string& what) { return {skipped, "needs " + what}; }
 

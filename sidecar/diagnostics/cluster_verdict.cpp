@@ -75,11 +75,11 @@ ClusterVerdict::ClusterVerdict(const Json& reports) {
     }
 }
 
-void ClusterVerdict::refresh(const std::string& node, MemberFacts facts) {
+void ClusterVerdict::refresh(const std::string& node, MemberFacts facts, bool has_read_copy) {
     auto& cached = members_[node];
-    facts.own_copy = cached.own_copy;
+    facts.own_copy = has_read_copy ? cached.own_copy : "";
     // A node whose last copy failed may not see the real destination.
-    facts.overrules_peers = facts.overrules_peers || !cached.own_copy.empty();
+    facts.overrules_peers = facts.overrules_peers || !facts.own_copy.empty();
     cached = std::move(facts);
 }
 

@@ -14,7 +14,7 @@ public:
     explicit ClusterVerdict(const Json& reports);
 
     // Replaces what this member has cached with what was read from the storage after the reports.
-    void refresh(const std::string& node, MemberFacts facts);
+    void refresh(const std::string& node, MemberFacts facts, bool has_read_copy);
 
     ProtectionReport report() const;
     // Including the accepted ones.

@@ -1,5 +1,6 @@
 #include "sidecar/diagnostics/protection_rules.hpp"
 
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/plural.hpp"
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/base/shell_word.hpp"
@@ -114,6 +115,9 @@ CheckResult ProtectionRules::manual_copies(const CopyReader& read) {
 
 CheckResult ProtectionRules::place_copy(const Path& destination, const JudgedRepository& copy) {
     copy_ = {copy, destination};
+    if (!is_destination_responsive) {
+        return {CheckResult::skipped, ""};
+    }
     auto own = plugin_ && plugin_->limits && has_own_files_ ? plugin_->limits->directories
                                                             : std::vector<Path>();
     own.push_back(*location);
@@ -145,17 +149,31 @@ CheckResult ProtectionRules::copy_failure(Timestamp resolved_at) const {
 }
 
 // While the destination is unreadable, only the nodes know whether the last copy is too old.
-std::optional<CheckResult> ProtectionRules::accepted_copy_outage() {
+CheckResult ProtectionRules::unreadable_copy(const Error& error) {
+    is_copy_unreadable_ = true;
+    const auto reports = skip_jobs() ? Json() : node->member_reports();
+    if (!reports.is_object()) {
+        return {CheckResult::failed, error.what(), error.hint()};
+    }
     auto failure = copy_failure();
     failure.accept("copies", settings_.value("accepted_warnings"));
-    if (!failure.is_accepted || demanded_age || is_cached) {
-        return std::nullopt;
-    }
-    const auto reports = node->member_reports();
-    const bool is_protected =
-        reports.is_object() &&
+    const bool is_accepted_outage =
+        failure.is_accepted && !demanded_age &&
         std::ranges::all_of(ClusterVerdict(reports).problems(), &CheckResult::is_accepted);
-    return is_protected ? std::optional(failure) : std::nullopt;
+    if (is_accepted_outage) {
+        return failure;
+    }
+    CheckResult result;
+    result.add({.status = CheckResult::failed,
+                .message = error.what(),
+                .fix = error.hint(),
+                .is_inconclusive = true});
+    for (const auto& problem : problems_in_report(reports.at(node->name()))) {
+        if (problem.code == "copy_too_old") {
+            result.add(problem);
+        }
+    }
+    return result;
 }
 
 CheckResult ProtectionRules::copies(const CopyReader& read) {
@@ -173,11 +191,9 @@ CheckResult ProtectionRules::copies(const CopyReader& read) {
     std::optional<JudgedRepository> copied;
     try {
         copied = read(destination, false);
-    } catch (const Error&) {
-        if (const auto outage = accepted_copy_outage()) {
-            return *outage;
-        }
-        throw;
+    } catch (const Error& error) {
+        throw_if_interrupted();
+        return unreadable_copy(error);
     }
     if (is_standby() && !demanded_age) {
         return {CheckResult::skipped, "the node is a standby"};
@@ -242,8 +258,9 @@ CheckResult ProtectionRules::space(const Space& disk) {
     }
     CheckResult result;
     result.add({CheckResult::ok, free});
-    for (const Path& directory : {location.value_or(""), Path(settings_.value("copy_to"))}) {
-        result.add(shared_disk(directory));
+    result.add(shared_disk(location.value_or("")));
+    if (is_destination_responsive) {
+        result.add(shared_disk(settings_.value("copy_to")));
     }
     return result;
 }
@@ -319,7 +336,7 @@ void ProtectionRules::ask_members() try {
 
 void ProtectionRules::report_members(const CheckListener& report) {
     if (cluster_) {
-        cluster_->refresh(node->name(), member_facts());
+        cluster_->refresh(node->name(), member_facts(), !is_copy_unreadable_);
         report("members", cluster_->check_others(node->name()));
     } else if (members_error_) {
         report("members", {CheckResult::warning, members_error_->what(), members_error_->hint(),

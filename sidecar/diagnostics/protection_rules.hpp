@@ -1,7 +1,7 @@
 // Protection rules: the items that `check` shares with the verdict of the management page.
 //
-// They judge facts and may ask the node, but never open a repository. check.hpp reads the
-// facts from the storage, and cached_check.hpp takes them from the plugin. Scripts rely on the exit
+// They judge facts and may ask the node, but never open a repository. check.hpp reads the facts
+// from the storage, and cached_check.hpp takes them from the plugin. Scripts rely on the exit
 // status of `check`, so a new rule can only be a warning.
 #pragma once
 
@@ -32,6 +32,7 @@ public:
     bool is_remote = false;
     bool is_offline = false;
     bool is_cached = false;  // the destination was listed when the node's last copy ended
+    bool is_destination_responsive = true;  // false: a call on its path would hang
     std::optional<JudgedRepository> backups;
     CheckResult without_backups = CheckResult::needs("the repository");  // why they are unknown
 
@@ -72,7 +73,7 @@ private:
     CheckResult backup() const;
     CheckResult messages() const;
     CheckResult manual_copies(const CopyReader& read);
-    std::optional<CheckResult> accepted_copy_outage();
+    CheckResult unreadable_copy(const Error& error);
     CheckResult copy_failure(Timestamp resolved_at = {}) const;
     CheckResult place_copy(const Path& destination, const JudgedRepository& copy);
     CheckResult absent_parts(const Path& place, const BackupFacts& facts) const;
@@ -103,6 +104,7 @@ private:
     SettingsFiles files_;
     EffectiveSettings settings_;
     BackupPlace copy_;
+    bool is_copy_unreadable_ = false;
     std::optional<ClusterVerdict> cluster_;
     std::optional<Error> members_error_;
 };

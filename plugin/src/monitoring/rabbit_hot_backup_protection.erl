@@ -5,11 +5,12 @@
 -export([report/0, member_report/0]).
 
 %% Called by the program.
--export([due_after/1, facts_of_peers/0, member_reports/0]).
+-export([check/1, due_after/1, facts_of_peers/0, member_reports/0]).
 
 %% In milliseconds: for the program on any node, and for what other nodes have cached.
 -define(TIMEOUT, 20000).
 -define(PEER_TIMEOUT, 2000).
+-define(CHECK_TIMEOUT, 600000).
 
 -spec report() -> map().
 %% Creates the protection report, in the caller's process. In a cluster, it covers all members.
@@ -64,6 +65,43 @@ judge(Request) ->
             without_program(Message, Hint);
         timeout ->
             without_program(<<"the check timed out">>, <<"Run `rabbitmq-hot-backup check`.">>)
+    end.
+
+-spec check(MaxAge :: pos_integer() | null) -> Report :: binary() | timeout | unavailable.
+%% Tests the storage for `check`. The page, the health route and the metrics learn the result.
+check(MaxAge) ->
+    Copy = rabbit_hot_backup_last_copy:read(),
+    case rabbit_hot_backup_program:request("self-check", #{node => node(), max_age => MaxAge},
+                                           rabbit_hot_backup_store:all_variables(),
+                                           ?CHECK_TIMEOUT) of
+        {ok, #{<<"report">> := Report} = Found} ->
+            %% A copy that has ended meanwhile has the newer facts.
+            _ = [learn_of_copy(Found) || rabbit_hot_backup_last_copy:read() =:= Copy],
+            ok = learn_of_repository(Found),
+            Report;
+        {error, _} ->
+            unavailable;
+        timeout ->
+            timeout
+    end.
+
+-spec learn_of_copy(Found :: rabbit_hot_backup_program:object()) -> ok.
+learn_of_copy(#{<<"copy_facts">> := <<>>}) ->
+    rabbit_hot_backup_last_copy:assessed(unknown);
+learn_of_copy(#{<<"copy_facts">> := Facts}) ->
+    rabbit_hot_backup_last_copy:assessed({ok, #{<<"facts">> => Facts}});
+learn_of_copy(#{}) ->
+    ok.
+
+-spec learn_of_repository(Found :: rabbit_hot_backup_program:object()) -> ok.
+%% A change of permissions does not make the catalogue list the repository again.
+learn_of_repository(#{<<"unreadable">> := IsUnreadable}) ->
+    case is_map_key(<<"unreadable">>, rabbit_hot_backup_catalogue:assessment()) of
+        IsUnreadable ->
+            ok;
+        _ ->
+            ok = rabbit_hot_backup_catalogue:forget(),
+            rabbit_hot_backup_monitor:round_ended()
     end.
 
 -spec due_after(rabbit_hot_backup_cron:seconds()) -> rabbit_hot_backup_cron:seconds() | none.

@@ -17,7 +17,7 @@
 -export([show/1, show/2, part/3, part/4, definitions/1]).
 -export([protect/2, unprotect/1, note/3, delete/1, delete/2, prune/2, own_backups/0]).
 -export([plan_prune/3, plan_prune/4]).
--export([changed/0, changed_on_all/0, expire/1]).
+-export([changed/0, changed_on_all/0, expire/1, forget/0]).
 -export([init/1, handle_call/3, handle_cast/2]).
 
 -export_type([place/0, listing/0, space/0, pruning/0]).
@@ -162,6 +162,11 @@ changed_on_all() ->
 %% As changed/0, if the repository was not looked at for so long.
 expire(Seconds) ->
     gen_server:cast(?MODULE, {expire, Seconds}).
+
+-spec forget() -> ok.
+%% The next answer needs a complete listing, even if no file has changed.
+forget() ->
+    gen_server:cast(?MODULE, forget).
 
 -spec ask(question(), Otherwise :: term()) -> term().
 ask(What, Otherwise) ->
@@ -387,6 +392,8 @@ handle_call({space, Asked}, _, State) ->
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
 handle_cast(changed, State) ->
     {noreply, State#state{believed = undefined}};
+handle_cast(forget, State) ->
+    {noreply, State#state{stamp = ?NO_STAMP, believed = undefined}};
 handle_cast({expire, Seconds}, State) ->
     case age(State) >= Seconds of
         true -> handle_cast(changed, State);

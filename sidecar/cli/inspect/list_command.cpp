@@ -445,8 +445,12 @@ ExitCode list_command(const ListArguments& arguments, Output& output) {
     if (node) {
         const auto assessment = assess(repository, origins, *node, judge);
         auto json = to_json(assessment);
-        json["facts"] = encode_backup_facts(
-            gather_backup_facts(repository, origins, assessment, InspectionDepth::routine));
+        const auto facts =
+            gather_backup_facts(repository, origins, assessment, InspectionDepth::routine);
+        json["facts"] = encode_backup_facts(facts);
+        if (!facts.inspection.problem.empty()) {
+            json["unreadable"] = facts.inspection.problem;
+        }
         json["corrupt"] = assessment.corrupt;
         output.message(json);
     }

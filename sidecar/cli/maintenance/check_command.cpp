@@ -1,6 +1,7 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/maintenance/check_report.hpp"
 #include "sidecar/diagnostics/check.hpp"
+#include "sidecar/repository/encryption/key_source.hpp"
 
 namespace hot_backup {
 namespace {
@@ -37,6 +38,7 @@ ExitCode check_command(const CheckArguments& arguments, Output& output) {
     if (arguments.repository.given) {
         request.repository = arguments.repository.path;
     }
+    request.key_given = keys_at_hand().is_given();
     request.node = arguments.node.name;
     request.credentials = arguments.node.credentials;
     CheckReport report(output);
