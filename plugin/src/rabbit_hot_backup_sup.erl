@@ -36,6 +36,8 @@ init([]) ->
                 worker(rabbit_hot_backup_read_limiter),
                 (worker(rabbit_hot_backup_read_limiter, [rabbit_hot_backup_plan_limiter]))#{
                   id := rabbit_hot_backup_plan_limiter},
+                (worker(rabbit_hot_backup_read_limiter, [rabbit_hot_backup_health_limiter]))#{
+                  id := rabbit_hot_backup_health_limiter},
                 worker(rabbit_hot_backup_history),
                 worker(rabbit_hot_backup_tickets),
                 worker(rabbit_hot_backup_message_browser),

@@ -7,6 +7,7 @@
 #include "sidecar/diagnostics/cached_check.hpp"
 #include "sidecar/diagnostics/check.hpp"
 #include "sidecar/diagnostics/check_storage.hpp"
+#include "sidecar/diagnostics/health.hpp"
 #include "sidecar/diagnostics/notification.hpp"
 #include "sidecar/restore/running_node.hpp"
 #include "sidecar/setup/setup_survey.hpp"
@@ -36,6 +37,11 @@ ExitCode protection_command(Output& output) {
 ExitCode self_check_command(Output& output) {
     enable_object_cache(true);
     output.summary(check_as_node(read_plugin_request()));
+    return exit_done;
+}
+
+ExitCode health_command(Output& output) {
+    output.summary(judge_health(read_plugin_request()));
     return exit_done;
 }
 
@@ -108,6 +114,7 @@ void define_plugin_requests(Commands& commands) {
     });
     commands.add(plugin_request<protection_command>("protection"));
     commands.add(plugin_request<self_check_command>("self-check"));
+    commands.add(plugin_request<health_command>("health"));
     commands.add(plugin_request<acceptance_command>("acceptance"));
     commands.add(plugin_request<probe_command>("probe"));
     commands.add(plugin_request<survey_command>("survey"));

@@ -44,23 +44,19 @@ std::optional<CheckResult> check_replaced_data(const JudgedRepository& facts) {
 
 }  // namespace
 
-CheckResult check_backups(const JudgedRepository& facts, const AgeLimit& limit,
-                          const std::string& fix) {
+std::optional<CheckResult> find_backup_failure(const JudgedRepository& facts) {
     if (auto replaced = check_replaced_data(facts)) {
-        return *replaced;
+        return replaced;
     }
     const auto& good = facts.last_good;
     const auto description = good ? describe_sketch(good) : "none";
     if (!facts.failure.empty()) {
-        return {CheckResult::failed, facts.failure + "; last good backup: " + description,
-                "Create a new backup, and run `rabbitmq-hot-backup verify --all`.", "backup_bad"};
-    }
-    if (!good) {
-        return {limit.demanded ? CheckResult::failed : CheckResult::warning,
-                "no backup of this node yet", fix, limit.code_if_none};
+        return CheckResult{
+            CheckResult::failed, facts.failure + "; last good backup: " + description,
+            "Create a new backup, and run `rabbitmq-hot-backup verify --all`.", "backup_bad"};
     }
     if (!facts.inspection.problem.empty()) {
-        return {
+        return CheckResult{
             CheckResult::failed,
             "the newest backup, " + good.id + ", cannot be restored: " + facts.inspection.problem,
             "Check the storage and its permissions, create a new backup, and run "
@@ -68,9 +64,23 @@ CheckResult check_backups(const JudgedRepository& facts, const AgeLimit& limit,
             "backup_bad"};
     }
     if (now() < good.plausible_from) {
-        return {CheckResult::failed, description, "Correct the clock, then create a new backup.",
-                "clock_wrong"};
+        return CheckResult{CheckResult::failed, description,
+                           "Correct the clock, then create a new backup.", "clock_wrong"};
     }
+    return std::nullopt;
+}
+
+CheckResult check_backups(const JudgedRepository& facts, const AgeLimit& limit,
+                          const std::string& fix) {
+    if (auto failure = find_backup_failure(facts)) {
+        return *failure;
+    }
+    const auto& good = facts.last_good;
+    if (!good) {
+        return {limit.demanded ? CheckResult::failed : CheckResult::warning,
+                "no backup of this node yet", fix, limit.code_if_none};
+    }
+    const auto description = describe_sketch(good);
     if (now() - good.instant > limit.age) {
         return {CheckResult::failed, description + "; the limit is " + format_age(limit.age), fix,
                 limit.code_if_old};

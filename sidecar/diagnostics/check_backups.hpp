@@ -12,6 +12,9 @@ struct AgeLimit {
     const char* code_if_old = "";
 };
 
+// Why the backups cannot be relied on, whatever their age.
+std::optional<CheckResult> find_backup_failure(const JudgedRepository& facts);
+
 // `fix`: how to get a recent backup.
 CheckResult check_backups(const JudgedRepository& facts, const AgeLimit& limit,
                           const std::string& fix);

@@ -7,63 +7,34 @@
 
 -type health() :: ok | {degraded | failed, Reason :: binary()}.
 
+%% In milliseconds.
+-define(TIMEOUT, 20000).
+%% A limit above this, in seconds, would overflow the program's clock.
+-define(MILLENNIUM, 1000 * 365 * 86400).
+
 -spec last_verified(Seconds :: pos_integer()) -> health().
-%% Applies an age limit to the program's verdict, or to a standby's lag beyond its delay.
+%% The program judges (sidecar/diagnostics/health.hpp). One at a time, because any monitoring user
+%% may ask.
 last_verified(Seconds) ->
-    case rabbit_hot_backup_standby_runner:status() of
-        #{state := Phase} = Standby when Phase =/= promoted -> check_standby(Standby, Seconds);
-        _ -> check_backups(Seconds)
+    Request = (facts())#{node => node(), max_age => min(Seconds, ?MILLENNIUM)},
+    Judge = fun() -> rabbit_hot_backup_program:request("health", Request, ?TIMEOUT) end,
+    case rabbit_hot_backup_read_limiter:pass_health(Judge) of
+        {ok, #{<<"status">> := <<"ok">>}} -> ok;
+        {ok, #{<<"status">> := <<"degraded">>, <<"reason">> := Reason}} -> {degraded, Reason};
+        {ok, #{<<"reason">> := Reason}} -> {failed, Reason};
+        {error, #{message := Message}} -> {failed, Message};
+        timeout -> {failed, <<"the health check timed out">>}
     end.
 
--spec check_standby(rabbit_hot_backup_standby_runner:status(), Seconds :: pos_integer()) -> health().
-check_standby(#{state := stopped, reason := Reason}, _) ->
-    failed("the standby has stopped following: ~ts", [Reason]);
-check_standby(#{error := #{message := Message}}, _) ->
-    failed("the standby cannot follow: ~ts", [Message]);
-check_standby(#{alarms := [Alarm | _]}, _) ->
-    failed("the standby accepts no messages because of a ~ts alarm", [Alarm]);
-check_standby(#{lag_seconds := null}, _) ->
-    failed("the standby has not applied a backup yet", []);
-check_standby(#{lag_seconds := Lag, delay_seconds := Delay}, Seconds) when Lag > Delay + Seconds ->
-    failed("the standby's lag is ~ts", [age(round(Lag))]);
-check_standby(#{problems := [Problem | _]}, _) ->
-    {degraded, <<"the standby does not match its backup: ", Problem/binary>>};
-check_standby(#{follower := null}, _) ->
-    {degraded, <<"no follower is running on the standby">>};
-check_standby(_, _) ->
-    ok.
-
--spec check_backups(Seconds :: pos_integer()) -> health().
-check_backups(Seconds) ->
-    case rabbit_hot_backup_catalogue:view(fun({Backups, Error}) -> Backups =:= [] andalso Error end) of
-        #{message := Message} ->
-            failed("the backups cannot be listed: ~ts", [Message]);
-        _ ->
-            Assessment = rabbit_hot_backup_catalogue:assessment(),
-            case rabbit_hot_backup_identity_change:failure(rabbit_hot_backup_identity_change:pending(Assessment)) of
-                none -> judge(Assessment, Seconds);
-                Change -> {failed, Change}
-            end
-    end.
-
--spec judge(rabbit_hot_backup_assessment:assessment(), Seconds :: pos_integer()) -> health().
-judge(#{<<"failure">> := Failure}, _) ->
-    {failed, Failure};
-judge(#{<<"last_checked">> := #{<<"backup">> := Id} = Checked, <<"last_good">> := Newest}, Seconds) ->
-    Future = [Backup || Backup <- [Newest, Checked],
-                        os:system_time(second) < rabbit_hot_backup_listing:time(<<"plausible_from">>, Backup)],
-    case {Future, age_of(Checked), Checked} of
-        {[#{<<"backup">> := Dated, <<"instant">> := Instant} | _], _, _} ->
-            failed("backup ~ts of this node is dated in the future, ~ts: check the clock", [Dated, Instant]);
-        {[], Age, _} when Age > Seconds ->
-            failed("the newest verified backup of this node, ~ts, is ~ts old", [Id, age(Age)]);
-        {[], _, #{<<"degraded">> := Problems}} ->
-            {degraded, <<"backup ", Id/binary, " ", Problems/binary>>};
-        _ ->
-            ok
-    end;
-judge(_, _) ->
-    failed("there is no verified backup of this node", []).
+-spec facts() -> map().
+facts() ->
+    Error = rabbit_hot_backup_catalogue:view(
+              fun({Backups, Problem}) -> Backups =:= [] andalso Problem end),
+    Assessment = rabbit_hot_backup_catalogue:assessment(),
+    Changes = rabbit_hot_backup_identity_change:pending(Assessment),
+    #{error => Error, facts => maps:get(<<"facts">>, Assessment, <<>>), changes => Changes,
+      state => rabbit_hot_backup_identity:to_json(rabbit_hot_backup_identity:current()),
+      standby => rabbit_hot_backup_standby_state:is_standby()}.
 
 -spec last_success([rabbit_hot_backup_program:object()]) -> #{atom() => term()} | null.
 %% The newest of these backups that is of this node, with its age and verdict.
@@ -109,10 +80,6 @@ new_bytes(#{<<"parts">> := Parts}) ->
     lists:sum([Bytes || #{<<"state">> := <<"here">>, <<"new_bytes">> := Bytes} <- Parts]);
 new_bytes(#{<<"new_bytes">> := Bytes}) ->
     Bytes.
-
--spec failed(io:format(), [term()]) -> {failed, binary()}.
-failed(Format, Arguments) ->
-    {failed, unicode:characters_to_binary(io_lib:format(Format, Arguments))}.
 
 -spec age(Seconds :: integer()) -> iodata().
 age(Seconds) when Seconds >= 2 * 86400 -> io_lib:format("~b days", [Seconds div 86400]);

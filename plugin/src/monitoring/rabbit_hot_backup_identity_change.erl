@@ -4,7 +4,7 @@
 -module(rabbit_hot_backup_identity_change).
 
 -export([pending/0, pending/1, unacknowledged/1, note_copies/1, timelines/1]).
--export([describe/2, failure/1, acknowledge/1]).
+-export([describe/2, acknowledge/1]).
 
 -export_type([changes/0, other/0]).
 
@@ -59,7 +59,7 @@ unacknowledged(#{identity := Identities, timeline := Timelines}) ->
                             not is_settled(Other, Timeline)]}.
 
 -spec describe(identity | timeline, [other(), ...]) -> binary().
-%% Describes a change for the log, the status and the health check.
+%% Describes a change for the log and the status.
 describe(identity, Others) ->
     #{identity := Identity, newest := Newest} = lists:last(Others),
     text("the identity of this node's data has changed: it is ~ts, but backup ~ts of this "
@@ -84,16 +84,6 @@ describe(timeline, Others) ->
          "`rabbitmqctl hot_backup_status --acknowledge-identity`",
          [Cause, rabbit_hot_backup_identity:timeline(), Newest, Timeline,
           [[" --timeline ", Timeline] || IsConcurrent]]).
-
--spec failure(changes()) -> binary() | none.
-%% The health check's failure message, or `none`. A restore is deliberate, so it is not a failure.
-failure(#{identity := [_ | _] = Others}) ->
-    describe(identity, Others);
-failure(#{timeline := Others}) ->
-    case is_forked(Others) of
-        true -> describe(timeline, Others);
-        false -> none
-    end.
 
 -spec acknowledge(rabbit_hot_backup_jobs:actor()) ->
           ok | {error, rabbit_hot_backup_protocol:error()}.

@@ -344,8 +344,10 @@ with_repository(Metrics) ->
         Repository ->
             Assessment = rabbit_hot_backup_catalogue:assessment(),
             Changes = rabbit_hot_backup_identity_change:pending(Assessment),
+            Known = with_space(with_verified(Assessment, Repository)),
             maps:fold(fun log_change/3,
-                      with_pauses(Metrics#{readable := true, repository => with_space(Repository),
+                      with_pauses(Metrics#{readable := not is_map_key(<<"unreadable">>, Assessment),
+                                           repository => Known,
                                            logged_period => maps:get(<<"message_log">>, Assessment, null),
                                            changes := Changes}),
                       Changes)
@@ -387,9 +389,13 @@ repository(Backups) ->
         checks => maps:from_list([{verify, Check} || Check <- last_check(<<"verified">>, Own)]
                                  ++ [{drill, Check} || Check <- last_check(<<"booted">>, Own)])},
       maps:from_list(
-        [{newest, newest(Backup)} || {ok, Backup} <- [rabbit_hot_backup_listing:newest(Own)]]
-        ++ [{newest_verified, rabbit_hot_backup_listing:instant(Backup)}
-            || {ok, Backup} <- [rabbit_hot_backup_listing:newest_verified(Own)]])).
+        [{newest, newest(Backup)} || {ok, Backup} <- [rabbit_hot_backup_listing:newest(Own)]])).
+
+-spec with_verified(rabbit_hot_backup_assessment:assessment(), repository()) -> repository().
+with_verified(#{<<"last_checked">> := Backup}, Repository) ->
+    Repository#{newest_verified => rabbit_hot_backup_listing:instant(Backup)};
+with_verified(#{}, Repository) ->
+    Repository.
 
 -spec newest(rabbit_hot_backup_program:object()) ->
           #{instant := float(), seconds := float(), bytes := non_neg_integer(),

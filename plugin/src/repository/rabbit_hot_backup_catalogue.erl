@@ -14,7 +14,7 @@
 
 -export([start_link/0, start_link/1]).
 -export([list/0, view/1, view/2, index/1, fetch/2, space/0, is_encrypted/0, assessment/0, assess/2]).
--export([show/1, show/2, part/3, part/4, definitions/1]).
+-export([last_verified/0, show/1, show/2, part/3, part/4, definitions/1]).
 -export([protect/2, unprotect/1, note/3, delete/1, delete/2, prune/2, own_backups/0]).
 -export([plan_prune/3, plan_prune/4]).
 -export([changed/0, changed_on_all/0, expire/1, forget/0]).
@@ -134,6 +134,16 @@ is_encrypted() ->
 %% As of the last listing.
 assessment() ->
     ask(assessment, #{}).
+
+-spec last_verified() -> Backup :: binary() | none.
+%% This node's newest verified backup, after a fresh look at the repository.
+last_verified() ->
+    ok = changed(),
+    ok = view(fun(_) -> ok end),
+    case assessment() of
+        #{<<"last_checked">> := #{<<"backup">> := Backup}} -> Backup;
+        #{} -> none
+    end.
 
 -spec assess(Location :: binary(), FirstLine :: pos_integer()) ->
           {ok, rabbit_hot_backup_assessment:assessment()} | {error, rabbit_hot_backup_protocol:error()}

@@ -2,7 +2,7 @@
 %% has is in docs/json.md.
 -module(rabbit_hot_backup_listing).
 
--export([of_node/1, managed/1, newest/1, newest_verified/1, to_drill/1]).
+-export([of_node/1, managed/1, newest/1, to_drill/1]).
 -export([instant/1, time/2, pause_us/1]).
 -export([index_entry/1]).
 
@@ -34,10 +34,6 @@ bootable(Backups) ->
 %% The list begins with the oldest.
 newest([]) -> none;
 newest(Backups) -> {ok, lists:last(Backups)}.
-
--spec newest_verified([backup()]) -> {ok, backup()} | none.
-newest_verified(Backups) ->
-    newest([Backup || #{<<"checked">> := true} = Backup <- Backups]).
 
 -spec to_drill([backup()]) -> {ok, backup()} | none.
 %% A backup that failed its drill is tried again: a pass of an older one would hide the failure.

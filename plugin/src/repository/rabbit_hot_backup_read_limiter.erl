@@ -2,25 +2,29 @@
 %% second: ten open browser pages must not trigger ten reads at once.
 %%
 %% Dry runs of restores can take a minute, so they queue at a second server and delay no page.
+%% Health checks have a third one, so that no page delays them.
 %%
 %% The server only waits for the current reader, so its mailbox is the queue.
 -module(rabbit_hot_backup_read_limiter).
 
 -behaviour(gen_server).
 
--export([start_link/0, start_link/1, pass/1, pass_plan/1]).
+-export([start_link/0, start_link/1, pass/1, pass_plan/1, pass_health/1]).
 -export([init/1, handle_call/3, handle_cast/2]).
 
 %% How long somebody waits, in milliseconds. An answer that was sent by then may come a little later.
 -define(PATIENCE, 30000).
 -define(DELAY, 5000).
 -define(PLANS, rabbit_hot_backup_plan_limiter).
+-define(HEALTH, rabbit_hot_backup_health_limiter).
+
+-type server() :: ?MODULE | ?PLANS | ?HEALTH.
 
 -spec start_link() -> {ok, pid()} | {error, term()}.
 start_link() ->
     start_link(?MODULE).
 
--spec start_link(?MODULE | ?PLANS) -> {ok, pid()} | ignore | {error, term()}.
+-spec start_link(server()) -> {ok, pid()} | ignore | {error, term()}.
 start_link(Name) ->
     gen_server:start_link({local, Name}, ?MODULE, [], []).
 
@@ -34,7 +38,11 @@ pass(Look) ->
 pass_plan(Plan) ->
     pass(?PLANS, infinity, infinity, Plan).
 
--spec pass(?MODULE | ?PLANS, Until :: integer() | infinity, timeout(), fun(() -> Result)) ->
+-spec pass_health(fun(() -> Result)) -> Result | {error, rabbit_hot_backup_protocol:error()}.
+pass_health(Check) ->
+    pass(?HEALTH, erlang:monotonic_time(millisecond) + ?PATIENCE, ?PATIENCE + ?DELAY, Check).
+
+-spec pass(server(), Until :: integer() | infinity, timeout(), fun(() -> Result)) ->
           Result | {error, rabbit_hot_backup_protocol:error()}.
 pass(Server, Until, Timeout, Look) ->
     try gen_server:call(Server, {enter, Until}, Timeout) of

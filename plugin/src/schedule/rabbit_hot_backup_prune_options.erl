@@ -68,13 +68,8 @@ dry_run(Location, Rules, Variables) ->
 -spec unverified_part() -> none | {Node :: binary(), later | damaged}.
 %% Retention relies on the newest verified backup, whose other parts only their nodes can verify.
 unverified_part() ->
-    ok = rabbit_hot_backup_catalogue:changed(),
-    Newest = fun({Backups, _}) ->
-                     Own = rabbit_hot_backup_listing:of_node(Backups),
-                     rabbit_hot_backup_listing:newest_verified(Own)
-             end,
     case rabbit_hot_backup_settings:verify_after_backup()
-        andalso rabbit_hot_backup_catalogue:view(Newest) of
-        {ok, #{<<"backup">> := Backup}} -> rabbit_hot_backup_contents:unverified(Backup);
+        andalso rabbit_hot_backup_catalogue:last_verified() of
+        <<Backup/binary>> -> rabbit_hot_backup_contents:unverified(Backup);
         _ -> none
     end.

@@ -114,11 +114,7 @@ perform(make_room_on_all, _) ->
     lists:member(true, [make_room() | [rpc:call(Node, ?MODULE, make_room, [], ?MAKE_ROOM_TIMEOUT)
                                        || Node <- Others]]);
 perform(find_verified, _) ->
-    ok = rabbit_hot_backup_catalogue:changed(),
-    rabbit_hot_backup_catalogue:view(
-      fun({Backups, _}) ->
-              id_of(rabbit_hot_backup_listing:newest_verified(rabbit_hot_backup_listing:of_node(Backups)))
-      end);
+    rabbit_hot_backup_catalogue:last_verified();
 perform({verify, Backup, Timeout}, _) ->
     check(verify, fun rabbit_hot_backup:start_verification/2, Backup, now_ms() + Timeout);
 perform({defer, next_round, Backups}, Schedule) ->
