@@ -213,8 +213,11 @@ with_warnings(#{name := <<"accepted_warnings">>, value := Value} = Setting, Opti
         {answer, [_ | _] = Warnings} -> Setting#{warnings => Warnings};
         _ -> Setting
     end;
-with_warnings(Setting, _) ->
-    Setting.
+with_warnings(#{name := Name} = Setting, Options) ->
+    case call(Options, rabbit_hot_backup_recovery, warnings_after, [[Name]]) of
+        {answer, [_ | _] = Warnings} -> Setting#{warnings => Warnings};
+        _ -> Setting
+    end.
 
 -spec next_runs(Name :: binary(), #{atom() => [binary()]}) -> [binary()].
 next_runs(Name, Runs) ->

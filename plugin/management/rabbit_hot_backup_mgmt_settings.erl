@@ -12,7 +12,18 @@ methods(check) -> [<<"POST">>].
 answer(get, settings, _) ->
     {ok, rabbit_hot_backup_configuration:look()};
 answer(put, settings, #{body := Changes, actor := Actor}) ->
-    rabbit_hot_backup:change_settings(Changes, Actor);
+    case rabbit_hot_backup:change_settings(Changes, Actor) of
+        {ok, Settings} -> {ok, with_warnings(Settings, maps:keys(Changes))};
+        {error, Error} -> {error, Error}
+    end;
 answer(post, check, #{body := Changes, query := Query}) ->
     TestsStorage = rabbit_hot_backup_mgmt_page:flag(<<"test">>, Query),
     {ok, rabbit_hot_backup_configuration:check(Changes, TestsStorage)}.
+
+-spec with_warnings(Settings :: map(), ChangedKeys :: [binary()]) -> map().
+with_warnings(Settings, Keys) ->
+    Names = lists:map(fun rabbit_hot_backup_parameter:setting_name/1, Keys),
+    case rabbit_hot_backup_recovery:warnings_after(Names) of
+        [] -> Settings;
+        Warnings -> Settings#{warnings => Warnings}
+    end.

@@ -107,6 +107,7 @@ function put_settings(view, changed, notice) {
         view.checks++;
         view.checked = undefined;
         view.settings = answer;
+        view.warnings = answer.body.warnings;
         forget(view, 'current');
         setting_fields().forEach(function(field) { field.hb_shown = field.value; });
     });

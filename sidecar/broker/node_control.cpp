@@ -111,27 +111,52 @@ erlang::Term NodeControl::call_on(const std::string& member, const std::string& 
 std::vector<MemberSettings> NodeControl::members() {
     std::vector<MemberSettings> all;
     for (const auto& node : as_json(ask("rabbit_hot_backup_compat", "members"))) {
-        auto& member = all.emplace_back();
-        member.node = node;
-        const auto answer = as_json(call_on(member.node, "configuration", "look"));
-        throw_setting_problems(member.node, answer);
-        for (const auto& setting : answer.at("settings")) {
-            const auto& value = setting.at("value");
-            const auto text = value.is_string() ? value.get<std::string>() : value.dump();
-            if (setting.at("name") == "repository") {
-                member.repository = text;
-                member.has_runtime_repository = setting.at("source") == "parameter";
-            } else if (setting.at("source") != "default" && !value.is_null() && text != "none" &&
-                       text != "0") {
-                member.chosen[setting.at("name")] = text;
-            }
-        }
-        member.knows_undo_log = std::ranges::any_of(answer.at("settings"), [](const Json& setting) {
-            return setting.at("name") == "undo_log";
-        });
-        read_capabilities(member);
+        read_capabilities(all.emplace_back(member(node)));
     }
     return all;
+}
+
+MemberSettings NodeControl::member(const std::string& node) {
+    MemberSettings member;
+    member.node = node;
+    const auto answer = as_json(call_on(member.node, "configuration", "look"));
+    throw_setting_problems(member.node, answer);
+    for (const auto& setting : answer.at("settings")) {
+        const auto& value = setting.at("value");
+        const auto text = value.is_string() ? value.get<std::string>() : value.dump();
+        if (setting.at("name") == "repository") {
+            member.repository = text;
+            member.has_runtime_repository = setting.at("source") == "parameter";
+        } else if (setting.at("source") != "default" && !value.is_null() && text != "none" &&
+                   text != "0") {
+            member.chosen[setting.at("name")] = text;
+        }
+    }
+    member.knows_undo_log = std::ranges::any_of(answer.at("settings"), [](const Json& setting) {
+        return setting.at("name") == "undo_log";
+    });
+    return member;
+}
+
+std::string NodeControl::identity() {
+    const auto id = ask_plugin("identity", "id");
+    return id.as<erlang::Binary>() != nullptr ? id.as<erlang::Binary>()->bytes : "";
+}
+
+void NodeControl::leave_move_note(const std::string& member, const std::string& location,
+                                  const std::string& destination) {
+    connection().rpc("rpc", "call",
+                     {erlang::atom(member), erlang::atom("rabbit_hot_backup_recovery"),
+                      erlang::atom("leave_note"),
+                      erlang::list({erlang::binary(location), erlang::binary(destination)})},
+                     std::chrono::minutes(2));
+}
+
+void NodeControl::renew_recovery() {
+    connection().rpc("rpc", "multicall",
+                     {erlang::atom("rabbit_hot_backup_recovery"), erlang::atom("renew"),
+                      erlang::list({}), erlang::integer(60'000)},
+                     std::chrono::minutes(2));
 }
 
 void NodeControl::read_capabilities(MemberSettings& member) {

@@ -38,6 +38,9 @@ public:
 
     // Fails if a member is down or has invalid settings.
     std::vector<MemberSettings> members();
+    MemberSettings member(const std::string& node);
+    // Of the node's data. Empty if it is not known yet.
+    std::string identity();
     // Plans changes to the local settings, which test_settings() and preview_retention() then use.
     LocalPlan propose_local(const LocalSettings& wanted);
     // Stores them on all members. Call it before change_settings(), so that no node learns of a
@@ -50,6 +53,12 @@ public:
     // changed.
     Json preview_retention(const std::string& member, const std::string& location, bool is_copy,
                            const SettingValues& changes);
+
+    // These do nothing before plugin 1.4: setup/recovery_review.hpp.
+    void leave_move_note(const std::string& member, const std::string& location,
+                         const std::string& destination);
+    // Ends the warning about an outdated recovery command on all members.
+    void renew_recovery();
 
     // Has the member run survey_machine(): setup/setup_survey.hpp.
     Json survey(const std::string& member, const std::vector<std::string>& locations);

@@ -221,6 +221,7 @@ PluginFacts NodeInquiry::plugin_facts() {
             }
         }
     }
+    facts.recovery_warning = binary_text(ask_plugin("recovery", "warning"));
     facts.verifies = !ask_plugin("settings", "verify_after_backup").is_atom("false");
     facts.includes_transient = ask_plugin("settings", "transient_messages").is_atom("true");
     const auto metrics = ask_plugin("monitor", "metrics");
@@ -236,6 +237,11 @@ PluginFacts NodeInquiry::plugin_facts() {
 
 Json NodeInquiry::as_json(const erlang::Term& term) {
     return Json::parse(binary_text(ask("rabbit_json", "encode", {term})), nullptr, false);
+}
+
+std::string NodeInquiry::review_recovery() {
+    return binary_text(
+        connection().rpc("rabbit_hot_backup_recovery", "review", {}, std::chrono::minutes(1)));
 }
 
 Json NodeInquiry::protection() {

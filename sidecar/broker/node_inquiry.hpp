@@ -63,6 +63,7 @@ struct PluginFacts {
     std::optional<NodeLimits> limits;
     std::vector<std::string> features_off;          // each with its reason
     std::map<std::string, std::int64_t> retention;  // by rule; keep_within in milliseconds
+    std::string recovery_warning;                   // setup/recovery_review.hpp
     bool verifies = true;
     bool includes_transient = false;
     // By kind of job, or "notify". No success has followed them.
@@ -121,6 +122,8 @@ public:
 
     // These also work with an older plugin or none, and leave empty what the node cannot tell.
     PluginFacts plugin_facts();
+    // Has the node review its recovery command, and returns the warning, if any.
+    std::string review_recovery();
     // The answer to GET /protection; null if the plugin has none.
     Json protection();
     // Has the node run check_as_node(), and returns its report. Nothing if the plugin is older than
@@ -135,7 +138,7 @@ public:
     // Nothing if the message log is off.
     std::optional<SpoolStatus> spool();
     std::optional<NodeLimits> limits();
-    // A function of rabbit_hot_backup_settings that returns text: "repository" or "key_file".
+    // A function of rabbit_hot_backup_settings that returns text, such as "repository".
     std::string text_setting(const char* name);
     StoreVariables store_variables();
     // The first time after `time` at which the schedule has a backup.

@@ -9,6 +9,7 @@
 #include "sidecar/repository/lineage/absent_parts.hpp"
 #include "sidecar/repository/lineage/timeline.hpp"
 #include "sidecar/repository/maintenance/backup_set.hpp"
+#include "sidecar/repository/maintenance/evidence.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/storage/store_settings.hpp"
 
@@ -78,6 +79,24 @@ void report_incomplete(const BackupOrigin& skipped, const BackupOrigin& chosen, 
                     {"absent_parts", skipped.absent_parts}});
 }
 
+// A later backup means that the broker has returned to this place.
+void warn_of_move(const Repository& repository, const std::vector<BackupOrigin>& origins,
+                  const BackupOrigin& chosen, Output& output) {
+    const auto move = read_evidence(repository, EvidenceKind::move, chosen);
+    const auto is_later = [&](const BackupOrigin& origin) {
+        return origin.lineage == chosen.lineage && origin.instant > move.time;
+    };
+    if (move.backup.empty() || std::ranges::any_of(origins, is_later)) {
+        return;
+    }
+    output.warning(printable(source_name(chosen) + " stopped using this location at " +
+                             moment_text(move.time) + ". Its newer backups are in " +
+                             move.destination));
+    output.message({{"message_type", "moved"},
+                    {"time", to_text(move.time)},
+                    {"destination", move.destination}});
+}
+
 }  // namespace
 
 void warn_of_skipped(const std::vector<BackupOrigin>& origins, const BackupOrigin& chosen,
@@ -124,6 +143,9 @@ BackupSelection find_backup(const Repository& repository, const BackupSelector& 
     if (purpose == BackupPurpose::read || purpose == BackupPurpose::restore) {
         warn_of_other_data(origins, *found.chosen, output);
         warn_of_skipped(origins, *found.chosen, wanted.moment, output);
+    }
+    if (purpose == BackupPurpose::restore) {
+        warn_of_move(repository, origins, *found.chosen, output);
     }
     return found;
 }

@@ -10,6 +10,7 @@
 #include "sidecar/diagnostics/health.hpp"
 #include "sidecar/diagnostics/notification.hpp"
 #include "sidecar/restore/running_node.hpp"
+#include "sidecar/setup/recovery_review.hpp"
 #include "sidecar/setup/setup_survey.hpp"
 #include "sidecar/undo/sweep/sweep.hpp"
 
@@ -60,6 +61,25 @@ ExitCode survey_command(Output& output) {
     const auto request = read_plugin_request();
     NodeInquiry node(node_access({}, request.at("node")));
     output.summary(survey_machine(node, request.at("locations")));
+    return exit_done;
+}
+
+DataIdentity data_in_request(const Json& request) {
+    return parse_node_state(request.at("state").get<std::string>()).value().data;
+}
+
+ExitCode recovery_command(Output& output) {
+    const auto request = read_plugin_request();
+    NodeControl node(node_access({}, request.at("node")));
+    const Path record = request.at("record").get<std::string>();
+    output.summary({{"warning", review_recovery(node, data_in_request(request), record)}});
+    return exit_done;
+}
+
+ExitCode move_note_command(Output& output) {
+    const auto request = read_plugin_request();
+    leave_move_note(request.at("location"), data_in_request(request), request.at("destination"));
+    output.summary(OrderedJson::object());
     return exit_done;
 }
 
@@ -118,6 +138,8 @@ void define_plugin_requests(Commands& commands) {
     commands.add(plugin_request<acceptance_command>("acceptance"));
     commands.add(plugin_request<probe_command>("probe"));
     commands.add(plugin_request<survey_command>("survey"));
+    commands.add(plugin_request<recovery_command>("review-recovery"));
+    commands.add(plugin_request<move_note_command>("move-note"));
     commands.add(plugin_request<notify_command>("notify"));
     commands.add(plugin_request<sweep_command>("sweep"));
 }

@@ -35,7 +35,8 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupFacts, last_good, last_checked, failure
                                    is_counted, covered_messages, omitted_messages, parts,
                                    transient_messages, unavailable_queues, damage)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(MemberFacts, backups, drill, is_logging, accepted_warnings,
-                                   own_copy, copied, off_site, volume, is_exposed, overrules_peers)
+                                   own_copy, copied, off_site, volume, is_exposed, overrules_peers,
+                                   recovery_warning)
 
 namespace {
 

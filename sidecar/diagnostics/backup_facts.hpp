@@ -74,6 +74,7 @@ struct MemberFacts {
     DrillFact drill;
     bool is_logging = false;
     std::string accepted_warnings;
+    std::string recovery_warning;
     std::string own_copy;  // the newest backup whose part it has copied; empty after a failure
     PartBackups copied;
     PartBackups off_site;          // known to be restorable after the loss of the machine

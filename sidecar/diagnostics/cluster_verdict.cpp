@@ -187,6 +187,9 @@ OutcomeFacts ClusterVerdict::outcome_facts() const {
             merged.drill = facts.drill;
         }
         merged.is_logging = merged.is_logging && facts.is_logging;
+        if (merged.recovery_warning.empty()) {
+            merged.recovery_warning = facts.recovery_warning;
+        }
         if (volume.empty()) {
             volume = facts.volume;
         }

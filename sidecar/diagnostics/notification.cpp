@@ -108,6 +108,17 @@ std::string literal_in_chat(const std::string& message) {
     return '`' + text + '`';
 }
 
+// Of a warning that does not change the verdict, only the first sentence: the rest names storage.
+std::string first_warning(const Json& protection) {
+    if (const auto& problems = protection.at("problems"); !problems.empty()) {
+        return problems.front().at("message");
+    }
+    const auto outcome = protection.value("outcome", Json());
+    const auto warnings = outcome.is_object() ? outcome.value("warnings", Json()) : Json();
+    const std::string text = warnings.empty() ? "" : warnings.front().get<std::string>();
+    return text.substr(0, text.find(". "));
+}
+
 // A successful backup is no heartbeat while the node is unprotected or its copies fail.
 Json judged_event(Json event, const Json& protection) {
     const auto field = [&](const char* key) { return event.at(key).get<std::string>(); };
@@ -124,10 +135,9 @@ Json judged_event(Json event, const Json& protection) {
         event["error"] = failure->at("message");
         text += " ran, but the node is not protected: " + literal_in_chat(field("error"));
     } else {
-        text +=
-            ' ' + field("backup") + " is done" +
-            (problems.empty() ? ""
-                              : ". Warning: " + literal_in_chat(problems.front().at("message")));
+        const auto warning = first_warning(protection);
+        text += ' ' + field("backup") + " is done" +
+                (warning.empty() ? "" : ". Warning: " + literal_in_chat(warning));
     }
     // Slack and Mattermost display `text`, and Discord displays `content`.
     event["text"] = event["content"] = text;

@@ -77,6 +77,9 @@ OrderedJson describe_protection(const OutcomeFacts& facts) {
     }
     json["lines"] = lines;
     json["warnings"] = classify_accepted_codes(facts.accepted_warnings).warnings;
+    if (!facts.recovery_warning.empty()) {
+        json["warnings"].push_back(facts.recovery_warning);
+    }
     return json;
 }
 

@@ -20,6 +20,7 @@ struct OutcomeFacts {
     DrillFact drill;
     bool is_logging = false;
     std::string accepted_warnings;
+    std::string recovery_warning;
     bool is_of_cluster = false;
 };
 

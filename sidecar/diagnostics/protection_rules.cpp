@@ -349,6 +349,7 @@ MemberFacts ProtectionRules::member_facts() const {
     facts.drill = last_drill();
     facts.is_logging = is_logging();
     facts.accepted_warnings = settings_.value("accepted_warnings");
+    facts.recovery_warning = plugin_->recovery_warning;
     return facts;
 }
 
@@ -436,7 +437,8 @@ OrderedJson ProtectionRules::outcome() const {
         return cluster_->report().outcome;
     }
     return describe_protection({backups.value_or(JudgedRepository()), find_offsite_backup(places()),
-                                last_drill(), is_logging(), settings_.value("accepted_warnings")});
+                                last_drill(), is_logging(), settings_.value("accepted_warnings"),
+                                skip_jobs() ? "" : plugin_->recovery_warning});
 }
 
 bool ProtectionRules::is_logging() const {

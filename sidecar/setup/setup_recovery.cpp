@@ -72,8 +72,37 @@ std::string keep_file(std::string_view what, const Path& file, RecoveryInstructi
     return shell_word(is_name_taken ? file : file.filename());
 }
 
-void add_reader_variables(StoreKind kind, StoreRole role, const StoreVariables& variables,
-                          RecoveryInstructions& recovery) {
+void add_reader_settings(const std::vector<ReaderSetting>& settings,
+                         RecoveryInstructions& recovery) {
+    for (const auto& [name, value, file] : settings) {
+        const auto word = file.empty() ? shell_word(value) : keep_file(file, value, recovery);
+        recovery.command += std::string(name) + '=' + word + ' ';
+    }
+    if (std::ranges::none_of(settings, &ReaderSetting::is_credentials)) {
+        recovery.keep.push_back({"access to the storage: the node's role or variables", ""});
+    }
+}
+
+}  // namespace
+
+bool ReaderSetting::is_credentials() const {
+    return file == storage_credentials;
+}
+
+std::string recovery_location(const MemberSettings& member) {
+    const auto copy = member.chosen.find("copy_to");
+    return copy != member.chosen.end() ? copy->second : member.repository;
+}
+
+std::vector<ReaderSetting> reader_settings(const MemberSettings& member, StoreVariables variables) {
+    for (const auto& setting : setting_table::store_settings) {
+        const auto found = member.chosen.find(without_plugin_prefix(setting.in_settings));
+        if (found != member.chosen.end() && found->second != "false") {
+            variables[setting.variable] = found->second;
+        }
+    }
+    const auto kind = store_kind(recovery_location(member));
+    const auto role = member.chosen.contains("copy_to") ? StoreRole::copy : StoreRole::repository;
     const auto has_own = [&](const ReaderVariable& variable) {
         return variables.contains(variable_for(role, variable.name));
     };
@@ -82,54 +111,37 @@ void add_reader_variables(StoreKind kind, StoreRole role, const StoreVariables& 
             return variable.kind == kind && variable.file == storage_credentials &&
                    has_own(variable);
         });
+    std::vector<ReaderSetting> settings;
     for (const auto& variable : reader_variables) {
         const bool inherits =
             !has_own(variable) && !(has_own_credentials && variable.selects_credentials());
         const auto found =
             variables.find(variable_for(inherits ? StoreRole::repository : role, variable.name));
-        if (variable.kind != kind || found == variables.end() || found->second == "none") {
-            continue;
+        if (variable.kind == kind && found != variables.end() && found->second != "none") {
+            settings.push_back({variable.name, found->second, variable.file});
         }
-        const auto word = variable.file.empty() ? shell_word(found->second)
-                                                : keep_file(variable.file, found->second, recovery);
-        recovery.command += std::string(variable.name) + '=' + word + ' ';
     }
-    const auto is_credentials = [](const RecoveryItem& item) {
-        return item.what.starts_with(storage_credentials);
-    };
-    if (std::ranges::none_of(recovery.keep, is_credentials)) {
-        recovery.keep.push_back({"access to the storage: the node's role or variables", ""});
-    }
+    return settings;
 }
 
-}  // namespace
-
 RecoveryInstructions recovery_instructions(const std::vector<MemberSettings>& members,
-                                           StoreVariables variables) {
+                                           const StoreVariables& variables,
+                                           const std::string& identity) {
     std::vector<std::string> locations;
     for (const auto& member : members) {
-        const auto copy = member.chosen.find("copy_to");
-        const auto& location = copy != member.chosen.end() ? copy->second : member.repository;
-        if (std::ranges::count(locations, location) == 0) {
+        if (const auto location = recovery_location(member);
+            std::ranges::count(locations, location) == 0) {
             locations.push_back(location);
         }
     }
     const auto& settings = members.front().chosen;
-    for (const auto& setting : setting_table::store_settings) {
-        const auto found = settings.find(without_plugin_prefix(setting.in_settings));
-        if (found != settings.end() && found->second != "false") {
-            variables[setting.variable] = found->second;
-        }
-    }
-
     RecoveryInstructions recovery;
     std::string key_option;
     if (const auto key = settings.find(local_key_name); key != settings.end()) {
         key_option = " --key-file " + keep_file(backup_key, key->second, recovery);
     }
-    if (const auto kind = store_kind(locations.front())) {
-        const auto role = settings.contains("copy_to") ? StoreRole::copy : StoreRole::repository;
-        add_reader_variables(*kind, role, variables, recovery);
+    if (store_kind(locations.front())) {
+        add_reader_settings(reader_settings(members.front(), variables), recovery);
     }
     recovery.command += "rabbitmq-hot-backup restore latest --everything --keep-deadlines";
     // The same path may be another disk on each node.
@@ -145,7 +157,7 @@ RecoveryInstructions recovery_instructions(const std::vector<MemberSettings>& me
             recovery.keep.push_back({"the backups in " + location + mounting, ""});
         }
     }
-    recovery.command += key_option;
+    recovery.command += key_option + (identity.empty() ? "" : " --source " + shell_word(identity));
     return recovery;
 }
 

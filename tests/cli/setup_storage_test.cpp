@@ -124,9 +124,9 @@ TEST_CASE("the restore command has the settings that the copy has or inherits") 
                          {"azure.account", "a"},
                          {"copy_to.s3.credentials_file", "/etc/far"}};
     const auto bucket =
-        recovery_instructions(members, {{"HOT_BACKUP_COPY_AWS_ENDPOINT_URL_S3", "none"}});
+        recovery_instructions(members, {{"HOT_BACKUP_COPY_AWS_ENDPOINT_URL_S3", "none"}}, "4f2a");
     CHECK(bucket.command == "AWS_REGION=r AWS_SHARED_CREDENTIALS_FILE=far " + restore +
-                                " --repository s3://b/p --key-file 'my key'");
+                                " --repository s3://b/p --key-file 'my key' --source 4f2a");
     REQUIRE(bucket.keep.size() == 2);
     CHECK(bucket.keep[0].file == "/etc/my key");
     CHECK(bucket.keep[1].file == "/etc/far");
@@ -134,7 +134,7 @@ TEST_CASE("the restore command has the settings that the copy has or inherits") 
     members[0].chosen = {{"copy_to", "s3://b/p"},
                          {"encryption.key_file", "/n-backup_secrets/encryption.key_file"},
                          {"s3.credentials_file", "/n-backup_secrets/s3.credentials_file"}};
-    const auto repeated = recovery_instructions(members, {});
+    const auto repeated = recovery_instructions(members, {}, "");
     CHECK(repeated.command == "AWS_SHARED_CREDENTIALS_FILE=credentials " + restore +
                                   " --repository s3://b/p --key-file hot-backup.key");
     CHECK(repeated.keep.size() == 2);
@@ -143,7 +143,7 @@ TEST_CASE("the restore command has the settings that the copy has or inherits") 
     members[0].chosen = {{"copy_to", "/mnt/a"}};
     members[1].chosen = members[0].chosen;
     members[2].repository = "/mnt/c";
-    CHECK(recovery_instructions(members, {}).command ==
+    CHECK(recovery_instructions(members, {}, "").command ==
           restore + " --repository /mnt/a --with /mnt/c");
 }
 

@@ -223,7 +223,9 @@ handle_info(look, Metrics) ->
     _ = erlang:send_after(Pause, self(), look),
     ok = rabbit_hot_backup_identity:refresh(),
     ok = rabbit_hot_backup_catalogue:expire(?RECENT),
-    {noreply, publish(with_repository(publish(with_last_copy(Metrics))))};
+    Current = publish(with_repository(publish(with_last_copy(Metrics)))),
+    _ = [rabbit_hot_backup_recovery:review() || rabbit_hot_backup_compat:is_booted()],
+    {noreply, Current};
 handle_info(_, Metrics) ->
     {noreply, Metrics}.
 

@@ -70,6 +70,7 @@ judge(Request) ->
 -spec check(MaxAge :: pos_integer() | null) -> Report :: binary() | timeout | unavailable.
 %% Tests the storage for `check`. The page, the health route and the metrics learn the result.
 check(MaxAge) ->
+    _ = rabbit_hot_backup_recovery:review(),
     Copy = rabbit_hot_backup_last_copy:read(),
     case rabbit_hot_backup_program:request("self-check", #{node => node(), max_age => MaxAge},
                                            rabbit_hot_backup_store:all_variables(),

@@ -308,6 +308,7 @@ ExitCode remove_from_ring(const KeyArguments& arguments, Output& output) {
     const auto master = held.write_rotated();
     output.line("key " + name + " removed; new backups are encrypted with master key " +
                 std::to_string(master));
+    output.line("if you kept that key for a recovery, keep " + held.opened.name + " instead");
     output.summary({{"key", name}, {"keys", held.ring.keys().size()}, {"master_key", master}});
     return exit_done;
 }

@@ -221,10 +221,26 @@ RecoveryInstructions recovery_after(const SetupPlan& plan, NodeControl& node) {
             members.front().chosen[name] = std::filesystem::absolute(file).string();
         }
     }
-    return recovery_instructions(members, node.store_variables());
+    return recovery_instructions(members, node.store_variables(), node.identity());
+}
+
+// Afterwards the nodes may lack the endpoint or the credentials of their old destination.
+void leave_move_notes(const SetupPlan& plan, NodeControl& node) {
+    const auto endpoint = std::ranges::find_if(plan.wanted.values, [&](const auto& setting) {
+        return setting.first.ends_with(".endpoint") && plan.local.replaced.contains(setting.first);
+    });
+    const auto server = endpoint != plan.wanted.values.end() ? " at " + endpoint->second : "";
+    for (const auto& member : node.members()) {
+        const auto location = recovery_location(member);
+        const auto destination = recovery_location(plan.applied_to(member)) + server;
+        if (plan.abandoned.contains(location) || !server.empty()) {
+            node.leave_move_note(member.node, location, destination);
+        }
+    }
 }
 
 void apply_setup(const SetupPlan& plan, NodeControl& node, const std::string& user) try {
+    leave_move_notes(plan, node);
     node.store_local(plan.value("copy_to"));
     if (!plan.changes.empty()) {
         node.change_settings(plan.changes, user);
@@ -289,7 +305,9 @@ ExitCode setup_command(const SetupArguments& arguments, Output& output) {
         output.line("key " + key_name(*new_key) + " written to " + printable(wishes.key_file));
     }
     apply_setup(plan, node, arguments.user);
-    const auto recovery = recovery_after(plan, node);
+    auto recovery = recovery_after(plan, node);
+    recovery.replaces_earlier = !node.review_recovery().empty();
+    node.renew_recovery();
     summary["recovery"] = recovery_json(recovery);
     try {
         prove_setup(arguments, node, std::move(summary), output);

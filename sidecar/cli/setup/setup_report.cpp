@@ -101,7 +101,9 @@ OrderedJson recovery_json(const RecoveryInstructions& recovery) {
     for (const auto& [what, file] : recovery.keep) {
         keep.push_back({{"what", what}, {"file", file}});
     }
-    return {{"keep", keep}, {"command", recovery.command}};
+    return {{"keep", keep},
+            {"command", recovery.command},
+            {"replaces_earlier", recovery.replaces_earlier}};
 }
 
 void print_recovery_instructions(const RecoveryInstructions& recovery, Output& output) {
@@ -109,6 +111,10 @@ void print_recovery_instructions(const RecoveryInstructions& recovery, Output& o
     output.paragraph(
         "A broker that loses its data loses these settings. `setup --print-config` prints them for "
         "rabbitmq.conf.");
+    if (recovery.replaces_earlier) {
+        output.paragraph(
+            "What you kept for a recovery is outdated. Replace it with the following.");
+    }
     output.line("Keep these away from this machine:");
     for (const auto& [what, file] : recovery.keep) {
         output.line(printable("  " + what + (file.empty() ? "" : ": " + file)));

@@ -6,13 +6,16 @@
 #include "sidecar/repository/annotation_file.hpp"
 #include "sidecar/repository/format/checksummed_text.hpp"
 
+#include <array>
+
 namespace hot_backup {
 namespace {
 
 constexpr std::string_view evidence_format = "rabbitmq-hot-backup evidence";
 
 std::string evidence_name(EvidenceKind kind, const BackupOrigin& origin) {
-    return (kind == EvidenceKind::drill ? "last_drill_" : "last_copy_") +
+    constexpr std::array prefixes{"last_drill_", "last_copy_", "last_move_"};
+    return prefixes.at(static_cast<std::size_t>(kind)) +
            checksum(origin.identity + ' ' + origin.timeline + ' ' +
                     (origin.of_cluster ? "" : origin.name))
                .hex();

@@ -1,5 +1,6 @@
-// Evidence: the last drill and the last manual copy of a timeline. Unlike an annotation, it
-// outlasts the backup that it is about. docs/internals/format.md, "Evidence".
+// Evidence: the last drill and the last manual copy of a timeline, and the move of its backups to
+// another place. Unlike an annotation, it outlasts the backup that it is about.
+// docs/internals/format.md, "Evidence".
 #pragma once
 
 #include "sidecar/repository/lineage/backup_origin.hpp"
@@ -9,11 +10,11 @@
 
 namespace hot_backup {
 
-enum class EvidenceKind { drill, copy };
+enum class EvidenceKind { drill, copy, move };
 
 struct Evidence {
     std::string backup;  // empty: there is none
-    Timestamp time;      // of a drill: its end; of a copy: the backup's instant
+    Timestamp time;      // of a copy: the backup's instant; otherwise when it happened
     bool passed = false;
     std::string destination = {};
 };

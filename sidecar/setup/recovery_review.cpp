@@ -1,0 +1,155 @@
+#include "sidecar/setup/recovery_review.hpp"
+
+#include "sidecar/base/crypto.hpp"
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/text.hpp"
+#include "sidecar/broker/conf_file.hpp"
+#include "sidecar/repository/encryption/key_ring.hpp"
+#include "sidecar/repository/encryption/key_source.hpp"
+#include "sidecar/repository/lineage/lineage.hpp"
+#include "sidecar/repository/maintenance/evidence.hpp"
+#include "sidecar/repository/open.hpp"
+#include "sidecar/setup/setup_recovery.hpp"
+#include "sidecar/storage/responsiveness.hpp"
+
+#include <ranges>
+
+namespace hot_backup {
+namespace {
+
+// Not every operator uses `setup`, which ends the warning.
+constexpr std::chrono::days outdated_warning_period{30};
+
+struct RecoveryRecord {
+    std::string identity;
+    std::string location;
+    std::string endpoint;  // and the other variables that say where `location` is
+    std::string key;
+    std::string credentials;         // a digest
+    std::set<std::string> outdated;  // what has changed, in words
+    std::int64_t changed = 0;        // Unix time in seconds
+
+    bool operator==(const RecoveryRecord&) const = default;
+};
+
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(RecoveryRecord, identity, location, endpoint, key, credentials,
+                                   outdated, changed)
+
+std::optional<RecoveryRecord> read_recovery_record(const Path& file) try {
+    return Json::parse(read_optional_file(file).value_or("")).get<RecoveryRecord>();
+} catch (const Json::exception&) {
+    return std::nullopt;
+}
+
+void write_recovery_record(const Path& file, const RecoveryRecord& record) {
+    const auto written = posix_file_system().new_file(file, Writers::several);
+    written->append(to_line(Json(record)) + '\n');
+    written->commit();
+}
+
+RecoveryRecord present_recovery(const MemberSettings& member, const StoreVariables& variables,
+                                const std::string& identity) {
+    RecoveryRecord record;
+    record.identity = identity;
+    record.location = recovery_location(member);
+    if (const auto key = member.chosen.find(local_key_name); key != member.chosen.end()) {
+        record.key = key_name(read_key_file(key->second));
+    }
+    for (const auto& setting : reader_settings(member, variables)) {
+        if (setting.is_credentials()) {
+            record.credentials += to_hex(sha256(read_whole(posix_file_system(), setting.value)));
+        } else if (setting.file.empty()) {
+            record.endpoint += std::string(setting.name) + '=' + setting.value + ' ';
+        }
+    }
+    return record;
+}
+
+std::set<std::string> recovery_changes(const RecoveryRecord& last, const RecoveryRecord& present) {
+    std::set<std::string> changes;
+    const auto add_if = [&](bool differs, const char* what) {
+        if (differs) {
+            changes.insert(what);
+        }
+    };
+    add_if(!is_same_location(last.location, present.location) || last.endpoint != present.endpoint,
+           "the destination");
+    add_if(last.identity != present.identity, "the broker's identity");
+    add_if(last.key != present.key, "the key");
+    add_if(last.credentials != present.credentials, "the storage credentials");
+    return changes;
+}
+
+// With a member down, only this node's destination is known.
+std::vector<MemberSettings> members_if_reachable(NodeControl& node) try {
+    return node.members();
+} catch (const Error&) {
+    throw_if_interrupted();
+    return {node.member(node.name())};
+}
+
+std::string outdated_warning(NodeControl& node, const RecoveryRecord& record) {
+    auto members = members_if_reachable(node);
+    std::ranges::stable_partition(
+        members, [&](const MemberSettings& member) { return member.node == node.name(); });
+    const auto recovery = recovery_instructions(members, node.store_variables(), record.identity);
+    std::string text = "what you kept for a recovery is outdated by a change of " +
+                       joined({record.outdated.begin(), record.outdated.end()}, " and ") + '.';
+    const bool has_new_file =
+        record.outdated.contains("the key") || record.outdated.contains("the storage credentials");
+    for (const auto& [what, file] : recovery.keep) {
+        if (has_new_file && !file.empty()) {
+            text += " Keep " + what + ": `" + file + "`.";
+        }
+    }
+    return text + " Keep this command: `" + recovery.command +
+           "`. Repeating `setup` ends this warning";
+}
+
+}  // namespace
+
+std::string review_recovery(NodeControl& node, const DataIdentity& data, const Path& record) {
+    const auto member = node.member(node.name());
+    auto present = present_recovery(member, node.store_variables(), data.id);
+    const auto last = read_recovery_record(record);
+    const bool has_moved = last && !is_same_location(last->location, present.location);
+    const bool has_gained_copy = has_moved && is_same_location(last->location, member.repository);
+    if (!last || has_gained_copy) {
+        write_recovery_record(record, present);
+        return {};
+    }
+    // Unless the change was acknowledged, the node has lost its data and needs the old command.
+    if (last->identity != data.id && std::ranges::count(data.supersedes, last->identity) == 0) {
+        return {};
+    }
+    const auto time = now().time_since_epoch() / std::chrono::seconds(1);
+    present.outdated = recovery_changes(*last, present);
+    present.changed = present.outdated.empty() ? last->changed : time;
+    if (std::chrono::seconds(time - last->changed) < outdated_warning_period) {
+        present.outdated.insert(last->outdated.begin(), last->outdated.end());
+    }
+    if (present != *last) {
+        write_recovery_record(record, present);
+    }
+    if (has_moved) {
+        leave_move_note(last->location, data, present.location);
+    }
+    return present.outdated.empty() ? "" : outdated_warning(node, present);
+}
+
+void leave_move_note(const std::string& location, const DataIdentity& data,
+                     const std::string& destination) try {
+    require_responsive(location);
+    const auto repository = Repository::open(storage_of(location), location);
+    const auto origins = read_origins(repository);
+    for (const BackupOrigin& origin : origins.readable | std::views::reverse) {
+        if (origin.identity == data.id && origin.timeline == data.timeline) {
+            record_evidence(repository, EvidenceKind::move, {origin.id, now(), false, destination});
+            return;
+        }
+    }
+} catch (const Error&) {
+    throw_if_interrupted();  // the reason for the move may be that it is gone
+}
+
+}  // namespace hot_backup
