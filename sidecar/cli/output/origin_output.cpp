@@ -1,5 +1,6 @@
 #include "sidecar/cli/output/origin_output.hpp"
 
+#include "sidecar/base/moment.hpp"
 #include "sidecar/repository/lineage/backup_choice.hpp"
 
 #include <algorithm>
@@ -12,6 +13,12 @@ std::string describe_origin(const BackupOrigin& origin) {
            plural(origin.queues, "queue", "queues") + ", " +
            (origin.messages ? "~" + plural(*origin.messages, "message", "messages")
                             : "messages not counted");
+}
+
+std::string describe_restored(const BackupOrigin& origin) {
+    const auto age = std::chrono::floor<std::chrono::seconds>(now() - origin.instant);
+    return describe_origin(origin) + ", from " + moment_text(origin.instant) +
+           (age.count() < 0 ? "" : ", " + span_text(age) + " ago");
 }
 
 OrderedJson to_json(const BackupOrigin& origin) {

@@ -11,6 +11,8 @@ namespace hot_backup {
 
 // "backup ID of rabbit@a: 3 queues, 120 messages". Not escaped for a terminal.
 std::string describe_origin(const BackupOrigin& origin);
+// The same with its time and age, for the first line of a restore.
+std::string describe_restored(const BackupOrigin& origin);
 // docs/json.md, "source".
 OrderedJson to_json(const BackupOrigin& origin);
 

@@ -345,7 +345,7 @@ ExitCode restore_selected_backup(const RestoreArguments& arguments, Output& outp
     if (!arguments.dry_run) {
         pins.add_one({repository}, id);
     }
-    output.line(printable(describe_origin(origin)));
+    output.line(printable(describe_restored(origin)));
     warn_of_missing_nodes(origin, output);
     if (const auto absent = AbsentPartFinder(repository).find(origin); !absent.empty()) {
         output.warning("backup " + id + ' ' + printable(describe_absent_parts(absent)) +

@@ -30,7 +30,8 @@ void RestorePrinter::started(const BackupOrigin& origin, const BackupSet& backup
     if (period) {
         print_period(*period);
     }
-    output_.line((is_undo_ ? "definitions from " : "") + printable(describe_origin(origin)));
+    output_.line(printable(is_undo_ ? "definitions from " + describe_origin(origin)
+                                    : describe_restored(origin)));
     warn_of_missing_nodes(origin, output_);
     warn_of_synthesized_metadata(backup.id, backup.with_metadata().summary, output_);
 }
