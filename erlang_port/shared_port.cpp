@@ -246,11 +246,14 @@ std::thread start_port_relay(void (PortMultiplexer::*relay)()) {
     });
 }
 
+bool was_offered_port = false;
+
 }  // namespace
 
 SharedPort::SharedPort() {
     const auto owner = hot_backup::environment_value(port_offer_variable);
     ::unsetenv(port_offer_variable);
+    was_offered_port = owner.has_value();
     // A port program leads its session. A child of a wrapper script does not, and the script may
     // use the port too.
     if (owner && ::getsid(0) == ::getpid()) {
@@ -267,6 +270,10 @@ SharedPort::~SharedPort() {
         output_relay_.join();
         port_multiplexer->close_all();
     }
+}
+
+bool is_run_by_plugin() {
+    return was_offered_port;
 }
 
 bool is_port_owner(const std::string& node) {

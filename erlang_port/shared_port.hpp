@@ -27,6 +27,9 @@ private:
     std::thread output_relay_;
 };
 
+// Whether the plugin started the program, directly or through a wrapper.
+bool is_run_by_plugin();
+
 // Whether this node started the program and shares its port.
 bool is_port_owner(const std::string& node);
 

@@ -1,5 +1,6 @@
 #include "sidecar/broker/configured_repository.hpp"
 
+#include "erlang_port/shared_port.hpp"
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/base/text.hpp"
@@ -407,7 +408,7 @@ ConfiguredRepository configured_repository() {
     const auto terms_text = reader.read(terms);
     reader.look_into(terms, terms_text, &Setting::in_terms, value_in_terms);
     // The plugin passes them to its own programs, or tests others in their place.
-    if (!environment_value("HOT_BACKUP_PORT_NODE")) {
+    if (!erlang::is_run_by_plugin()) {
         add_local_settings(reader);
     }
     const bool has_copy_settings = std::ranges::any_of(reader.store, [](const auto& variable) {

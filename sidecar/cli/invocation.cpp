@@ -1,5 +1,6 @@
 #include "sidecar/cli/invocation.hpp"
 
+#include "erlang_port/shared_port.hpp"
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/choose_repository.hpp"
@@ -104,9 +105,8 @@ ExitCode set_up_and_run(const Invocation& invocation, Output& output) {
             program_store_config().propose_copy_destination(destination);
         }
         configure_object_storage(repository, destination);
-        const bool is_run_by_plugin = environment_value("HOT_BACKUP_NODE_LIMITS").has_value();
         for (const auto& location : {repository.path, destination}) {
-            if (is_in_store(location) && !is_run_by_plugin) {
+            if (is_in_store(location) && !erlang::is_run_by_plugin()) {
                 adopt_settings_of_node(traits.node.credentials, traits.node.name, location);
             }
         }

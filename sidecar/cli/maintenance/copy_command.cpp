@@ -1,4 +1,4 @@
-#include "sidecar/base/environment.hpp"
+#include "erlang_port/shared_port.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/choose_backup.hpp"
@@ -229,7 +229,7 @@ void copy_backups(const Repository& source, const CopyArguments& arguments, Outp
     request.all = arguments.all;
     request.newer = arguments.newer;
     // The plugin keeps its own record.
-    request.records_evidence = !environment_value("HOT_BACKUP_PORT_NODE");
+    request.records_evidence = !erlang::is_run_by_plugin();
     const auto target = open_target(source, arguments);
     request.lock_target = [&] {
         return lock_for_writing(target, "copy", arguments.retry_lock, output);
