@@ -168,7 +168,11 @@ failed(Error, Job) ->
 glance(Directory, none) ->
     case rabbit_hot_backup_catalogue:assess(Directory, ?GLANCE) of
         {late, Process} ->
-            Process;
+            %% Object storage has its own timeouts, after which the copy names the cause.
+            case filename:pathtype(Directory) of
+                absolute -> Process;
+                _ -> none
+            end;
         {ok, Assessment} ->
             ok = rabbit_hot_backup_identity_change:note_copies(Assessment),
             none;
