@@ -1,5 +1,6 @@
 #include "sidecar/diagnostics/check.hpp"
 
+#include "erlang_port/shared_port.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/diagnostics/check_keys.hpp"
@@ -158,6 +159,10 @@ public:
             if (rules_.plugin_facts()) {
                 adopt_settings_for_copies(*rules_.node, destination);
             }
+            has_manual_copy_ = is_manual;
+            if (is_manual && erlang::is_run_by_plugin()) {
+                return JudgedRepository();
+            }
             if (is_manual) {
                 require_responsive(destination);
                 return read_facts(open_if_initialized(destination));
@@ -171,6 +176,8 @@ public:
 
     // Encoded. Empty if the destination could not be read, and nothing if there is none.
     const std::optional<std::string>& copy_facts() const { return copy_facts_; }
+    // It was made with the user's credentials, so the node cannot test it.
+    bool has_manual_copy() const { return has_manual_copy_; }
 
     CheckResult space() {
         if (!exists_ && !is_new_) {
@@ -228,6 +235,7 @@ private:
     bool is_new_ = false;  // the first backup will initialize it
     std::optional<Repository> repository_;
     std::optional<std::string> copy_facts_;
+    bool has_manual_copy_ = false;
 };
 
 // All items from "repository" on. Returns the outcome.
@@ -335,6 +343,9 @@ OrderedJson check_as_node(const Json& request) {
         check_storage_and_backups(check, rules, [&](const char* item, const CheckResult& result) {
             items.push_back({{"name", item}, {"result", result_json(result)}});
         });
+    if (check.has_manual_copy()) {
+        return OrderedJson::object();
+    }
     report["items"] = items;
     OrderedJson answer{{"report", to_line(report)},
                        {"unreadable", rules.backups && !rules.backups->inspection.problem.empty()}};

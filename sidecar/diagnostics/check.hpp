@@ -28,6 +28,7 @@ OrderedJson check_setup(const CheckRequest& request, const CheckListener& listen
 
 // That test, for rabbit_hot_backup_protection:check/1. Returns the `report` for check_setup(), and
 // what the plugin should remember: `copy_facts`, and whether the newest backup is `unreadable`.
+// Empty if the caller has to do the test.
 OrderedJson check_as_node(const Json& request);
 
 }  // namespace hot_backup

@@ -192,10 +192,11 @@ CheckResult ProtectionRules::failure_of(const char* kind, const char* what, cons
         plugin_->failures.at(kind).time < resolved_at) {
         return CheckResult::needs("a failure");
     }
-    const auto& [time, message, hint] = plugin_->failures.at(kind);
+    const auto& failure = plugin_->failures.at(kind);
     return {CheckResult::warning,
-            std::string("the last ") + what + " failed " + time_ago(time) + ": " + message,
-            hint.empty() ? "See the broker's log." : hint, code};
+            std::string("the last ") + what + " failed " + time_ago(failure.time) + ": " +
+                failure.message,
+            failure.hint.empty() ? "See the broker's log." : failure.hint, code};
 }
 
 CheckResult ProtectionRules::overdue(const std::string& kind, Timestamp newest,

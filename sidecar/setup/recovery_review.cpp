@@ -11,6 +11,7 @@
 #include "sidecar/repository/open.hpp"
 #include "sidecar/setup/setup_recovery.hpp"
 #include "sidecar/storage/responsiveness.hpp"
+#include "sidecar/storage/store_address.hpp"
 
 #include <ranges>
 
@@ -23,6 +24,7 @@ constexpr std::chrono::days outdated_warning_period{30};
 struct RecoveryRecord {
     std::string identity;
     std::string location;
+    bool is_copy = false;
     std::string endpoint;  // and the other variables that say where `location` is
     std::string key;
     std::string credentials;         // a digest
@@ -32,8 +34,8 @@ struct RecoveryRecord {
     bool operator==(const RecoveryRecord&) const = default;
 };
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(RecoveryRecord, identity, location, endpoint, key, credentials,
-                                   outdated, changed)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(RecoveryRecord, identity, location, is_copy, endpoint, key,
+                                   credentials, outdated, changed)
 
 std::optional<RecoveryRecord> read_recovery_record(const Path& file) try {
     return Json::parse(read_optional_file(file).value_or("")).get<RecoveryRecord>();
@@ -52,6 +54,7 @@ RecoveryRecord present_recovery(const MemberSettings& member, const StoreVariabl
     RecoveryRecord record;
     record.identity = identity;
     record.location = recovery_location(member);
+    record.is_copy = member.chosen.contains("copy_to");
     if (const auto key = member.chosen.find(local_key_name); key != member.chosen.end()) {
         record.key = key_name(read_key_file(key->second));
     }
@@ -78,6 +81,19 @@ std::set<std::string> recovery_changes(const RecoveryRecord& last, const Recover
     add_if(last.key != present.key, "the key");
     add_if(last.credentials != present.credentials, "the storage credentials");
     return changes;
+}
+
+// Whether the node's present settings still lead to the storage of `last`.
+bool still_reaches(const RecoveryRecord& last, MemberSettings member,
+                   const StoreVariables& variables) {
+    if (!has_scheme(last.location)) {
+        return true;
+    }
+    if (last.is_copy != member.chosen.contains("copy_to")) {
+        return false;
+    }
+    (last.is_copy ? member.chosen["copy_to"] : member.repository) = last.location;
+    return present_recovery(member, variables, last.identity).endpoint == last.endpoint;
 }
 
 // With a member down, only this node's destination is known.
@@ -110,7 +126,8 @@ std::string outdated_warning(NodeControl& node, const RecoveryRecord& record) {
 
 std::string review_recovery(NodeControl& node, const DataIdentity& data, const Path& record) {
     const auto member = node.member(node.name());
-    auto present = present_recovery(member, node.store_variables(), data.id);
+    const auto variables = node.store_variables();
+    auto present = present_recovery(member, variables, data.id);
     const auto last = read_recovery_record(record);
     const bool has_moved = last && !is_same_location(last->location, present.location);
     const bool has_gained_copy = has_moved && is_same_location(last->location, member.repository);
@@ -131,7 +148,10 @@ std::string review_recovery(NodeControl& node, const DataIdentity& data, const P
     if (present != *last) {
         write_recovery_record(record, present);
     }
-    if (has_moved) {
+    if (has_moved && still_reaches(*last, member, variables)) {
+        if (last->is_copy) {
+            program_store_config().set_copy_destination(last->location);
+        }
         leave_move_note(last->location, data, present.location);
     }
     return present.outdated.empty() ? "" : outdated_warning(node, present);

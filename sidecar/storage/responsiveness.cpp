@@ -38,7 +38,7 @@ constexpr int response_timeout_ms = 8'000;
 
 // A thread would not do: one that hangs in the kernel can keep its process from ending.
 bool is_responsive(const Path& location) {
-    if (is_in_store(location)) {
+    if (has_scheme(location.native())) {
         return true;
     }
     std::vector<Path> ancestry{location};

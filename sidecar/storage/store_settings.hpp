@@ -48,6 +48,8 @@ public:
     // For `copy --to`: makes the location the copy destination, if there are variables for one and
     // none of them names it.
     void propose_copy_destination(const std::string& location);
+    // The same, whatever the variables say.
+    void set_copy_destination(const std::string& location) { proposed_destination_ = location; }
 
     StoreRole role() const noexcept { return role_; }
     StoreConfig for_role(StoreRole role) const;

@@ -80,10 +80,10 @@ check(MaxAge) ->
             _ = [learn_of_copy(Found) || rabbit_hot_backup_last_copy:read() =:= Copy],
             ok = learn_of_repository(Found),
             Report;
-        {error, _} ->
-            unavailable;
         timeout ->
-            timeout
+            timeout;
+        _ ->
+            unavailable
     end.
 
 -spec learn_of_copy(Found :: rabbit_hot_backup_program:object()) -> ok.
