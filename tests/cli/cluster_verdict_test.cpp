@@ -122,9 +122,16 @@ TEST_CASE_METHOD(ThreeMembers, "a member's failure changes the verdict, but fail
 
 TEST_CASE_METHOD(ThreeMembers, "check finds a part that was deleted after all had copied") {
     ClusterVerdict cluster(reports);
-    cluster.refresh("a", having_seen(5, 4));
+    cluster.refresh("a", having_seen(5, 4), true);
     CHECK(cluster.report().last_copy.id == "4");
     CHECK(cluster.check_others("a").findings.at(0).code == "copy_incomplete");
+}
+
+TEST_CASE_METHOD(ThreeMembers, "a destination that check cannot read has not lost a part") {
+    ClusterVerdict cluster(reports);
+    cluster.refresh("a", {}, false);
+    CHECK(cluster.report().last_copy.id == "5");
+    CHECK(cluster.check_others("a").findings.empty());
 }
 
 TEST_CASE_METHOD(ThreeMembers, "an accepted outage is resolved when no member has it") {

@@ -44,7 +44,8 @@ TEST_CASE_METHOD(Verified, "a backup that failed its drill is bad, and displaces
     const auto good = add(3min);
     const auto failed = add(2min);
     record_check(open(), failed, CheckKind::booted,
-                 finished_check(std::chrono::steady_clock::now(), 1, 1, "4.2.5"));
+                 finished_check(std::chrono::steady_clock::now(), 1, 1,
+                                open().read_manifest(failed).summary().rabbitmq_version));
     CHECK(run({"show", "--json"}).line("summary")["verdict"] == "bad");
     CHECK_THAT(run({"list"}).output, Contains("bad: it failed its restore drill"));
     check_fails_with("failed its restore drill");
@@ -55,6 +56,12 @@ TEST_CASE_METHOD(Verified, "a backup that failed its drill is bad, and displaces
     CHECK(prune({"--keep-last", "1"}) == Ids{good, failed});
     const auto next = add(1min);
     CHECK(prune({"--keep-last", "1"}) == Ids{next});
+}
+
+TEST_CASE_METHOD(Verified, "a failed rehearsal that 1.3.0 has recorded does not count") {
+    record_check(open(), add(2min), CheckKind::booted,
+                 finished_check(std::chrono::steady_clock::now(), 1, 1, "99.0.0"));
+    CHECK(run({"show", "--json"}).line("summary")["verdict"] == "good");
 }
 
 TEST_CASE_METHOD(Verified, "check does not approve the backups of a wiped node") {

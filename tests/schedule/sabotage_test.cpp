@@ -232,6 +232,20 @@ TEST_CASE_METHOD(Victim, "a green verdict implies that the repository and the co
     sabotage_storage(broker.repository());
     sabotage_storage(copy);
 
+    // The listing does not change, so the node learns of it from `check`.
+    harm(files_in(broker.repository() / "packs"), forbid);
+    CHECK_FALSE(passes_check());
+    CHECK(page_of(broker)["verdict"] == "unprotected");
+    CHECK_THAT(
+        erlang::to_string(broker.eval("rabbit_hot_backup_health:last_verified(3600)."), 1000),
+        Catch::Contains("Permission denied"));
+    CHECK(
+        broker
+            .eval("ok = rabbit_hot_backup_monitor:sync(),"
+                  " {ok, #{readable := Readable}} = rabbit_hot_backup_monitor:metrics(), Readable.")
+            .is_atom("false"));
+    heal();
+
     harm({key}, [](const auto& file) { write_file(file, run_cli({"key", "generate"}).output); });
     CHECK(judge());
     heal();

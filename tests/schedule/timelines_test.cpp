@@ -85,7 +85,9 @@ void check_health_follows_verdict(const Broker& broker) {
     const auto repository = Repository::open(posix_file_system(), broker.repository());
     const auto newest = ids_in(broker.repository()).back();
     const auto began = std::chrono::steady_clock::now();
-    record_check(repository, newest, CheckKind::booted, finished_check(began, 1, 1, "4.2.5"));
+    record_check(
+        repository, newest, CheckKind::booted,
+        finished_check(began, 1, 1, repository.read_manifest(newest).summary().rabbitmq_version));
     CHECK_THAT(health_of(broker), Contains("failed its restore drill"));
     CHECK(broker.eval("{Backups, _} = rabbit_hot_backup_catalogue:list(),"
                       " {ok, Next} = rabbit_hot_backup_listing:to_drill(Backups),"

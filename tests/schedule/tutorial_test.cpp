@@ -58,6 +58,7 @@ struct Reader {
     S3Server store{S3Product::minio};
     StandIn chat{[](const auto&) { return StandInAnswer{}; }};
     std::string printed;
+    std::string identity;
 
     // A machine that trusts the store's CA, and knows nothing else of it.
     BrokerOptions machine() const {
@@ -80,6 +81,7 @@ struct Reader {
             {"YOUR_KEY", S3Server::access_key},
             {"YOUR_SECRET", S3Server::secret_key},
             {"rabbit@a", node.node()},
+            {"6c0f3a9e51d27b84", identity},
             {"/home/you", home},
             {"python3 ", "/usr/bin/python3 "},
             {"sudo ", "env "}};
@@ -130,6 +132,8 @@ TEST_CASE("the tutorial works as it is written") {
     {
         const TempDir home;
         Cluster cluster(3, reader.machine());
+        reader.identity =
+            cluster.at(0).eval("rabbit_hot_backup_identity:id().").as<erlang::Binary>()->bytes;
         reader.follow(text.substr(0, disaster), cluster.at(0), home.path());
         for (const auto& file : Pattern(R"((?m)^  the .*: (/\S+))", {}).find_all(reader.printed)) {
             fs::copy(file[1], kept.path());
