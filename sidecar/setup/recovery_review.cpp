@@ -111,10 +111,8 @@ std::string outdated_warning(NodeControl& node, const RecoveryRecord& record) {
     const auto recovery = recovery_instructions(members, node.store_variables(), record.identity);
     std::string text = "what you kept for a recovery is outdated by a change of " +
                        joined({record.outdated.begin(), record.outdated.end()}, " and ") + '.';
-    const bool has_new_file =
-        record.outdated.contains("the key") || record.outdated.contains("the storage credentials");
     for (const auto& [what, file] : recovery.keep) {
-        if (has_new_file && !file.empty()) {
+        if (!file.empty()) {
             text += " Keep " + what + ": `" + file + "`.";
         }
     }
