@@ -43,14 +43,14 @@ bool is_directory_gone(const Path& repository) {
 // The plugin lists the destination after each copy.
 std::optional<JudgedRepository> cached_copies(const Json& copy, const Path& destination,
                                               const Json& node) {
-    if (copy == "none" || (copy.is_object() && copy.value("node", Json()) == node &&
-                           is_directory_gone(destination))) {
-        return JudgedRepository();
-    }
     if (!copy.is_object()) {
-        return std::nullopt;
+        return copy == "none" ? std::optional(JudgedRepository()) : std::nullopt;
     }
     auto facts = decode_backup_facts(copy.value("facts", ""));
+    const bool is_corrupt = facts && facts->damage.status == CheckResult::failed;
+    if (!is_corrupt && copy.value("node", Json()) == node && is_directory_gone(destination)) {
+        return JudgedRepository();
+    }
     if (!facts) {
         JudgedRepository earlier;
         earlier.last_good = last_recorded_copy(copy);
