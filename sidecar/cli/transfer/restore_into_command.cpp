@@ -173,6 +173,11 @@ ExitCode restore_into_command(const RestoreArguments& arguments, Output& output)
         suggest_undo(arguments, result, summary, output);
     }
     printer.conclude(result, summary);
+    if (request.scope.definitions.everything && !request.dry_run && !printer.is_own_backup()) {
+        output.paragraph(std::string("The backup schedule is not restored. To protect this broker, "
+                                     "run `rabbitmq-hot-backup setup`") +
+                         (repository.master_keys() ? " with the same --key-file." : "."));
+    }
     return exit_done;
 }
 
