@@ -9,6 +9,8 @@
 #include "sidecar/storage/store_address.hpp"
 #include "sidecar/storage/store_settings.hpp"
 
+#include <algorithm>
+
 namespace hot_backup {
 namespace {
 
@@ -25,6 +27,16 @@ void ask_node_here(const NodeCredentials& credentials, const std::string& node,
         if (error.code() == ErrorCode::interrupted) {
             throw;
         }
+    }
+}
+
+// A replacement may lack its required settings. The user then brings their own.
+void adopt_unless_incomplete(const StoreVariables& variables) {
+    const auto is_missing_settings = [](const auto& variable) {
+        return variable.first.ends_with("_MISSING_SETTINGS");
+    };
+    if (std::ranges::none_of(variables, is_missing_settings)) {
+        adopt_store_variables(variables, program_store_config());
     }
 }
 
@@ -51,7 +63,7 @@ std::optional<ChosenRepository> ask_for_repository(const erlang::NodeOptions& no
 
 void adopt_settings_for_copies(NodeInquiry& node, const std::string& location) {
     if (has_scheme(location) && is_same_location(node.text_setting("copy_to"), location)) {
-        adopt_store_variables(node.store_variables(), program_store_config());
+        adopt_unless_incomplete(node.store_variables());
     }
 }
 
@@ -60,7 +72,7 @@ void adopt_settings_of_node(const NodeCredentials& credentials, const std::strin
     ask_node_here(credentials, node, [&](const auto& access) {
         NodeInquiry inquiry(access);
         if (backs_up_into(inquiry, location)) {
-            adopt_store_variables(inquiry.store_variables(), program_store_config());
+            adopt_unless_incomplete(inquiry.store_variables());
         }
         adopt_settings_for_copies(inquiry, location);
     });

@@ -81,7 +81,7 @@ struct Reader {
             {"YOUR_KEY", S3Server::access_key},
             {"YOUR_SECRET", S3Server::secret_key},
             {"rabbit@a", node.node()},
-            {"6c0f3a9e51d27b84", identity},
+            {"rabbitmq-cluster-id-hgJiUduO8OU1VpWmkN6ANg", identity},
             {"/home/you", home},
             {"python3 ", "/usr/bin/python3 "},
             {"sudo ", "env "}};
