@@ -20,6 +20,8 @@ namespace {
 
 // Not every operator uses `setup`, which ends the warning.
 constexpr std::chrono::days outdated_warning_period{30};
+// A change that is reverted within this time was a mistake or a test.
+constexpr std::chrono::hours reversion_period{1};
 
 struct RecoveryRecord {
     std::string identity;
@@ -31,11 +33,16 @@ struct RecoveryRecord {
     std::set<std::string> outdated;  // what has changed, in words
     std::int64_t changed = 0;        // Unix time in seconds
 
+    std::string before;  // the summary from before the last change, if nothing was outdated then
+
+    std::string summary() const {
+        return joined({identity, location, endpoint, key, credentials}, "\n");
+    }
     bool operator==(const RecoveryRecord&) const = default;
 };
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(RecoveryRecord, identity, location, is_copy, endpoint, key,
-                                   credentials, outdated, changed)
+                                   credentials, outdated, changed, before)
 
 std::optional<RecoveryRecord> read_recovery_record(const Path& file) try {
     return Json::parse(read_optional_file(file).value_or("")).get<RecoveryRecord>();
@@ -81,6 +88,25 @@ std::set<std::string> recovery_changes(const RecoveryRecord& last, const Recover
     add_if(last.key != present.key, "the key");
     add_if(last.credentials != present.credentials, "the storage credentials");
     return changes;
+}
+
+void add_outdated(const RecoveryRecord& last, RecoveryRecord& present) {
+    const auto time = now().time_since_epoch() / std::chrono::seconds(1);
+    const std::chrono::seconds age(time - last.changed);
+    if (present.summary() == last.before && age < reversion_period) {
+        return;
+    }
+    present.outdated = recovery_changes(last, present);
+    if (present.outdated.empty()) {
+        present.changed = last.changed;
+        present.before = last.before;
+    } else {
+        present.changed = time;
+        present.before = last.outdated.empty() ? last.summary() : "";
+    }
+    if (age < outdated_warning_period) {
+        present.outdated.insert(last.outdated.begin(), last.outdated.end());
+    }
 }
 
 // Whether the node's present settings still lead to the storage of `last`.
@@ -137,12 +163,7 @@ std::string review_recovery(NodeControl& node, const DataIdentity& data, const P
     if (last->identity != data.id && std::ranges::count(data.supersedes, last->identity) == 0) {
         return {};
     }
-    const auto time = now().time_since_epoch() / std::chrono::seconds(1);
-    present.outdated = recovery_changes(*last, present);
-    present.changed = present.outdated.empty() ? last->changed : time;
-    if (std::chrono::seconds(time - last->changed) < outdated_warning_period) {
-        present.outdated.insert(last->outdated.begin(), last->outdated.end());
-    }
+    add_outdated(*last, present);
     if (present != *last) {
         write_recovery_record(record, present);
     }

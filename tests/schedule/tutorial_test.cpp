@@ -99,7 +99,9 @@ struct Reader {
         INFO("$ " << command << '\n' << result.output << result.error_output);
         REQUIRE((result.exit_code != 0) == (shown.find("ERROR") != std::string::npos));
         CHECK(shows(result.output, shown));
-        CHECK_THAT(result.output, !Catch::Contains("WARNING") && !Catch::Contains("[y/N]"));
+        CHECK((result.output.find("WARNING") == std::string::npos) ==
+              (shown.find("WARNING") == std::string::npos));
+        CHECK_THAT(result.output, !Catch::Contains("[y/N]"));
         printed += result.output;
     }
 

@@ -30,8 +30,15 @@ review() ->
 
 -spec warnings_after(ChangedSettings :: [binary()]) -> [binary()].
 warnings_after(Names) ->
-    [Warning || lists:member(<<"copy_to">>, Names) orelse lists:member(<<"repository">>, Names),
-                Warning <- [review()], Warning =/= <<>>].
+    case lists:member(<<"copy_to">>, Names) orelse lists:member(<<"repository">>, Names) of
+        true ->
+            %% Otherwise another member would go on with its warning for minutes.
+            Peers = rabbit_hot_backup_compat:running() -- [node()],
+            _ = erpc:multicall(Peers, ?MODULE, review, [], ?TIMEOUT),
+            [Warning || Warning <- [review()], Warning =/= <<>>];
+        false ->
+            []
+    end.
 
 -spec renew() -> ok.
 %% `setup` prints the current command.
