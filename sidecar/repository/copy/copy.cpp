@@ -19,7 +19,6 @@ namespace hot_backup {
 namespace {
 
 constexpr std::uint64_t sealed_buffer_size = std::uint64_t{1} << 20;
-constexpr std::string_view copied_annotations[] = {".protected", ".log", ".tags"};
 
 struct Sealed {
     std::uint64_t size = 0;
@@ -132,6 +131,27 @@ bool has_copy(const Repository& source, const Repository& target,
         throw;
     }
     return false;  // whoever copies it is told why
+}
+
+void copy_annotations(const Repository& source, const Repository& target,
+                      const std::string& backup_id, CopiedLog log) {
+    auto& file_system = target.file_system();
+    for (const std::string& name : list_annotations(source, backup_id)) {
+        const bool goes_along = name.ends_with(".protected") || name.ends_with(".tags") ||
+                                (log == CopiedLog::whole && name.ends_with(".log"));
+        const Path path = target.annotations() / name;
+        if (!goes_along || file_system.status(path)) {
+            continue;
+        }
+        std::string text;
+        try {
+            text = read_whole(source.file_system(), source.annotations() / name);
+        } catch (const Error&) {
+            continue;  // removed meanwhile, or unreadable: the backup is worth having without it
+        }
+        const AnnotationsLock annotations_lock(target);
+        write_mark_file(target, name, text, Writers::one);
+    }
 }
 
 BackupCopy::BackupCopy(const Repository& source, const Repository& target, const Lock& lock,
@@ -324,7 +344,7 @@ std::uint64_t BackupCopy::add(const std::string& backup_id) {
             bypass_cache(source_.file_system(), source_.manifest_path(id));
             auto manifest = from_source([&] { return source_.read_manifest(id); });
             raise_version_for(manifest);
-            if (cluster && manifests.size() == 1 && manifest.summary().shared_bytes) {
+            if (relocates_ && cluster && manifests.size() == 1 && manifest.summary().shared_bytes) {
                 relocated = relocate(*cluster, id);
             }
             auto needed = relocated ? relocated->pieces() : read_pieces(manifest);
@@ -573,28 +593,6 @@ std::unique_ptr<NewFile> BackupCopy::stage(const ManifestReader& manifest) const
     return file;
 }
 
-// Runs before publication, so that the backup is never visible without its protection.
-void BackupCopy::copy_annotations(const std::string& backup_id) const {
-    auto& file_system = target_.file_system();
-    for (const std::string& name : list_annotations(source_, backup_id)) {
-        const bool goes_along = std::ranges::any_of(
-            copied_annotations,
-            [&](std::string_view annotation) { return name.ends_with(annotation); });
-        const Path path = target_.annotations() / name;
-        if (!goes_along || file_system.status(path)) {
-            continue;
-        }
-        std::string text;
-        try {
-            text = read_whole(source_.file_system(), source_.annotations() / name);
-        } catch (const Error&) {
-            continue;  // removed meanwhile, or unreadable: the backup is worth having without it
-        }
-        const AnnotationsLock annotations_lock(target_);
-        write_mark_file(target_, name, text, Writers::one);
-    }
-}
-
 void BackupCopy::publish(const std::string& backup_id, const std::vector<std::string>& manifests,
                          const std::optional<std::string>& cluster,
                          std::optional<RelocatedPart> relocated) {
@@ -610,7 +608,7 @@ void BackupCopy::publish(const std::string& backup_id, const std::vector<std::st
         }
         staged.emplace_back(std::move(manifest), std::move(file));
     }
-    copy_annotations(backup_id);
+    copy_annotations(source_, target_, backup_id, CopiedLog::whole);
     const auto check_lock = [&] { lock_.throw_unless_held(); };
     for (auto& [manifest, file] : staged) {
         auto& of_node = known_[manifest.summary().node];

@@ -45,6 +45,14 @@ public:
 // additional parts of a cluster backup.
 bool has_copy(const Repository& source, const Repository& target, const std::string& backup_id);
 
+// What happened to a backup after its creation is an annotation, which costs five requests.
+enum class CopiedLog { whole, of_creation };
+
+// Copies the backup's protection, tags and log. Call it before the backup is published, so that it
+// is never visible without its protection.
+void copy_annotations(const Repository& source, const Repository& target,
+                      const std::string& backup_id, CopiedLog log);
+
 class PackEditor;
 
 class BackupCopy {
@@ -52,6 +60,9 @@ public:
     // The repositories and the lock must outlive it. `lock` is the target's lock.
     BackupCopy(const Repository& source, const Repository& target, const Lock& lock,
                CopyCallbacks callbacks = {});
+
+    // Parts are then copied as they are, so that append_copy() can build on them.
+    void forgo_relocation() noexcept { relocates_ = false; }
 
     // Repairs the packs of the target that have a damage record, as far as the source has their
     // bytes.
@@ -91,7 +102,6 @@ private:
                    const std::function<void(std::uint64_t)>& advance);
     void give_up() const noexcept;
     std::unique_ptr<NewFile> stage(const ManifestReader& manifest) const;
-    void copy_annotations(const std::string& backup_id) const;
     // `cluster`: the manifest text, for a cluster backup.
     void publish(const std::string& backup_id, const std::vector<std::string>& manifests,
                  const std::optional<std::string>& cluster, std::optional<RelocatedPart> relocated);
@@ -103,6 +113,7 @@ private:
     const Repository& target_;
     const Lock& lock_;
     CopyCallbacks callbacks_;
+    bool relocates_ = true;
     Housekeeping housekeeping_;
     std::map<std::string, RepairResult> repairs_;
     bool has_repaired_ = false;        // another pack, since repair_revealed()

@@ -49,6 +49,17 @@ CopyLedger::CopyLedger(const Repository& source, const Repository& target,
     }
 }
 
+bool CopyLedger::has_manifests_of(const std::string& id) const try {
+    const auto is_there = [&](const std::string& part) { return is_present(part); };
+    return is_present(id) && (!source_.has_cluster(id) ||
+                              std::ranges::all_of(source_.named_parts_here(id), is_there));
+} catch (const Error& error) {
+    if (!is_damage(error) && error.code() != ErrorCode::not_found) {
+        throw;
+    }
+    return false;
+}
+
 void CopyLedger::load() {
     try {
         ChecksummedTextReader text(target_.file_system(), target_.annotations() / file_name());

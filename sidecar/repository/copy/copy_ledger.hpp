@@ -17,6 +17,8 @@ public:
 
     // Whether the target had a manifest with this ID when the ledger was read.
     bool is_present(const std::string& id) const { return present_.contains(id); }
+    // The same for the backup and for each part of it that the source has.
+    bool has_manifests_of(const std::string& id) const;
     // Where copies were made without a ledger: the absent backups that preceded the last copy of
     // their node or cluster. They count as received from now on.
     const std::vector<std::string>& presumed_deleted() const noexcept { return presumed_; }

@@ -23,6 +23,7 @@ CopyRun::CopyRun(const Repository& source, const Repository& target, CopyRequest
       ledger_(source, target, request_.listed) {}
 
 const CopyResult& CopyRun::copy() {
+    record_appends();
     const auto ids = request_.newer ? choose_outstanding() : request_.requested;
     pin_absent(ids);
     result_.updated = sync_annotations(source_, target_);
@@ -34,6 +35,9 @@ const CopyResult& CopyRun::copy() {
         listener_.progress(series_, phase_, done, total);
     };
     BackupCopy backups(source_, target_, *lock_, {progress, throw_if_interrupted});
+    if (request_.follows_appends) {
+        backups.forgo_relocation();
+    }
     backups.repair();
     try {
         copy_each(backups, ids);
@@ -60,6 +64,18 @@ void CopyRun::conclude() const {
     throw_unless_complete();
     if (!result_.copied.empty() && request_.records_evidence) {
         record_copy(result_.copied.back());
+    }
+}
+
+// An append keeps no ledger.
+void CopyRun::record_appends() {
+    for (const std::string& id : request_.unchanged) {
+        ledger_.record(id);
+    }
+    for (const std::string& id : request_.listed) {
+        if (request_.follows_appends && ledger_.has_manifests_of(id)) {
+            ledger_.record(id);
+        }
     }
 }
 

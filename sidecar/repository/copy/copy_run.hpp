@@ -19,6 +19,8 @@ struct CopyRequest {
     bool all = false;                    // none was requested by name
     bool newer = false;                  // only those that were never copied
     bool records_evidence = true;        // in the source, for its verdict
+    bool follows_appends = false;        // append_copy() writes to the target between such runs
+    std::vector<std::string> unchanged;  // they restore what a copied one does, and count as copied
     std::function<std::unique_ptr<Lock>()> lock_target;
 };
 
@@ -66,6 +68,7 @@ public:
     void conclude() const;
 
 private:
+    void record_appends();
     std::vector<std::string> choose_outstanding();
     void save_progress();
     void pin_absent(std::vector<std::string> ids);

@@ -1,4 +1,4 @@
-// Pack rewrite: how PackEditor replaces a pack by a new file. Nothing else uses it.
+// Pack rewrite: how PackEditor replaces a pack by a new file, and append_copy() adds one.
 #pragma once
 
 #include "sidecar/repository/format/byte_ranges.hpp"

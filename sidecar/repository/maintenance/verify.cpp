@@ -45,8 +45,9 @@ PiecesByPack pieces_named_by(const Repository& repository, const std::string& id
     return {};
 }
 
-// Of the node's backup before this one, if it was found intact since then. That backup names all
-// that this one has of its packs and earlier ones (docs/internals/format.md, invariant 4).
+// Of the node's last verified backup before this one, if it was found intact since then. That
+// backup names all that this one has of its packs and earlier ones (docs/internals/format.md,
+// invariant 4).
 TrustedCheck intact_before(const Repository& repository, const std::string& backup_id,
                            Timestamp since, std::vector<std::string>& ids) {
     const auto version = repository.version();
@@ -62,7 +63,10 @@ TrustedCheck intact_before(const Repository& repository, const std::string& back
         if (id < backup_id && repository.node_of(id) == node) {
             const auto check =
                 read_annotations(repository, repository.cluster_of(id).value_or(id)).verified;
-            if (!check || check->findings > 0 || check->when > now()) {
+            if (!check) {
+                continue;  // a frequent schedule verifies only some of its copies
+            }
+            if (check->findings > 0 || check->when > now()) {
                 return {};
             }
             // One that began earlier may have believed what is too old by now.

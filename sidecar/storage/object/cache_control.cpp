@@ -16,6 +16,19 @@ HeldListing::~HeldListing() {
     }
 }
 
+AssumedListing::AssumedListing(FileSystem& file_system, std::set<std::string> directories)
+    : held_(file_system), objects_(object_storage_of(file_system)) {
+    if (objects_ != nullptr) {
+        objects_->index_.assume(std::move(directories));
+    }
+}
+
+AssumedListing::~AssumedListing() {
+    if (objects_ != nullptr) {
+        objects_->index_.assume({});
+    }
+}
+
 void refresh_listing(FileSystem& file_system, const Path& directory) {
     if (auto* objects = object_storage_of(file_system)) {
         const auto key = objects->key_below_root(directory).value_or("");

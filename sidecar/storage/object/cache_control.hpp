@@ -4,6 +4,8 @@
 
 #include "sidecar/storage/file_system.hpp"
 
+#include <set>
+
 namespace hot_backup {
 
 class ObjectFileSystem;
@@ -19,6 +21,20 @@ public:
     ~HeldListing();
 
 private:
+    ObjectFileSystem* objects_;
+};
+
+// A HeldListing that costs no request: it assumes that only these directories exist, and that they
+// are empty. It is for a writer that only adds new files, and probes whatever it relies on.
+class AssumedListing {
+public:
+    AssumedListing(FileSystem& file_system, std::set<std::string> directories);
+    AssumedListing(const AssumedListing&) = delete;
+    AssumedListing& operator=(const AssumedListing&) = delete;
+    ~AssumedListing();
+
+private:
+    HeldListing held_;
     ObjectFileSystem* objects_;
 };
 

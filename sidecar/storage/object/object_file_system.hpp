@@ -70,6 +70,7 @@ private:
     class PendingObject;
 
     friend class HeldListing;
+    friend class AssumedListing;
     friend void refresh_listing(FileSystem& file_system, const Path& directory);
     friend bool bypass_cache(FileSystem& file_system, const Path& path);
     friend std::string read_current(FileSystem& file_system, const Path& path);

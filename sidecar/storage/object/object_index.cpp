@@ -56,8 +56,9 @@ void ObjectIndex::read_directory(const std::string& name) {
 }
 
 void ObjectIndex::read_all() {
-    auto listing = store_.list("");
+    auto listing = assumed_.empty() ? store_.list("") : decltype(store_.list(""))();
     clear();
+    directories_[""].names.directories = assumed_;
     for (StoredObject& object : listing.objects) {
         const auto [name, file] = place_of(object.key);
         for (Place place = place_of(name); !place.name.empty(); place = place_of(place.directory)) {
@@ -145,6 +146,12 @@ void ObjectIndex::release() {
 bool ObjectIndex::is_held() {
     const std::lock_guard lock(mutex_);
     return holds_ > 0;
+}
+
+void ObjectIndex::assume(std::set<std::string> directories) {
+    const std::lock_guard lock(mutex_);
+    assumed_ = std::move(directories);
+    clear();
 }
 
 void ObjectIndex::refresh(const std::string& directory) {

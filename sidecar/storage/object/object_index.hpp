@@ -43,6 +43,9 @@ public:
     void hold();
     void release();
     bool is_held();
+    // While held, the index then assumes that the store has these directories and nothing in them,
+    // instead of listing it. Empty: it lists again.
+    void assume(std::set<std::string> directories);
     // Replaces a held listing of the directory.
     void refresh(const std::string& directory);
 
@@ -68,6 +71,7 @@ private:
     ObjectStore& store_;
     std::mutex mutex_;
     std::map<std::string, Directory> directories_;
+    std::set<std::string> assumed_;
     unsigned holds_ = 0;
     bool has_all_ = false;  // a directory that is not in `directories_` is empty
 };
