@@ -56,18 +56,15 @@ void define_help(Commands& commands) {
 
 // In the order of the help.
 constexpr std::array command_definitions{
-    define_setup,       define_check,          define_create,
-    define_list,        define_undo,           define_restore,
-    define_status,      define_run_now,        define_show,
-    define_diff,        define_history,        define_verify,
-    define_definitions, define_messages,       define_search,
-    define_import,      define_journals,       define_recover,
-    define_standby,     define_archive,        define_copy,
-    define_delete,      define_protect,        define_note,
-    define_tag,         define_prune,          define_key,
-    define_unlock,      define_upgrade,        define_completion,
-    define_help,        define_complete_names, define_relay,
-    define_fingerprint, define_plugin_requests};
+    define_setup,       define_check,       define_create,        define_list,
+    define_undo,        define_restore,     define_status,        define_run_now,
+    define_show,        define_diff,        define_history,       define_verify,
+    define_definitions, define_messages,    define_search,        define_import,
+    define_journals,    define_recover,     define_standby,       define_archive,
+    define_copy,        define_delete,      define_protect,       define_note,
+    define_tag,         define_prune,       define_key,           define_unlock,
+    define_upgrade,     define_completion,  define_help,          define_complete_names,
+    define_relay,       define_fingerprint, define_frequent_copy, define_plugin_requests};
 
 }  // namespace
 

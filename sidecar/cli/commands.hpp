@@ -36,6 +36,9 @@ struct TextCommandEntry {
 
 struct NoArguments {};
 
+// One line of JSON from standard input.
+Json read_plugin_request();
+
 // A hidden command that takes its input from the plugin.
 template <ExitCode (*Run)(Output&)>
 constexpr CommandEntry<NoArguments> plugin_request(const char* name) {
@@ -147,6 +150,6 @@ CommandDefinition define_setup, define_run_now, define_create, define_list, defi
     define_archive, define_copy, define_delete, define_protect, define_note, define_tag,
     define_prune, define_key, define_check, define_status, define_unlock, define_upgrade,
     define_completion, define_complete_names, define_relay, define_fingerprint,
-    define_plugin_requests;
+    define_frequent_copy, define_plugin_requests;
 
 }  // namespace hot_backup

@@ -19,17 +19,6 @@
 namespace hot_backup {
 namespace {
 
-// The parser's own errors would quote the input.
-Json read_plugin_request() {
-    std::string line;
-    std::getline(std::cin, line);
-    auto request = Json::parse(line, nullptr, false);
-    if (!request.is_object()) {
-        throw Error(ErrorCode::usage, "expected a JSON object on standard input");
-    }
-    return request;
-}
-
 ExitCode protection_command(Output& output) {
     output.summary(check_from_cache(read_plugin_request()));
     return exit_done;
@@ -122,6 +111,17 @@ ExitCode port_command(const NoArguments&, Output&) {
 }
 
 }  // namespace
+
+// The parser's own errors would quote the input.
+Json read_plugin_request() {
+    std::string line;
+    std::getline(std::cin, line);
+    auto request = Json::parse(line, nullptr, false);
+    if (!request.is_object()) {
+        throw Error(ErrorCode::usage, "expected a JSON object on standard input");
+    }
+    return request;
+}
 
 void define_plugin_requests(Commands& commands) {
     commands.add<NoArguments>({

@@ -28,6 +28,8 @@ struct CopyArguments {
     bool existing = false;  // do not initialize the destination
     bool plain = false;     // --unencrypted
     bool annotations_only = false;
+    bool follows_appends = false;
+    std::vector<std::string> unchanged;
 };
 
 void bind_copy(CLI::App& command, CopyArguments& arguments) {
@@ -59,6 +61,8 @@ void bind_copy(CLI::App& command, CopyArguments& arguments) {
                   "Copy an encrypted repository to an unencrypted destination.")
         ->excludes(key_file);
     add_retry_lock(command, arguments.retry_lock);
+    command.add_flag("--frequent", arguments.follows_appends)->group("");
+    command.add_option("--unchanged", arguments.unchanged)->allow_extra_args(false)->group("");
     command.callback([&arguments, id] {
         arguments.all = id->count() == 0 && !arguments.backup.moment;
         if (arguments.all && !arguments.backup.tags.empty()) {
@@ -228,6 +232,8 @@ void copy_backups(const Repository& source, const CopyArguments& arguments, Outp
     request.requested = arguments.all ? request.listed : choose_named(source, arguments, output);
     request.all = arguments.all;
     request.newer = arguments.newer;
+    request.follows_appends = arguments.follows_appends;
+    request.unchanged = arguments.unchanged;
     // The plugin keeps its own record.
     request.records_evidence = !erlang::is_run_by_plugin();
     const auto target = open_target(source, arguments);
