@@ -25,6 +25,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(CheckResult, status, message, fix, code, find
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Evidence, backup, time, passed, destination)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupInspection, problem, is_archived)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupSketch, id, instant, name, plausible_from, checked, flaws)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(AppendedCopies, newest, since)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(DrillFact, backup, time, passed)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(OtherIdentityFact, identity, newest_backup)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(PartFacts, absent, last_complete, newest)
@@ -36,7 +37,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupFacts, last_good, last_checked, failure
                                    transient_messages, unavailable_queues, damage)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(MemberFacts, backups, drill, is_logging, accepted_warnings,
                                    own_copy, copied, off_site, volume, is_exposed, overrules_peers,
-                                   recovery_warning)
+                                   recovery_warning, appended)
 
 namespace {
 

@@ -62,9 +62,17 @@ struct BackupFacts {
     }
 };
 
+// With a frequent schedule, a node has copied all its backups from `since` to `newest`, or found
+// them unchanged. The instant of `newest` is the last time at which the node had its contents.
+struct AppendedCopies {
+    BackupSketch newest;
+    Timestamp since;
+};
+
 // The facts, and the present state of the node that they were gathered for.
 struct JudgedRepository : BackupFacts {
     NodeState node;
+    AppendedCopies appended = {};
     bool is_listed = true;  // false: only `last_good` and `parts` are known, from an earlier time
 };
 
@@ -77,6 +85,7 @@ struct MemberFacts {
     std::string recovery_warning;
     std::string own_copy;  // the newest backup whose part it has copied; empty after a failure
     PartBackups copied;
+    AppendedCopies appended;
     PartBackups off_site;          // known to be restorable after the loss of the machine
     std::string volume;            // of `off_site`, as in OffsiteBackup
     bool is_exposed = false;       // its copy is on its own disk, whatever that is for the others

@@ -38,6 +38,7 @@ MemberFacts gather_member_facts(const std::string& node, const BackupPlaces& pla
     MemberFacts facts;
     facts.backups = places.repository.facts;
     facts.copied = parts_known_to(node, copy);
+    facts.appended = copy.appended;
     if (copy.is_listed && copy.last_good) {
         // With a shared repository, the last copy may be that of a backup without this node.
         const bool has_all_nodes =

@@ -64,7 +64,9 @@ std::optional<JudgedRepository> cached_copies(const Json& copy, const Path& dest
     if (const auto recorded = last_recorded_copy(copy); facts->last_good.id > recorded.id) {
         facts->last_good = recorded;
     }
-    return JudgedRepository{*facts, {}};
+    JudgedRepository copies{*facts, {}};
+    add_appended_copies(copy, copies);
+    return copies;
 }
 
 // What was known before the destination stopped responding is no evidence any more.
@@ -87,6 +89,20 @@ JudgedRepository facts_of_manual_copy(const Evidence& copy) {
 
 }  // namespace
 
+void add_appended_copies(const Json& copy, JudgedRepository& copies) {
+    if (!copy.is_object() || !copy.contains("since") || !copies.last_good) {
+        return;
+    }
+    const auto newest = last_recorded_copy(copy);
+    copies.appended = {newest,
+                       Timestamp(std::chrono::milliseconds(copy.at("since").get<std::int64_t>()))};
+    if (newest.instant > copies.last_good.instant) {
+        copies.last_good.checked = copies.last_good.checked && copies.last_good.id == newest.id;
+        copies.last_good.id = newest.id;
+        copies.last_good.instant = newest.instant;
+    }
+}
+
 OrderedJson check_from_cache(const Json& cache) {
     if (cache.contains("members")) {
         return protection_json(ClusterVerdict(cache.at("members")).report());
@@ -94,6 +110,7 @@ OrderedJson check_from_cache(const Json& cache) {
     ProtectionVerdict verdict;
     ProtectionRules rules;
     rules.is_cached = true;
+    rules.knows_appends = true;
     const auto report = rules.with_acceptance(std::bind_front(&ProtectionVerdict::add, &verdict));
     const auto run = [&](const char* item, const auto& rule) {
         run_check_item(item, rule, report);

@@ -3,6 +3,7 @@
 #include "erlang_port/shared_port.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/choose_repository.hpp"
+#include "sidecar/diagnostics/cached_check.hpp"
 #include "sidecar/diagnostics/check_keys.hpp"
 #include "sidecar/diagnostics/check_storage.hpp"
 #include "sidecar/diagnostics/node_assessment.hpp"
@@ -23,6 +24,8 @@ class SetupCheck {
 public:
     SetupCheck(const CheckRequest& request, ProtectionRules& rules)
         : request_(request), rules_(rules) {}
+
+    Json recorded_copy;  // null unless the node runs the check
 
     CheckResult node() {
         if (request_.offline) {
@@ -170,6 +173,10 @@ public:
             copy_facts_ = "";
             auto facts = read_scheduled_copies(destination);
             copy_facts_ = encode_backup_facts(facts);
+            // The node knows for how long it has stayed as in that backup.
+            if (recorded_copy.is_object() && recorded_copy.at("id") <= facts.last_good.id) {
+                add_appended_copies(recorded_copy, facts);
+            }
             return facts;
         });
     }
@@ -329,6 +336,8 @@ OrderedJson check_as_node(const Json& request) {
         rules.demanded_age = std::chrono::seconds(request.at("max_age").get<std::int64_t>());
     }
     SetupCheck check(own, rules);
+    check.recorded_copy = request.at("copy");
+    rules.knows_appends = true;
     check.node();
     // The caller has reported these items. Here they only gather facts.
     const auto ignore = [](const char*, const CheckResult&) {};

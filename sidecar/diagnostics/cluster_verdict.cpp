@@ -166,7 +166,22 @@ BackupSketch ClusterVerdict::covering_all(PartBackups MemberFacts::*parts) const
             oldest = newest;
         }
     }
-    return oldest;
+    const auto appended = appended_by_all();
+    return appended.instant > oldest.instant ? appended : oldest;
+}
+
+// Between two listings, members only know what they have copied themselves.
+BackupSketch ClusterVerdict::appended_by_all() const {
+    BackupSketch oldest = members_.begin()->second.appended.newest;
+    Timestamp since;
+    for (const auto& member : members_) {
+        const auto& appended = member.second.appended;
+        if (appended.newest.instant < oldest.instant) {
+            oldest = appended.newest;
+        }
+        since = std::max(since, appended.since);
+    }
+    return oldest.instant >= since ? oldest : BackupSketch();
 }
 
 OutcomeFacts ClusterVerdict::outcome_facts() const {

@@ -27,6 +27,7 @@ private:
     std::string accepted_warnings() const;
     CheckResult check_completeness() const;
     BackupSketch covering_all(PartBackups MemberFacts::*parts) const;
+    BackupSketch appended_by_all() const;
     OutcomeFacts outcome_facts() const;
 
     // By node. A member that gave no report has empty facts.

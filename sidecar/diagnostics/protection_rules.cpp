@@ -219,6 +219,9 @@ CheckResult ProtectionRules::copies(const CopyReader& read) {
         backups->last_good.id > copied->last_good.id) {
         result.add(overdue("copy", instant, overdue_copy_grace));
     }
+    if (copied->last_good && result.status == CheckResult::ok && knows_appends) {
+        result.add(behind_frequent_schedule(instant));
+    }
     result.add(place_copy(destination, *copied));
     return result;
 }

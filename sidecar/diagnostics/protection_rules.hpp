@@ -31,7 +31,8 @@ public:
     bool is_configured = false;  // `location` is the node's own repository
     bool is_remote = false;
     bool is_offline = false;
-    bool is_cached = false;  // the destination was listed when the node's last copy ended
+    bool is_cached = false;      // the destination was listed when the node's last copy ended
+    bool knows_appends = false;  // see AppendedCopies
     bool is_destination_responsive = true;  // false: a call on its path would hang
     std::optional<JudgedRepository> backups;
     CheckResult without_backups = CheckResult::needs("the repository");  // why they are unknown
@@ -92,6 +93,7 @@ private:
     CheckResult failure_of(const char* kind, const char* what, const char* code,
                            Timestamp resolved_at = {}) const;
     CheckResult overdue(const std::string& kind, Timestamp newest, std::chrono::minutes grace);
+    CheckResult behind_frequent_schedule(Timestamp copied) const;
     bool is_elsewhere() const { return is_remote || (backups && backups->is_shared); }
     bool is_logging() const;
     BackupPlaces places() const;

@@ -9,6 +9,7 @@ namespace hot_backup {
 namespace {
 
 constexpr std::chrono::minutes overdue_backup_grace{10};
+constexpr std::chrono::minutes frequent_copy_limit{3};
 constexpr std::chrono::days drill_validity{90};
 
 std::string time_ago(Timestamp time) {
@@ -197,6 +198,20 @@ CheckResult ProtectionRules::failure_of(const char* kind, const char* what, cons
             std::string("the last ") + what + " failed " + time_ago(failure.time) + ": " +
                 failure.message,
             failure.hint.empty() ? "See the broker's log." : failure.hint, code};
+}
+
+CheckResult ProtectionRules::behind_frequent_schedule(Timestamp copied) const {
+    const auto interval = longest_interval();
+    const auto age = std::chrono::floor<std::chrono::seconds>(now() - copied);
+    if (interval.count() == 0 || interval >= std::chrono::minutes(1) || age < frequent_copy_limit) {
+        return CheckResult::needs("a late copy");
+    }
+    return {CheckResult::warning,
+            "the off-site copy is " + format_age(age) + " old, although a backup is due every " +
+                format_age(interval),
+            "Backups or copies take too long, so the interval has stretched. See their durations "
+            "in `rabbitmqctl hot_backup_status`, and check the link to the destination.",
+            "copy_overdue"};
 }
 
 CheckResult ProtectionRules::overdue(const std::string& kind, Timestamp newest,

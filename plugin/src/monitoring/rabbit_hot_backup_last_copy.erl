@@ -4,14 +4,16 @@
 %% while the destination is unreachable, which is when it matters.
 -module(rabbit_hot_backup_last_copy).
 
--export([read/0, copied/2, left_to/1, take_over/1, assessed/1, evidence/0]).
+-export([read/0, copied/2, appended/4, left_to/1, take_over/1, assessed/1, evidence/0]).
+-export([time_of/1]).
 
 -export_type([state/0]).
 
 -type state() :: off | none | {copied, Backup :: binary(), UnixMilliseconds :: integer()}
                | {left_to, node()}.
 %% `off`: no destination is configured. `none`: nothing was copied to it yet. The time is the one in
-%% the backup's ID. `left_to`: another cluster member shares the repository and makes the copies.
+%% the ID of the backup, or of a later one that was unchanged.
+%% `left_to`: another cluster member shares the repository and makes the copies.
 
 -type entry() :: {copied, Backup :: binary()} | {left_to, node()} | none.
 
@@ -20,7 +22,7 @@
 read() ->
     case rabbit_hot_backup_settings:copy_to() of
         none -> off;
-        Destination -> state(entry(Destination))
+        Destination -> with_unchanged(state(entry(Destination)))
     end.
 
 -spec evidence() -> map() | state().
@@ -28,7 +30,8 @@ read() ->
 evidence() ->
     case read() of
         {copied, Backup, Time} ->
-            #{id => Backup, time => Time, node => node(), facts => read_facts(facts_file()),
+            (maps:with([since], appends(Backup)))#{
+              id => Backup, time => Time, node => node(), facts => read_facts(facts_file()),
               earlier_facts => read_facts(earlier_facts_file())};
         State ->
             State
@@ -73,6 +76,28 @@ copied(Destination, Backup) ->
     _ = entry(Destination) =:= none andalso prim_file:delete(earlier_facts_file()),
     record(Destination, {copied, Backup}).
 
+-spec appended(Destination :: binary(), Backup :: binary(), Since :: binary(), Until :: binary()) ->
+          ok.
+%% For a frequent schedule: every backup from `Since` to `Until` was copied or unchanged, and the
+%% last one that was copied is `Backup`.
+appended(Destination, Backup, Since, Until) ->
+    {ok, From} = time_of(Since),
+    {ok, To} = time_of(Until),
+    ok = copied(Destination, Backup),
+    application:set_env(rabbitmq_hot_backup, appended_copies,
+                        #{backup => Backup, since => From, until => To}).
+
+-spec appends(Backup :: binary()) -> #{backup => binary(), since => integer(), until => integer()}.
+appends(Backup) ->
+    case application:get_env(rabbitmq_hot_backup, appended_copies, #{}) of
+        #{backup := Backup} = Appends -> Appends;
+        #{} -> #{}
+    end.
+
+-spec with_unchanged(state()) -> state().
+with_unchanged({copied, Backup, Time}) -> {copied, Backup, maps:get(until, appends(Backup), Time)};
+with_unchanged(State) -> State.
+
 -spec left_to(node()) -> ok.
 left_to(Node) ->
     case rabbit_hot_backup_settings:copy_to() of
@@ -88,13 +113,20 @@ take_over(Destination) ->
         _ -> ok
     end.
 
+-spec time_of(Backup :: term()) -> {ok, UnixMilliseconds :: integer()} | error.
+%% The time in a backup's ID, which is not after its instant.
+time_of(<<Year:4/binary, Month:2/binary, Day:2/binary, "T", Hour:2/binary, Minute:2/binary,
+          Seconds/binary>>) ->
+    Time = [Year, "-", Month, "-", Day, "T", Hour, ":", Minute, ":", Seconds],
+    rabbit_hot_backup_time:parse(iolist_to_binary(Time));
+time_of(_) ->
+    error.
+
 %% ------------------------------------------------------------------
 
 -spec state(term()) -> state().
-state({copied, <<Year:4/binary, Month:2/binary, Day:2/binary, "T", Hour:2/binary, Minute:2/binary,
-                 Seconds/binary>> = Backup}) ->
-    Time = [Year, "-", Month, "-", Day, "T", Hour, ":", Minute, ":", Seconds],
-    case rabbit_hot_backup_time:parse(iolist_to_binary(Time)) of
+state({copied, Backup}) ->
+    case time_of(Backup) of
         {ok, Milliseconds} -> {copied, Backup, Milliseconds};
         error -> none
     end;

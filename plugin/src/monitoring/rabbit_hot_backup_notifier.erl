@@ -16,10 +16,14 @@
 
 %% For all attempts of one request, in seconds.
 -define(TIMEOUT, 45).
+%% A frequent schedule repeats an outcome only after this time, in milliseconds.
+-define(REPETITION, 55000).
 
 -record(state, {sender = none :: pid() | none,
                 waiting = [] :: [event()],
                 reported = <<>> :: binary(),  % the last state that was delivered
+                %% Of the events that were accepted since the outcome last changed.
+                recent = #{} :: #{{Kind :: atom(), done | failed} => MonotonicTime :: integer()},
                 failure = none :: failure() | none,
                 logged = rabbit_hot_backup_log_throttle:new() ::
                     rabbit_hot_backup_log_throttle:digest()}).
@@ -66,13 +70,25 @@ handle_call(failure, _, State) ->
     {reply, State#state.failure, State}.
 
 -spec handle_cast(event(), #state{}) -> {noreply, #state{}}.
-handle_cast(#{outcome := Outcome} = Event, #state{waiting = Waiting} = State) ->
-    case rabbit_hot_backup_settings:notification() of
-        none ->
+handle_cast(#{kind := Kind, outcome := Outcome} = Event, #state{waiting = Waiting} = State) ->
+    case rabbit_hot_backup_settings:notification() =:= none orelse is_repetition(Event, State) of
+        true ->
             {noreply, State};
-        _ ->
+        false ->
             Kept = [Failed || Outcome =:= done, #{outcome := failed} = Failed <- Waiting],
-            {noreply, send_next(State#state{waiting = Kept ++ [Event]})}
+            Same = maps:filter(fun({_, Earlier}, _) -> Earlier =:= Outcome end, State#state.recent),
+            Recent = Same#{{Kind, Outcome} => rabbit_hot_backup_time:now_ms()},
+            {noreply, send_next(State#state{waiting = Kept ++ [Event], recent = Recent})}
+    end.
+
+-spec is_repetition(event(), #state{}) -> boolean().
+is_repetition(#{kind := Kind, outcome := Outcome}, #state{recent = Recent}) ->
+    case Recent of
+        #{{Kind, Outcome} := Time} ->
+            rabbit_hot_backup_time:now_ms() - Time < ?REPETITION
+                andalso rabbit_hot_backup_settings:is_frequent();
+        #{} ->
+            false
     end.
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}}.

@@ -72,7 +72,9 @@ judge(Request) ->
 check(MaxAge) ->
     _ = rabbit_hot_backup_recovery:review(),
     Copy = rabbit_hot_backup_last_copy:read(),
-    case rabbit_hot_backup_program:request("self-check", #{node => node(), max_age => MaxAge},
+    Request = #{node => node(), max_age => MaxAge,
+                copy => copy(rabbit_hot_backup_last_copy:evidence())},
+    case rabbit_hot_backup_program:request("self-check", Request,
                                            rabbit_hot_backup_store:all_variables(),
                                            ?CHECK_TIMEOUT) of
         {ok, #{<<"report">> := Report} = Found} ->

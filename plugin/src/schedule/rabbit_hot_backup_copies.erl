@@ -1,40 +1,43 @@
-%% Copies backups to the directory that the setting `copy_to` names, and applies retention there.
+%% Copies backups to the destination that the setting `copy_to` names, and applies retention there.
 %%
 %% Requests are asynchronous, so that a hung network cannot block the next backup. One copy runs at
 %% a time. Requests that arrive meanwhile are coalesced into one further run, because a run copies
-%% every backup that has not been copied yet. With a frequent schedule, the copy and its retention
-%% each have a rest (rabbit_hot_backup_upkeep).
+%% every backup that has not been copied yet.
+%%
+%% With a frequent schedule, a run only appends (rabbit_hot_backup_quick_copy), or else copies the
+%% newest backup. Everything else is upkeep, which runs beside it every few minutes.
 -module(rabbit_hot_backup_copies).
 
 -behaviour(gen_server).
 
--export([start_link/0, copy/1, leave_to/1, await/0, is_busy/0]).
+-export([start_link/0, copy/1, leave_to/1, demand_upkeep/0, await/0, is_busy/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
+-import(rabbit_hot_backup_time, [now_ms/0]).
 
--type stuck() :: rabbit_hot_backup_os_process:os_process() | none.
-%% A probe of the directory that has not returned.
+-type result() :: rabbit_hot_backup_full_copy:result().
+-type stuck() :: rabbit_hot_backup_full_copy:stuck().
+-type chain() :: rabbit_hot_backup_quick_copy:chain() | none.
 
--type result() :: ok | {error, rabbit_hot_backup_protocol:error()}.
+-type ending() :: {all | newest | quick, result() | {declined, Backup :: binary()}, stuck(),
+                   chain()}.
+%% How a run has copied, and what it leaves.
 
--record(run, {directory :: binary(), backup :: binary(), prunes :: boolean()}).
-
--record(state, {copying = none :: pid() | resting | none,
-                began = 0 :: integer(),  % in milliseconds of the monotonic clock
-                prune_at = rabbit_hot_backup_time:now_ms() :: integer(),
+-record(state, {copying = none :: pid() | none,
                 again = none :: binary() | none,  % the newest backup that is waiting
                 stuck = none :: stuck(),
+                chain = none :: chain(),
+                upkeep = none :: pid() | none,
+                upkeep_at = now_ms() :: integer(),  % in milliseconds of the monotonic clock
+                upkeep_result = ok :: result(),
+                is_upkeep_demanded = false :: boolean(),
                 %% The callers of await/0 that wait for the current run, and for the next one.
                 waiting = [] :: [gen_server:from()],
                 waiting_next = [] :: [gen_server:from()],
                 last = ok :: result()}).
 
-%% How long the directory may take to answer, in milliseconds.
--define(GLANCE, 10000).
-%% Timeouts: for another writer's lock on the destination, and for retention there.
--define(PATIENCE, 3600000).
--define(REMOVE, 600000).
-%% How long the verification of a copy may take.
--define(VERIFY, 24 * 3600000).
+%% The time from one upkeep to the next, and after one that has failed.
+-define(UPKEEP_INTERVAL, 15 * 60000).
+-define(UPKEEP_RETRY, 60000).
 
 -spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
@@ -50,9 +53,14 @@ copy(Backup) ->
 leave_to(Node) ->
     gen_server:cast(?MODULE, {leave_to, Node}).
 
+-spec demand_upkeep() -> ok.
+%% The next run on each member includes verification and retention, whatever the schedule.
+demand_upkeep() ->
+    _ = spawn(fun() -> gen_server:abcast(nodes(), ?MODULE, demand_upkeep) end),
+    gen_server:cast(?MODULE, demand_upkeep).
+
 -spec await() -> result().
-%% Waits for the run that serves the latest request, including its verification and retention.
-%% Returns `ok` if that request needed no copy.
+%% Waits for the run that serves the latest request. Returns `ok` if that request needed no copy.
 await() ->
     gen_server:call(?MODULE, await, infinity).
 
@@ -75,250 +83,123 @@ handle_call(await, From, #state{copying = Copying} = State) when is_pid(Copying)
     {noreply, State#state{waiting = [From | State#state.waiting]}};
 handle_call(await, _, #state{last = Result} = State) ->
     {reply, Result, State};
-handle_call(is_busy, _, #state{copying = Copying, again = Again} = State) ->
-    {reply, is_pid(Copying) orelse Again =/= none, State}.
+handle_call(is_busy, _, #state{copying = Copying, again = Again, upkeep = Upkeep} = State) ->
+    {reply, is_pid(Copying) orelse is_pid(Upkeep) orelse Again =/= none, State}.
 
--spec handle_cast({copy, binary()} | {leave_to, node()}, #state{}) -> {noreply, #state{}}.
+-spec handle_cast({copy, binary()} | {leave_to, node()} | demand_upkeep, #state{}) ->
+          {noreply, #state{}}.
 handle_cast({leave_to, Node}, State) ->
     ok = rabbit_hot_backup_last_copy:left_to(Node),
     ok = rabbit_hot_backup_monitor:copy_recorded(),
-    {noreply, State#state{last = ok}};
-handle_cast({copy, Backup}, #state{copying = none, stuck = Stuck} = State) ->
-    case rabbit_hot_backup_settings:copy_to() of
-        none ->
-            {noreply, answer(ok, State)};
-        Directory ->
-            ok = rabbit_hot_backup_last_copy:take_over(Directory),
-            ok = rabbit_hot_backup_monitor:copy_recorded(),
-            Started = State#state{again = none, began = rabbit_hot_backup_time:now_ms()},
-            Run = #run{directory = Directory, backup = Backup, prunes = is_prune_due(Started)},
-            Copying = proc_lib:spawn_link(fun() -> exit({shutdown, run(Run, Stuck)}) end),
-            {noreply, Started#state{copying = Copying}}
-    end;
+    {noreply, State#state{last = ok, chain = none}};
+handle_cast(demand_upkeep, State) ->
+    {noreply, State#state{is_upkeep_demanded = true}};
 handle_cast({copy, Backup}, State) ->
-    {noreply, State#state{again = Backup}}.
+    {noreply, serve(State#state{again = Backup})}.
 
 -spec handle_info(term(), #state{}) -> {noreply, #state{}}.
-handle_info({'EXIT', Copying, Reason}, #state{copying = Copying, began = Began} = State) ->
-    {Result, Stuck} = run_ended(Reason),
-    Worked = rabbit_hot_backup_time:now_ms() - Began,
-    HasPeers = nodes() =/= [] andalso rabbit_hot_backup_settings:schedule_scope() =:= cluster,
-    _ = erlang:send_after(rabbit_hot_backup_upkeep:copy_rest(Worked, HasPeers), self(), rested),
-    %% A retention that has failed stays due, or the next copy would clear its failure.
-    PruneAt = case Result =:= ok andalso is_prune_due(State) of
-                  true -> Began + Worked + rabbit_hot_backup_upkeep:rest(Worked);
-                  false -> State#state.prune_at
-              end,
-    {noreply, answer(Result, State#state{copying = resting, stuck = Stuck, prune_at = PruneAt})};
-handle_info(rested, #state{copying = resting, again = Again} = State) ->
-    Idle = State#state{copying = none, again = none,
-                       waiting = State#state.waiting_next, waiting_next = []},
-    case Again of
-        none -> {noreply, Idle};
-        Backup -> handle_cast({copy, Backup}, Idle)
-    end;
+handle_info({'EXIT', Copying, Reason}, #state{copying = Copying} = State) ->
+    {noreply, serve(run_ended(ending(Reason), State#state{copying = none}))};
+handle_info({'EXIT', Upkeep, Reason}, #state{upkeep = Upkeep} = State) ->
+    {_, Result, _, _} = ending(Reason),
+    {noreply, serve(upkeep_ended(Result, State#state{upkeep = none}))};
 handle_info(_, State) ->
     {noreply, State}.
 
--spec is_prune_due(#state{}) -> boolean().
-is_prune_due(#state{began = Began, prune_at = PruneAt}) ->
-    Began >= PruneAt orelse not rabbit_hot_backup_settings:is_frequent().
+-spec serve(#state{}) -> #state{}.
+%% Only one run of `copy` at a time, because it is a job.
+serve(#state{copying = Copying, again = Backup} = State) when is_pid(Copying); Backup =:= none ->
+    State;
+serve(#state{again = Backup, upkeep = Upkeep} = State) ->
+    Directory = rabbit_hot_backup_settings:copy_to(),
+    Served = State#state{again = none, waiting = State#state.waiting_next, waiting_next = []},
+    case Directory =/= none andalso method(Directory, State) of
+        false ->
+            answer(ok, Served#state{chain = none});
+        Method when Method =:= quick; Upkeep =:= none ->
+            ok = rabbit_hot_backup_last_copy:take_over(Directory),
+            ok = rabbit_hot_backup_monitor:copy_recorded(),
+            Order = #{directory => Directory, backup => Backup, scope => all,
+                      unchanged => unchanged(State#state.chain)},
+            Run = fun() -> exit({shutdown, run(Method, Order, State)}) end,
+            Served#state{copying = proc_lib:spawn_link(Run), is_upkeep_demanded = false};
+        _ ->
+            State
+    end.
 
--spec run_ended(ExitReason :: term()) -> {result(), stuck()}.
-run_ended({shutdown, {Result, Stuck}}) ->
-    {Result, Stuck};
-run_ended(Crash) ->
+-spec method(Directory :: binary(), #state{}) -> all | newest | quick.
+method(Directory, #state{chain = Chain, is_upkeep_demanded = IsDemanded}) ->
+    case {rabbit_hot_backup_settings:is_frequent() andalso not IsDemanded, Chain} of
+        {false, _} -> all;
+        {true, #{directory := Directory}} -> quick;
+        {true, _} -> newest
+    end.
+
+-spec unchanged(chain()) -> [binary()].
+unchanged(#{unchanged := Backups}) -> Backups;
+unchanged(none) -> [].
+
+-spec run(all | newest | quick, rabbit_hot_backup_full_copy:order(), #state{}) -> ending().
+run(quick, #{backup := Backup}, #state{chain = Chain}) ->
+    case rabbit_hot_backup_quick_copy:run(Backup, Chain) of
+        {ok, Extended} -> {quick, ok, none, Extended};
+        declined -> {quick, {declined, Backup}, none, none}
+    end;
+run(Scope, #{directory := Directory, backup := Backup} = Order, #state{stuck = Stuck}) ->
+    {Result, Left} = rabbit_hot_backup_full_copy:run(Order#{scope := Scope}, Stuck),
+    case Result =:= ok andalso rabbit_hot_backup_settings:is_frequent() of
+        true -> {Scope, ok, Left, rabbit_hot_backup_quick_copy:start_chain(Directory, Backup)};
+        false -> {Scope, Result, Left, none}
+    end.
+
+-spec ending(ExitReason :: term()) -> ending().
+ending({shutdown, {_, _, _, _} = Ending}) ->
+    Ending;
+ending(Crash) ->
     Error = rabbit_hot_backup_protocol:error(failed, "the copy was interrupted: ~ts",
                                              [rabbit_hot_backup_reason:describe(Crash)]),
-    {failed(Error, none), none}.
+    {all, rabbit_hot_backup_full_copy:failed(Error, none), none, none}.
+
+-spec run_ended(ending(), #state{}) -> #state{}.
+run_ended({quick, {declined, Backup}, _, _}, #state{again = Again} = State) ->
+    %% An atom sorts before any binary.
+    State#state{chain = none, again = max(Backup, Again), waiting = [],
+                waiting_next = State#state.waiting_next ++ State#state.waiting};
+run_ended({quick, ok, _, Chain}, #state{upkeep_result = Result} = State) ->
+    %% An append must not hide that the verification or the retention fails.
+    _ = [rabbit_hot_backup_monitor:done(copy) || Result =:= ok],
+    answer(Result, start_due_upkeep(State#state{chain = Chain}));
+run_ended({newest, Result, Stuck, Chain}, State) ->
+    Ended = State#state{stuck = Stuck, chain = Chain, upkeep_at = now_ms()},
+    answer(Result, start_due_upkeep(Ended));
+run_ended({all, Result, Stuck, Chain}, State) ->
+    answer(Result, upkeep_ended(Result, State#state{stuck = Stuck, chain = Chain})).
+
+-spec start_due_upkeep(#state{}) -> #state{}.
+%% It starts just after a copy, so that it has the newest backup to verify, and no other to copy.
+start_due_upkeep(#state{upkeep = none, chain = #{parent := Backup, covered := Backup} = Chain,
+                        upkeep_at = Due} = State) ->
+    case now_ms() >= Due of
+        true ->
+            Order = (maps:with([directory, unchanged], Chain))#{backup => Backup, scope => upkeep},
+            Run = fun() ->
+                          {Result, Stuck} = rabbit_hot_backup_full_copy:run(Order, none),
+                          exit({shutdown, {all, Result, Stuck, none}})
+                  end,
+            State#state{upkeep = proc_lib:spawn_link(Run), chain = Chain#{unchanged := []}};
+        false ->
+            State
+    end;
+start_due_upkeep(State) ->
+    State.
+
+-spec upkeep_ended(result(), #state{}) -> #state{}.
+upkeep_ended(ok, State) ->
+    State#state{upkeep_result = ok, upkeep_at = now_ms() + ?UPKEEP_INTERVAL};
+upkeep_ended(Failure, State) ->
+    State#state{upkeep_result = Failure, upkeep_at = now_ms() + ?UPKEEP_RETRY}.
 
 -spec answer(result(), #state{}) -> #state{}.
 answer(Result, #state{waiting = Waiting} = State) ->
     lists:foreach(fun(From) -> gen_server:reply(From, Result) end, lists:reverse(Waiting)),
     State#state{waiting = [], last = Result}.
-
-%% ------------------------------------------------------------------
-
--spec run(#run{}, stuck()) -> {result(), stuck()}.
-run(#run{directory = Directory} = Run, Stuck) ->
-    case glance(Directory, Stuck) of
-        none ->
-            ok = rabbit_hot_backup_jobs:subscribe(),
-            case copy_making_room(Run) of
-                ok -> {ok, none};
-                {error, Error, Job} -> {failed(Error, Job), none}
-            end;
-        Left ->
-            Error = rabbit_hot_backup_protocol:error(
-                      stalled, "~ts, the copy destination, is not responding", [Directory],
-                      "Check its disk or network. Missed copies are made after the next backup."),
-            {failed(Error, none), Left}
-    end.
-
--spec failed(rabbit_hot_backup_protocol:error(), rabbit_hot_backup_jobs:id() | none) ->
-          {error, rabbit_hot_backup_protocol:error()}.
-failed(Error, Job) ->
-    ok = rabbit_hot_backup_last_copy:assessed(unknown),
-    ok = rabbit_hot_backup_notifier:ended(copy, none, [Error]),
-    ok = rabbit_hot_backup_monitor:failed(copy, Error, Job),
-    {error, Error}.
-
--spec glance(Directory :: binary(), stuck()) -> stuck().
-%% Probes the destination, one process at a time: one that hangs on a dead server cannot be killed.
-glance(Directory, none) ->
-    case rabbit_hot_backup_catalogue:assess(Directory, ?GLANCE) of
-        {late, Process} ->
-            %% Object storage has its own timeouts, after which the copy names the cause.
-            case filename:pathtype(Directory) of
-                absolute -> Process;
-                _ -> none
-            end;
-        {ok, Assessment} ->
-            ok = rabbit_hot_backup_identity_change:note_copies(Assessment),
-            none;
-        {error, _} ->
-            none
-    end;
-glance(Directory, Stuck) ->
-    case rabbit_hot_backup_os_process:wait(Stuck, 0) of
-        gone -> glance(Directory, none);
-        running -> Stuck
-    end.
-
--spec copy_making_room(#run{}) ->
-          ok | {error, rabbit_hot_backup_protocol:error(), rabbit_hot_backup_jobs:id() | none}.
-%% Where space is lacking, the retention comes first, and the copy gets a second try.
-copy_making_room(#run{directory = Directory} = Run) ->
-    case run_job(Run) of
-        {error, Error, _} = Failed ->
-            case rabbit_hot_backup_disk_full:is_cause_of(Error) andalso prune(Directory) of
-                {ok, [_ | _]} -> run_job(Run);
-                _ -> Failed
-            end;
-        ok ->
-            ok
-    end.
-
--spec run_job(#run{}) ->
-          ok | {error, rabbit_hot_backup_protocol:error(), rabbit_hot_backup_jobs:id() | none}.
-run_job(#run{directory = Directory} = Run) ->
-    %% Where there was a repository, an empty directory is a disk that is not mounted.
-    Known = rabbit_hot_backup_repositories:known(Directory),
-    Arguments = ["copy", "--newer", "--to", Directory,
-                 "--repository", rabbit_hot_backup_settings:repository(),
-                 ["--retry-lock=", integer_to_list(?PATIENCE div 1000)]]
-        ++ ["--existing" || Known =/= none],
-    Order = #{kind => copy, repository => Directory, actor => rabbit_hot_backup_jobs:scheduler()},
-    case rabbit_hot_backup_task:start(Order, Arguments) of
-        {ok, Id} ->
-            receive
-                {job_ended, #{id := Id} = Job} -> job_ended(Job, Run, Known)
-            end;
-        {error, Error} ->
-            {error, Error, none}
-    end.
-
--spec job_ended(rabbit_hot_backup_jobs:job(), #run{}, Known :: {ok, binary()} | none) ->
-          ok | {error, rabbit_hot_backup_protocol:error(), rabbit_hot_backup_jobs:id() | none}.
-job_ended(#{id := Id} = Job, #run{directory = Directory, backup = Backup} = Run, Known) ->
-    case Job of
-        #{state := done, result := #{<<"to_id">> := There, <<"copied">> := Copied}} ->
-            ok = remember(Directory, There, Known),
-            verify_and_prune(to_verify(Copied, Backup), Run);
-        #{error := Error, result := #{<<"to_id">> := There, <<"copied">> := [_ | _] = Copied}} ->
-            %% An old backup that fails in every run must not stop the retention of the copies.
-            ok = remember(Directory, There, Known),
-            case lists:member(Backup, Copied)
-                andalso verify_and_prune(to_verify(Copied, Backup), Run) of
-                {error, _, _} = Failed -> Failed;
-                _ -> {error, Error, Id}
-            end;
-        #{error := Error} ->
-            {error, Error, Id};
-        #{} ->
-            {error, rabbit_hot_backup_protocol:error(cancelled, "the copy was cancelled"), Id}
-    end.
-
--spec remember(Directory :: binary(), Id :: binary(), Known :: {ok, binary()} | none) -> ok.
-remember(_, Id, {ok, Id}) ->
-    ok;
-remember(Directory, Id, _) ->
-    case rabbit_hot_backup_repositories:remember_copies(Directory, Id) of
-        ok ->
-            ok;
-        {error, Error} ->
-            rabbit_hot_backup_compat:log(
-              warning, "the node will not detect if ~ts is not mounted: ~ts",
-              [Directory, rabbit_hot_backup_protocol:format_error(Error)])
-    end.
-
--spec to_verify(Copied :: [binary()], Newest :: binary()) -> [binary()].
-%% If nothing was copied, an earlier run took the newest backup along, and its copy may be corrupt.
-to_verify([], Newest) ->
-    to_verify([Newest], Newest);
-to_verify(Copied, _) ->
-    case rabbit_hot_backup_settings:verify_after_backup() of
-        true -> Copied;
-        false -> []
-    end.
-
--spec verify_and_prune(Copied :: [binary()], #run{}) ->
-          ok | {error, rabbit_hot_backup_protocol:error(), none}.
-%% As in the repository, nothing is removed unless the new copies are intact. The verification is no
-%% job, because a scheduled backup would wait for that.
-verify_and_prune([Backup | Others], #run{directory = Directory} = Run) ->
-    Arguments = ["verify", Backup, "--repository", Directory
-                 | rabbit_hot_backup_settings:verify_new_options(Directory)],
-    case rabbit_hot_backup_program:run(Arguments, ?VERIFY) of
-        {ok, _} ->
-            ok = rabbit_hot_backup_monitor:copy_checked(true),
-            verify_and_prune(Others, Run);
-        {error, #{code := damaged}} ->
-            ok = rabbit_hot_backup_monitor:copy_checked(false),
-            Error = rabbit_hot_backup_protocol:error(
-                      damaged, "the copy of backup ~ts in ~ts is corrupt", [Backup, Directory],
-                      "Run `rabbitmq-hot-backup verify --all` on that repository, and check its "
-                      "storage."),
-            {error, Error, none};
-        {error, Error} ->
-            {error, Error, none}
-    end;
-verify_and_prune([], #run{directory = Directory, backup = Newest, prunes = Prunes}) ->
-    Assessment = rabbit_hot_backup_catalogue:assess(Directory, ?GLANCE),
-    ok = rabbit_hot_backup_last_copy:assessed(Assessment),
-    ok = rabbit_hot_backup_last_copy:copied(Directory, Newest),
-    ok = rabbit_hot_backup_monitor:copy_recorded(),
-    case Prunes andalso prune(Directory) of
-        false -> ok;
-        {ok, _} -> ok;
-        {error, Error} -> {error, Error, none}
-    end.
-
--spec prune(Directory :: binary()) ->
-          {ok, Removed :: [binary()]} | {error, rabbit_hot_backup_protocol:error()}.
-prune(Directory) ->
-    Retention = rabbit_hot_backup_settings:copy_retention(),
-    case rabbit_hot_backup_settings:retention_options(Retention) of
-        [] ->
-            {ok, []};
-        Rules ->
-            Arguments = ["prune", "--repository", Directory,
-                         ["--retry-lock=", integer_to_list(?PATIENCE div 1000)]
-                         | rabbit_hot_backup_catalogue:own_backups() ++ Rules],
-            case sync_and_prune(Directory, Arguments) of
-                {ok, Objects} -> {ok, [Id || #{<<"removed">> := Ids} <- Objects, Id <- Ids]};
-                {error, Error} -> {error, Error}
-            end
-    end.
-
--spec sync_and_prune(Directory :: binary(), PruneArguments :: [iodata()]) ->
-          {ok, [rabbit_hot_backup_program:object()]} | {error, rabbit_hot_backup_protocol:error()}.
-%% A backup may have been protected or tagged during the copy and its verification, which can take
-%% hours.
-sync_and_prune(Directory, PruneArguments) ->
-    Sync = ["copy", "--annotations-only", "--to", Directory,
-            "--repository", rabbit_hot_backup_settings:repository()],
-    case rabbit_hot_backup_program:run(Sync, ?REMOVE) of
-        {ok, _} -> rabbit_hot_backup_program:run(PruneArguments, ?PATIENCE + ?REMOVE);
-        {error, Error} -> {error, Error}
-    end.

@@ -7,7 +7,8 @@
 %% was down is made once, when the node has booted.
 %%
 %% A frequent schedule, one below a minute, differs: a backup that is due begins as soon as the one
-%% before it has ended, and only each whole minute of that wait counts as a failure.
+%% before it has ended and has had its rest (rabbit_hot_backup_upkeep). Only each whole minute of a
+%% run counts as a failure.
 %%
 %% A round that was due and has failed may be retried (rabbit_hot_backup_retry).
 %%
@@ -75,6 +76,9 @@
                 %% backup that runs is reported as too slow.
                 upkeep_at = now_ms() :: integer(),
                 too_slow_at = now_ms() :: integer(),
+                %% When the last round began, and until when a frequent schedule rests.
+                began_at = now_ms() :: integer(),
+                rested_at = now_ms() :: integer(),
                 %% When a half-full spool starts a backup.
                 spool_due_at = none :: integer() | none,
                 %% No backup starts for a log's gap before this time.
@@ -185,6 +189,7 @@ handle_call(start_round, _, #state{runs = #{backup := _}} = State) ->
                       busy, "a scheduled backup is already running", [],
                       "Wait until it has finished.")}, State};
 handle_call(start_round, _, State) ->
+    ok = rabbit_hot_backup_copies:demand_upkeep(),
     Started = start(backup, backup, State#state{upkeep_at = now_ms()}),
     {reply, {ok, maps:get(backup, Started#state.round_ids)}, Started}.
 
@@ -229,8 +234,10 @@ handle_info({sharing, Coordinator, IsShared}, State) ->
     {noreply, State#state{sharing = {Coordinator, IsShared}}};
 handle_info({upkeep, Milliseconds}, State) ->
     {noreply, State#state{upkeep_at = now_ms() + rabbit_hot_backup_upkeep:rest(Milliseconds)}};
+handle_info({copied_in, Milliseconds}, #state{began_at = Began} = State) ->
+    {noreply, rest_until(Began + rabbit_hot_backup_upkeep:spacing_for_copies(Milliseconds), State)};
 handle_info({job_ended, Job}, #state{unverified = Unverified} = State) ->
-    Known = with_part(to_follow(Job), State),
+    Known = with_part(to_follow(Job), rest_after(Job, State)),
     {noreply, follow(verify(Known#state{unverified = Unverified ++ to_verify(Job)}))};
 handle_info(_, State) ->
     {noreply, State}.
@@ -332,17 +339,30 @@ look(Kind, {Schedule, Plan}, Now, #state{plans = Plans, runs = Runs} = State) ->
     {What, Next} = rabbit_hot_backup_plan:look(Now, Plan),
     Planned = State#state{plans = Plans#{Kind := {Schedule, Next}}},
     IsFrequent = Kind =:= backup andalso rabbit_hot_backup_settings:is_frequent(),
+    IsResting = IsFrequent andalso now_ms() < State#state.rested_at,
     case {What, Runs} of
         {wait, _} ->
             Planned;
         {due, #{Kind := _}} when IsFrequent ->
             overdue(State);
+        {due, _} when IsResting ->
+            State;
         {due, #{Kind := _}} ->
             ok = rabbit_hot_backup_monitor:failed({skipped, Kind}, skipped(Kind)),
             Planned;
         {due, _} ->
             start(Kind, case Kind of backup -> due; drill -> drill end, Planned)
     end.
+
+-spec rest_after(rabbit_hot_backup_jobs:job(), #state{}) -> #state{}.
+rest_after(#{kind := backup, state := done, started := Started, finished := Finished}, State) ->
+    rest_until(now_ms() + rabbit_hot_backup_upkeep:rest_after_backup(Finished - Started), State);
+rest_after(_, State) ->
+    State.
+
+-spec rest_until(integer(), #state{}) -> #state{}.
+rest_until(Time, #state{rested_at = Rested} = State) ->
+    State#state{rested_at = max(Time, Rested)}.
 
 -spec overdue(#state{}) -> #state{}.
 %% The plan stays as it is, so the backup stays due.
@@ -390,6 +410,7 @@ start(Kind, Order, #state{runs = Runs, backlog = Backlog, sharing = Sharing} = S
         backup ->
             Id = rabbit_hot_backup_rounds:new_id(),
             Started#state{too_slow_at = now_ms() + ?TOO_SLOW,
+                          began_at = now_ms(),
                           members = [],
                           offer = none,
                           retry = watch(Order, Id, State#state.retry),
@@ -440,7 +461,13 @@ steps_ended(backup, Steps, #state{round_ids = #{backup := Id}, members = Members
 -spec conclude(rabbit_hot_backup_rounds:id(), rabbit_hot_backup_rounds:result(), [node()],
                #state{}) -> #state{}.
 conclude(Id, #{backup := Backup} = Steps, Members, #state{rounds = Rounds} = State) ->
-    Wait = fun() -> rabbit_hot_backup_round_end:await(Steps, Members, ?MODULE) end,
+    Schedule = self(),
+    Wait = fun() ->
+                   Began = now_ms(),
+                   Failures = rabbit_hot_backup_round_end:await(Steps, Members, ?MODULE),
+                   _ = [Schedule ! {copied_in, now_ms() - Began} || Failures =:= []],
+                   Failures
+           end,
     State#state{rounds = rabbit_hot_backup_rounds:conclude(Id, Backup, Wait, Rounds)}.
 
 -spec waiter_ended(pid(), Reason :: term(), #state{}) -> #state{}.

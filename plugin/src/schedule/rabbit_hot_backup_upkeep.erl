@@ -1,24 +1,36 @@
-%% Upkeep: the work after a scheduled backup that grows with the number of backups, that is,
-%% retention, listing and copying. With a frequent schedule it rests after each turn, so that it
-%% runs after every backup while it is cheap, and once a minute when it is not.
+%% How a frequent schedule gives way to the broker and to the destination.
+%%
+%% Upkeep is the work after a backup that grows with the number of backups, that is, retention and
+%% listing. It rests after each turn, so that it runs after every backup while it is cheap, and once
+%% a minute when it is not.
 -module(rabbit_hot_backup_upkeep).
 
--export([rest/1, copy_rest/2]).
+-export([rest/1, rest_after_backup/1, spacing_for_copies/1]).
 
 -define(REST_PER_WORK, 50).
 -define(LONGEST_REST, 60000).
+%% A backup that ends within this time needs no rest.
+-define(BRIEF_BACKUP, 1000).
+-define(REST_PER_BACKUP, 3).
 
 -spec rest(Worked :: non_neg_integer()) -> Milliseconds :: non_neg_integer().
 %% How long to skip upkeep after a run that took `Worked` milliseconds.
 rest(Worked) ->
+    if_frequent(Worked * ?REST_PER_WORK).
+
+-spec rest_after_backup(Worked :: integer()) -> Milliseconds :: non_neg_integer().
+%% Backups of a large broker then take about a quarter of its time.
+rest_after_backup(Worked) ->
+    if_frequent(max(0, Worked - ?BRIEF_BACKUP) * ?REST_PER_BACKUP).
+
+-spec spacing_for_copies(Waited :: non_neg_integer()) -> Milliseconds :: non_neg_integer().
+%% The least time between two rounds, if the copies of the last one took this long.
+spacing_for_copies(Waited) ->
+    if_frequent(Waited).
+
+-spec if_frequent(Milliseconds :: non_neg_integer()) -> non_neg_integer().
+if_frequent(Milliseconds) ->
     case rabbit_hot_backup_settings:is_frequent() of
-        true -> min(?LONGEST_REST, Worked * ?REST_PER_WORK);
+        true -> min(?LONGEST_REST, Milliseconds);
         false -> 0
     end.
-
--spec copy_rest(Worked :: non_neg_integer(), HasPeers :: boolean()) ->
-          Milliseconds :: non_neg_integer().
-%% The same between two copies. A cluster backup is complete only when every member has copied it,
-%% so members copy in each round, unless that takes more than half of their time.
-copy_rest(Worked, true) -> min(Worked, rest(Worked));
-copy_rest(Worked, false) -> rest(Worked).
