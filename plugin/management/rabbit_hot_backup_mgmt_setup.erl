@@ -24,7 +24,7 @@ answer(post, run, #{body := Body, actor := Actor}) ->
     end;
 answer(post, setup, #{body := Body, actor := Actor}) ->
     Types = #{copy_to => text, message_log => text, transient => boolean, undo_log => boolean,
-              replace => boolean, dry_run => boolean, yes => boolean},
+              continuous => boolean, replace => boolean, dry_run => boolean, yes => boolean},
     Fields = rabbit_hot_backup_mgmt_body:fields(Body, Types),
     Arguments = arguments(Fields, Actor),
     Plan = plan(Arguments),
@@ -53,6 +53,7 @@ option({_, <<>>}) -> [];
 option({copy_to, Location}) -> [["--copy-to=", Location]];
 option({message_log, Pattern}) -> [["--message-log=", Pattern]];
 option({transient, true}) -> ["--transient"];
+option({continuous, true}) -> ["--continuous"];
 option({undo_log, false}) -> ["--no-undo-log"];
 option({replace, true}) -> ["--replace"];
 option({yes, true}) -> ["--yes"];

@@ -36,6 +36,7 @@ function request_setup(view, dry_run) {
     return send('POST', '/setup', {
         copy_to: $('#hb-setup-copy').val().trim(), message_log: $('#hb-setup-log').val().trim(),
         transient: $('#hb-setup-transient').prop('checked'),
+        continuous: $('#hb-setup-continuous').prop('checked'),
         undo_log: $('#hb-setup-undo').prop('checked'), dry_run: dry_run, replace: view.setup_replaces,
         yes: !dry_run && view.setup.retention.length > 0
     }).then(function(answer) {

@@ -18,6 +18,17 @@ Error already_set(const std::string& message) {
             "Setup keeps existing settings. Omit the option, or add --replace."};
 }
 
+// Drops the rules of an earlier setup, which would keep thousands of frequent backups.
+void forget_hourly_retention(const std::string& prefix, const char* days, SettingValues& existing) {
+    SettingValues rules;
+    std::ranges::copy_if(existing, std::inserter(rules, rules.end()), [&](const auto& setting) {
+        return setting.first.starts_with(prefix) && !setting.first.ends_with("keep_tag");
+    });
+    if (rules == SettingValues{{prefix + "keep_within", "1d"}, {prefix + "keep_daily", days}}) {
+        std::erase_if(existing, [&](const auto& setting) { return rules.contains(setting.first); });
+    }
+}
+
 // A runtime setting overrides the files of all members, so a value on any of them is kept.
 SetupPlan choose_settings(const std::vector<MemberSettings>& members, const SetupWishes& wishes) {
     SettingValues existing;
@@ -47,18 +58,30 @@ SetupPlan choose_settings(const std::vector<MemberSettings>& members, const Setu
         return offer(name, value);
     };
     const auto offer_retention = [&](const std::string& prefix, const char* days) {
+        if (wishes.continuous && wishes.replaces) {
+            forget_hourly_retention(prefix, days, existing);
+        }
         const auto before = plan.kept.size();
         std::ranges::copy_if(
             existing, std::inserter(plan.kept, plan.kept.end()), [&](const auto& setting) {
                 return setting.first.starts_with(prefix) && !setting.first.ends_with("keep_tag");
             });
-        if (plan.kept.size() == before) {
-            plan.changes.insert({{prefix + "keep_within", "1d"}, {prefix + "keep_daily", days}});
+        if (plan.kept.size() > before) {
+            return;
+        }
+        plan.changes.insert({{prefix + "keep_within", "1d"}, {prefix + "keep_daily", days}});
+        if (wishes.continuous) {
+            plan.changes[prefix + "keep_within"] = "15min";
+            plan.changes[prefix + "keep_hourly"] = "25";
         }
     };
     const bool has_log = demand("message_log.queues", wishes.message_log);
     demand("transient_messages", wishes.transient ? "true" : "");
-    offer("schedule", has_log ? "@every 5min" : "@hourly");
+    if (wishes.continuous) {
+        demand("schedule", continuous_schedule);
+    } else {
+        offer("schedule", has_log ? "@every 5min" : "@hourly");
+    }
     offer("schedule.allow_missing", members.size() > 1 ? "true" : "");
     offer("drill.schedule", "30 3 * * sun");
     offer("required_settings", "");

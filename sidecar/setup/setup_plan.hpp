@@ -9,10 +9,13 @@
 
 namespace hot_backup {
 
+inline constexpr const char* continuous_schedule = "@every 10s";
+
 struct SetupWishes {
     std::string copy_to;
     std::string message_log;  // a pattern
     bool transient = false;
+    bool continuous = false;
     bool no_undo_log = false;
     bool replaces = false;
     std::string repository;

@@ -79,6 +79,9 @@ void bind_setup(CLI::App& command, SetupArguments& arguments) {
     add_value(command, "--message-log", "PATTERN", wishes.message_log,
               "Also log every message of the queues that match this regular expression, so that "
               "consumed messages can be replayed.");
+    command.add_flag(
+        "--continuous", wishes.continuous,
+        "Back up and copy every 10 seconds instead of every hour, and thin out older backups.");
     command.add_flag("--no-undo-log", wishes.no_undo_log,
                      "Do not turn on the undo log, which makes `undo` exact.");
     command.add_flag("--transient", wishes.transient,
@@ -325,9 +328,10 @@ void define_setup(Commands& commands) {
     commands.add<SetupArguments>({
         .name = "setup",
         .description = "Protect a broker: set up backups, copies and drills, and test them.",
-        .examples = "  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite --dry-run\n"
-                    "  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite --transient\n"
-                    "  sudo rabbitmq-hot-backup setup --print-config\n",
+        .examples =
+            "  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite --dry-run\n"
+            "  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite --continuous --transient\n"
+            "  sudo rabbitmq-hot-backup setup --print-config\n",
         .bind = bind_setup,
         .traits = [](const auto&) -> CommandTraits {
             return {.prints_data = true, .setup = RepositorySetup::none};
