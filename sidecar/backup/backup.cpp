@@ -481,7 +481,7 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         result.id = writer.id();
         result.warnings = request.original ? request.original->warnings : plan.node.warnings;
         LogSlice slice(broker, result.warnings);
-        UndoLogSlice undo_slice(broker, result.warnings);
+        UndoLogSlice undo_slice(broker, parent_backup, log, result.warnings);
         result.summary = write_and_publish(
             {broker, plan, writer, compatibility_check, progress, result.warnings, log,
              parent_backup, job.known, part ? &*part : nullptr, request.original, repository,

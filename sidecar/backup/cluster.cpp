@@ -6,6 +6,7 @@
 #include "sidecar/base/version.hpp"
 #include "sidecar/repository/lineage/timeline.hpp"
 #include "sidecar/repository/maintenance/cluster_slice.hpp"
+#include "sidecar/repository/maintenance/undo_window.hpp"
 
 #include <algorithm>
 
@@ -123,8 +124,9 @@ ClusterManifest compose(const MapFields& publish, const PartOrder& order) {
     whole.coverage = Coverage{.dead_letters_validated = true, .included = 0};
     std::vector<DataIdentity> identities;
     std::vector<PartSlice> slices;
+    std::vector<Summary> summaries;
     for (const auto& part : publish.maps("parts")) {
-        const auto summary = summary_of(part);
+        const auto& summary = summaries.emplace_back(summary_of(part));
         manifest.parts.push_back(describe(part, summary, held));
         identities.push_back(summary.identity);
         slices.push_back({summary.node, summary.instant, summary.message_log});
@@ -160,6 +162,7 @@ ClusterManifest compose(const MapFields& publish, const PartOrder& order) {
              .allowed_by = "--allow-missing"});
     }
     whole.message_log = merge_slices(slices, whole.instant, !manifest.missing.empty());
+    whole.log = merge_undo_events(summaries, whole.finished);
     add_up(manifest);
     return manifest;
 }

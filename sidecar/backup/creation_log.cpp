@@ -1,6 +1,7 @@
 #include "sidecar/backup/creation_log.hpp"
 
 #include "sidecar/base/version.hpp"
+#include "sidecar/repository/maintenance/undo_window.hpp"
 
 #include <array>
 #include <cstdio>
@@ -36,6 +37,14 @@ void CreationLog::begun(const NodeIdentity& node, std::chrono::milliseconds max_
                           node.erlang_version + "; maximum pause " +
                           std::to_string(max_pause.count()) + " ms, " +
                           (rate_limit > 0 ? bytes_text(rate_limit) + "/s" : "no rate limit"));
+}
+
+void CreationLog::undo_needed(const std::string& reason) {
+    log_.add(undo_needed_event, "an undo may need this backup: " + reason);
+}
+
+void CreationLog::undo_quiet() {
+    log_.add(undo_quiet_event, "the undo log has recorded no event");
 }
 
 void CreationLog::waited(Clock::time_point since) {

@@ -42,6 +42,9 @@ public:
                          " files are unchanged since the previous backup and were not read");
         }
     }
+    // Retention reads these two: undo_window.hpp.
+    void undo_needed(const std::string& reason);
+    void undo_quiet();
     void publishing() { log_.add("publish", "copy complete; syncing and publishing"); }
 
     std::vector<LogEvent> take() { return log_.take(); }

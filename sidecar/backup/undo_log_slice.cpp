@@ -1,11 +1,14 @@
 #include "sidecar/backup/undo_log_slice.hpp"
 
+#include "sidecar/base/plural.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/fields.hpp"
+#include "sidecar/repository/file_reader.hpp"
 #include "sidecar/storage/disk_guard.hpp"
 #include "sidecar/undo/log/undo_slicer.hpp"
 #include "sidecar/undo/sweep/live_spool.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace hot_backup {
@@ -74,6 +77,46 @@ LiveSpool seal_undo_spool(Broker& broker, UndoSeal& seal, const std::function<vo
     return {directory, started};
 }
 
+// Nothing unless the parent has a readable table that ends at `end`.
+std::optional<UndoTable> read_parent_table(const Repository& repository, const ParentBackup& parent,
+                                           Timestamp end) try {
+    if (parent.id().empty() || repository.read_manifest(parent.id()).summary().instant != end) {
+        return std::nullopt;
+    }
+    // The parent's files lack the digests of the extents that must not be reused.
+    const auto files = parent.backup();
+    const auto* known = files ? files->find(undo_table_path) : nullptr;
+    const bool is_readable =
+        known != nullptr && std::ranges::count(known->extents, Digest{}, &Extent::digest) == 0;
+    FileReader reader(repository,
+                      is_readable ? *known : repository.find_file(parent.id(), undo_table_path));
+    std::string bytes;
+    while (const auto piece = reader.next()) {
+        bytes += *piece;
+    }
+    return parse_undo_table(bytes);
+} catch (const Error& error) {
+    if (error.code() == ErrorCode::interrupted) {
+        throw;
+    }
+    return std::nullopt;
+}
+
+// Empty if no undo needs the backup with this slice.
+std::string why_undo_needs(const UndoSlice& slice, bool continues_parent) {
+    if (!slice.table.removals.empty()) {
+        return "the undo log has recorded " +
+               plural(slice.table.removals.size(), "event", "events");
+    }
+    if (!slice.table.gaps.empty()) {
+        return slice.table.gaps.front().cause;
+    }
+    if (slice.follows_start) {
+        return "the node or its undo log has started since the previous backup";
+    }
+    return continues_parent ? "" : "its undo log does not continue that of the previous backup";
+}
+
 }  // namespace
 
 void UndoLogSlice::write(const Repository& repository, BackupWriter& writer, const Summary& summary,
@@ -101,9 +144,17 @@ void UndoLogSlice::write(const Repository& repository, BackupWriter& writer, con
         }
         warnings_.push_back(std::string("this backup does not include the undo log: ") +
                             error.what());
+        log_.undo_needed("it lacks the undo log");
     }
     files.close();
     if (slice) {
+        const auto earlier = read_parent_table(repository, parent_, slice->table.from);
+        const bool continues_parent = earlier && continue_undo_table(slice->table, *earlier);
+        if (const auto reason = why_undo_needs(*slice, continues_parent); !reason.empty()) {
+            log_.undo_needed(reason);
+        } else {
+            log_.undo_quiet();
+        }
         auto table = writer.add_file(std::string(undo_table_path), std::string(message_log_kind));
         table.append(encode_undo_table(slice->table));
         table.close();

@@ -3,8 +3,13 @@
 //
 // It runs after the pause. If the spool cannot be read, the backup succeeds with a warning, and the
 // node keeps the spool for the next backup.
+//
+// A table also covers the time of the empty tables before it, so that retention can delete their
+// backups without leaving a gap. The backup's log tells retention which backups those are.
 #pragma once
 
+#include "sidecar/backup/creation_log.hpp"
+#include "sidecar/backup/parent_backup.hpp"
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/repository/write/backup_writer.hpp"
 
@@ -12,9 +17,10 @@ namespace hot_backup {
 
 class UndoLogSlice {
 public:
-    // Construct it before the backup reads any queue. Both arguments must outlive it.
-    UndoLogSlice(Broker& broker, std::vector<std::string>& warnings)
-        : broker_(broker), warnings_(warnings) {}
+    // Construct it before the backup reads any queue. The arguments must outlive it.
+    UndoLogSlice(Broker& broker, const ParentBackup& parent, CreationLog& log,
+                 std::vector<std::string>& warnings)
+        : broker_(broker), parent_(parent), log_(log), warnings_(warnings) {}
 
     // `on_read` gets the number of bytes that were read since its last call, and may throw.
     void write(const Repository& repository, BackupWriter& writer, const Summary& summary,
@@ -24,6 +30,8 @@ public:
 
 private:
     Broker& broker_;
+    const ParentBackup& parent_;
+    CreationLog& log_;
     std::vector<std::string>& warnings_;
     Timestamp began_ = now();
     std::optional<std::string> cursor_;

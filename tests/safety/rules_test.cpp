@@ -456,7 +456,8 @@ TEST_CASE("retention keeps the backup that the oldest events within the time nee
     const Ids ids{scene.back_up(), scene.back_up(), scene.back_up(), scene.back_up()};
     const auto& repository = scene.home.open();
     const Lock lock(repository.file_system(), repository.directory(), "prune");
-    const auto plan = plan_prune(repository, {.rules = {.within = 90s}, .time = scene.time});
+    const auto plan =
+        plan_prune(repository, {.rules = {.within = 24h + 90s}, .time = scene.time + 24h});
     CHECK(prune(repository, lock, plan).removed ==
           (has_undo_log ? Ids{ids[0]} : Ids{ids[0], ids[1]}));
 }

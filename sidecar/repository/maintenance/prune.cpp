@@ -11,6 +11,7 @@
 #include "sidecar/repository/maintenance/doubtful_parts.hpp"
 #include "sidecar/repository/maintenance/log_window.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
+#include "sidecar/repository/maintenance/undo_window.hpp"
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/pins.hpp"
 #include "sidecar/repository/tags.hpp"
@@ -35,8 +36,12 @@ std::uint64_t total_pack_bytes(const Summary& summary) {
 }
 
 // Throws the Error that keeps its manifest from being read.
-BackupOrigin read_candidate(const Repository& repository, PruneDecision& candidate) {
+BackupOrigin read_candidate(const Repository& repository, PruneDecision& candidate,
+                            UndoCandidate& undo) {
     auto& backup = candidate.backup;
+    const auto describe_for_undo = [&](const BackupSummary& summary) {
+        undo = {.content = undo_content_of(summary), .counts = summary.counts};
+    };
     if (!repository.has_cluster(backup.id)) {
         const auto manifest = repository.read_manifest(backup.id);
         const Summary& summary = manifest.summary();
@@ -44,6 +49,7 @@ BackupOrigin read_candidate(const Repository& repository, PruneDecision& candida
         backup.instant = summary.instant;
         candidate.pack_bytes = total_pack_bytes(summary);
         candidate.manifests = {backup.id};
+        describe_for_undo(summary);
         return origin_of(backup.id, summary);
     }
     // One backup, whichever nodes it is of: no rule of one node counts it. One that lacks nodes
@@ -54,6 +60,7 @@ BackupOrigin read_candidate(const Repository& repository, PruneDecision& candida
         backup.node += (&missing == &manifest.missing.front() ? " without " : ", ") + missing.node;
     }
     backup.instant = manifest.summary.instant;
+    describe_for_undo(manifest.summary);
     auto origin = origin_of(backup.id, manifest);
     const std::vector<Repository> at_hand{repository};
     for (const auto& [part, state, place] : place_parts(at_hand, backup.id, manifest)) {
@@ -138,6 +145,7 @@ private:
         PruneDecision decision;
         BackupOrigin origin;  // without a sampled identity
         BackupCondition condition;
+        UndoCandidate undo;  // only what the summary says
     };
 
     void in_parallel(std::size_t count, const auto& work) const {
@@ -150,11 +158,11 @@ private:
 
     // False: it was deleted since it was listed.
     bool read(const std::string& id, const BackupJudge& judge, Candidate& candidate) const {
-        auto& [decision, origin, condition] = candidate;
+        auto& [decision, origin, condition, undo] = candidate;
         RetentionBackup& backup = decision.backup;
         backup.id = id;
         try {
-            origin = read_candidate(repository_, decision);
+            origin = read_candidate(repository_, decision, undo);
         } catch (const Error& error) {
             backup.readable = false;
             decision.problem = error.what();
@@ -246,6 +254,7 @@ private:
             keep_departed(branch);
             keep_message_log(branch);
             keep_start_of_undo_log(branch);
+            keep_undo_window(branch);
         }
         keep_locked();
     }
@@ -317,6 +326,26 @@ private:
             if (start != earlier.end() && !decision_of(**start).kept()) {
                 decision_of(**start).reasons = {RetentionReason::undo};
             }
+        }
+    }
+
+    // A time of a day or more keeps these backups itself. Rules without a time promise no undo.
+    void keep_undo_window(const Lineage& branch) {
+        const auto within = request_.rules.within;
+        if (within.count() == 0 || within >= std::chrono::days(1)) {
+            return;
+        }
+        std::vector<UndoCandidate> backups;
+        for (const BackupOrigin* origin : branch.backups) {
+            UndoCandidate& backup = backups.emplace_back(candidates_.at(origin->id).undo);
+            backup.origin = origin;
+            backup.is_kept = decision_of(*origin).kept();
+        }
+        const auto may_have_table = [&](std::size_t index) {
+            return may_have_undo_log(repository_, decision_of(*branch.backups[index]));
+        };
+        for (const auto index : needed_for_undo(backups, request_.time, may_have_table)) {
+            decision_of(*branch.backups[index]).reasons = {RetentionReason::undo};
         }
     }
 

@@ -32,6 +32,10 @@ public:
     KeysByRun waiting() const;
     // A gap without an end has the highest time.
     std::vector<UndoGap> gaps() const;
+    // Whether the spool's writer has started after this time.
+    bool has_started_after(Timestamp time) const {
+        return starts_.upper_bound(time) != starts_.end();
+    }
     // The records that still matter, as one file.
     std::string compacted() const;
 

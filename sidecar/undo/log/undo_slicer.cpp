@@ -93,6 +93,7 @@ private:
 
     void store_classic_queues() {
         const ClassicRuns runs(spool_, seal_.sealed);
+        slice_.follows_start = runs.has_started_after(spool_.cursor.instant);
         std::vector<ClassicRemoval> removals;
         for (auto& removal : runs.removals(seal_.instant)) {
             const auto& logged = removal.head.removal;
@@ -282,6 +283,16 @@ private:
 
 UndoSlice slice_undo_log(const UndoSpool& spool, const UndoSeal& seal, const StoreRemoval& store) {
     return UndoSlicer(spool, seal, store).run();
+}
+
+bool continue_undo_table(UndoTable& table, const UndoTable& earlier) {
+    if (table.exclude != earlier.exclude) {
+        return false;
+    }
+    if (earlier.removals.empty() && earlier.gaps.empty()) {
+        table.from = std::min(table.from, earlier.from);
+    }
+    return true;
 }
 
 }  // namespace hot_backup

@@ -24,6 +24,9 @@ struct UndoSlice {
     UndoCursor cursor;  // for the node, once the backup is published
     // They stay in the spool for lack of room, so that they cannot make every backup fail.
     std::vector<LoggedRemoval> deferred = {};
+    // The log has started since the previous backup, as at a restart of the node. Only the backups
+    // around a restart show which transient messages it has discarded.
+    bool follows_start = false;
 };
 
 // Appends to the file of UndoTable::removals[number]. The numbers ascend.
@@ -31,5 +34,9 @@ using StoreRemoval = std::function<void(std::size_t number, std::string_view byt
 
 // Throws what reading or storing throws.
 UndoSlice slice_undo_log(const UndoSpool& spool, const UndoSeal& seal, const StoreRemoval& store);
+
+// Extends the table over the time of `earlier` if that has neither an event nor a gap. `earlier`
+// must end where the table begins. False, and no change: they exclude different queues.
+bool continue_undo_table(UndoTable& table, const UndoTable& earlier);
 
 }  // namespace hot_backup

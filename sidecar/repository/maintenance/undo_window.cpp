@@ -1,0 +1,87 @@
+#include "sidecar/repository/maintenance/undo_window.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace hot_backup {
+namespace {
+
+// A search of the last day begins at the hourly backup before it.
+constexpr std::chrono::hours undo_window{25};
+
+// An event around a backup's instant is stored by the next backup, and needs the one before both.
+constexpr std::size_t backups_before_event = 2;
+
+// The deletion of a queue is in the undo table, unless the operator has excluded that queue. It
+// takes its bindings with it.
+bool has_lost_definitions(const Counts& earlier, const Counts& later) {
+    return later.vhosts < earlier.vhosts || later.users < earlier.users ||
+           later.exchanges < earlier.exchanges || later.policies < earlier.policies ||
+           (later.bindings < earlier.bindings && later.queues >= earlier.queues);
+}
+
+// The backup, and the last `count` before it of each of its nodes, without those that are kept.
+std::set<std::size_t> unkept_up_to(const std::vector<UndoCandidate>& backups, std::size_t last,
+                                   std::size_t count) {
+    std::set<std::size_t> indexes{last};
+    for (const auto& [node, stamp] : backups[last].origin->nodes) {
+        auto left = count;
+        for (auto index = last; left > 0 && index-- > 0;) {
+            if (backups[index].origin->nodes.contains(node)) {
+                indexes.insert(index);
+                --left;
+            }
+        }
+    }
+    std::erase_if(indexes, [&](std::size_t index) { return backups[index].is_kept; });
+    return indexes;
+}
+
+}  // namespace
+
+UndoContent undo_content_of(const BackupSummary& summary) {
+    const auto has = [&](std::string_view event) {
+        return std::ranges::count(summary.log, event, &LogEvent::event) > 0;
+    };
+    if (has(undo_needed_event)) {
+        return UndoContent::needed;
+    }
+    return has(undo_quiet_event) ? UndoContent::quiet : UndoContent::unknown;
+}
+
+std::vector<LogEvent> merge_undo_events(const std::vector<Summary>& parts, Timestamp time) {
+    const auto count = [&](UndoContent content) {
+        return std::ranges::count(parts, content, undo_content_of);
+    };
+    if (count(UndoContent::needed) > 0) {
+        return {{time, std::string(undo_needed_event),
+                 "an undo may need this backup: see the logs of its parts"}};
+    }
+    if (count(UndoContent::unknown) > 0) {
+        return {};
+    }
+    return {{time, std::string(undo_quiet_event), "no node's undo log has recorded an event"}};
+}
+
+std::vector<std::size_t> needed_for_undo(const std::vector<UndoCandidate>& backups, Timestamp time,
+                                         const std::function<bool(std::size_t)>& may_have_table) {
+    std::set<std::size_t> needed;
+    for (std::size_t index = 0; index < backups.size(); ++index) {
+        const UndoCandidate& backup = backups[index];
+        if (time - backup.origin->instant >= undo_window) {
+            continue;
+        }
+        if (backup.content != UndoContent::quiet) {
+            auto unkept = unkept_up_to(backups, index, backups_before_event);
+            if (backup.content == UndoContent::needed ||
+                (!unkept.empty() && may_have_table(index))) {
+                needed.merge(unkept);
+            }
+        } else if (index > 0 && has_lost_definitions(backups[index - 1].counts, backup.counts)) {
+            needed.merge(unkept_up_to(backups, index, 1));
+        }
+    }
+    return {needed.begin(), needed.end()};
+}
+
+}  // namespace hot_backup
