@@ -53,7 +53,10 @@ add_hot_backup_test(transfer.undo_definitions
     LABEL integration
     SOURCES undo_definitions_test.cpp
     LIBRARIES transfer_support)
-add_hot_backup_test(transfer.undo_habits LABEL integration TIMEOUT 1200 SOURCES undo_habits_test.cpp)
+add_hot_backup_test(transfer.undo_habits
+    LABEL integration TIMEOUT 1200
+    SOURCES undo_habits_test.cpp
+    LIBRARIES hot_backup_repository)
 also_on_debian(transfer.undo_habits)
 add_hot_backup_test(transfer.undo_advice
     LABEL integration

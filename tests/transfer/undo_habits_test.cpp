@@ -1,5 +1,6 @@
 // After an undo, the application works as before, whatever its habits are.
 #include "sidecar/base/timestamp.hpp"
+#include "sidecar/repository/maintenance/prune.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/live_queues.hpp"
@@ -263,6 +264,86 @@ TEST_CASE_METHOD(Logged, "after a faulty consumer, the advice restores what arri
     consumer.reset();
     CHECK_THAT(paste(type("undo payments", 1)), !Contains("partial"));
     harness::await_depth(node, "payments", 70);
+}
+
+TEST_CASE_METHOD(Logged, "undo stays exact after retention has thinned the backups") {
+    using Bodies = std::vector<std::string>;
+    const std::vector<std::string> types{"classic", "quorum"};
+    std::map<std::string, Bodies> ledger;
+    unsigned published = 0;
+    auto application = client();
+    const auto publish = [&](std::initializer_list<const char*> roles, unsigned messages) {
+        for (const auto& kind : types) {
+            for (const char* role : roles) {
+                for (unsigned left = messages; left > 0; --left) {
+                    const auto body = std::to_string(published++);
+                    application.publish("", kind + role, body);
+                    ledger[kind + role].push_back(body);
+                }
+            }
+        }
+    };
+    const auto consume_all = [&](const std::string& queue) {
+        Bodies bodies;
+        while (auto body = application.get(queue)) {
+            bodies.push_back(std::move(*body));
+        }
+        CAPTURE(queue);
+        CHECK(bodies == std::exchange(ledger[queue], {}));
+    };
+    // Each backup has a backlog that is gone in the next one.
+    const auto work = [&](unsigned backups) {
+        for (; backups > 0; --backups) {
+            for (const auto& kind : types) {
+                consume_all(kind + "-busy");
+            }
+            publish({"-busy"}, 12);
+            back_up();
+        }
+    };
+    for (const auto& kind : types) {
+        for (const char* role : {"-busy", "-purged", "-deleted"}) {
+            application.declare_queue(kind + role, {.arguments = {{"x-queue-type", {kind}}}});
+        }
+    }
+    const auto since = back_up();
+    type("protect latest");
+    work(2);
+    publish({"-purged", "-deleted"}, 15);
+    application.declare_exchange("short-lived", "fanout");
+    work(3);
+    publish({"-purged", "-deleted"}, 5);
+    for (const auto& kind : types) {
+        application.purge_queue(kind + "-purged");
+        application.delete_queue(kind + "-deleted");
+    }
+    work(4);
+    application.delete_exchange("short-lived");
+    work(5);
+
+    const auto thin = [&] {
+        using namespace hot_backup;
+        const auto repository = Repository::open(posix_file_system(), node.repository());
+        const Lock lock(repository.file_system(), repository.directory(), "prune");
+        const auto plan = plan_prune(repository, {.rules = {.within = std::chrono::minutes(1)},
+                                                  .time = now() + std::chrono::hours(23)});
+        return prune(repository, lock, plan).removed.size();
+    };
+    CHECK(thin() >= 6);
+    CHECK(thin() == 0);
+
+    CHECK_THAT(type("undo" + since), Contains("short-lived") && !Contains("-busy"));
+    CHECK_THAT(type("undo quorum-busy" + since, 1), !Contains("not covered"));
+    type("undo classic-purged");
+    type("undo quorum-deleted");
+    type("undo --all --yes" + since);
+    for (const auto& kind : types) {
+        for (const char* role : {"-busy", "-purged", "-deleted"}) {
+            consume_all(kind + role);
+        }
+    }
+    type("undo --exchange short-lived");
+    CHECK_NOTHROW(application.bind_queue("classic-busy", "short-lived", ""));
 }
 
 // It ends the node's data, so it is the last case.
