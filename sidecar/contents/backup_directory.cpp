@@ -213,7 +213,11 @@ std::string_view BackupDirectory::read(const DataFile& file, std::uint64_t offse
     }
     const auto& stored = file_of(file);
     size = std::min(size, stored.entry->size - std::min(offset, stored.entry->size));
-    std::string().swap(joined_);  // it may have held a large snapshot
+    // Reusing the buffer saves page faults, but it may have held a large snapshot.
+    if (joined_.capacity() / 2 > size || joined_.capacity() < size) {
+        std::string().swap(joined_);
+    }
+    joined_.clear();
     std::string_view bytes = joined_;
     for_each_piece(stored, offset, size, [&](auto number, auto start, auto length) {
         bytes = read_piece(stored, number, start, length);

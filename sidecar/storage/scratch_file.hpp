@@ -4,11 +4,13 @@
 
 #include "sidecar/base/crypto.hpp"
 #include "sidecar/base/descriptor.hpp"
+#include "sidecar/base/ordered_work.hpp"
 #include "sidecar/storage/file_system.hpp"
 
 namespace hot_backup {
 
-// Not thread-safe. All functions throw Error.
+// Not thread-safe. All functions throw Error. A spare core writes up to 4 MiB in the background, so
+// a later call may report a failed write.
 class ScratchFile {
 public:
     // Small, because reading one message decrypts every page that it touches.
@@ -30,11 +32,24 @@ public:
     std::uint64_t read(Entry entry, ByteRange range, std::string& pages);
 
 private:
+    struct Write {
+        std::uint64_t position = 0;
+        std::string sealed;
+        std::optional<std::uint64_t> writeback_from = {};
+        int error = 0;
+    };
+
+    void perform(Write& write) const noexcept;
+    // Returns the buffer of that write.
+    std::string await_oldest_write();
+
     Path directory_;
     Descriptor file_;
     AuthenticatedCipher cipher_{Secret::random()};
     std::uint64_t size_ = 0;
-    std::string sealed_;  // the pages of one system call
+    std::string sealed_;  // the pages of one read
+    std::deque<Write> writes_;
+    OrderedWork writer_;  // last, so that it ends first
 };
 
 }  // namespace hot_backup

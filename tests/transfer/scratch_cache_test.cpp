@@ -239,6 +239,28 @@ TEST_CASE_METHOD(Reader, "scratch: a failed write is only a cache miss") {
     CHECK_THAT(scratch_cache().obstacle(), Catch::Contains("write a scratch file"));
 }
 
+TEST_CASE("scratch: a read waits for the writes that are under way") {
+    ScratchFile file("/var/tmp");
+    std::vector<std::pair<ScratchFile::Entry, std::string>> stored;
+    std::string pages;
+    for (const std::uint64_t size : {6 * mib + 1, mib / 4, std::uint64_t{1}, mib + 77, 5 * mib}) {
+        std::string content;
+        while (content.size() < size) {
+            content += std::to_string(file.size() + content.size()) + ' ';
+        }
+        content.resize(size);
+        const auto entry = file.append(content);
+        stored.emplace_back(entry, content);
+        const auto start = file.read(entry, {size - 1, 1}, pages);
+        CHECK(pages == content.substr(start));
+    }
+    for (const auto& [entry, content] : stored) {
+        file.read(entry, {0, content.size()}, pages);
+        CHECK((pages == content));
+    }
+    file.append(stored[0].second);  // the file may be closed at any time
+}
+
 TEST_CASE_METHOD(Reader, "scratch: the space is freed when it is needed") {
     read_queue(data, 0);
     REQUIRE(scratch_file());
