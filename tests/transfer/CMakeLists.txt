@@ -8,6 +8,7 @@ add_hot_backup_test(transfer.parts
     LABEL unit
     SOURCES
         amqp_parts_test.cpp
+        announcements_test.cpp
         chunk_builder_test.cpp
         content_filter_test.cpp
         definition_events_test.cpp

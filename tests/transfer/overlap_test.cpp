@@ -86,6 +86,57 @@ TEST_CASE("overlap: queues that awaited their confirms at an interruption get no
     }
 }
 
+TEST_CASE("overlap: batches that share a sync of the journal resume in order") {
+    constexpr std::size_t messages = 700;
+    const auto large_body = [](std::size_t n) { return body(n) + std::string(16384, '.'); };
+    const auto interrupt = GENERATE(false, true);
+    const auto forget = GENERATE(false, true);
+    const auto queue = std::string("announced") + (interrupt ? ".i" : "") + (forget ? ".f" : "");
+    CAPTURE(queue);
+    fill(source_broker(), "/", queue, "classic", 0);
+    harness::AmqpClient publisher(source_broker().amqp_port());
+    for (std::size_t n = 0; n < messages; ++n) {
+        publisher.send("", queue, large_body(n));
+    }
+    wait_for_confirms(publisher, messages);
+
+    const harness::TempDir directory;
+    const auto stop = [&] {
+        if (interrupt) {
+            throw Error(ErrorCode::interrupted, "interrupted");
+        }
+        throw Killed();
+    };
+    constexpr std::size_t stop_at = 200;
+    CHECK_THROWS(transfer({"//" + queue}, {.journal = directory / "journal",
+                                           .callbacks = at_messages({{stop_at, stop}})}));
+    await_deliveries(target_broker(), queue);
+    const auto held = count(target_broker(), "/", queue);
+    REQUIRE(held > 0);
+    if (forget) {
+        forget_deliveries();
+    }
+
+    const auto outcome =
+        transfer({"//" + queue}, {.journal = directory / "journal"}).outcomes.at(0);
+    if (!forget) {
+        CHECK(outcome.earlier == held);
+        CHECK(outcome.doubtful_begin == outcome.doubtful_end);
+    } else if (interrupt) {
+        CHECK(outcome.doubtful_begin == outcome.earlier);
+        CHECK(outcome.doubtful_end == held);
+    } else {
+        CHECK(outcome.doubtful_begin == outcome.earlier);
+        CHECK(outcome.doubtful_end > stop_at);
+        CHECK(outcome.doubtful_end <= messages);
+    }
+    const auto received = consume_all(target_broker(), "/", queue);
+    REQUIRE(received.size() == held + messages - outcome.earlier);
+    for (std::size_t n = 0; n < received.size(); ++n) {
+        REQUIRE((received[n].body == large_body(n < held ? n : n - held + outcome.earlier)));
+    }
+}
+
 TEST_CASE("overlap: concurrent declarations name the refused ones, and obey a vhost's limit") {
     const auto& target = target_broker();
     harness::add_vhost(target, "unlimited");

@@ -59,6 +59,7 @@ void JournaledDelivery::send(MessageSource& messages, const std::string& source_
         while (auto message = messages.next()) {
             listener_.adding(*message);
             advance(*message);
+            announcements_.add_message(message->size());
             listener_.adapt(*message, *transport_);
             // The audit's first count includes the messages that the queue accepted out of order.
             if (const auto nth = current_.position - transport_->position();
@@ -152,7 +153,14 @@ void JournaledDelivery::record_batch(std::uint64_t end) {
                                                              : chunk_start_);
     // A resumed delivery may send messages again.
     entry_.sent = std::max(entry_.sent, end);
-    journal_.write(queue_, entry_, kind_);
+    const bool needs_sync = announcements_.add_batch(end);
+    // Any line may be the last that survives a power failure, so each repeats the announcement.
+    auto line = entry_;
+    line.sent = std::max(line.sent, announcements_.end());
+    journal_.write_unsynced(queue_, line, kind_);
+    if (needs_sync) {
+        journal_.sync();
+    }
 }
 
 void JournaledDelivery::confirm(std::uint64_t position) {
@@ -161,6 +169,7 @@ void JournaledDelivery::confirm(std::uint64_t position) {
         entry_.confirmed = batches.front().position;
         entry_.sum = batches.front().sum;
     }
+    announcements_.confirm(position);
     listener_.confirmed(position);
 }
 

@@ -6,6 +6,7 @@
 
 #include "sidecar/base/checksum.hpp"
 #include "sidecar/rabbitmq/message/message_source.hpp"
+#include "sidecar/transfer/restore/announcements.hpp"
 #include "sidecar/transfer/restore/journal.hpp"
 #include "sidecar/transfer/restore/stream_delivery.hpp"
 #include "sidecar/transfer/target/queue_audit.hpp"
@@ -48,6 +49,9 @@ public:
     // Whether send() would notice any change in the messages that it skips.
     bool can_verify_source() const;
 
+    // Lets one sync of the journal announce several batches, out of so many `messages` in all. If
+    // the process is killed and the target forgets the delivery, all of them are in doubt.
+    void announce_ahead(std::uint64_t messages) { announcements_.expect(messages); }
     // Sends the messages, without waiting for the last confirms. Every attempt must pass the same
     // messages, from the first one; errors call them `source_name`. With `stream`, they are sent as
     // chunks.
@@ -76,6 +80,7 @@ private:
     MessagePrefix current_;      // includes the current message
     MessagePrefix previous_;     // excludes it
     MessagePrefix chunk_start_;  // excludes a stream's open chunk
+    Announcements announcements_;
     std::unique_ptr<QueueDelivery> transport_;
 };
 

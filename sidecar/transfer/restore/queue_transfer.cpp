@@ -190,6 +190,9 @@ void QueueTransfer::move_messages() {
     legacy_records_ = !stream ? LegacyRecords()
                               : LegacyRecords(shared_.sources.rabbitmq_version,
                                               shared_.target.identity().rabbitmq_version);
+    if (overlaps_) {
+        delivery_->announce_ahead(source_.count(queue_.move.from).value_or(0));
+    }
     delivery_->send(*messages, name + " of the backup", audit_, stream.get());
     if (!overlaps_) {
         await_confirms();

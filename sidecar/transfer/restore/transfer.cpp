@@ -44,6 +44,7 @@ public:
         };
         while (!sent_.empty() && is_overdue(sent_.front())) {
             complete_oldest();
+            journal_.sync();  // the next batch may need none
         }
     }
 
