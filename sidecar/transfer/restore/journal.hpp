@@ -2,8 +2,8 @@
 //
 // JSON lines. The first is the identity. Most others are the state of a queue, or of an exchange
 // that gets delayed messages; the last line for each counts. The context, the backups of a period,
-// what a period left out, and the use of --missing have a line each. A line is on stable storage
-// before the batch that it announces is sent. An incomplete last line is ignored.
+// what a period left out, and the use of --missing have a line each. Before a batch is sent, a line
+// that announces it is on stable storage. An incomplete last line is ignored.
 #pragma once
 
 #include "sidecar/base/descriptor.hpp"
