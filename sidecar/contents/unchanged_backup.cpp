@@ -1,30 +1,18 @@
 #include "sidecar/contents/unchanged_backup.hpp"
 
 #include "sidecar/repository/annotations.hpp"
-#include "sidecar/repository/file_reader.hpp"
+#include "sidecar/repository/maintenance/undo_window.hpp"
 #include "sidecar/undo/log/undo_table.hpp"
-
-#include <algorithm>
 
 namespace hot_backup {
 namespace {
-
-bool has_empty_undo_table(const Repository& repository, const FileEntry& file) {
-    FileReader reader(repository, file);
-    std::string bytes;
-    while (const auto piece = reader.next()) {
-        bytes += *piece;
-    }
-    const auto table = parse_undo_table(bytes);
-    return table.removals.empty() && table.gaps.empty();
-}
 
 // Nothing is restored from statistics and indexes.
 bool is_descriptive(const FileEntry& file) {
     return file.path.starts_with("statistics/") || file.path.starts_with("wal_index/");
 }
 
-// A digest of the names and contents of its files. Nothing if it has a log of its own.
+// A digest of the names and contents of its files. Nothing if it has a message log.
 std::optional<Digest> restored_content(const Repository& repository, const std::string& id) {
     Checksum content;
     for (const auto& part :
@@ -37,8 +25,7 @@ std::optional<Digest> restored_content(const Repository& repository, const std::
         content.update(summary.node + '\0' + summary.identity.id + '\0' +
                        summary.identity.timeline + '\0');
         while (const auto file = manifest.next_file()) {
-            if (is_descriptive(*file) ||
-                (file->path == undo_table_path && has_empty_undo_table(repository, *file))) {
+            if (is_descriptive(*file) || file->path == undo_table_path) {
                 continue;
             }
             content.update(file->path + '\0' + file->target + '\0');
@@ -56,6 +43,12 @@ bool is_unchanged_since(const Repository& repository, const std::string& earlier
                         const std::string& id) {
     const auto annotations = read_annotations(repository, id);
     if (!repository.has_backup(earlier) || annotations.protection || !annotations.tags.empty()) {
+        return false;
+    }
+    const BackupSummary summary = repository.has_cluster(id)
+                                      ? repository.read_cluster(id).summary
+                                      : BackupSummary(repository.read_manifest(id).summary());
+    if (undo_content_of(summary) == UndoContent::needed) {
         return false;
     }
     const auto content = restored_content(repository, id);
