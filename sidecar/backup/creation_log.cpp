@@ -44,7 +44,7 @@ void CreationLog::undo_needed(const std::string& reason) {
 }
 
 void CreationLog::undo_quiet() {
-    log_.add(undo_quiet_event, "the undo log has recorded no event");
+    log_.add(undo_quiet_event, "the undo log has recorded no accident");
 }
 
 void CreationLog::waited(Clock::time_point since) {

@@ -4,6 +4,7 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/fields.hpp"
 #include "sidecar/repository/file_reader.hpp"
+#include "sidecar/repository/maintenance/undo_window.hpp"
 #include "sidecar/storage/disk_guard.hpp"
 #include "sidecar/undo/log/undo_slicer.hpp"
 #include "sidecar/undo/sweep/live_spool.hpp"
@@ -68,6 +69,8 @@ LiveSpool seal_undo_spool(Broker& broker, UndoSeal& seal, const std::function<vo
             directory = item.text("directory");
             started = item.time("started");
             seal.exclude = item.text("exclude");
+            const auto* has_policy = item.find("expiry_policy");
+            seal.has_expiry_policy = has_policy == nullptr || !has_policy->is_atom("false");
         } else if (item.find("queue")) {
             seal.untapped.push_back({item.text("vhost"), item.text("queue")});
         } else {
@@ -77,11 +80,15 @@ LiveSpool seal_undo_spool(Broker& broker, UndoSeal& seal, const std::function<vo
     return {directory, started};
 }
 
-// Nothing unless the parent has a readable table that ends at `end`.
-std::optional<UndoTable> read_parent_table(const Repository& repository, const ParentBackup& parent,
-                                           Timestamp end) try {
-    if (parent.id().empty() || repository.read_manifest(parent.id()).summary().instant != end) {
-        return std::nullopt;
+// False unless the parent has a readable table that ends where `table` begins.
+bool continue_parent_table(const Repository& repository, const ParentBackup& parent,
+                           UndoTable& table) try {
+    if (parent.id().empty()) {
+        return false;
+    }
+    const auto manifest = repository.read_manifest(parent.id());
+    if (manifest.summary().instant != table.from) {
+        return false;
     }
     // The parent's files lack the digests of the extents that must not be reused.
     const auto files = parent.backup();
@@ -94,17 +101,18 @@ std::optional<UndoTable> read_parent_table(const Repository& repository, const P
     while (const auto piece = reader.next()) {
         bytes += *piece;
     }
-    return parse_undo_table(bytes);
+    return continue_undo_table(table, parse_undo_table(bytes),
+                               undo_content_of(manifest.summary()) == UndoContent::quiet);
 } catch (const Error& error) {
     if (error.code() == ErrorCode::interrupted) {
         throw;
     }
-    return std::nullopt;
+    return false;
 }
 
 // Empty if no undo needs the backup with this slice.
 std::string why_undo_needs(const UndoSlice& slice, bool continues_parent) {
-    if (!slice.table.removals.empty()) {
+    if (slice.table.removals.size() > slice.routine_removals) {
         return "the undo log has recorded " +
                plural(slice.table.removals.size(), "event", "events");
     }
@@ -148,8 +156,7 @@ void UndoLogSlice::write(const Repository& repository, BackupWriter& writer, con
     }
     files.close();
     if (slice) {
-        const auto earlier = read_parent_table(repository, parent_, slice->table.from);
-        const bool continues_parent = earlier && continue_undo_table(slice->table, *earlier);
+        const bool continues_parent = continue_parent_table(repository, parent_, slice->table);
         if (const auto reason = why_undo_needs(*slice, continues_parent); !reason.empty()) {
             log_.undo_needed(reason);
         } else {

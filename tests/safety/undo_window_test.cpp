@@ -122,15 +122,16 @@ TEST_CASE("a cluster backup is quiet only if all its parts are") {
     CHECK(merged('.', '-') == UndoContent::unknown);
 }
 
-TEST_CASE("a table covers the time of an empty table before it, and of no other") {
+TEST_CASE("a table covers the time of an uneventful table before it, and of no other") {
     const auto start = sample_time();
-    const auto continued = [&](const UndoTable& earlier) {
+    const auto continued = [&](const UndoTable& earlier, bool had_only_routine = false) {
         UndoTable table{start + 1min};
-        const bool continues = continue_undo_table(table, earlier);
+        const bool continues = continue_undo_table(table, earlier, had_only_routine);
         return std::pair(continues, table.from == start);
     };
     CHECK(continued({start}) == std::pair(true, true));
     CHECK(continued({.from = start, .removals = {LoggedRemoval()}}) == std::pair(true, false));
+    CHECK(continued({.from = start, .removals = {LoggedRemoval()}}, true) == std::pair(true, true));
     CHECK(continued({.from = start, .gaps = {UndoGap()}}) == std::pair(true, false));
     CHECK(continued({start, "^tmp"}) == std::pair(false, false));
 }

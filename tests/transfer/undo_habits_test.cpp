@@ -291,13 +291,20 @@ TEST_CASE_METHOD(Logged, "undo stays exact after retention has thinned the backu
         CAPTURE(queue);
         CHECK(bodies == std::exchange(ledger[queue], {}));
     };
-    // Each backup has a backlog that is gone in the next one.
+    // Each backup has a backlog that is gone in the next one, and follows a routine expiry.
+    const auto expire_one = [&] {
+        const auto queue = "result." + std::to_string(published);
+        application.declare_queue(queue, {.arguments = {{"x-expires", {200}}}});
+        application.publish("", queue, "unread");
+        harness::wait_for("the expiry", [&] { return !exists(queue); });
+    };
     const auto work = [&](unsigned backups) {
         for (; backups > 0; --backups) {
             for (const auto& kind : types) {
                 consume_all(kind + "-busy");
             }
             publish({"-busy"}, 12);
+            expire_one();
             back_up();
         }
     };
@@ -306,8 +313,15 @@ TEST_CASE_METHOD(Logged, "undo stays exact after retention has thinned the backu
             application.declare_queue(kind + role, {.arguments = {{"x-queue-type", {kind}}}});
         }
     }
+    // The first backup has this queue, and retention deletes the record of its expiry.
+    application.declare_queue("result.first", {.arguments = {{"x-expires", {200}}}});
+    application.publish("", "result.first", "unread");
+    auto reader = client();
+    reader.consume("result.first", 1);
     const auto since = back_up();
     type("protect latest");
+    reader.abandon();
+    harness::wait_for("the expiry", [&] { return !exists("result.first"); });
     work(2);
     publish({"-purged", "-deleted"}, 15);
     application.declare_exchange("short-lived", "fanout");
@@ -332,7 +346,8 @@ TEST_CASE_METHOD(Logged, "undo stays exact after retention has thinned the backu
     CHECK(thin() >= 6);
     CHECK(thin() == 0);
 
-    CHECK_THAT(type("undo" + since), Contains("short-lived") && !Contains("-busy"));
+    CHECK_THAT(type("undo" + since),
+               Contains("short-lived") && !Contains("-busy") && !Contains("result."));
     CHECK_THAT(type("undo quorum-busy" + since, 1), !Contains("not covered"));
     type("undo classic-purged");
     type("undo quorum-deleted");

@@ -6,7 +6,7 @@
 -export([start_child/4, stop_child/1]).
 -export([add_decorator/2, remove_decorator/1, is_declaration/1, queues/0, durable_queues/0]).
 -export([describe/1, inspect/1, backing_queue/1, delivery/1, record/1, declaration/1]).
--export([ra_system/0, members/0, member_uid/1, member_index/1]).
+-export([has_expiry_policy/0, ra_system/0, members/0, member_uid/1, member_index/1]).
 
 -export_type([queue/0]).
 
@@ -128,6 +128,13 @@ record(State) ->
 %% A queue's record, as a chunk of a backup's metadata would have it.
 declaration(Record) when element(1, Record) =:= amqqueue ->
     term_to_binary([setelement(1, Record, rabbit_durable_queue)], [{minor_version, 2}]).
+
+-spec has_expiry_policy() -> boolean().
+%% Whether a policy or an operator policy sets `expires`.
+has_expiry_policy() ->
+    Definitions = [rabbit_data_coercion:to_proplist(proplists:get_value(definition, Policy))
+                   || Policy <- rabbit_policy:list() ++ rabbit_policy:list_op()],
+    lists:keymember(<<"expires">>, 1, lists:append(Definitions)).
 
 -spec delivery(Cast :: tuple()) -> {Sender :: pid() | undefined, Message :: term()}.
 %% Reads a `deliver` cast to a classic queue.

@@ -164,7 +164,9 @@ await_sweep(Heartbeats, HandOver) ->
           ok | {error, term()}.
 describe_spool(Started, Exclude, Unobserved, HandOver) ->
     Header = #{directory => rabbit_hot_backup_spool_files:directory(undo_log),
-               started => Started, exclude => Exclude},
+               started => Started, exclude => Exclude,
+               expiry_policy => rabbit_hot_backup_guard:protect(fun ?COMPAT:has_expiry_policy/0,
+                                                                true)},
     Queues = [#{vhost => VHost, queue => Name} || {VHost, Name} <- Unobserved],
     Sink = rabbit_hot_backup_metadata:sink(HandOver),
     rabbit_hot_backup_metadata:write_all([Header | Queues], Sink).

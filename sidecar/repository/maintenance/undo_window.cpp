@@ -60,7 +60,7 @@ std::vector<LogEvent> merge_undo_events(const std::vector<Summary>& parts, Times
     if (count(UndoContent::unknown) > 0) {
         return {};
     }
-    return {{time, std::string(undo_quiet_event), "no node's undo log has recorded an event"}};
+    return {{time, std::string(undo_quiet_event), "no node's undo log has recorded an accident"}};
 }
 
 std::vector<std::size_t> needed_for_undo(const std::vector<UndoCandidate>& backups, Timestamp time,

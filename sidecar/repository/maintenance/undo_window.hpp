@@ -16,7 +16,7 @@ inline constexpr std::string_view undo_quiet_event = "quiet";
 
 enum class UndoContent {
     unknown,  // the backup has no undo table, or its log does not describe it
-    quiet,    // the next table repeats all that this one claims
+    quiet,    // the next table repeats what this one claims, except its routine expiries
     needed,   // an event, a gap, or a break in the succession of tables
 };
 

@@ -62,8 +62,9 @@ bool is_routine_deletion(const BackupInterval& interval, const RemovalEvent& del
     if (deletion.is_expiry) {
         return is_own_expiry(interval, deletion, end);
     }
-    // A log records every request to delete a queue, so this one has ended by itself.
-    if (end.auto_delete && was_observed && !deletion.is_recorded()) {
+    // A log records every request to delete a queue, so this one has ended by itself. Retention may
+    // have deleted the record of an expiry.
+    if ((end.auto_delete || end.expires) && was_observed && !deletion.is_recorded()) {
         return true;
     }
     const bool was_deleted_with_messages = deletion.is_recorded() && deletion.messages != 0U;

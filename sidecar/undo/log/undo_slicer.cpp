@@ -79,6 +79,9 @@ private:
                  "the repository had no room for an event, which the undo log keeps until it has"});
             return std::nullopt;
         }
+        if (removal.is_expiry && !seal_.has_expiry_policy) {
+            ++slice_.routine_removals;
+        }
         slice_.table.removals.push_back(removal);
         return slice_.table.removals.size() - 1;
     }
@@ -285,11 +288,11 @@ UndoSlice slice_undo_log(const UndoSpool& spool, const UndoSeal& seal, const Sto
     return UndoSlicer(spool, seal, store).run();
 }
 
-bool continue_undo_table(UndoTable& table, const UndoTable& earlier) {
+bool continue_undo_table(UndoTable& table, const UndoTable& earlier, bool had_only_routine) {
     if (table.exclude != earlier.exclude) {
         return false;
     }
-    if (earlier.removals.empty() && earlier.gaps.empty()) {
+    if ((earlier.removals.empty() || had_only_routine) && earlier.gaps.empty()) {
         table.from = std::min(table.from, earlier.from);
     }
     return true;

@@ -12,6 +12,7 @@ struct UndoSeal {
     Timestamp sealed;
     std::string exclude = {};
     std::vector<QueueName> untapped = {};  // an empty name: all classic queues
+    bool has_expiry_policy = true;         // otherwise every expiry is routine
     // Whether the repository can take this many more bytes.
     std::function<bool(std::uint64_t)> has_room = [](std::uint64_t) { return true; };
     // What one backup stores of discarded messages: by changed limits, and at the delivery limit.
@@ -27,6 +28,7 @@ struct UndoSlice {
     // The log has started since the previous backup, as at a restart of the node. Only the backups
     // around a restart show which transient messages it has discarded.
     bool follows_start = false;
+    std::size_t routine_removals = 0;  // of those in the table
 };
 
 // Appends to the file of UndoTable::removals[number]. The numbers ascend.
@@ -35,8 +37,9 @@ using StoreRemoval = std::function<void(std::size_t number, std::string_view byt
 // Throws what reading or storing throws.
 UndoSlice slice_undo_log(const UndoSpool& spool, const UndoSeal& seal, const StoreRemoval& store);
 
-// Extends the table over the time of `earlier` if that has neither an event nor a gap. `earlier`
-// must end where the table begins. False, and no change: they exclude different queues.
-bool continue_undo_table(UndoTable& table, const UndoTable& earlier);
+// Extends the table over the time of `earlier` if that has no gap, and no events or only routine
+// ones. `earlier` must end where the table begins. False, and no change: they exclude different
+// queues.
+bool continue_undo_table(UndoTable& table, const UndoTable& earlier, bool had_only_routine);
 
 }  // namespace hot_backup
