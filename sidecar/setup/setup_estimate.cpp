@@ -3,6 +3,7 @@
 #include "sidecar/base/plural.hpp"
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/repository/format/names.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -10,7 +11,12 @@
 namespace hot_backup {
 namespace {
 
-// The most scheduled backups that the rules with this prefix keep; 0 if that is unknown.
+bool is_continuous(const SetupPlan& plan) {
+    return plan.value("schedule") == continuous_schedule;
+}
+
+// The most scheduled backups that the rules with this prefix keep; 0 if that is unknown. Continuous
+// ones of the same hour count as one, because they share most of their data.
 std::uint64_t most_retained(const SetupPlan& plan, const std::string& prefix) {
     // The message log has its own retention, and its size depends on the traffic.
     if (!plan.value("message_log.queues").empty()) {
@@ -18,7 +24,7 @@ std::uint64_t most_retained(const SetupPlan& plan, const std::string& prefix) {
     }
     std::uint64_t backups = 0;
     if (const auto period = parse_duration(plan.value(prefix + "keep_within"), {})) {
-        if (plan.value("schedule") != "@hourly") {
+        if (plan.value("schedule") != "@hourly" && !is_continuous(plan)) {
             return 0;
         }
         const auto hours = std::chrono::ceil<std::chrono::hours>(*period);
@@ -63,12 +69,44 @@ std::string describe_disk_use(const SetupPlan& plan, const NodeDataSize& data) {
     if (growth.empty()) {
         return text;
     }
-    text += " If the backlog stays as it is and all data is replaced between backups, " + growth;
+    text += " If the backlog stays as it is and all data is replaced ";
+    text += (is_continuous(plan) ? "every hour, " : "between backups, ") + growth;
     if (plan.undo_spool_bytes > 0) {
         text += ". That includes " + format_bytes(plan.undo_spool_bytes) +
                 " per node for one purge that fills the undo log";
     }
     return text + '.';
+}
+
+std::string describe_monthly_copies(const SetupPlan& plan) {
+    // For one node, as docs/benchmarks.md has them.
+    constexpr std::uint64_t rounds = std::chrono::days(30) / continuous_interval;
+    constexpr std::uint64_t requests_per_round = 18;
+    constexpr std::uint64_t writes_per_round = 5;
+    constexpr std::uint64_t idle_requests = 400'000;
+    constexpr std::uint64_t metadata_per_round = 30'000;
+    constexpr std::uint64_t example_rate = 10'000;
+    constexpr std::uint64_t example_bytes = example_rate * 30 * 24 * 3600;
+
+    const auto destination = plan.value("copy_to");
+    if (!is_continuous(plan) || destination.empty()) {
+        return {};
+    }
+    const auto millions = [&](std::uint64_t per_node) {
+        const auto tenths = (plan.members * per_node + 50'000) / 100'000;
+        return std::to_string(tenths / 10) + '.' + std::to_string(tenths % 10) + " million";
+    };
+    auto text = "In a month of constant traffic, the copies upload about " +
+                format_bytes(plan.members * rounds * metadata_per_round) +
+                " of metadata, and up to " + format_bytes(example_bytes) + " for each " +
+                format_bytes(example_rate) +
+                "/s of published messages; for a quorum queue, twice that from each replica.";
+    if (is_in_store(destination)) {
+        text += " They make about " + millions(rounds * requests_per_round) + " requests, " +
+                millions(rounds * writes_per_round) +
+                " of them PUT or LIST. An idle broker makes " + millions(idle_requests) + '.';
+    }
+    return text;
 }
 
 }  // namespace hot_backup

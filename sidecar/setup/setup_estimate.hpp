@@ -1,4 +1,4 @@
-// Setup's estimate of the space that backups take. docs/storage-cost.md.
+// Setup's estimate of the space and the requests that backups take. docs/storage-cost.md.
 #pragma once
 
 #include "sidecar/setup/setup_plan.hpp"
@@ -17,5 +17,8 @@ struct NodeDataSize {
 // A paragraph for the operator. It assumes that no two backups share data, that nothing compresses,
 // and that all members are like this node.
 std::string describe_disk_use(const SetupPlan& plan, const NodeDataSize& data);
+
+// The uploads and requests of continuous copies. Empty for another schedule.
+std::string describe_monthly_copies(const SetupPlan& plan);
 
 }  // namespace hot_backup

@@ -4,12 +4,14 @@
 #include "sidecar/broker/node_control.hpp"
 #include "sidecar/setup/setup_storage.hpp"
 
+#include <chrono>
 #include <string>
 #include <vector>
 
 namespace hot_backup {
 
 inline constexpr const char* continuous_schedule = "@every 10s";
+inline constexpr std::chrono::seconds continuous_interval{10};
 
 struct SetupWishes {
     std::string copy_to;

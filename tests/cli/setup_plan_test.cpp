@@ -120,6 +120,12 @@ TEST_CASE("setup estimates from a full write-ahead log, and includes the copy an
              plan.changes = {{"retention.keep_last", "5"}};
          },
          "50.0 MB (5 backups of this node)."},
+        {classic,
+         [](auto& plan) {
+             plan.changes["schedule"] = continuous_schedule;
+             plan.changes["retention.keep_within"] = "15min";
+         },
+         "every hour, the repository grows to 80.0 MB (8 backups of this node)."},
         {classic, [](auto& plan) { plan.changes["message_log.queues"] = "."; }, "only new data."},
         {young_log, [](auto& plan) { plan.changes["schedule"] = "*/5 * * * *"; },
          "up to 500.0 MB each, because the write-ahead log of quorum queues also holds consumed "
@@ -132,6 +138,18 @@ TEST_CASE("setup estimates from a full write-ahead log, and includes the copy an
         row.change(plan);
         CHECK_THAT(describe_disk_use(plan, row.data), Catch::EndsWith(row.ending));
     }
+}
+
+TEST_CASE("setup estimates the uploads of continuous copies, and their requests to a bucket") {
+    SetupPlan plan;
+    plan.members = 3;
+    plan.changes = {{"schedule", "@hourly"}, {"copy_to", "s3://bucket/prefix"}};
+    CHECK(describe_monthly_copies(plan).empty());
+    plan.changes["schedule"] = continuous_schedule;
+    CHECK_THAT(describe_monthly_copies(plan),
+               Contains("25.9 GB for each 10.0 kB/s") && Contains("3.9 million of them PUT"));
+    plan.changes["copy_to"] = "/mnt/offsite";
+    CHECK_THAT(describe_monthly_copies(plan), Contains("upload") && !Contains("requests"));
 }
 
 }  // namespace setup_plan_cases

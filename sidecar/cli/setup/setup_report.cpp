@@ -19,6 +19,9 @@ std::vector<std::string> setup_notes(const SetupPlan& plan, const NodeDataSize& 
         return plan.changes.contains(name) || plan.kept.contains(name);
     };
     std::vector<std::string> notes{describe_disk_use(plan, data), plan.undo_note};
+    if (auto copies = describe_monthly_copies(plan); !copies.empty()) {
+        notes.insert(notes.begin() + 1, std::move(copies));
+    }
     if (!has("retention.keep_within")) {
         notes.emplace_back(
             "The existing retention may delete the backup that an undo needs. To keep it, run "
