@@ -55,16 +55,18 @@ std::string describe_disk_use(const SetupPlan& plan, const NodeDataSize& data) {
     const auto size_of = [&](std::uint64_t backups) {
         return backups * per_backup + plan.undo_spool_bytes;
     };
+    const auto count_of = [&](std::uint64_t backups, const std::string& nodes) {
+        return is_continuous(plan) ? "" : " (" + plural(backups, "backup", "backups") + nodes + ')';
+    };
     std::string growth;
     if (const auto backups = most_retained(plan, "retention."); backups > 0) {
-        growth = "the repository grows to " + format_bytes(size_of(backups)) + " (" +
-                 plural(backups, "backup", "backups") + " of this node)";
+        growth = "the repository grows to " + format_bytes(size_of(backups)) +
+                 count_of(backups, " of this node");
     }
     if (const auto copies = most_retained(plan, "copy_to.retention."); copies > 0) {
         growth += growth.empty() ? "" : ", and ";
-        growth += "the copy grows to " + format_bytes(plan.members * size_of(copies)) + " (" +
-                  plural(copies, "backup", "backups") + " of " +
-                  plural(plan.members, "node", "such nodes") + ')';
+        growth += "the copy grows to " + format_bytes(plan.members * size_of(copies)) +
+                  count_of(copies, " of " + plural(plan.members, "node", "such nodes"));
     }
     if (growth.empty()) {
         return text;

@@ -125,7 +125,7 @@ TEST_CASE("setup estimates from a full write-ahead log, and includes the copy an
              plan.changes["schedule"] = continuous_schedule;
              plan.changes["retention.keep_within"] = "15min";
          },
-         "every hour, the repository grows to 80.0 MB (8 backups of this node)."},
+         "every hour, the repository grows to 80.0 MB."},
         {classic, [](auto& plan) { plan.changes["message_log.queues"] = "."; }, "only new data."},
         {young_log, [](auto& plan) { plan.changes["schedule"] = "*/5 * * * *"; },
          "up to 500.0 MB each, because the write-ahead log of quorum queues also holds consumed "
