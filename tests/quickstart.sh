@@ -168,7 +168,7 @@ cat << END
 To install it on your own node
   (cd build/release && cpack) && sudo apt install ./build/release/rabbitmq-hot-backup_*.deb
   sudo rabbitmq-plugins enable rabbitmq_hot_backup
-  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite/copies --transient
+  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite/copies --continuous --transient
 The manual starts at README.md.
 END
 

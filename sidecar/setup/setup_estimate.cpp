@@ -80,6 +80,20 @@ std::string describe_disk_use(const SetupPlan& plan, const NodeDataSize& data) {
     return text + '.';
 }
 
+std::string describe_unthinned_backups(const SetupPlan& plan) {
+    for (const std::string rule : {"retention.keep_within", "copy_to.retention.keep_within"}) {
+        const auto period = parse_duration(plan.value(rule), {});
+        if (is_continuous(plan) && period > std::chrono::hours(1)) {
+            return "The existing " + rule + " keeps " +
+                   std::to_string(*period / continuous_interval) +
+                   " continuous backups, which can take far more space. To thin them, run "
+                   "`rabbitmqctl set_hot_backup " +
+                   rule + " 15min`, and set an hourly rule.";
+        }
+    }
+    return {};
+}
+
 std::string describe_monthly_copies(const SetupPlan& plan) {
     // For one node, as docs/benchmarks.md has them.
     constexpr std::uint64_t rounds = std::chrono::days(30) / continuous_interval;

@@ -9,6 +9,7 @@ add_executable(bench
     backups.cpp
     changes.cpp
     cluster.cpp
+    continuous.cpp
     copies.cpp
     dead_letters.cpp
     encryption.cpp
@@ -35,7 +36,7 @@ add_executable(bench
     undo_log.cpp
     main.cpp)
 target_link_libraries(bench
-    PRIVATE bench_support backup_test_support repository_test_support retry_loop transfer_support CLI11::CLI11)
+    PRIVATE bench_support backup_test_support ordinary_site repository_test_support retry_loop transfer_support CLI11::CLI11)
 set_target_properties(bench PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 add_dependencies(bench rabbitmq-hot-backup hot_backup_plugin)
 

@@ -11,6 +11,7 @@ using Command = int(int argc, char** argv);
 namespace backups_bench { Command command; }
 namespace changes_bench { Command command; }
 namespace cluster_bench { Command command; }
+namespace continuous_bench { Command command; }
 namespace copies_bench { Command command; }
 namespace encryption_bench { Command command; }
 namespace dead_letters_bench { Command command; }
@@ -41,6 +42,7 @@ int main(int argc, char** argv) {
         {"backups", backups_bench::command},
         {"changes", changes_bench::command},
         {"cluster", cluster_bench::command},
+        {"continuous", continuous_bench::command},
         {"copies", copies_bench::command},
         {"encryption", encryption_bench::command},
         {"dead-letters", dead_letters_bench::command},

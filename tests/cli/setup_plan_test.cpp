@@ -150,6 +150,11 @@ TEST_CASE("setup estimates the uploads of continuous copies, and their requests 
                Contains("25.9 GB for each 10.0 kB/s") && Contains("3.9 million of them PUT"));
     plan.changes["copy_to"] = "/mnt/offsite";
     CHECK_THAT(describe_monthly_copies(plan), Contains("upload") && !Contains("requests"));
+
+    plan.changes["retention.keep_within"] = "15min";
+    CHECK(describe_unthinned_backups(plan).empty());
+    plan.kept["copy_to.retention.keep_within"] = "7d";
+    CHECK_THAT(describe_unthinned_backups(plan), Contains("keeps 60480"));
 }
 
 }  // namespace setup_plan_cases

@@ -1,6 +1,7 @@
 # The ordinary broker (site.hpp): what users get from the README's commands. Each kind of accident is a suite.
-add_library(ordinary_site STATIC application.cpp history.cpp ledger.cpp nodes.cpp services.cpp site.cpp ../s3/stand_in.cpp)
+add_library(ordinary_site STATIC application.cpp history.cpp ledger.cpp nodes.cpp services.cpp shared_site.cpp site.cpp ../s3/stand_in.cpp)
 target_link_libraries(ordinary_site PUBLIC test_tools)
+set_source_files_properties(shared_site.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 add_hot_backup_test(ordinary.ledger LABEL unit SOURCES ledger_test.cpp ledger.cpp)
 
@@ -28,3 +29,9 @@ add_hot_backup_test(ordinary.undo_table LABEL integration TIMEOUT 3600 SOURCES h
 
 add_hot_backup_test(ordinary.total_loss LABEL integration TIMEOUT 3600 SOURCES copy_snapshot.cpp replacement.cpp total_loss_test.cpp)
 set_property(TEST ordinary.undo_cluster ordinary.total_loss APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_CLUSTER=1)
+# These count backups, or need a long time between two.
+set_property(TEST ordinary.undo.4.3 ordinary.undo_cluster ordinary.undo_table ordinary.total_loss APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_HOURLY=1)
+
+add_hot_backup_test(ordinary.continuous LABEL integration TIMEOUT 3600 SOURCES continuous_test.cpp)
+add_hot_backup_test(ordinary.continuous_cluster LABEL integration TIMEOUT 3600 WITHOUT other_turn SOURCES continuous_test.cpp undo_test.cpp)
+set_property(TEST ordinary.continuous_cluster APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_CLUSTER=1)

@@ -66,36 +66,49 @@ Nodes::Nodes(std::size_t count, Copies copies) : cluster_(count, node_options(co
     }
 }
 
-void Nodes::protect() {
+void Nodes::protect(Schedule schedule) {
+    const std::string option = schedule == Schedule::continuous ? " --continuous" : "";
     if (bucket_) {
-        protect_with_bucket();
+        protect_with_bucket(option);
     } else {
-        protect_with_directory();
+        protect_with_directory(option);
     }
 }
 
-void Nodes::protect_with_bucket() {
+void Nodes::run_setup(const std::string& command) {
+    const auto result = run_in_shell(at(0), command);
+    require_success(command, result);
+    std::istringstream output(result.output);
+    for (std::string line; std::getline(output, line);) {
+        if (line.find("restore latest --everything") != std::string::npos) {
+            recovery_command_ = line;
+        }
+    }
+}
+
+void Nodes::protect_with_bucket(const std::string& option) {
     using harness::S3Server;
     harness::write_file(at(0).directory() / "credentials",
                         std::string("[default]\naws_access_key_id = ") + S3Server::access_key +
                             "\naws_secret_access_key = " + S3Server::secret_key + '\n');
-    const auto setup = std::string("setup --copy-to s3://") + S3Server::bucket +
+    const auto setup = std::string("rabbitmq-hot-backup setup --copy-to s3://") + S3Server::bucket +
                        "/copies --endpoint " + bucket_->endpoint() + " --ca-file " +
                        bucket_->ca_file().string() +
                        " --credentials-file credentials --key-file hot-backup.key --generate-key"
                        " --transient";
-    require_success(setup, type_command(at(0), setup));
+    run_setup(setup + option);
 }
 
-void Nodes::protect_with_directory() {
-    const auto blocks = tools::commands_below("../README.md", "Protect a broker",
-                                              {{"sudo ", ""}, {"/mnt/offsite", offsite_.path}});
+void Nodes::protect_with_directory(const std::string& option) {
+    const auto blocks = tools::commands_below(
+        "../README.md", "Protect a broker",
+        {{"sudo ", ""}, {"/mnt/offsite", offsite_.path}, {" --continuous", option}});
     if (blocks.empty()) {
         throw Error(ErrorCode::failed, "README.md has no commands below \"Protect a broker\"");
     }
     for (const auto& block : blocks) {
         for (const auto& command : block) {
-            require_success(command, run_in_shell(at(0), command));
+            run_setup(command);
         }
     }
 }

@@ -23,6 +23,8 @@ std::vector<nlohmann::json> lines_of_command(const harness::Broker& node,
 
 // The README's two forms of setup.
 enum class Copies { in_directory, in_encrypted_bucket };
+// `hourly`: without the README's --continuous.
+enum class Schedule { continuous, hourly };
 
 class Nodes {
 public:
@@ -33,8 +35,12 @@ public:
     // The README's /mnt/offsite.
     const std::filesystem::path& offsite() const { return offsite_.path; }
 
+    const harness::S3Server& bucket() const { return bucket_.value(); }
+
     // Runs the commands of the README's section "Protect a broker".
-    void protect();
+    void protect(Schedule schedule);
+    // The one that setup has printed.
+    const std::string& recovery_command() const { return recovery_command_; }
     // Starts a stopped node, and waits until it has joined the others.
     void start(harness::Broker& node);
     // Rolls over each write-ahead log, as RabbitMQ does after 512 MB, and waits until it is gone.
@@ -43,12 +49,14 @@ public:
     void move_leaders();
 
 private:
-    void protect_with_directory();
-    void protect_with_bucket();
+    void protect_with_directory(const std::string& option);
+    void protect_with_bucket(const std::string& option);
+    void run_setup(const std::string& command);
 
     schedule_tests::OtherDiskIfPossible offsite_;
     std::optional<harness::S3Server> bucket_;
     harness::Cluster cluster_;
+    std::string recovery_command_;
 };
 
 }  // namespace ordinary

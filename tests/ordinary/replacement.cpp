@@ -79,7 +79,7 @@ Fingerprints read_to_end(const harness::Broker& broker, const std::string& vhost
 
 }  // namespace
 
-Replacement::Replacement(Site& site) : site_(site) {
+Replacement::Replacement(Site& site, Recipe recipe) : site_(site), recipe_(recipe) {
     for (std::size_t number = 0; number < site.nodes().size(); ++number) {
         const auto& node = site.nodes().at(number);
         for (const auto* application : site.applications()) {
@@ -88,6 +88,27 @@ Replacement::Replacement(Site& site) : site_(site) {
             }
         }
     }
+}
+
+std::size_t Replacement::check_recovery(const std::string& copy, const Holdings& expected,
+                                        const Holdings& unprocessed) {
+    const auto& restored = recover_from(copy);
+    std::size_t compared = 0;
+    for (const auto& [queue, messages] : expected) {
+        std::vector<std::size_t> lost_or_duplicated;
+        for (const auto& message : messages) {
+            if (!unprocessed.at(queue).contains(message)) {
+                continue;
+            }
+            ++compared;
+            if (restored.at(queue).count(message) != 1) {
+                lost_or_duplicated.push_back(message.first);
+            }
+        }
+        INFO(queue << '\n' << site_.history().of(queue));
+        CHECK(lost_or_duplicated == std::vector<std::size_t>());
+    }
+    return compared;
 }
 
 const Holdings& Replacement::recover_from(const std::string& copy) {
@@ -109,6 +130,11 @@ const Holdings& Replacement::recover_from(const std::string& copy) {
 }
 
 std::string Replacement::recipe(const std::string& copy) const {
+    if (recipe_ == Recipe::of_setup) {
+        auto command = site_.nodes().recovery_command();
+        const std::string original = site_.nodes().offsite() / "copies";
+        return command.replace(command.find(original), original.size(), copy) + " --json";
+    }
     const tools::Names names{{" --key-file backup.key", ""},
                              {" --with /mnt/b --with /mnt/c", ""},
                              {"/mnt/a", copy},

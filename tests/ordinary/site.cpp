@@ -1,9 +1,6 @@
 #include "tests/ordinary/site.hpp"
 
 #include "tests/harness/administration.hpp"
-#include "tests/harness/rotation.hpp"
-#include "tests/harness/skip.hpp"
-#include "tests/harness/soak.hpp"
 
 #include <array>
 #include <thread>
@@ -29,7 +26,7 @@ std::vector<Profile> profiles_of_a_vhost() {
     };
 }
 
-Site::Site(std::size_t nodes, Copies copies) : nodes_(nodes, copies) {
+Site::Site(const SiteOptions& options) : nodes_(options.nodes, options.copies) {
     harness::add_vhost(nodes_.at(0), "shop");
     for (const auto* vhost : {"/", "shop"}) {
         for (auto& profile : profiles_of_a_vhost()) {
@@ -38,9 +35,10 @@ Site::Site(std::size_t nodes, Copies copies) : nodes_(nodes, copies) {
         }
     }
     services_.connect(any_node());
-    traffic_ = std::async(std::launch::async, [this] { run_traffic(); });
+    traffic_ =
+        std::async(std::launch::async, &Site::run_traffic, this, options.publishing_interval);
     try {
-        nodes_.protect();
+        nodes_.protect(options.schedule);
     } catch (...) {
         is_closing_ = true;
         throw;
@@ -101,11 +99,9 @@ std::string Site::audit() {
     return discrepancies;
 }
 
-void Site::run_traffic() {
-    // Both are well below the second after which an idle classic queue hibernates.
-    const std::chrono::milliseconds publishing_interval{harness::is_soak() ? 200 : 400};
+void Site::run_traffic(std::chrono::milliseconds interval) {
     while (!is_closing_) {
-        std::this_thread::sleep_for(publishing_interval);
+        std::this_thread::sleep_for(interval);
         services_.tick();
         const std::lock_guard lock(list_mutex_);
         std::ranges::for_each(applications_, &Application::tick);
@@ -201,23 +197,6 @@ void Site::bring_up(harness::Broker& node) {
         application.connect(any_node());
     }
     services_.connect(any_node());
-}
-
-Site& shared_site() {
-    if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
-        harness::skip("the undo log needs RabbitMQ 3.13 or later");
-    }
-    const bool has_bucket = hot_backup::environment_value("HOT_BACKUP_TEST_BUCKET").has_value();
-    if (has_bucket) {
-        harness::S3Server::skip_unless_installed(harness::S3Product::minio);
-    }
-    static Site site(hot_backup::environment_value("HOT_BACKUP_TEST_CLUSTER") ? 3 : 1,
-                     has_bucket ? Copies::in_encrypted_bucket : Copies::in_directory);
-    return site;
-}
-
-const char* in_turn(std::size_t index, std::size_t period) {
-    return harness::has_turn(index, period) ? "" : "[other_turn]";
 }
 
 }  // namespace ordinary

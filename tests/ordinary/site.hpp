@@ -28,9 +28,17 @@ enum class Routine {
     restart,        // a clean one, of one node
 };
 
+struct SiteOptions {
+    std::size_t nodes = 1;
+    Copies copies = Copies::in_directory;
+    Schedule schedule = Schedule::continuous;
+    // Between two messages of each queue. An idle classic queue would hibernate after a second.
+    std::chrono::milliseconds publishing_interval{400};
+};
+
 class Site {
 public:
-    Site(std::size_t nodes, Copies copies);
+    explicit Site(const SiteOptions& options);
     Site(const Site&) = delete;
     Site& operator=(const Site&) = delete;
     ~Site() { is_closing_ = true; }
@@ -63,7 +71,7 @@ public:
     std::string audit();
 
 private:
-    void run_traffic();
+    void run_traffic(std::chrono::milliseconds interval);
     void rethrow_traffic_failure() const;
     void vary_some();
     void surge_one(bool is_quorum);
@@ -81,7 +89,8 @@ private:
 };
 
 // The site that a suite's cases share: three nodes with HOT_BACKUP_TEST_CLUSTER, otherwise one.
-// With HOT_BACKUP_TEST_BUCKET it has an encrypted bucket. Skips the case before RabbitMQ 3.13.
+// With HOT_BACKUP_TEST_BUCKET it has an encrypted bucket, and with HOT_BACKUP_TEST_HOURLY that
+// schedule. Skips the case before RabbitMQ 3.13.
 Site& shared_site();
 
 // The tags of a case that the suites with `WITHOUT other_turn` run in one turn of `period`.

@@ -21,13 +21,8 @@ using harness::Broker;
 using hot_backup::Timestamp;
 using nlohmann::json;
 using schedule_tests::Codes;
+using schedule_tests::stated_time;
 namespace fs = std::filesystem;
-
-Timestamp stated_time(const json& verdict) {
-    CAPTURE(verdict);
-    REQUIRE(verdict.at("last_copy").is_object());
-    return hot_backup::parse_timestamp(verdict["last_copy"]["time"].get<std::string>()).value();
-}
 
 // Without the ages, which change between two requests.
 json essence_of(const json& verdict) {
@@ -136,7 +131,7 @@ protected:
     }
 
     Site& site = shared_site();
-    Replacement replacement{site};
+    Replacement replacement{site, Recipe::of_manual};
     std::size_t moments_per_round = 1;
     std::size_t moments = 0;
     std::size_t incomplete_moments = 0;  // at which the newest backup lacked a part
@@ -172,18 +167,10 @@ private:
         }
     }
 
-    Holdings holdings(Fingerprints (Application::*messages)()) {
-        Holdings all{{"//events", site.services().unread_events()}};
-        for (auto* application : site.applications()) {
-            all[application->address()] = (application->*messages)();
-        }
-        return all;
-    }
-
     // Returns the verdict after the round, which is also its last moment.
     json round(int exit_code) {
         site.live_through({});
-        const auto settled = holdings(&Application::settled_backlog);
+        const auto settled = holdings_of(site, &Application::settled_backlog);
         ledgers_[hot_backup::now()] = settled;
 
         auto running = std::async(std::launch::async, type_command, std::cref(site.any_node()),
@@ -234,7 +221,7 @@ private:
     Moment take_moment(const json& verdict) {
         const auto snapshot = site.nodes().offsite() / ("moment-" + std::to_string(++moments));
         take_snapshot(copy_, snapshot);
-        return {verdict, snapshot, holdings(&Application::outstanding)};
+        return {verdict, snapshot, holdings_of(site, &Application::outstanding)};
     }
 
     void recover(const Moment& moment) {
@@ -243,21 +230,8 @@ private:
         newest_stated_ = std::max(newest_stated_, stated_time(moment.verdict));
         const auto later = ledgers_.upper_bound(newest_stated_);
         REQUIRE(later != ledgers_.begin());
-        const auto& restored = replacement.recover_from(moment.snapshot);
-        for (const auto& [queue, messages] : std::prev(later)->second) {
-            std::vector<std::size_t> lost_or_duplicated;
-            for (const auto& message : messages) {
-                if (!moment.unprocessed.at(queue).contains(message)) {
-                    continue;
-                }
-                ++compared_messages;
-                if (restored.at(queue).count(message) != 1) {
-                    lost_or_duplicated.push_back(message.first);
-                }
-            }
-            INFO(queue << '\n' << site.history().of(queue));
-            CHECK(lost_or_duplicated == std::vector<std::size_t>());
-        }
+        compared_messages += replacement.check_recovery(moment.snapshot, std::prev(later)->second,
+                                                        moment.unprocessed);
         const auto listed =
             lines_of_command(site.any_node(), "list -r " + moment.snapshot.string(), "summary");
         if (listed.back().contains("absent_parts")) {

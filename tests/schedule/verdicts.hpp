@@ -1,6 +1,7 @@
 // The verdict on a node, as the page and `check` give it.
 #pragma once
 
+#include "sidecar/base/timestamp.hpp"
 #include "tests/harness/broker.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/rabbitmq.hpp"
@@ -22,6 +23,12 @@ inline harness::CliResult run_on(const harness::Broker& broker, std::vector<std:
 inline nlohmann::json page_of(const harness::Broker& broker) {
     const auto text = broker.eval("rabbit_json:encode(rabbit_hot_backup_protection:report()).");
     return nlohmann::json::parse(text.as<erlang::Binary>()->bytes);
+}
+
+// Up to when the off-site copy has the broker's data. Throws if the verdict names no copy.
+inline hot_backup::Timestamp stated_time(const nlohmann::json& verdict) {
+    const std::string time = verdict.at("last_copy").at("time");
+    return hot_backup::parse_timestamp(time).value();
 }
 
 inline Codes codes_in(const nlohmann::json& problems) {

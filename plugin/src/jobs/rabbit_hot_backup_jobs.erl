@@ -456,7 +456,7 @@ digested(#{kind := drill, state := done} = Job, Jobs) ->
         true -> tell_repeated(drill, ["scheduled ", describe(Job), " completed"], Jobs);
         false -> Jobs
     end;
-digested(#{state := failed}, #jobs{digest = Digest} = Jobs) ->
+digested(#{kind := Kind, state := failed}, #jobs{digest = Digest} = Jobs) when Kind =/= copy ->
     Jobs#jobs{digest = rabbit_hot_backup_log_throttle:forget(backup, Digest)};
 digested(_, Jobs) ->
     Jobs.

@@ -194,10 +194,14 @@ start_due_upkeep(State) ->
     State.
 
 -spec upkeep_ended(result(), #state{}) -> #state{}.
-upkeep_ended(ok, State) ->
-    State#state{upkeep_result = ok, upkeep_at = now_ms() + ?UPKEEP_INTERVAL};
-upkeep_ended(Failure, State) ->
-    State#state{upkeep_result = Failure, upkeep_at = now_ms() + ?UPKEEP_RETRY}.
+upkeep_ended(Result, State) ->
+    Interval = case Result of
+                   ok -> ?UPKEEP_INTERVAL;
+                   {error, _} -> ?UPKEEP_RETRY
+               end,
+    %% Tests shorten it.
+    Wait = application:get_env(rabbitmq_hot_backup, copy_upkeep_interval, Interval),
+    State#state{upkeep_result = Result, upkeep_at = now_ms() + Wait}.
 
 -spec answer(result(), #state{}) -> #state{}.
 answer(Result, #state{waiting = Waiting} = State) ->

@@ -22,6 +22,9 @@ std::vector<std::string> setup_notes(const SetupPlan& plan, const NodeDataSize& 
     if (auto copies = describe_monthly_copies(plan); !copies.empty()) {
         notes.insert(notes.begin() + 1, std::move(copies));
     }
+    if (auto excess = describe_unthinned_backups(plan); !excess.empty()) {
+        notes.push_back(std::move(excess));
+    }
     if (!has("retention.keep_within")) {
         notes.emplace_back(
             "The existing retention may delete the backup that an undo needs. To keep it, run "

@@ -1,0 +1,248 @@
+// The copies of a frequent schedule: they append, skip what is unchanged, and survive whatever
+// happens to the destination. One round a second stands for one in ten.
+#include "tests/harness/amqp_client.hpp"
+#include "tests/harness/live_queues.hpp"
+#include "tests/harness/plugin_settings.hpp"
+#include "tests/harness/s3_server.hpp"
+#include "tests/schedule/runs.hpp"
+#include "tests/schedule/verdicts.hpp"
+#include "tests/schedule/webhook.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <sstream>
+
+namespace frequent_copy_cases {
+namespace {
+
+using namespace harness;
+using namespace schedule_tests;
+using namespace std::chrono_literals;
+using hot_backup::now;
+namespace fs = std::filesystem;
+
+constexpr const char* frequent =
+    "hot_backup.schedule = @every 1s\nhot_backup.undo_log = true\nhot_backup.max_pause = 10s\n";
+
+// Waits until the verdict states that the copy has all that was confirmed before the call.
+void await_current_copy(const Broker& node) {
+    const auto called = now();
+    wait_sparingly("a current copy", [&] {
+        const auto verdict = page_of(node);
+        return verdict.at("last_copy").is_object() && stated_time(verdict) > called;
+    });
+}
+
+void publish_and_copy(const Broker& node, const std::string& queue, int rounds) {
+    AmqpClient client(node.amqp_port());
+    client.declare_queue(queue);
+    for (int round = 0; round < rounds; ++round) {
+        client.publish("", queue, std::string(5000, static_cast<char>('a' + round)));
+        await_current_copy(node);
+    }
+}
+
+void await_idle_copier(const Broker& node) {
+    wait_for("the copier",
+             [&] { return node.eval("rabbit_hot_backup_copies:is_busy().").is_atom("false"); });
+}
+
+std::set<fs::path> files_in(const fs::path& directory) {
+    std::set<fs::path> files;
+    for (const auto& entry : fs::directory_iterator(directory)) {
+        if (entry.path().extension() == ".manifest" || entry.path().extension() == ".pack") {
+            files.insert(entry.path());
+        }
+    }
+    return files;
+}
+
+struct Site {
+    TempDir files;
+    fs::path copies = files / "copies";
+    Broker node{{.configuration = frequent + ("hot_backup.copy_to = " + copies.string()) + '\n'}};
+};
+
+// Each case begins after the first upkeep, with a chain of appends.
+struct Frequent {
+    Frequent() {
+        publish_and_copy(node, "first", 2);
+        await_idle_copier(node);
+    }
+    Frequent(const Frequent&) = delete;
+    Frequent& operator=(const Frequent&) = delete;
+    ~Frequent() { set(node, "executable", '"' + cli_path().string() + '"'); }
+
+    static Site& site() {
+        static Site shared;
+        return shared;
+    }
+
+    std::string jobs_of_copy() const {
+        return erlang::to_string(
+            node.eval("[Id || #{kind := copy, id := Id} <- rabbit_hot_backup:history()]."), 4000);
+    }
+    std::string lines_of_plugin() const {
+        std::istringstream log(node.log());
+        std::string lines;
+        for (std::string line; std::getline(log, line);) {
+            lines += line.find("Hot backup:") == std::string::npos ? "" : line + '\n';
+        }
+        return lines;
+    }
+    std::set<fs::path> copied() const { return files_in(copies / "manifests"); }
+    bool is_newest_intact() const {
+        return run_cli({"verify", "latest", "-r", copies}).exit_code == 0;
+    }
+    bool has_problem(const char* code) const {
+        return codes_in(page_of(node).at("problems")).contains(code);
+    }
+    // The script runs before each of the node's programs.
+    void intercept(const std::string& script) const {
+        const auto path = site().files / "program";
+        write_hook(path, script + "\nexec '" + cli_path().string() + "' \"$@\"");
+        set(node, "executable", '"' + path.string() + '"');
+    }
+
+    Broker& node = site().node;
+    const fs::path& copies = site().copies;
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(Frequent, "healthy rounds add no job, log line or repeated notification") {
+    const Webhook webhook;
+    set(node, "notify_on", "always");
+    set(node, "notify_url", '"' + webhook.origin() + "/\"");
+    const auto jobs = jobs_of_copy();
+    const auto logged = lines_of_plugin();
+    const auto before = copied().size();
+    const auto began = now();
+    publish_and_copy(node, "healthy", 6);
+    set(node, "notify_url", "none");
+
+    CHECK(copied().size() >= before + 6);
+    CHECK(is_newest_intact());
+    CHECK(jobs_of_copy() == jobs);
+    CHECK(lines_of_plugin() == logged);
+    CHECK(std::cmp_less_equal(webhook.received().size(), 1 + (now() - began) / 55s));
+}
+
+TEST_CASE_METHOD(Frequent, "an unchanged broker is not copied, and its next purge can be undone") {
+    publish_and_copy(node, "idle", 3);
+    // The queues may still write their files, and every fifth minute has a copy.
+    wait_for("three rounds without a copy", [&] {
+        const auto before = copied();
+        for (int round = 0; round < 3; ++round) {
+            await_current_copy(node);
+        }
+        return copied() == before;
+    });
+    CHECK_FALSE(has_problem("copy_overdue"));
+
+    AmqpClient(node.amqp_port()).purge_queue("idle");
+    await_current_copy(node);
+    const auto undone = run_on(node, {"undo", "idle", "--no-backup", "-r", copies});
+    CAPTURE(undone.output);
+    CHECK(undone.exit_code == 0);
+    await_depth(node, "idle", 3);
+}
+
+TEST_CASE_METHOD(Frequent, "after an outage the newest backup is copied first, and then the rest") {
+    const auto away = site().files / "away";
+    fs::rename(copies, away);
+    AmqpClient client(node.amqp_port());
+    client.publish("", "first", "at the start of the outage");
+    wait_sparingly("the warning", [&] { return has_problem("copy_failing"); });
+    const auto newest_before = files_in(away / "manifests").rbegin()->filename();
+    for (const auto first = backups(node.repository()).size();
+         backups(node.repository()).size() < first + 4;) {
+        client.publish("", "first", "during the outage");
+    }
+    CHECK(page_of(node).at("last_copy").is_null());
+    fs::rename(away, copies);
+    wait_sparingly("the end of the warning", [&] { return !has_problem("copy_failing"); });
+    await_idle_copier(node);
+
+    std::vector<fs::path> missed;
+    std::ranges::copy_if(copied(), std::back_inserter(missed),
+                         [&](const fs::path& file) { return file.filename() > newest_before; });
+    const auto first_copied = std::ranges::min_element(
+        missed, {}, [](const fs::path& file) { return fs::last_write_time(file); });
+    CHECK(first_copied - missed.begin() >= 3);
+}
+
+TEST_CASE_METHOD(Frequent, "a copy that another program has deleted is not built upon") {
+    set_hot_backup(node, "schedule", "@every 30s");
+    await_idle_copier(node);
+    for (const auto& manifest : copied()) {
+        REQUIRE(run_cli({"delete", manifest.stem(), "-r", copies, "--yes", "--retry-lock=60"})
+                    .exit_code == 0);
+    }
+    set_hot_backup(node, "schedule", "@every 1s");
+    publish_and_copy(node, "first", 1);
+    CHECK(is_newest_intact());
+}
+
+TEST_CASE_METHOD(Frequent, "the upkeep notices packs that were deleted, and repairs them") {
+    set(node, "copy_upkeep_interval", "3000");
+    REQUIRE(run_now(node) == "done");
+    publish_and_copy(node, "damaged", 2);
+    await_idle_copier(node);
+    for (const auto& pack : files_in(copies / "packs")) {
+        fs::remove(pack);
+    }
+    // This test must not verify, because the record of the damage would tell the node.
+    const auto is_restorable = [&] {
+        const auto snapshot = site().files / "snapshot";
+        fs::remove_all(snapshot);
+        std::error_code is_changing;
+        fs::copy(copies, snapshot, fs::copy_options::recursive, is_changing);
+        return !is_changing && run_cli({"verify", "latest", "-r", snapshot}).exit_code == 0;
+    };
+    AmqpClient client(node.amqp_port());
+    wait_sparingly("the repair", [&] {
+        client.publish("", "first", "meanwhile");
+        return is_restorable();
+    });
+    wait_sparingly("the end of the warning", [&] { return !has_problem("copy_failing"); });
+    node.eval("application:unset_env(rabbitmq_hot_backup, copy_upkeep_interval).");
+}
+
+TEST_CASE_METHOD(Frequent, "a slow link stretches the interval") {
+    intercept("[ \"$1\" != append-copies ] || sleep 4");
+    publish_and_copy(node, "slow", 2);
+    const auto before = backups(node.repository()).size();
+    const auto began = now();
+    AmqpClient client(node.amqp_port());
+    while (now() < began + 12s) {
+        client.publish("", "slow", "more");
+    }
+    CHECK(backups(node.repository()).size() - before <= 7);
+    CHECK_FALSE(has_problem("backup_failing"));
+}
+
+TEST_CASE("appended copies get the bucket's object lock") {
+    S3Server::skip_unless_installed(S3Product::minio);
+    const S3Server server(S3Product::minio);
+    server.administer({"mb", "--with-lock", "store/locked"});
+    const Broker node(
+        {.configuration =
+             frequent +
+             std::string("hot_backup.copy_to = s3://locked/r\nhot_backup.copy_to.s3.lock = 1d\n"),
+         .environment = server.environment()});
+    publish_and_copy(node, "orders", 4);
+    set_hot_backup(node, "schedule", "none");
+    await_idle_copier(node);
+
+    const auto newest = run_cli({"verify", "latest", "-r", "s3://locked/r", "--json"},
+                                {.environment = server.environment()});
+    CHECK(newest.exit_code == 0);
+    for (const std::string directory : {"manifests", "packs"}) {
+        const auto locks = server.administer(
+            {"retention", "info", "--recursive", "store/locked/r/" + directory + "/2"});
+        CHECK_THAT(locks, Catch::Contains("COMPLIANCE") && !Catch::Contains("NO RETENTION"));
+    }
+}
+
+}  // namespace frequent_copy_cases
