@@ -32,8 +32,7 @@ a_frequent_schedule_has_other_defaults() ->
     ?assertMatch({[{keep_last, 3}], _, _, _}, Look("@every 10s", [{keep_last, 3}])),
     ?assertEqual([0, 3000, 60000],
                  [rabbit_hot_backup_upkeep:rest_after_backup(Ms) || Ms <- [900, 2000, 90000]]),
-    ?assertEqual([25000, 60000],
-                 [rabbit_hot_backup_upkeep:spacing_for_copies(Ms) || Ms <- [25000, 90000]]),
+    ?assertEqual(60000, rabbit_hot_backup_upkeep:patience_with_copies()),
     ?assertMatch({[], _, _, _}, Look("@every 10s", [])),
     ?assertEqual(["--new"], rabbit_hot_backup_settings:verify_new_options(<<"s3://bucket">>)),
     ?assertEqual({[], 0, ["--new"], [0, 0]}, Look(none, [])).

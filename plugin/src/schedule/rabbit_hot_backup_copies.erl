@@ -1,6 +1,6 @@
 %% Copies backups to the destination that the setting `copy_to` names, and applies retention there.
 %%
-%% Requests are asynchronous, so that a hung network cannot block the next backup. One copy runs at
+%% Requests are asynchronous, so that a hung network cannot stop the backups. One copy runs at
 %% a time. Requests that arrive meanwhile are coalesced into one further run, because a run copies
 %% every backup that has not been copied yet.
 %%

@@ -7,8 +7,8 @@
 %% was down is made once, when the node has booted.
 %%
 %% A frequent schedule, one below a minute, differs: a backup that is due begins as soon as the one
-%% before it has ended and has had its rest (rabbit_hot_backup_upkeep). Only each whole minute of a
-%% run counts as a failure.
+%% before it has been copied and has had its rest (rabbit_hot_backup_upkeep). Only each whole minute
+%% of a run counts as a failure.
 %%
 %% A round that was due and has failed may be retried (rabbit_hot_backup_retry).
 %%
@@ -76,9 +76,9 @@
                 %% backup that runs is reported as too slow.
                 upkeep_at = now_ms() :: integer(),
                 too_slow_at = now_ms() :: integer(),
-                %% When the last round began, and until when a frequent schedule rests.
-                began_at = now_ms() :: integer(),
+                %% A frequent schedule rests after a long backup, and waits for a round's copies.
                 rested_at = now_ms() :: integer(),
+                awaited = none :: {rabbit_hot_backup_rounds:id(), Until :: integer()} | none,
                 %% When a half-full spool starts a backup.
                 spool_due_at = none :: integer() | none,
                 %% No backup starts for a log's gap before this time.
@@ -234,8 +234,6 @@ handle_info({sharing, Coordinator, IsShared}, State) ->
     {noreply, State#state{sharing = {Coordinator, IsShared}}};
 handle_info({upkeep, Milliseconds}, State) ->
     {noreply, State#state{upkeep_at = now_ms() + rabbit_hot_backup_upkeep:rest(Milliseconds)}};
-handle_info({copied_in, Milliseconds}, #state{began_at = Began} = State) ->
-    {noreply, rest_until(Began + rabbit_hot_backup_upkeep:spacing_for_copies(Milliseconds), State)};
 handle_info({job_ended, Job}, #state{unverified = Unverified} = State) ->
     Known = with_part(to_follow(Job), rest_after(Job, State)),
     {noreply, follow(verify(Known#state{unverified = Unverified ++ to_verify(Job)}))};
@@ -339,7 +337,7 @@ look(Kind, {Schedule, Plan}, Now, #state{plans = Plans, runs = Runs} = State) ->
     {What, Next} = rabbit_hot_backup_plan:look(Now, Plan),
     Planned = State#state{plans = Plans#{Kind := {Schedule, Next}}},
     IsFrequent = Kind =:= backup andalso rabbit_hot_backup_settings:is_frequent(),
-    IsResting = IsFrequent andalso now_ms() < State#state.rested_at,
+    IsResting = IsFrequent andalso is_resting(State),
     case {What, Runs} of
         {wait, _} ->
             Planned;
@@ -356,13 +354,14 @@ look(Kind, {Schedule, Plan}, Now, #state{plans = Plans, runs = Runs} = State) ->
 
 -spec rest_after(rabbit_hot_backup_jobs:job(), #state{}) -> #state{}.
 rest_after(#{kind := backup, state := done, started := Started, finished := Finished}, State) ->
-    rest_until(now_ms() + rabbit_hot_backup_upkeep:rest_after_backup(Finished - Started), State);
+    Rest = rabbit_hot_backup_upkeep:rest_after_backup(Finished - Started),
+    State#state{rested_at = now_ms() + Rest};
 rest_after(_, State) ->
     State.
 
--spec rest_until(integer(), #state{}) -> #state{}.
-rest_until(Time, #state{rested_at = Rested} = State) ->
-    State#state{rested_at = max(Time, Rested)}.
+-spec is_resting(#state{}) -> boolean().
+is_resting(#state{rested_at = Rested, awaited = none}) -> now_ms() < Rested;
+is_resting(#state{rested_at = Rested, awaited = {_, Until}}) -> now_ms() < max(Rested, Until).
 
 -spec overdue(#state{}) -> #state{}.
 %% The plan stays as it is, so the backup stays due.
@@ -410,7 +409,6 @@ start(Kind, Order, #state{runs = Runs, backlog = Backlog, sharing = Sharing} = S
         backup ->
             Id = rabbit_hot_backup_rounds:new_id(),
             Started#state{too_slow_at = now_ms() + ?TOO_SLOW,
-                          began_at = now_ms(),
                           members = [],
                           offer = none,
                           retry = watch(Order, Id, State#state.retry),
@@ -461,24 +459,24 @@ steps_ended(backup, Steps, #state{round_ids = #{backup := Id}, members = Members
 -spec conclude(rabbit_hot_backup_rounds:id(), rabbit_hot_backup_rounds:result(), [node()],
                #state{}) -> #state{}.
 conclude(Id, #{backup := Backup} = Steps, Members, #state{rounds = Rounds} = State) ->
-    Schedule = self(),
-    Wait = fun() ->
-                   Began = now_ms(),
-                   Failures = rabbit_hot_backup_round_end:await(Steps, Members, ?MODULE),
-                   _ = [Schedule ! {copied_in, now_ms() - Began} || Failures =:= []],
-                   Failures
-           end,
-    State#state{rounds = rabbit_hot_backup_rounds:conclude(Id, Backup, Wait, Rounds)}.
+    Wait = fun() -> rabbit_hot_backup_round_end:await(Steps, Members, ?MODULE) end,
+    State#state{rounds = rabbit_hot_backup_rounds:conclude(Id, Backup, Wait, Rounds),
+                awaited = {Id, now_ms() + rabbit_hot_backup_upkeep:patience_with_copies()}}.
 
 -spec waiter_ended(pid(), Reason :: term(), #state{}) -> #state{}.
 waiter_ended(Pid, Reason, #state{rounds = Rounds, notices = Notices} = State) ->
     case rabbit_hot_backup_rounds:waiter_ended(Pid, Reason, Rounds) of
         {Id, Result, Closed} ->
             Decision = rabbit_hot_backup_round_notices:round_ended(Id, Result, Notices),
-            plan_retry(Id, Result, notify(Decision, Result, State#state{rounds = Closed}));
+            Ended = stop_awaiting(Id, State#state{rounds = Closed}),
+            plan_retry(Id, Result, notify(Decision, Result, Ended));
         unknown ->
             State
     end.
+
+-spec stop_awaiting(rabbit_hot_backup_rounds:id(), #state{}) -> #state{}.
+stop_awaiting(Id, #state{awaited = {Id, _}} = State) -> State#state{awaited = none};
+stop_awaiting(_, State) -> State.
 
 -spec notify({notify | quiet, rabbit_hot_backup_round_notices:notices()},
              rabbit_hot_backup_rounds:result(), #state{}) -> #state{}.

@@ -5,7 +5,7 @@
 %% a minute when it is not.
 -module(rabbit_hot_backup_upkeep).
 
--export([rest/1, rest_after_backup/1, spacing_for_copies/1]).
+-export([rest/1, rest_after_backup/1, patience_with_copies/0]).
 
 -define(REST_PER_WORK, 50).
 -define(LONGEST_REST, 60000).
@@ -23,10 +23,10 @@ rest(Worked) ->
 rest_after_backup(Worked) ->
     if_frequent(max(0, Worked - ?BRIEF_BACKUP) * ?REST_PER_BACKUP).
 
--spec spacing_for_copies(Waited :: non_neg_integer()) -> Milliseconds :: non_neg_integer().
-%% The least time between two rounds, if the copies of the last one took this long.
-spacing_for_copies(Waited) ->
-    if_frequent(Waited).
+-spec patience_with_copies() -> Milliseconds :: non_neg_integer().
+%% How long the next backup waits for the copies of the last one.
+patience_with_copies() ->
+    if_frequent(?LONGEST_REST).
 
 -spec if_frequent(Milliseconds :: non_neg_integer()) -> non_neg_integer().
 if_frequent(Milliseconds) ->
