@@ -184,13 +184,19 @@ TEST_CASE_METHOD(Frequent, "a copy that another program has deleted is not built
     CHECK(is_newest_intact());
 }
 
-TEST_CASE_METHOD(Frequent, "the upkeep notices packs that were deleted, and repairs them") {
-    set(node, "copy_upkeep_interval", "3000");
+TEST_CASE_METHOD(Frequent, "the upkeep repairs packs that were deleted or corrupted") {
+    set(node, "copy_upkeep_interval", "5000");
     REQUIRE(run_now(node) == "done");
-    publish_and_copy(node, "damaged", 2);
-    await_idle_copier(node);
+    const auto newest_before = copied().rbegin()->filename();
+    publish_and_copy(node, "damaged", 1);
+    const bool is_deleted = GENERATE(true, false);
+    CAPTURE(is_deleted);
     for (const auto& pack : files_in(copies / "packs")) {
-        fs::remove(pack);
+        if (is_deleted) {
+            fs::remove(pack);
+        } else if (pack.filename() > newest_before) {
+            write_file(pack, std::string(fs::file_size(pack), 'x'));
+        }
     }
     // This test must not verify, because the record of the damage would tell the node.
     const auto is_restorable = [&] {
@@ -198,7 +204,8 @@ TEST_CASE_METHOD(Frequent, "the upkeep notices packs that were deleted, and repa
         fs::remove_all(snapshot);
         std::error_code is_changing;
         fs::copy(copies, snapshot, fs::copy_options::recursive, is_changing);
-        return !is_changing && run_cli({"verify", "latest", "-r", snapshot}).exit_code == 0;
+        return !is_changing &&
+               run_cli({"verify", is_deleted ? "--all" : "latest", "-r", snapshot}).exit_code == 0;
     };
     AmqpClient client(node.amqp_port());
     wait_sparingly("the repair", [&] {

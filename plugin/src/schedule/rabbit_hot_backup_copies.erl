@@ -194,6 +194,9 @@ start_due_upkeep(State) ->
     State.
 
 -spec upkeep_ended(result(), #state{}) -> #state{}.
+upkeep_ended({error, #{code := damaged}} = Corrupt, State) ->
+    %% An append to a corrupt copy would count as current.
+    State#state{upkeep_result = Corrupt, is_upkeep_demanded = true};
 upkeep_ended(Result, State) ->
     Interval = case Result of
                    ok -> ?UPKEEP_INTERVAL;

@@ -40,6 +40,9 @@ const CopyResult& CopyRun::copy() {
     }
     backups.repair();
     try {
+        if (request_.follows_appends && request_.newer) {
+            repair_earlier_copies(backups);
+        }
         copy_each(backups, ids);
         copy_successors(backups);
     } catch (const Error&) {
@@ -75,6 +78,24 @@ void CopyRun::record_appends() {
     for (const std::string& id : request_.listed) {
         if (request_.follows_appends && ledger_.has_manifests_of(id)) {
             ledger_.record(id);
+        }
+    }
+}
+
+// An append does not notice packs that were deleted from the target.
+void CopyRun::repair_earlier_copies(BackupCopy& backups) const {
+    for (const std::string& id : request_.listed) {
+        throw_if_interrupted();
+        try {
+            if (ledger_.is_present(id) && has_copy(source_, target_, id)) {
+                backups.repair_missing(id);
+            }
+        } catch (const Error& error) {
+            // The source's retention is running, or the manifest is corrupt, which `verify`
+            // reports.
+            if (error.code() != ErrorCode::not_found && !is_damage(error)) {
+                throw;
+            }
         }
     }
 }

@@ -69,6 +69,7 @@ public:
 
 private:
     void record_appends();
+    void repair_earlier_copies(BackupCopy& backups) const;
     std::vector<std::string> choose_outstanding();
     void save_progress();
     void pin_absent(std::vector<std::string> ids);
