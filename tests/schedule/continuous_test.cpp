@@ -29,6 +29,7 @@ void await_current_copy(const Broker& node) {
     const auto called = now();
     wait_sparingly("a current copy", [&] {
         const auto verdict = page_of(node);
+        UNSCOPED_INFO(verdict.at("last_copy") << verdict.at("problems"));
         return verdict.at("last_copy").is_object() && stated_time(verdict) > called;
     });
 }
