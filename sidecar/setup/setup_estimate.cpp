@@ -97,10 +97,10 @@ std::string describe_unthinned_backups(const SetupPlan& plan) {
 std::string describe_monthly_copies(const SetupPlan& plan) {
     // For one node, as docs/benchmarks.md has them.
     constexpr std::uint64_t rounds = std::chrono::days(30) / continuous_interval;
-    constexpr std::uint64_t requests_per_round = 18;
-    constexpr std::uint64_t writes_per_round = 5;
+    const std::uint64_t requests_per_round = plan.members > 1 ? 25 : 22;
+    const std::uint64_t writes_per_round = plan.members > 1 ? 8 : 6;
     constexpr std::uint64_t idle_requests = 400'000;
-    constexpr std::uint64_t metadata_per_round = 30'000;
+    constexpr std::uint64_t metadata_per_round = 100'000;
     constexpr std::uint64_t example_rate = 10'000;
     constexpr std::uint64_t example_bytes = example_rate * 30 * 24 * 3600;
 

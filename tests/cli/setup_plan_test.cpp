@@ -147,7 +147,7 @@ TEST_CASE("setup estimates the uploads of continuous copies, and their requests 
     CHECK(describe_monthly_copies(plan).empty());
     plan.changes["schedule"] = continuous_schedule;
     CHECK_THAT(describe_monthly_copies(plan),
-               Contains("25.9 GB for each 10.0 kB/s") && Contains("3.9 million of them PUT"));
+               Contains("25.9 GB for each 10.0 kB/s") && Contains("6.2 million of them PUT"));
     plan.changes["copy_to"] = "/mnt/offsite";
     CHECK_THAT(describe_monthly_copies(plan), Contains("upload") && !Contains("requests"));
 
