@@ -276,6 +276,13 @@ std::vector<std::string> SetupPlan::configuration_lines() const {
 }
 
 void SetupPlan::withhold_retention() {
+    if (changes.contains("schedule") && changes.at("schedule") == continuous_schedule) {
+        throw Error(ErrorCode::usage,
+                    "continuous backups need their retention, which also applies to the existing "
+                    "backups in " +
+                        effects.front().location,
+                    "Add --yes to agree. Nothing was changed.");
+    }
     for (const auto& effect : effects) {
         if (effect.prefix.empty()) {
             throw Error(ErrorCode::usage,

@@ -56,7 +56,8 @@ struct SetupPlan {
     // For rabbitmq.conf. Of the stored settings they have only the names, in `required_settings`.
     std::vector<std::string> configuration_lines() const;
 
-    // Drops the rules that need consent. Error usage: an existing rule would delete backups.
+    // Drops the rules that need consent. Error usage: an existing rule would delete backups, or
+    // the new schedule is continuous.
     void withhold_retention();
 };
 

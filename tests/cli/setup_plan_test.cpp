@@ -157,4 +157,14 @@ TEST_CASE("setup estimates the uploads of continuous copies, and their requests 
     CHECK_THAT(describe_unthinned_backups(plan), Contains("keeps 60480"));
 }
 
+TEST_CASE("setup starts no continuous schedule without its retention") {
+    SetupPlan plan;
+    plan.changes = {{"schedule", continuous_schedule}, {"retention.keep_within", "15min"}};
+    plan.effects = {{"a", "/backups", "retention.", {}, 1}};
+    CHECK_THROWS_WITH(plan.withhold_retention(), Contains("/backups"));
+    plan.changes["schedule"] = "@hourly";
+    plan.withhold_retention();
+    CHECK(plan.changes == SettingValues{{"schedule", "@hourly"}});
+}
+
 }  // namespace setup_plan_cases
