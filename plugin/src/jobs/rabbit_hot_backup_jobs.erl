@@ -374,6 +374,7 @@ tell_waiting(#{id := Id} = Job, #{phase := Phase}) ->
     end.
 
 -spec is_waiting(Phase :: binary()) -> boolean().
+is_waiting(<<"waiting for the other nodes">>) -> false;  % as every cluster backup does
 is_waiting(<<"waiting", _/binary>>) -> true;
 is_waiting(_) -> false.
 
