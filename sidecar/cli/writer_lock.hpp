@@ -10,9 +10,13 @@
 
 namespace hot_backup {
 
+// Between two attempts of a frequent schedule's copy.
+inline constexpr std::chrono::seconds frequent_lock_pause{2};
+
 // Waits for another writer for as long as the operator wants, and says so once. A signal ends the
 // waiting. Errors as of wait_for_lock().
-std::unique_ptr<Lock> lock_for_writing(const Repository& repository, std::string_view command,
-                                       std::chrono::seconds patience, Output& output);
+std::unique_ptr<Lock> lock_for_writing(
+    const Repository& repository, std::string_view command, std::chrono::seconds patience,
+    Output& output, std::chrono::milliseconds longest_pause = std::chrono::milliseconds::max());
 
 }  // namespace hot_backup

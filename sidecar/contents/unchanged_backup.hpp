@@ -5,8 +5,7 @@
 
 namespace hot_backup {
 
-// Compares the parts that this repository has. False if `id` adds anything of its own: an
-// annotation, a slice of the message log, or an event or a gap of the undo log.
+// Compares the parts that this repository has. False unless `id` is_routine_backup().
 bool is_unchanged_since(const Repository& repository, const std::string& earlier,
                         const std::string& id);
 

@@ -149,7 +149,8 @@ TEST_CASE_METHOD(Frequent, "an unchanged broker is not copied, and its next purg
     await_depth(node, "idle", 3);
 }
 
-TEST_CASE_METHOD(Frequent, "after an outage the newest backup is copied first, and then the rest") {
+TEST_CASE_METHOD(Frequent,
+                 "after an outage the newest backup is copied first, and the rest by run-now") {
     const auto away = site().files / "away";
     fs::rename(copies, away);
     AmqpClient client(node.amqp_port());
@@ -164,6 +165,9 @@ TEST_CASE_METHOD(Frequent, "after an outage the newest backup is copied first, a
     fs::rename(away, copies);
     wait_sparingly("the end of the warning", [&] { return !has_problem("copy_failing"); });
     await_idle_copier(node);
+    const auto without_catching_up = copied().size();
+    REQUIRE(run_now(node) == "done");
+    wait_for("the missed backups", [&] { return copied().size() >= without_catching_up + 4; });
 
     std::vector<fs::path> missed;
     std::ranges::copy_if(copied(), std::back_inserter(missed),

@@ -9,7 +9,8 @@
 -type order() :: #{directory := binary(), backup := binary(), scope := all | newest | upkeep,
                    unchanged => [binary()]}.
 %% `all`: every backup that was not copied yet, except the `unchanged` ones. `newest`: only `backup`,
-%% without verification and retention. `upkeep`: as `all`, while newer backups are being appended.
+%% without verification and retention. `upkeep`: as `all`, while newer backups are being appended,
+%% but recent routine backups wait for a later run.
 
 -type stuck() :: rabbit_hot_backup_os_process:os_process() | none.
 %% A probe of the directory that has not returned.
@@ -108,8 +109,9 @@ run_job(#{directory := Directory} = Run) ->
 -spec selection(order()) -> Arguments :: [iodata()].
 selection(#{scope := newest, backup := Backup}) ->
     [Backup];
-selection(Run) ->
-    ["--newer" | [["--unchanged=", Backup] || Backup <- maps:get(unchanged, Run, [])]].
+selection(#{scope := Scope} = Run) ->
+    ["--newer" | ["--upkeep" || Scope =:= upkeep]]
+        ++ [["--unchanged=", Backup] || Backup <- maps:get(unchanged, Run, [])].
 
 -spec job_ended(rabbit_hot_backup_jobs:job(), order(), Known :: {ok, binary()} | none) ->
           ok | {error, rabbit_hot_backup_protocol:error(), rabbit_hot_backup_jobs:id() | none}.

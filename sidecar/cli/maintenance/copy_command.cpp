@@ -29,6 +29,7 @@ struct CopyArguments {
     bool plain = false;     // --unencrypted
     bool annotations_only = false;
     bool follows_appends = false;
+    bool is_upkeep = false;
     std::vector<std::string> unchanged;
 };
 
@@ -62,6 +63,7 @@ void bind_copy(CLI::App& command, CopyArguments& arguments) {
         ->excludes(key_file);
     add_retry_lock(command, arguments.retry_lock);
     command.add_flag("--frequent", arguments.follows_appends)->group("");
+    command.add_flag("--upkeep", arguments.is_upkeep)->group("");
     command.add_option("--unchanged", arguments.unchanged)->allow_extra_args(false)->group("");
     command.callback([&arguments, id] {
         arguments.all = id->count() == 0 && !arguments.backup.moment;
@@ -233,12 +235,16 @@ void copy_backups(const Repository& source, const CopyArguments& arguments, Outp
     request.all = arguments.all;
     request.newer = arguments.newer;
     request.follows_appends = arguments.follows_appends;
+    request.defers_recent = arguments.is_upkeep;
     request.unchanged = arguments.unchanged;
     // The plugin keeps its own record.
     request.records_evidence = !erlang::is_run_by_plugin();
     const auto target = open_target(source, arguments);
     request.lock_target = [&] {
-        return lock_for_writing(target, "copy", arguments.retry_lock, output);
+        return arguments.follows_appends
+                   ? lock_for_writing(target, "copy", arguments.retry_lock, output,
+                                      frequent_lock_pause)
+                   : lock_for_writing(target, "copy", arguments.retry_lock, output);
     };
     ReaderPins pins("copy", output);
     CopyPrinter printer(output);

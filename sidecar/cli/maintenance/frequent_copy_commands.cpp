@@ -38,9 +38,10 @@ ExitCode append_copies_command(Output& output) {
     require_responsive(destination);
     const auto source = open_repository(request.at("repository").get<std::string>());
     const auto target = open_repository(destination);
-    const AppendRequest append{
-        request.at("parent"), request.at("pending"),
-        [&] { return lock_for_writing(target, "copy", append_lock_patience, output); }};
+    const AppendRequest append{request.at("parent"), request.at("pending"), [&] {
+                                   return lock_for_writing(target, "copy", append_lock_patience,
+                                                           output, frequent_lock_pause);
+                               }};
     output.summary(
         {{"appended", append.ids.size() <= most_appended && append_copy(source, target, append)}});
     return exit_done;

@@ -1,11 +1,13 @@
 #include "sidecar/repository/copy/append_copy.hpp"
 
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/copy.hpp"
 #include "sidecar/repository/copy/source_pack.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/maintenance/pack_rewrite.hpp"
+#include "sidecar/repository/maintenance/undo_window.hpp"
 #include "sidecar/repository/object_lock.hpp"
 #include "sidecar/repository/write/publication.hpp"
 #include "sidecar/storage/disk_guard.hpp"
@@ -181,6 +183,18 @@ std::vector<std::string> backups_after(const Repository& source, const std::stri
                (!is_of_cluster && (source.cluster_of(id) || source.node_of(id) != node));
     });
     return ids;
+}
+
+bool is_routine_backup(const Repository& repository, const std::string& id) try {
+    const auto annotations = read_annotations(repository, id);
+    const auto summary = repository.read_summary(id);
+    return !annotations.protection && annotations.tags.empty() && !summary.message_log &&
+           undo_content_of(summary) != UndoContent::needed;
+} catch (const Error& error) {
+    if (error.code() != ErrorCode::not_found && !is_damage(error)) {
+        throw;
+    }
+    return false;
 }
 
 bool append_copy(const Repository& source, const Repository& target, const AppendRequest& request) {

@@ -21,6 +21,10 @@ struct AppendRequest {
 std::vector<std::string> backups_after(const Repository& source, const std::string& after,
                                        const std::string& last);
 
+// Whether a later backup makes it dispensable: it has no protection, tag or slice of the message
+// log, and no undo needs it for an event of its own. False if it cannot be read.
+bool is_routine_backup(const Repository& repository, const std::string& id);
+
 // Returns false if a backup needs more than its predecessor and new packs provide. BackupCopy must
 // then copy it. The backups before it stay copied.
 bool append_copy(const Repository& source, const Repository& target, const AppendRequest& request);

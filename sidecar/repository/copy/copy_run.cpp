@@ -3,6 +3,8 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/plural.hpp"
 #include "sidecar/repository/copy/annotation_sync.hpp"
+#include "sidecar/repository/copy/append_copy.hpp"
+#include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/maintenance/backup_verification.hpp"
 #include "sidecar/repository/maintenance/evidence.hpp"
 #include "sidecar/repository/maintenance/missing_data.hpp"
@@ -113,6 +115,13 @@ std::vector<std::string> CopyRun::choose_outstanding() {
     }
     if (!presumed.empty()) {
         listener_.presumed_deleted(presumed);
+    }
+    if (request_.defers_recent) {
+        // Catching up holds the lock, for which the newest backups of all members wait.
+        constexpr std::chrono::minutes thinning_age{20};
+        std::erase_if(ids, [&](const std::string& id) {
+            return now() - time_of_backup(id) < thinning_age && is_routine_backup(source_, id);
+        });
     }
     return ids;
 }

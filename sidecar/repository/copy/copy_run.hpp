@@ -20,6 +20,7 @@ struct CopyRequest {
     bool newer = false;                  // only those that were never copied
     bool records_evidence = true;        // in the source, for its verdict
     bool follows_appends = false;        // append_copy() writes to the target between such runs
+    bool defers_recent = false;          // routine backups, until retention has thinned them
     std::vector<std::string> unchanged;  // they restore what a copied one does, and count as copied
     std::function<std::unique_ptr<Lock>()> lock_target;
 };
