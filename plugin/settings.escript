@@ -2,7 +2,7 @@
 %% Generates the files that derive from the settings table (rabbit_hot_backup_setting_table).
 %%
 %%   settings.escript build SCHEMA HEADER   writes both files, and prints the application defaults
-%%   settings.escript docs                  updates the reference in docs/settings.md
+%%   settings.escript docs                  updates the reference in docs/reference/settings.md
 %%   settings.escript check-docs            fails if that reference is out of date
 
 -define(NOTICE, "Generated from rabbit_hot_backup_setting_table.erl by plugin/settings.escript.").
@@ -20,7 +20,7 @@ main(["check-docs"]) ->
         true ->
             ok;
         false ->
-            io:put_chars("docs/settings.md is out of date: "
+            io:put_chars("docs/reference/settings.md is out of date: "
                          "run `escript plugin/settings.escript docs`\n"),
             halt(1)
     end.
@@ -104,11 +104,11 @@ title(retention) -> "[Retention](schedule.md#retention)";
 title(copies) -> "[Off-site copies](schedule.md#off-site-copies)";
 title(message_log) -> "[Message log](message-log.md)";
 title(undo_log) -> "[Undo log](undo-log.md)";
-title(s3) -> "[S3](s3.md)";
+title(s3) -> "[S3](../s3.md)";
 title(azure) -> "[Azure](azure.md)";
 title(google) -> "[Google Cloud Storage](google.md)";
-title(standby) -> "[Standby](standby.md)";
-title(notify) -> "[Notifications](monitoring.md#notifications)";
+title(standby) -> "[Standby](../standby.md)";
+title(notify) -> "[Notifications](../monitoring.md#notifications)";
 title(hooks) -> "[Hooks](schedule.md#hooks)".
 
 default_text(#{default := Default} = Setting) ->
@@ -122,7 +122,7 @@ load(Source) ->
     {ok, Module, Beam} = compile:file(path("src/" ++ Source), [binary, report_errors]),
     {module, Module} = code:load_binary(Module, Source, Beam).
 
-manual_path() -> path("../docs/settings.md").
+manual_path() -> path("../docs/reference/settings.md").
 
 path(Relative) -> filename:join(filename:dirname(escript:script_name()), Relative).
 

@@ -1,11 +1,11 @@
 #!/bin/sh
 # generate.sh PROGRAM [--check]: rewrites the COMMANDS section of the man page, and the option tables of
-# docs/command-line.md, from the program's help. It keeps all other text, including the paragraph that describes each
+# docs/reference/command-line.md, from the program's help. It keeps all other text, including the paragraph that describes each
 # command in the man page. With --check, it only fails if a file is out of date.
 set -eu
 program=$1
 mode=${2:-}
-reference=$(dirname "$0")/../command-line.md
+reference=$(dirname "$0")/../reference/command-line.md
 page=$(dirname "$0")/rabbitmq-hot-backup.1
 generated=$(mktemp)
 trap 'rm -f "$generated"' EXIT

@@ -79,7 +79,7 @@ is_idle() { curl -u admin:admin http://localhost:15672/api/hot-backup/status | g
 # The other machine is this one.
 printf '#!/bin/sh\nshift\nexec sh -c "$*"\n' | install /dev/stdin /usr/local/bin/ssh
 mkdir /tmp/commands
-awk -v directory=/tmp/commands -f tests/install/commands.awk README.md docs/*.md
+awk -v directory=/tmp/commands -f tests/install/commands.awk README.md docs/*.md docs/reference/*.md
 
 # A node that is used.
 printf 'silent\nshow-error\nfail\n' > "$HOME/.curlrc"
@@ -104,7 +104,7 @@ rabbitmqctl clear_hot_backup copy_to > /dev/null
 rm -r /mnt/offsite/copies
 
 # The settings that the documents show; the places that they name.
-grep -h '^hot_backup[.].* = ' docs/*.md | grep -v 's3[:.]' >> /etc/rabbitmq/conf.d/hot-backup.conf
+grep -h '^hot_backup[.].* = ' docs/*.md docs/reference/*.md | grep -v 's3[:.]' >> /etc/rabbitmq/conf.d/hot-backup.conf
 export HOT_BACKUP_OUTCOME="done" HOT_BACKUP_ID=latest HOT_BACKUP_REPOSITORY=$repository
 mkdir -p /mnt/offsite /srv/backups /released
 ln -s "$repository" /mnt/backups

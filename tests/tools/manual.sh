@@ -1,5 +1,5 @@
 #!/bin/sh
-# Every relative link in the README and the manual leads to a file and a heading, and the README's index has every page.
+# Every relative link in the README and the manual leads to a file and a heading, and the manual's index has every page.
 set -eu
 cd "$(dirname "$0")/../.."
 
@@ -14,8 +14,11 @@ anchors() {
 }
 
 problems=$(
-    for page in README.md docs/*.md docs/internals/*.md; do
-        [ "$page" = README.md ] || grep -qF "]($page)" README.md || echo "README.md does not link to $page"
+    for page in README.md $(find docs -name '*.md' | sort); do
+        case $page in
+            README.md | docs/README.md) ;;
+            *) grep -qF "](${page#docs/})" docs/README.md || echo "docs/README.md does not link to $page" ;;
+        esac
         prose "$page" | grep -o ']([^): ]*)' | sed 's/^](//; s/)$//' | while read -r link; do
             case $link in
                 '#'*) target=$page ;;

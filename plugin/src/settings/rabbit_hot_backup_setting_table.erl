@@ -2,7 +2,7 @@
 %%
 %% plugin/settings.escript generates the cuttlefish schema, the application defaults and the C++
 %% table from it when the build is configured, so this module must not call the rest of the plugin.
-%% After a change, run `escript plugin/settings.escript docs' to update docs/settings.md.
+%% After a change, run `escript plugin/settings.escript docs' to update the manual.
 -module(rabbit_hot_backup_setting_table).
 
 -export([all/0, rules/0, other_store_variables/0, copy_variable/1]).
@@ -25,7 +25,7 @@ rows() ->
     [{general,
       [{"repository", place, "/var/backups/rabbitmq", runtime,
         "Where the node stores backups: an absolute path that RabbitMQ's user can write to, "
-        "[`s3://BUCKET/PREFIX`](s3.md), [`azure://CONTAINER/PREFIX`](azure.md) or "
+        "[`s3://BUCKET/PREFIX`](../s3.md), [`azure://CONTAINER/PREFIX`](azure.md) or "
         "[`gs://BUCKET/PREFIX`](google.md)"}]},
      {schedule,
       [{"schedule", schedule, none, runtime,
@@ -66,7 +66,7 @@ rows() ->
         "Store the replicas of quorum queues and streams "
         "[once](clusters.md#replicas-are-stored-once). `false` keeps each node's copy"},
        {"transient_messages", ?BOOLEAN, false, runtime,
-        "Include the [transient messages](backup.md#transient-messages) of durable classic queues "
+        "Include the [transient messages](../backup.md#transient-messages) of durable classic queues "
         "(RabbitMQ 3.13 or later)"}]},
      {schedule,
       [{"min_free_space", space, {percent, 5}, runtime,
@@ -99,7 +99,7 @@ rows() ->
       [{"secrets", ?BOOLEAN, false, file,
         "Include the certificates, keys and password files that the configuration names"},
        {"encryption.key_file", hook, none, file,
-        "Absolute path of the [encryption](encryption.md) key"},
+        "Absolute path of the [encryption](../encryption.md) key"},
        {"required_settings", tags, none, runtime,
         "Names of the settings that [every node must have](#a-node-that-lacks-them), separated by "
         "commas. `setup` maintains it"}]},
@@ -114,7 +114,7 @@ rows() ->
        {"standby.vhosts", vhosts, none, file,
         "Follow only these vhosts or shell patterns, separated by commas"},
        {"standby.local_copy", hook, none, file,
-        "Directory for the [local copy](standby.md#the-local-copy) of the backup. Default: beside "
+        "Directory for the [local copy](../standby.md#the-local-copy) of the backup. Default: beside "
         "the data directory"}]},
      {hooks,
       [{"hook.before", hook, none, file,
@@ -128,7 +128,7 @@ rows() ->
        {"notify.on", {one_of, [always, success, failure, change]}, always, file,
         "Outcomes to report: `always`, `success`, `failure`, or `change` for only the changes"},
        {"accepted_warnings", tags, none, runtime,
-        "Codes of [warnings that are intended](monitoring.md#accepting-a-warning), separated "
+        "Codes of [warnings that are intended](../monitoring.md#accepting-a-warning), separated "
         "by commas"}]}].
 
 -spec retention() -> [row()].
@@ -158,18 +158,18 @@ s3() ->
      {"s3.ca_file", {storage, path}, none, {store, "AWS_CA_BUNDLE"},
       "Absolute path of a private CA certificate"},
      {"s3.profile", {storage, word}, none, {store, "AWS_PROFILE"},
-      "[AWS profile](s3.md#credentials), if not `default`"},
+      "[AWS profile](../s3.md#credentials), if not `default`"},
      {"s3.credentials_file", {storage, path}, none, {store, "AWS_SHARED_CREDENTIALS_FILE"},
-      "File with the [credentials](s3.md#credentials), if not `~/.aws/credentials`"},
+      "File with the [credentials](../s3.md#credentials), if not `~/.aws/credentials`"},
      {"s3.sse", {storage, sse}, none, {store, "HOT_BACKUP_S3_SSE"},
-      "[Server-side encryption](s3.md#server-side-encryption-and-storage-class): `AES256`, "
+      "[Server-side encryption](../s3.md#server-side-encryption-and-storage-class): `AES256`, "
       "`aws:kms` or `aws:kms:dsse`"},
      {"s3.kms_key_id", {storage, word}, none, {store, "HOT_BACKUP_S3_KMS_KEY_ID"},
       "KMS key for server-side encryption"},
      {"s3.storage_class", {storage, storage_class}, none, {store, "HOT_BACKUP_S3_STORAGE_CLASS"},
       "Storage class of packs, such as `STANDARD_IA`"},
      {"s3.lock", {storage, days}, none, {store, "HOT_BACKUP_S3_LOCK"},
-      "[Object lock](s3.md#object-lock): for how many days backups are immutable, such as `30d`"}].
+      "[Object lock](../s3.md#object-lock): for how many days backups are immutable, such as `30d`"}].
 
 -spec azure() -> [row()].
 azure() ->
