@@ -1,12 +1,12 @@
 #!/bin/sh
 # Within platform/isolate.sh: docs/examples/docker on Podman with Compose, by the commands of
-# docs/containers.md. Each turn runs a part of a container's life cycle, and the soak all of it.
+# docs/docker.md. Each turn runs a part of a container's life cycle, and the soak all of it.
 # shellcheck source=tests/install/platform/functions.sh
 . "$PROJECT/tests/install/platform/functions.sh"
 container=docker-rabbitmq-1
 # shellcheck source=tests/install/life_cycle.sh
 . "$PROJECT/tests/install/life_cycle.sh"
-page=docs/containers.md
+page=docs/docker.md
 data=/var/lib/rabbitmq/mnesia/rabbit@rabbitmq
 image_file=$PROJECT/build/dist/rabbitmq-hot-backup-$version-linux-amd64.oci.tar
 
@@ -29,7 +29,7 @@ first_start() {
     pack_plugin_image "$image_file"
     # dockerfile.sh runs the other command.
     run_command "$(commands_of $page 'Build the image' | xargs grep -l '^docker load')"
-    run_section $page 'Docker'
+    run_section $page 'Build the example'
     run_section $page 'Encrypt the backups'
     run_section $page 'Start and protect the node'
     output_has 'is encrypted'
@@ -168,7 +168,7 @@ upgrade_from_release() {
     [ "$new_plugin" != "$old_plugin" ] || fail "the old plugin still runs"
 }
 
-manual_is_covered() { all_commands_ran $page Docker; }
+manual_is_covered() { all_commands_ran $page Docker '^docker build'; }
 
 # run_restricted [PODMAN_OPTION...]: the example's image and volumes, with the fewest rights.
 # Drills must find the node's RabbitMQ although it is not in PATH.

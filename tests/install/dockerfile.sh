@@ -60,7 +60,7 @@ build_release_files() {
 }
 
 build_image() {
-    run_matching docs/containers.md 'Build the image' '^docker build'
+    run_matching docs/docker.md 'Build the image' '^docker build'
     quietly docker run --rm "rabbitmq-hot-backup:$version" id -u
     output_has '^999$'
     quietly docker run --rm "rabbitmq-hot-backup:$version"

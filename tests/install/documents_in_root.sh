@@ -50,8 +50,8 @@ fill_in() {
 run_commands() {
     for file in /tmp/commands/*; do
         where=$(sed -n '1s/^# //p' "$file") command=$(sed 1d "$file")
-        # install.container and install.kubernetes run those of containers.md.
-        case $where in docs/containers.md:*) continue ;; "$1"*) ;; *) continue ;; esac
+        # install.container and install.kubernetes run those of docker.md and kubernetes.md.
+        case $where in docs/docker.md:* | docs/kubernetes.md:*) continue ;; "$1"*) ;; *) continue ;; esac
         reason=$(why_not "$command")
         # A restart around a command that is not run proves nothing.
         [ "$command" != "systemctl stop rabbitmq-server" ] || reason=$(why_not "$(command_after "$file")")

@@ -1,5 +1,5 @@
 #!/bin/sh
-# `cmake --install` lays out what docs/install.md says, and the parts find each other.
+# `cmake --install` lays out what docs/reference/packages.md says, and the parts find each other.
 # usage: layout.sh BUILD_DIRECTORY VERSION
 set -eu
 build=$1 version=$2

@@ -95,7 +95,7 @@ is_removed
 echo "== .rpm"
 rpm -qp --requires /tmp/dist/*.rpm | grep -qx rabbitmq-server || fail "the .rpm does not require RabbitMQ"
 quietly rpm --upgrade --force-debian --nodeps /tmp/dist/*.rpm
-# As docs/install.md says for RabbitMQ before 3.10.12.
+# As docs/reference/packages.md says for RabbitMQ before 3.10.12.
 echo ERL_LIBS=/usr/lib/rabbitmq/plugins >> /etc/rabbitmq/rabbitmq-env.conf
 use_package
 quietly rpm --reinstall --force-debian --nodeps /tmp/dist/*.rpm

@@ -58,7 +58,7 @@ upgrade_from_release() {
     install_and_back_up /srv/previous.deb
     old_plugin=$(plugin_checksum)
     quietly on_machine 'apt install --yes ./build/dist/*.deb'
-    run_section $page Upgrade on_machine
+    run_section docs/upgrade.md 'Upgrade the plugin' on_machine
     new_plugin=$(plugin_checksum)
     [ "$new_plugin" != "$old_plugin" ] || fail "the old plugin still runs"
 }
@@ -68,7 +68,7 @@ upgrade() {
         upgrade_from_release
     else
         install_and_back_up './build/dist/*.deb'
-        run_section $page Upgrade on_machine
+        run_section docs/upgrade.md 'Upgrade the plugin' on_machine
     fi
     quietly on_machine 'chown rabbitmq /mnt/offsite'
     run_section README.md 'Protect a broker' on_machine

@@ -97,7 +97,7 @@ public:
         REQUIRE(fs::remove_all(plugins(number) / old_plugin()) > 0);
     }
 
-    // As in docs/install.md.
+    // As in docs/upgrade.md.
     void restart_plugin(std::size_t number) {
         node(number).rabbitmq_plugins({"disable", "rabbitmq_hot_backup"});
         // As another node's call does. It fails if the old directory is gone.

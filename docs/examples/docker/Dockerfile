@@ -1,4 +1,4 @@
-# The official image with hot backups, for any RabbitMQ from 3.8 on. First build or load the image rabbitmq-hot-backup: see containers.md.
+# The official image with hot backups, for any RabbitMQ from 3.8 on. First build or load the image rabbitmq-hot-backup: see docker.md.
 FROM rabbitmq:4.2-management
 COPY --from=rabbitmq-hot-backup:1.3.0 /opt/hot-backup /opt/rabbitmq/plugins/rabbitmq_hot_backup
 RUN ln -s /opt/rabbitmq/plugins/rabbitmq_hot_backup/priv/rabbitmq-hot-backup /usr/local/bin/

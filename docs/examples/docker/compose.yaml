@@ -11,7 +11,7 @@ services:
       - |
         rabbitmq-hot-backup restore latest --target-dir "/var/lib/rabbitmq/mnesia/rabbit@$$(hostname -s)" --if-lost
         exec docker-entrypoint.sh rabbitmq-server
-    # As process 1, that shell would ignore SIGTERM.
+    # As process 1, the shell of `command` would ignore SIGTERM.
     init: true
     # By default, a node that is still saving its queues is killed after ten seconds.
     stop_grace_period: 2m

@@ -1,5 +1,5 @@
 # A cluster that backs itself up every night, for RabbitMQ's cluster operator. An init container copies the plugin into the
-# official image. Replace registry.example.com with the registry that has your image: see containers.md.
+# official image. Replace registry.example.com with the registry that has your image: see kubernetes.md.
 # The PVC hot-backups is defined in backups.yaml.
 apiVersion: rabbitmq.com/v1beta1
 kind: RabbitmqCluster
@@ -10,7 +10,7 @@ spec:
   replicas: 3
   persistence:
     storage: 10Gi
-  # A drill boots 192 MiB for each node of the backup inside this limit, beside the broker.
+  # This limit includes drills, which need 192 MiB for each node of the backup.
   resources:
     requests: {cpu: "1", memory: 4Gi}
     limits: {cpu: "2", memory: 4Gi}

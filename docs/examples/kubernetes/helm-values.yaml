@@ -1,5 +1,5 @@
 # Like s3.yaml, as values for the RabbitMQ chart of CloudPirates, which runs the official image. Replace registry.example.com with
-# the registry that has your image: see containers.md.
+# the registry that has your image: see kubernetes.md.
 image:
   tag: 4.2-management
 resources:

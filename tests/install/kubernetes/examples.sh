@@ -1,6 +1,6 @@
 #!/bin/sh
 # Within platform/isolate.sh: docs/examples/kubernetes on a real API server, with the pods on
-# Podman, by the commands of docs/containers.md. Each turn runs a part of the examples' life cycles,
+# Podman, by the commands of docs/kubernetes.md. Each turn runs a part of the examples' life cycles,
 # and the soak all of them.
 # usage: examples.sh [CASE...]
 # shellcheck source=tests/install/platform/functions.sh
@@ -130,7 +130,7 @@ apply_released() {
     quietly kubectl delete pod hot-server-0
 }
 
-# The changelog's notice: the fault, and each of its two remedies.
+# The notice of docs/upgrade.md: the fault, and each of its two remedies.
 released_manifests() {
     enter_namespace released
     load_previous_release
@@ -184,7 +184,7 @@ sidecar_life_cycle() {
     start_before_upgrade sidecar.yaml
     set_quota
     quietly kubectl apply -f sidecar.yaml
-    # As the changelog says: the sidecar of 1.2.0 must be killed once the broker has exited.
+    # As the manual says: the sidecar of 1.2.0 must be killed once the broker has exited.
     quietly podman stop --time 120 $container
     recreate_pod 0
     expect_upgrade

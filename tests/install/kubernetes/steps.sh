@@ -1,6 +1,6 @@
 #!/bin/sh
 # Sourced by examples.sh: the steps that its cases share.
-page=docs/containers.md
+page=docs/kubernetes.md
 recovery='Restore a cluster into new volumes'
 program=/opt/rabbitmq/plugins/rabbitmq_hot_backup/priv/rabbitmq-hot-backup
 image=registry.example.com/rabbitmq-hot-backup

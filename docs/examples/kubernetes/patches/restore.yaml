@@ -1,5 +1,5 @@
 # A JSON patch for your own RabbitmqCluster: each pod without data restores its part of one backup before its server starts.
-# The ConfigMap hot-backup-restore names that backup. See "Restore a cluster into new volumes" in containers.md.
+# The ConfigMap hot-backup-restore names that backup. See "Restore a cluster into new volumes" in kubernetes.md.
 - {op: test, path: /spec/override/statefulSet/spec/template/spec/containers/0/name, value: rabbitmq}
 - {op: test, path: /spec/override/statefulSet/spec/template/spec/initContainers/0/name, value: hot-backup-plugin}
 
