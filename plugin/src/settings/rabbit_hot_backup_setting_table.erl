@@ -66,8 +66,8 @@ rows() ->
         "Store the replicas of quorum queues and streams "
         "[once](clusters.md#replicas-are-stored-once). `false` keeps each node's copy"},
        {"transient_messages", ?BOOLEAN, false, runtime,
-        "Include the [transient messages](../backup.md#transient-messages) of durable classic queues "
-        "(RabbitMQ 3.13 or later)"}]},
+        "Include the [transient messages](../backup.md#transient-messages) of durable classic "
+        "queues (RabbitMQ 3.13 or later)"}]},
      {schedule,
       [{"min_free_space", space, {percent, 5}, runtime,
         "Free space that a scheduled backup needs on the repository's file system: a size such as "
@@ -114,8 +114,8 @@ rows() ->
        {"standby.vhosts", vhosts, none, file,
         "Follow only these vhosts or shell patterns, separated by commas"},
        {"standby.local_copy", hook, none, file,
-        "Directory for the [local copy](../standby.md#the-local-copy) of the backup. Default: beside "
-        "the data directory"}]},
+        "Directory for the [local copy](../standby.md#the-local-copy) of the backup. Default: "
+        "beside the data directory"}]},
      {hooks,
       [{"hook.before", hook, none, file,
         "Absolute path of a program to run before a scheduled backup"},
@@ -169,7 +169,8 @@ s3() ->
      {"s3.storage_class", {storage, storage_class}, none, {store, "HOT_BACKUP_S3_STORAGE_CLASS"},
       "Storage class of packs, such as `STANDARD_IA`"},
      {"s3.lock", {storage, days}, none, {store, "HOT_BACKUP_S3_LOCK"},
-      "[Object lock](../s3.md#object-lock): for how many days backups are immutable, such as `30d`"}].
+      "[Object lock](../s3.md#object-lock): for how many days backups are immutable, such as "
+      "`30d`"}].
 
 -spec azure() -> [row()].
 azure() ->
