@@ -1,5 +1,7 @@
-# Prometheus alerting rules for RabbitMQ Hot Backup. The thresholds suit a nightly backup; adjust them to your schedule.
-# The metrics are described in monitoring.md.
+# Prometheus alerting rules for RabbitMQ Hot Backup. The metrics are described in reference/status.md.
+#
+# The thresholds of the first four alerts allow for a nightly backup. `setup` schedules one every hour, or every ten seconds with
+# --continuous, so these alerts would report an outage only after more than a day. Lower them: monitoring.md, "Set up alerts", has values.
 groups:
   - name: rabbitmq-hot-backup
     rules:
@@ -11,7 +13,7 @@ groups:
           or on (instance)
           label_replace(group by (instance) (max_over_time(rabbitmq_hot_backup_up[1d])), "rabbitmq_node", "$1", "instance", "(.*)")
 
-      # A standby creates no backups.
+      # The threshold is a day between backups plus two hours. If you change it, change the summary too. A standby creates no backups.
       - alert: RabbitMQBackupTooOld
         expr: |
           (
@@ -26,7 +28,7 @@ groups:
           summary: "{{ $labels.rabbitmq_node }} has no verified backup from the last 26 hours"
           description: "The newest one is {{ $value | humanizeDuration }} old. Run `rabbitmqctl hot_backup_status` to see the last failure."
 
-      # Without a backup there is no age metric.
+      # Without a backup there is no age metric, so `for` is the threshold.
       - alert: RabbitMQNeverBackedUp
         expr: |
           (
@@ -57,6 +59,7 @@ groups:
           summary: "{{ $labels.rabbitmq_node }} has no off-site copy from the last 30 hours"
           description: "The newest one is {{ $value | humanizeDuration }} old. Run `rabbitmqctl hot_backup_status`, and check the destination in hot_backup.copy_to."
 
+      # Without a copy there is no age metric, so `for` is the threshold.
       - alert: RabbitMQBackupNeverCopied
         expr: |
           (

@@ -24,7 +24,7 @@ Texts split_at(const std::string& text, char separator) {
 
 // "CODE ACCEPTANCE" for each code in the table.
 Texts documented_codes() {
-    const auto manual = harness::read_file(harness::source_path("docs/monitoring.md"));
+    const auto manual = harness::read_file(harness::source_path("docs/reference/status.md"));
     const auto begin = manual.find("| `", manual.find("### Codes"));
     Texts codes;
     for (const auto& row :

@@ -12,7 +12,8 @@ promtool test rules alerts_test.yml
 yq -r '.groups[].rules[].alert // empty' "$docs/prometheus-alerts.yml" > "$work/alerts"
 while read -r alert; do
     grep -qF "alertname=\"$alert\"" alerts_test.yml || { echo "alerts_test.yml does not test $alert"; exit 1; }
-    grep -qF "\`$alert\`" "$docs/monitoring.md" || { echo "monitoring.md does not describe $alert"; exit 1; }
+    grep -qF "\`$alert\`" "$docs/reference/status.md" ||
+        { echo "status.md does not list $alert"; exit 1; }
 done < "$work/alerts"
 
 yq . "$docs/prometheus-alerts.yml" > "$work/rules.json"

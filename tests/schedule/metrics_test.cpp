@@ -215,7 +215,7 @@ void expect_documents_to_name_metrics(const Monitored& monitored, exposition::Fa
         return families.contains(name);
     };
     for (const std::string file :
-         {"monitoring.md", "prometheus-alerts.yml", "grafana/rabbitmq-hot-backup.json"}) {
+         {"reference/status.md", "prometheus-alerts.yml", "grafana/rabbitmq-hot-backup.json"}) {
         const auto names = exposition::names_in(read_file(docs / file), prefix);
         CHECK(names.size() >= 5);
         for (const auto& name : names) {
@@ -225,7 +225,7 @@ void expect_documents_to_name_metrics(const Monitored& monitored, exposition::Fa
                    name.starts_with(prefix + "undo_log_")));
         }
     }
-    const auto documented = read_file(docs / "monitoring.md");
+    const auto documented = read_file(docs / "reference/status.md");
     for (const auto& [name, family] : families) {
         INFO(name);
         CHECK(documented.find("`" + name) != std::string::npos);
@@ -359,7 +359,7 @@ TEST_CASE("retention and copies keep the message log, and a deleted backup is a 
     CHECK_THAT(status_text(broker),
                Catch::Contains("matching ^orders, spool") && Catch::Contains("gaps: 1"));
     const auto families = monitored.scrape();
-    for (const std::string file : {"docs/monitoring.md", "docs/prometheus-alerts.yml"}) {
+    for (const std::string file : {"docs/reference/status.md", "docs/prometheus-alerts.yml"}) {
         for (const auto& name :
              exposition::names_in(read_file(source_path(file)), prefix + "message_log_")) {
             INFO(file << " names " << name);
