@@ -100,15 +100,15 @@ sections([#{section := Section} | _] = Settings) ->
      | sections(Others)].
 
 title(schedule) -> "[Schedule](schedule.md)";
-title(retention) -> "[Retention](schedule.md#retention)";
+title(retention) -> "[Retention](retention.md#rules)";
 title(copies) -> "[Off-site copies](schedule.md#off-site-copies)";
-title(message_log) -> "[Message log](message-log.md)";
-title(undo_log) -> "[Undo log](undo-log.md)";
+title(message_log) -> "[Message log](../messages.md#the-message-log)";
+title(undo_log) -> "[Undo log](undo-rules.md#the-undo-log)";
 title(s3) -> "[S3](../s3.md)";
-title(azure) -> "[Azure](azure.md)";
-title(google) -> "[Google Cloud Storage](google.md)";
+title(azure) -> "[Azure](../s3.md#azure)";
+title(google) -> "[Google Cloud Storage](../s3.md#google-cloud-storage)";
 title(standby) -> "[Standby](../standby.md)";
-title(notify) -> "[Notifications](../monitoring.md#notifications)";
+title(notify) -> "[Notifications](../monitoring.md#get-an-alert-when-backups-fail)";
 title(hooks) -> "[Hooks](schedule.md#hooks)".
 
 default_text(#{default := Default} = Setting) ->

@@ -25,8 +25,8 @@ rows() ->
     [{general,
       [{"repository", place, "/var/backups/rabbitmq", runtime,
         "Where the node stores backups: an absolute path that RabbitMQ's user can write to, "
-        "[`s3://BUCKET/PREFIX`](../s3.md), [`azure://CONTAINER/PREFIX`](azure.md) or "
-        "[`gs://BUCKET/PREFIX`](google.md)"}]},
+        "[`s3://BUCKET/PREFIX`](../s3.md), [`azure://CONTAINER/PREFIX`](../s3.md#azure) or "
+        "[`gs://BUCKET/PREFIX`](../s3.md#google-cloud-storage)"}]},
      {schedule,
       [{"schedule", schedule, none, runtime,
         "When to back up: `30 2 * * *`, `@daily`, [`@every 10s`](schedule.md#below-a-minute)"},
@@ -114,7 +114,7 @@ rows() ->
        {"standby.vhosts", vhosts, none, file,
         "Follow only these vhosts or shell patterns, separated by commas"},
        {"standby.local_copy", hook, none, file,
-        "Directory for the [local copy](../standby.md#the-local-copy) of the backup. Default: "
+        "Directory for the [local copy](standby-rules.md#the-local-copy) of the backup. Default: "
         "beside the data directory"}]},
      {hooks,
       [{"hook.before", hook, none, file,
@@ -158,11 +158,11 @@ s3() ->
      {"s3.ca_file", {storage, path}, none, {store, "AWS_CA_BUNDLE"},
       "Absolute path of a private CA certificate"},
      {"s3.profile", {storage, word}, none, {store, "AWS_PROFILE"},
-      "[AWS profile](../s3.md#credentials), if not `default`"},
+      "[AWS profile](object-storage.md#s3-credentials), if not `default`"},
      {"s3.credentials_file", {storage, path}, none, {store, "AWS_SHARED_CREDENTIALS_FILE"},
-      "File with the [credentials](../s3.md#credentials), if not `~/.aws/credentials`"},
+      "File with the [credentials](object-storage.md#s3-credentials), if not `~/.aws/credentials`"},
      {"s3.sse", {storage, sse}, none, {store, "HOT_BACKUP_S3_SSE"},
-      "[Server-side encryption](../s3.md#server-side-encryption-and-storage-class): `AES256`, "
+      "[Server-side encryption](object-storage.md#server-side-encryption): `AES256`, "
       "`aws:kms` or `aws:kms:dsse`"},
      {"s3.kms_key_id", {storage, word}, none, {store, "HOT_BACKUP_S3_KMS_KEY_ID"},
       "KMS key for server-side encryption"},
@@ -180,7 +180,7 @@ azure() ->
      {"azure.ca_file", {storage, path}, none, {store, "HOT_BACKUP_AZURE_CA_FILE"},
       "Absolute path of a private CA certificate"},
      {"azure.key_file", {storage, path}, none, {store, "HOT_BACKUP_AZURE_KEY_FILE"},
-      "File with the [shared key](azure.md#credentials)"},
+      "File with the [shared key](object-storage.md#azure-credentials)"},
      {"azure.sas_file", {storage, path}, none, {store, "HOT_BACKUP_AZURE_SAS_FILE"},
       "File with a shared access signature (SAS)"},
      {"azure.client_id", {storage, word}, none, {store, "AZURE_CLIENT_ID"},
@@ -193,7 +193,7 @@ google() ->
      {"gs.ca_file", {storage, path}, none, {store, "HOT_BACKUP_GS_CA_FILE"},
       "Absolute path of a private CA certificate"},
      {"gs.hmac_file", {storage, path}, none, {store, "HOT_BACKUP_GS_HMAC_FILE"},
-      "File with an [HMAC key](google.md#credentials)"},
+      "File with an [HMAC key](object-storage.md#google-credentials)"},
      {"gs.credentials_file", {storage, path}, none, {store, "GOOGLE_APPLICATION_CREDENTIALS"},
       "File with a service account key"}].
 
