@@ -14,6 +14,14 @@ bool is_only_in_transit(const QueueStatistics& queue) {
            queue.unacknowledged.value_or(0) <= most_unacknowledged;
 }
 
+// A stream's offsets are current, while its statistics lag by seconds.
+std::uint64_t latest_count(const QueueStatistics& queue) {
+    if (queue.first_offset && queue.last_offset) {
+        return *queue.last_offset - *queue.first_offset + 1;
+    }
+    return queue.ready.value_or(0) + queue.unacknowledged.value_or(0);
+}
+
 }  // namespace
 
 void QueueStatisticsFile::add(const QueueStatistics& queue) {
@@ -44,7 +52,7 @@ QueueStatistics& QueueStatisticsFile::of(const QueueName& name) {
 std::optional<std::uint64_t> QueueStatisticsFile::total_with(OwnCounts counts) const {
     for (const auto& [name, queue] : queues_) {
         if (queue.ready && !counts[name]) {
-            counts[name] = *queue.ready + queue.unacknowledged.value_or(0);
+            counts[name] = latest_count(queue);
         }
     }
     std::uint64_t total = 0;

@@ -1,4 +1,5 @@
 // How commands report the messages that a backup lacks or may lack.
+#include "sidecar/backup/queue_statistics_file.hpp"
 #include "tests/cli/check_items.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
@@ -66,6 +67,24 @@ TEST_CASE("omitted transient messages are reported with their largest queues") {
     CHECK(restored.exit_code == 0);
     CHECK_THAT(restored.error_output, omits);
     CHECK_THAT(restored.output, Contains("~1000 messages") && !Contains("--missing"));
+}
+
+TEST_CASE("a backup has the count of its queues everywhere, although the statistics lag") {
+    const Covered backup(Coverage{.included = 195});
+    CHECK_THAT(backup.run({"list"}).output, Contains("~195 "));
+    CHECK_THAT(backup.run({"check", "--offline"}).output, Contains("about 195 of 195 messages"));
+    CHECK_THAT(backup.run({"restore", "latest", "--target-dir", backup.target()}).output,
+               Contains("~195 messages"));
+}
+
+TEST_CASE("a stream is counted by its offsets, which do not lag") {
+    hot_backup::QueueStatistics stream;
+    stream.ready = 0;
+    stream.first_offset = 5;
+    stream.last_offset = 14;
+    hot_backup::QueueStatisticsFile statistics;
+    statistics.add(stream);
+    CHECK(statistics.total_with({}) == 10);
 }
 
 TEST_CASE("--transient is not recommended for a backup that was created with it") {

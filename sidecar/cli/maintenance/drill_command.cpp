@@ -134,18 +134,37 @@ void print_nodes(const BackupSet& backup, const DrillReport& drill, Output& outp
     }
 }
 
+// They are part of the backup's message count, but not of the booted broker's.
+void print_unbooted_messages(const BackupSet& backup, Output& output) {
+    std::uint64_t transient = 0;
+    for (const auto& node : backup.nodes) {
+        transient += node.summary.coverage ? node.summary.coverage->transient_included : 0;
+    }
+    if (transient > 0) {
+        output.line("  the backup also has " +
+                    plural(transient, "transient message", "transient messages") +
+                    ", which a boot does not load");
+    }
+}
+
 void print(const BackupSet& backup, const DrillReport& drill, Output& output) {
+    // This total omits the messages of streams, so a person gets only that of the comparison.
+    const bool is_for_person = output.width().has_value();
+    const auto served = " with " + plural(drill.queues.messages, "message", "messages");
     output.line(
         backup.id + "  boots" +
         (backup.of_cluster ? " as a cluster of " + std::to_string(drill.nodes.size()) : "") +
-        verdict_on(drill) + plural(drill.queues.queues, "queue", "queues") + " with " +
-        plural(drill.queues.messages, "message", "messages") + ", including " +
+        verdict_on(drill) + plural(drill.queues.queues, "queue", "queues") +
+        (is_for_person ? "" : served) + ", including " +
         plural(drill.queues.streams, "stream", "streams"));
     if (backup.of_cluster) {
         print_nodes(backup, drill, output);
     }
     output.line("  " + plural(drill.compared_messages, "message", "messages") + " in " +
                 plural(drill.compared_queues, "queue", "queues") + " matched the backup's files");
+    if (is_for_person) {
+        print_unbooted_messages(backup, output);
+    }
     output.line("  " + format_bytes(drill.bytes) + " in " + plural(drill.files, "file", "files") +
                 " restored in " + format_duration(drill.restore_time.count()) + ", booted in " +
                 format_duration(drill.boot_time.count()) + ", checked in " +

@@ -7,7 +7,7 @@
 
 namespace hot_backup {
 
-// The count comes from the broker's statistics, which lag by seconds.
+// The count is an estimate: the queues are not read.
 std::string describe_origin(const BackupOrigin& origin) {
     return "backup " + origin.id + " of " + source_name(origin) + ": " +
            plural(origin.queues, "queue", "queues") + ", " +

@@ -186,6 +186,9 @@ Summary read_summary(const Fields& fields, std::string_view backup_id) {
 }  // namespace
 
 std::optional<std::uint64_t> estimate_messages(const BackupSummary& summary) {
+    if (summary.coverage && summary.coverage->included) {
+        return summary.coverage->included;
+    }
     if (!summary.messages) {
         return std::nullopt;
     }

@@ -113,8 +113,8 @@ struct BackupSummary {
     bool operator==(const BackupSummary&) const = default;
 };
 
-// The number of messages, without reading the queues. The broker's statistics also count the
-// transient messages that the backup omits, and may be older than that number.
+// The number of messages, without reading the queues: their own counts at the flush. A backup that
+// lacks those has the broker's statistics, which lag and include omitted transient messages.
 std::optional<std::uint64_t> estimate_messages(const BackupSummary& summary);
 
 // What tells a published manifest from any other.
