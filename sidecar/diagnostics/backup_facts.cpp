@@ -37,7 +37,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupFacts, last_good, last_checked, failure
                                    transient_messages, unavailable_queues, damage)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(MemberFacts, backups, drill, is_logging, accepted_warnings,
                                    own_copy, copied, off_site, volume, is_exposed, overrules_peers,
-                                   recovery_warning, appended)
+                                   recovery_warning, appended, undo_coverage)
 
 namespace {
 
@@ -78,7 +78,7 @@ void add_message_facts(const BackupSummary& summary, BackupFacts& facts) {
     }
     const auto& coverage = *summary.coverage;
     facts.transient_messages = coverage.transient_included;
-    if (const auto covered = coverage.included ? coverage.included : estimate_messages(summary)) {
+    if (const auto covered = estimate_messages(summary)) {
         facts.is_counted = true;
         facts.covered_messages = *covered;
         facts.omitted_messages = coverage.transient_omitted + coverage.non_durable;

@@ -76,11 +76,15 @@ struct JudgedRepository : BackupFacts {
     bool is_listed = true;  // false: only `last_good` and `parts` are known, from an earlier time
 };
 
+// The queues that the undo log has captured without a gap, in ascending order.
+enum class UndoCoverage { none, unless_excluded, all };
+
 // What one member contributes to the verdict on its cluster, besides its problems.
 struct MemberFacts {
     BackupFacts backups;
     DrillFact drill;
     bool is_logging = false;
+    UndoCoverage undo_coverage = UndoCoverage::none;
     std::string accepted_warnings;
     std::string recovery_warning;
     std::string own_copy;  // the newest backup whose part it has copied; empty after a failure

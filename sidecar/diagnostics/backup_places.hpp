@@ -19,7 +19,7 @@ struct BackupPlaces {
 
 std::optional<OffsiteBackup> find_offsite_backup(const BackupPlaces& places);
 
-// Leaves `drill`, `is_logging` and `accepted_warnings` to the caller.
+// Leaves `drill`, `accepted_warnings` and the facts of both logs to the caller.
 MemberFacts gather_member_facts(const std::string& node, const BackupPlaces& places);
 
 // A mere record of a copy names no parts, and vouches only for the node's own.

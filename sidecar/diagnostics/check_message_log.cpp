@@ -123,4 +123,11 @@ CheckResult check_undo_log(const std::optional<SpoolStatus>& spool) {
     return result;
 }
 
+UndoCoverage undo_coverage_of(const std::optional<SpoolStatus>& spool) {
+    if (check_undo_log(spool).status != CheckResult::ok) {
+        return UndoCoverage::none;
+    }
+    return spool->pattern.empty() ? UndoCoverage::all : UndoCoverage::unless_excluded;
+}
+
 }  // namespace hot_backup

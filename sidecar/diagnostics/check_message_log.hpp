@@ -15,6 +15,7 @@ CheckResult check_message_log(const MessageLogSetup& setup, const BackupFacts& f
 
 // `spool`: none if the undo log is off, which is not a problem.
 CheckResult check_undo_log(const std::optional<SpoolStatus>& spool);
+UndoCoverage undo_coverage_of(const std::optional<SpoolStatus>& spool);
 
 CheckResult check_logged_period(const LoggedPeriod& period);
 

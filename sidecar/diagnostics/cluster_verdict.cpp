@@ -188,6 +188,7 @@ OutcomeFacts ClusterVerdict::outcome_facts() const {
     OutcomeFacts merged;
     merged.is_of_cluster = true;
     merged.is_logging = true;
+    merged.undo_coverage = UndoCoverage::all;
     merged.accepted_warnings = accepted_warnings();
     std::string volume;
     bool is_exposed = false;
@@ -202,6 +203,7 @@ OutcomeFacts ClusterVerdict::outcome_facts() const {
             merged.drill = facts.drill;
         }
         merged.is_logging = merged.is_logging && facts.is_logging;
+        merged.undo_coverage = std::min(merged.undo_coverage, facts.undo_coverage);
         if (merged.recovery_warning.empty()) {
             merged.recovery_warning = facts.recovery_warning;
         }

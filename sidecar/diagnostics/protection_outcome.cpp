@@ -28,6 +28,17 @@ std::string coverage_sentence(const BackupFacts& backups) {
            " on missing nodes.";
 }
 
+std::string queue_loss_sentence(const OutcomeFacts& facts, std::chrono::seconds backup_age) {
+    if (facts.undo_coverage == UndoCoverage::none) {
+        return "Losing a queue now loses the last " + format_age(backup_age) +
+               (facts.is_logging ? ", or nothing if it is logged." : ".");
+    }
+    const bool has_exclusions = facts.undo_coverage == UndoCoverage::unless_excluded;
+    return std::string(
+               "Purging or deleting a queue loses no recent messages, unless it is a stream") +
+           (has_exclusions ? " or excluded from the undo log." : ".");
+}
+
 }  // namespace
 
 bool is_restorable(const BackupFacts& facts) {
@@ -53,8 +64,7 @@ OrderedJson describe_protection(const OutcomeFacts& facts) {
         json["oldest_backup"] = to_text(backups.oldest);
         lines = {coverage_sentence(backups),
                  "Backups go back " + format_age(elapsed_since(backups.oldest)) + '.',
-                 "Losing a queue now loses the last " + format_age(age) +
-                     (facts.is_logging ? ", or nothing if it is logged." : ".")};
+                 queue_loss_sentence(facts, age)};
     } else {
         lines = {"No backup in the repository is known to be restorable."};
     }

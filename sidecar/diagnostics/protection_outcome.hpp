@@ -19,6 +19,7 @@ struct OutcomeFacts {
     std::optional<OffsiteBackup> elsewhere;
     DrillFact drill;
     bool is_logging = false;
+    UndoCoverage undo_coverage = UndoCoverage::none;
     std::string accepted_warnings;
     std::string recovery_warning;
     bool is_of_cluster = false;

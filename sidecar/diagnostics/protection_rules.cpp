@@ -351,6 +351,7 @@ MemberFacts ProtectionRules::member_facts() const {
     auto facts = gather_member_facts(node->name(), places());
     facts.drill = last_drill();
     facts.is_logging = is_logging();
+    facts.undo_coverage = undo_coverage();
     facts.accepted_warnings = settings_.value("accepted_warnings");
     facts.recovery_warning = plugin_->recovery_warning;
     return facts;
@@ -440,13 +441,18 @@ OrderedJson ProtectionRules::outcome() const {
         return cluster_->report().outcome;
     }
     return describe_protection({backups.value_or(JudgedRepository()), find_offsite_backup(places()),
-                                last_drill(), is_logging(), settings_.value("accepted_warnings"),
+                                last_drill(), is_logging(), undo_coverage(),
+                                settings_.value("accepted_warnings"),
                                 skip_jobs() ? "" : plugin_->recovery_warning});
 }
 
 bool ProtectionRules::is_logging() const {
     return is_configured && plugin_ && plugin_->spool && plugin_->spool->problem.empty() &&
            !plugin_->spool->dropping;
+}
+
+UndoCoverage ProtectionRules::undo_coverage() const {
+    return skip_jobs() ? UndoCoverage::none : undo_coverage_of(plugin_->undo_spool);
 }
 
 BackupPlaces ProtectionRules::places() const {

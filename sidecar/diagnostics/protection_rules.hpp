@@ -96,6 +96,7 @@ private:
     CheckResult behind_frequent_schedule(Timestamp copied) const;
     bool is_elsewhere() const { return is_remote || (backups && backups->is_shared); }
     bool is_logging() const;
+    UndoCoverage undo_coverage() const;
     BackupPlaces places() const;
     std::uint64_t min_free_bytes(std::uint64_t total);
     std::chrono::seconds longest_interval() const;

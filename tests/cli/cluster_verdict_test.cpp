@@ -71,6 +71,22 @@ TEST_CASE_METHOD(ThreeMembers, "a cluster's copy is as old as its newest complet
     CHECK(merged()["outcome"]["machine_loss_seconds"].is_number());
 }
 
+TEST_CASE_METHOD(ThreeMembers,
+                 "a purge loses recent messages unless every member has an undo log") {
+    const auto outcome_with = [&](const char* node, UndoCoverage coverage) {
+        auto facts = having_seen(5, 5);
+        facts.undo_coverage = coverage;
+        reports[node] = report_of(facts);
+        return merged()["outcome"]["lines"].dump();
+    };
+    outcome_with("a", UndoCoverage::all);
+    CHECK_THAT(outcome_with("b", UndoCoverage::all), Catch::Contains("Losing a queue now loses"));
+    CHECK_THAT(outcome_with("c", UndoCoverage::all),
+               Catch::Contains("loses no recent messages, unless it is a stream.") &&
+                   !Catch::Contains("Losing a queue"));
+    CHECK_THAT(outcome_with("c", UndoCoverage::unless_excluded), Catch::Contains("or excluded"));
+}
+
 TEST_CASE_METHOD(ThreeMembers, "no copy survives all machines unless it does for each member") {
     SECTION("one has never copied") {
         reports["a"] = reports["b"] = report_of(having_seen(5, 5, "ab"));
