@@ -36,6 +36,39 @@ std::uint64_t most_retained(const SetupPlan& plan, const std::string& prefix) {
     return backups;
 }
 
+// Of all members, with constant traffic.
+struct MonthlyCopies {
+    std::uint64_t metadata_bytes = 0;
+    std::uint64_t requests = 0;
+    std::uint64_t writes = 0;
+    std::uint64_t idle_requests = 0;
+    bool is_in_store = false;  // only object storage charges for requests
+};
+
+std::optional<MonthlyCopies> estimate_monthly_copies(const SetupPlan& plan) {
+    // For one node, as docs/benchmarks.md has them.
+    constexpr std::uint64_t rounds = std::chrono::days(30) / continuous_interval;
+    constexpr std::uint64_t requests_per_round = 18;
+    constexpr std::uint64_t writes_per_round = 5;
+    constexpr std::uint64_t idle_requests = 400'000;
+    constexpr std::uint64_t metadata_per_round = 30'000;
+
+    const auto destination = plan.value("copy_to");
+    if (!is_continuous(plan) || destination.empty()) {
+        return std::nullopt;
+    }
+    return MonthlyCopies{.metadata_bytes = plan.members * rounds * metadata_per_round,
+                         .requests = plan.members * rounds * requests_per_round,
+                         .writes = plan.members * rounds * writes_per_round,
+                         .idle_requests = plan.members * idle_requests,
+                         .is_in_store = is_in_store(destination)};
+}
+
+std::string in_millions(std::uint64_t count) {
+    const auto tenths = (count + 50'000) / 100'000;
+    return std::to_string(tenths / 10) + '.' + std::to_string(tenths % 10) + " million";
+}
+
 }  // namespace
 
 std::string describe_disk_use(const SetupPlan& plan, const NodeDataSize& data) {
@@ -95,34 +128,33 @@ std::string describe_unthinned_backups(const SetupPlan& plan) {
 }
 
 std::string describe_monthly_copies(const SetupPlan& plan) {
-    // For one node, as docs/benchmarks.md has them.
-    constexpr std::uint64_t rounds = std::chrono::days(30) / continuous_interval;
-    constexpr std::uint64_t requests_per_round = 18;
-    constexpr std::uint64_t writes_per_round = 5;
-    constexpr std::uint64_t idle_requests = 400'000;
-    constexpr std::uint64_t metadata_per_round = 30'000;
     constexpr std::uint64_t example_rate = 10'000;
     constexpr std::uint64_t example_bytes = example_rate * 30 * 24 * 3600;
 
-    const auto destination = plan.value("copy_to");
-    if (!is_continuous(plan) || destination.empty()) {
+    const auto month = estimate_monthly_copies(plan);
+    if (!month) {
         return {};
     }
-    const auto millions = [&](std::uint64_t per_node) {
-        const auto tenths = (plan.members * per_node + 50'000) / 100'000;
-        return std::to_string(tenths / 10) + '.' + std::to_string(tenths % 10) + " million";
-    };
     auto text = "In a month of constant traffic, the copies upload about " +
-                format_bytes(plan.members * rounds * metadata_per_round) +
-                " of metadata, and up to " + format_bytes(example_bytes) + " for each " +
-                format_bytes(example_rate) +
+                format_bytes(month->metadata_bytes) + " of metadata, and up to " +
+                format_bytes(example_bytes) + " for each " + format_bytes(example_rate) +
                 "/s of published messages; for a quorum queue, twice that from each replica.";
-    if (is_in_store(destination)) {
-        text += " They make about " + millions(rounds * requests_per_round) + " requests, " +
-                millions(rounds * writes_per_round) +
-                " of them PUT or LIST. An idle broker makes " + millions(idle_requests) + '.';
+    if (month->is_in_store) {
+        text += " They make about " + in_millions(month->requests) + " requests, " +
+                in_millions(month->writes) + " of them PUT or LIST. An idle broker makes " +
+                in_millions(month->idle_requests) + '.';
     }
     return text;
+}
+
+std::string summarize_monthly_copies(const SetupPlan& plan) {
+    const auto month = estimate_monthly_copies(plan);
+    if (!month) {
+        return {};
+    }
+    return "Copies upload about " + format_bytes(month->metadata_bytes) +
+           " a month plus the messages" +
+           (month->is_in_store ? ", in " + in_millions(month->requests) + " requests." : ".");
 }
 
 }  // namespace hot_backup

@@ -20,6 +20,8 @@ std::string describe_disk_use(const SetupPlan& plan, const NodeDataSize& data);
 
 // The uploads and requests of continuous copies. Empty for another schedule.
 std::string describe_monthly_copies(const SetupPlan& plan);
+// The same in one line.
+std::string summarize_monthly_copies(const SetupPlan& plan);
 
 // A warning if an existing rule keeps more than an hour of continuous backups. Otherwise empty.
 std::string describe_unthinned_backups(const SetupPlan& plan);

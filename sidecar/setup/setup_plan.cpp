@@ -291,6 +291,9 @@ void SetupPlan::withhold_retention() {
 SetupPlan plan_setup(NodeControl& node, const SetupWishes& wishes, const SetupWarning& warn) {
     auto members = node.members();
     auto plan = choose_settings(members, wishes);
+    plan.is_first_run = std::ranges::none_of(members, [](const MemberSettings& member) {
+        return member.chosen.contains("schedule") && member.chosen.contains("drill.schedule");
+    });
     choose_locations(members, wishes, plan);
     for (auto& member : members) {
         member = plan.applied_to(member);

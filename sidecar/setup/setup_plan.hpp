@@ -49,6 +49,7 @@ struct SetupPlan {
     std::uint64_t undo_spool_bytes = 0;  // its limit; 0: the undo log stays off
     std::uint64_t members = 1;
     bool is_before_3_13 = false;  // any member
+    bool is_first_run = false;    // no member has both schedules, of backups and of drills
 
     // Of `changes` or `kept`. Empty if neither has it.
     std::string value(const std::string& name) const;

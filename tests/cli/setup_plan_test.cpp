@@ -87,6 +87,15 @@ TEST_CASE("the undo log affects the verdict only if it is on and loses records")
     CHECK(verdict_with(SpoolStatus{"", 0, mib, false, "stalled"}) == "warning");
 }
 
+TEST_CASE("the verdict relies on the undo log only while it has no gap") {
+    CHECK(undo_coverage_of(std::nullopt) == UndoCoverage::none);
+    CHECK(undo_coverage_of(SpoolStatus{}) == UndoCoverage::all);
+    CHECK(undo_coverage_of(SpoolStatus{.pattern = "^tmp"}) == UndoCoverage::unless_excluded);
+    CHECK(undo_coverage_of(SpoolStatus{.pattern = "", .dropping = true}) == UndoCoverage::none);
+    CHECK(undo_coverage_of(SpoolStatus{.pattern = "", .problem = "x"}) == UndoCoverage::none);
+    CHECK(undo_coverage_of(SpoolStatus{.pattern = "", .has_gap = true}) == UndoCoverage::none);
+}
+
 TEST_CASE("setup estimates from a full write-ahead log, and includes the copy and the undo log") {
     constexpr std::uint64_t mb = 1'000'000;
     const NodeDataSize classic{10 * mb, 0, 0};
@@ -148,6 +157,8 @@ TEST_CASE("setup estimates the uploads of continuous copies, and their requests 
     plan.changes["schedule"] = continuous_schedule;
     CHECK_THAT(describe_monthly_copies(plan),
                Contains("25.9 GB for each 10.0 kB/s") && Contains("3.9 million of them PUT"));
+    CHECK(summarize_monthly_copies(plan) ==
+          "Copies upload about 23.3 GB a month plus the messages, in 14.0 million requests.");
     plan.changes["copy_to"] = "/mnt/offsite";
     CHECK_THAT(describe_monthly_copies(plan), Contains("upload") && !Contains("requests"));
 

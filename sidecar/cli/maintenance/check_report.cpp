@@ -45,7 +45,7 @@ void CheckReport::add(const char* name, const CheckResult& result) {
     ++counts_.at(status);
     constexpr std::array labels{"ok", "WARNING", "FAILED", "skipped"};
     constexpr std::array keys{"ok", "warning", "failed", "skipped"};
-    if (!is_brief_report(output_)) {
+    if (!output_.is_brief()) {
         output_.labelled(pad(is_accepted ? "accepted" : labels.at(status), 9) + pad(name, 12),
                          printable(result.message));
         if (!result.fix.empty() && !is_accepted) {
@@ -111,7 +111,7 @@ void CheckReport::print_brief(const OrderedJson& outcome) {
 }
 
 ExitCode CheckReport::finish(const OrderedJson& outcome, bool is_strict) {
-    if (is_brief_report(output_)) {
+    if (output_.is_brief()) {
         print_brief(outcome);
     } else {
         print_ending(outcome);
@@ -128,7 +128,7 @@ ExitCode CheckReport::finish(const OrderedJson& outcome, bool is_strict) {
     if (failed_.empty() && is_strict && !verdict_.problems().empty()) {
         const auto& first = verdict_.problems().front();
         output_.error(Error(ErrorCode::failed, "not protected: " + first.message,
-                            is_brief_report(output_) ? "" : first.fix));
+                            output_.is_brief() ? "" : first.fix));
         return exit_failed;
     }
     if (failed_.empty()) {
@@ -139,16 +139,12 @@ ExitCode CheckReport::finish(const OrderedJson& outcome, bool is_strict) {
     return exit_failed;
 }
 
-bool is_brief_report(const Output& output) {
-    return output.width() && !output.is_verbose();
-}
-
 void print_protection(const Json& report, Output& output) {
     const auto print = [&](const char* label, const Json& text, const std::string& suffix = {}) {
         output.labelled(pad(label, 13),
                         printable(with_program_path(text.get<std::string>() + suffix)));
     };
-    if (is_brief_report(output)) {
+    if (output.is_brief()) {
         print_verdict_lines(report, output);
         print("verdict", report.at("verdict"));  // for scripts that have a terminal
         return;

@@ -31,9 +31,6 @@ private:
     ProtectionVerdict verdict_;
 };
 
-// Whether a report begins with its verdict: on a terminal, without --verbose.
-bool is_brief_report(const Output& output);
-
 // Prints the plugin's answer to GET /protection.
 void print_protection(const Json& report, Output& output);
 

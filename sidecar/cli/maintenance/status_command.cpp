@@ -35,7 +35,7 @@ public:
 
     void line(const char* label, const std::string& text) {
         held_.emplace_back(pad(label, 13), printable(text));
-        if (!is_brief_report(output_)) {
+        if (!output_.is_brief()) {
             print_held();
         }
     }
@@ -43,13 +43,13 @@ public:
     void verdict(const Json& protection) {
         print_protection(protection, output_);
         has_verdict_ = true;
-        suggests_setup_ = is_brief_report(output_) && is_unconfigured(protection);
+        suggests_setup_ = output_.is_brief() && is_unconfigured(protection);
     }
 
     bool suggests_setup() const { return suggests_setup_; }
 
     void finish() {
-        if (!is_brief_report(output_)) {
+        if (!output_.is_brief()) {
             return;
         }
         if (!has_verdict_) {

@@ -33,6 +33,8 @@ public:
     bool goes_to_file() const noexcept { return goes_to_file_; }
     void set_verbosity(Verbosity verbosity) noexcept { verbosity_ = verbosity; }
     bool is_verbose() const noexcept { return verbosity_ == Verbosity::verbose; }
+    // Whether reports have their short form: on a terminal, without --verbose.
+    bool is_brief() const noexcept { return width_ && !is_verbose(); }
     // While this is set, line() prints only with --verbose.
     void treat_lines_as_details(bool are_details) noexcept { lines_are_details_ = are_details; }
     // On a terminal, no note on the repository then precedes the result, and errors are wrapped.

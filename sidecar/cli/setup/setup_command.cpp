@@ -285,7 +285,9 @@ ExitCode setup_command(const SetupArguments& arguments, Output& output) {
         seek_retention_consent(arguments, plan, output);
         return print_setup_configuration(plan, output);
     }
-    auto summary = report_setup_plan(plan, size_of_node_data(node), output);
+    // A dry run is the review of the plan.
+    const auto form = output.is_brief() && !arguments.dry_run ? SetupForm::brief : SetupForm::full;
+    auto summary = report_setup_plan(plan, wishes, size_of_node_data(node), form, output);
     if (!arguments.dry_run) {
         seek_retention_consent(arguments, plan, output);
     }
@@ -297,7 +299,7 @@ ExitCode setup_command(const SetupArguments& arguments, Output& output) {
         if (plan.local.changed.empty()) {
             const auto recovery = recovery_after(plan, node);
             summary["recovery"] = recovery_json(recovery);
-            print_recovery_instructions(recovery, output);
+            print_recovery_instructions(recovery, plan, form, output);
         }
         output.line("dry run: nothing was changed");
         output.summary(std::move(summary));
@@ -315,10 +317,11 @@ ExitCode setup_command(const SetupArguments& arguments, Output& output) {
     try {
         prove_setup(arguments, node, std::move(summary), output);
     } catch (const Error&) {
-        print_recovery_instructions(recovery, output);  // the schedule already uses the key
+        // The schedule already uses the key.
+        print_recovery_instructions(recovery, plan, form, output);
         throw;
     }
-    print_recovery_instructions(recovery, output);
+    print_recovery_instructions(recovery, plan, form, output);
     return exit_done;
 }
 

@@ -7,9 +7,14 @@
 
 namespace hot_backup {
 
-OrderedJson report_setup_plan(const SetupPlan& plan, const NodeDataSize& data, Output& output);
+// The brief form has what changes, what needs consent, and what is left unprotected.
+enum class SetupForm { brief, full };
+
+OrderedJson report_setup_plan(const SetupPlan& plan, const SetupWishes& wishes,
+                              const NodeDataSize& data, SetupForm form, Output& output);
 
 OrderedJson recovery_json(const RecoveryInstructions& recovery);
-void print_recovery_instructions(const RecoveryInstructions& recovery, Output& output);
+void print_recovery_instructions(const RecoveryInstructions& recovery, const SetupPlan& plan,
+                                 SetupForm form, Output& output);
 
 }  // namespace hot_backup

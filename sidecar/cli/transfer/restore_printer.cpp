@@ -42,7 +42,7 @@ void RestorePrinter::planned(const TransferPlan& plan) {
         std::ranges::count(plan.queues, QueueType::stream, &PlannedQueue::type) > 0) {
         output_.warning(*stream_warning_);
     }
-    print_plan(plan, output_);
+    print_plan(plan, is_summarized() ? Declarations::omitted : Declarations::listed, output_);
 }
 
 void RestorePrinter::resuming(const std::string& journal) {
@@ -117,8 +117,10 @@ void RestorePrinter::declared(const TransferPlan& plan, std::uint64_t definition
                             " is new: no user has permissions in it yet");
         }
     }
-    output_.line(plural(definitions, "definition", "definitions") + " declared on " +
-                 printable(node_));
+    if (!is_summarized()) {
+        output_.line(plural(definitions, "definition", "definitions") + " declared on " +
+                     printable(node_));
+    }
 }
 
 void RestorePrinter::progress(const PlannedQueue& queue, std::uint64_t, std::uint64_t bytes) {
@@ -133,22 +135,39 @@ void RestorePrinter::blocked(const std::vector<std::string>& alarms) {
     print_blocked(node_, alarms, output_);
 }
 
+void RestorePrinter::delivered(const QueueOutcome& outcome) {
+    if (is_summarized()) {
+        output_.treat_lines_as_details(true);  // which leaves its warnings
+        print_outcome(outcome, output_);
+        output_.treat_lines_as_details(false);
+    } else {
+        print_outcome(outcome, output_);
+    }
+}
+
 void RestorePrinter::plugin_state(const std::vector<StateNotice>& notices) {
     print_plugin_state(notices, output_);
 }
 
 void RestorePrinter::finished(const TransferPlan& plan) {
+    // In a short report, the same warnings from before the delivery are still on the screen.
+    const bool is_short = is_summarized() || (is_undo_ && !output_.json());
     if (request_.dry_run) {
         output_.line("nothing was changed");
-    } else if (!request_.definitions_only && (!is_undo_ || output_.json())) {
+    } else if (!request_.definitions_only && !is_short) {
         print_lifetimes(plan, output_);
     }
 }
 
 void RestorePrinter::conclude(const RestoreResult& result, const OrderedJson& summary) {
     print_id_matches(request_.messages, output_);
+    // A person would take "complete" for a restore that has happened.
+    const bool may_say_complete = !request_.dry_run || !output_.width();
+    const bool lists_complete_queues = may_say_complete && !is_summarized();
     for (const auto& queue : result.queues) {
-        output_.line(result_line(queue));
+        if (lists_complete_queues || !queue.is_complete()) {
+            output_.line(result_line(queue));
+        }
         output_.message(to_json(queue));
     }
     const auto complete =
@@ -173,7 +192,33 @@ void RestorePrinter::conclude(const RestoreResult& result, const OrderedJson& su
     }
     totals.update(summary);
     output_.summary(std::move(totals));
-    throw_if_incomplete(result.failures, complete);
+    if (is_summarized()) {
+        print_summary(result, complete);
+    }
+    throw_if_incomplete(result.failures, may_say_complete ? complete : 0);
+}
+
+bool RestorePrinter::is_summarized() const {
+    return request_.scope.definitions.everything && !request_.dry_run && !is_undo_ &&
+           output_.is_brief();
+}
+
+void RestorePrinter::print_summary(const RestoreResult& result, std::size_t complete) {
+    auto text = "Restored " + plural(result.declared, "definition", "definitions") + " and " +
+                plural(result.messages, "message", "messages") + " to " + printable(node_);
+    if (!result.queues.empty()) {
+        text += ": " + std::to_string(complete) + " of " +
+                plural(result.queues.size(), "queue", "queues") + " complete";
+    }
+    output_.paragraph(text + '.');
+    const auto print_count = [&](std::uint64_t count, const char* what) {
+        if (count > 0) {
+            output_.line("  " + plural(count, "message", "messages") + what);
+        }
+    };
+    print_count(result.earlier, " of those in an earlier run");
+    print_count(result.present, " already there");
+    print_count(result.delayed, " into delayed message exchanges");
 }
 
 void RestorePrinter::print_period(const Period& period) {

@@ -30,7 +30,7 @@ public:
     void progress(const PlannedQueue& queue, std::uint64_t, std::uint64_t bytes) override;
     void advanced(const PlannedQueue& queue, const WorkDone& work) override;
     void blocked(const std::vector<std::string>& alarms) override;
-    void delivered(const QueueOutcome& outcome) override { print_outcome(outcome, output_); }
+    void delivered(const QueueOutcome& outcome) override;
     void plugin_state(const std::vector<StateNotice>& notices) override;
     void warning(const std::string& text) override { output_.warning(printable(text)); }
     void failed(const Failures& failures) override { print_failures(failures, output_); }
@@ -51,6 +51,9 @@ public:
     void conclude(const RestoreResult& result, const OrderedJson& summary);
 
 private:
+    // Whether one summary replaces the lines about what went as planned.
+    bool is_summarized() const;
+    void print_summary(const RestoreResult& result, std::size_t complete);
     void print_period(const Period& period);
     // With VHOST/NAME beside --vhost, either reading may have been meant.
     void warn_about_vhost_with_queue(const TransferPlan& plan);

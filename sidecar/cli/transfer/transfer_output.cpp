@@ -143,9 +143,13 @@ void print_renamed(std::uint64_t messages, const QueueName& queue, Output& outpu
     }
 }
 
-void print_plan(const TransferPlan& plan, Output& output) {
+void print_plan(const TransferPlan& plan, Declarations declarations, Output& output) {
     for (const auto& finding : plan.difference.findings) {
-        print_finding(finding, true, output);
+        const bool is_plain_declaration =
+            finding.state == DefinitionFinding::State::missing && finding.detail.empty();
+        if (declarations == Declarations::listed || !is_plain_declaration) {
+            print_finding(finding, true, output);
+        }
     }
     print_limitations(plan.limitations, output);
     for (const auto& left_out : plan.left_out) {

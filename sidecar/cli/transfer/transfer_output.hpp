@@ -15,8 +15,10 @@ namespace hot_backup {
 std::string describe_finding(const DefinitionFinding& finding);
 std::string finding_line(const DefinitionFinding& finding, bool is_planned);
 
+enum class Declarations { listed, omitted };
+
 // Prints missing and differing definitions, skipped queues, and notes on the other queues.
-void print_plan(const TransferPlan& plan, Output& output);
+void print_plan(const TransferPlan& plan, Declarations declarations, Output& output);
 void print_evictions(const std::vector<Eviction>& evictions, Output& output);
 
 // What will be delivered to each queue, and what is there already.
