@@ -8,9 +8,10 @@ mode=${2:-}
 reference=$(dirname "$0")/../reference/command-line.md
 page=$(dirname "$0")/rabbitmq-hot-backup.1
 generated=$(mktemp)
-trap 'rm -f "$generated"' EXIT
+options=$(mktemp)
+trap 'rm -f "$generated" "$options"' EXIT
 
-commands=$("$program" help | sed -n '/^Commands:/,/^$/s/^  \([a-z][a-z-]*\).*/\1/p')
+commands=$("$program" help | sed -n '/^Commands:/,/^Common options:/s/^  \([a-z][a-z-]*\).*/\1/p')
 
 # update FILE: replaces it with $generated, or compares the two.
 update() {
@@ -74,9 +75,10 @@ END { flush(); if (listed) print ".RE" }'
 } > "$generated"
 update "$page"
 
-# Prints a Markdown table for each section of a help text. --node is listed per command, because its meaning varies.
+# Prints a line for each option of a help text, with tabs between the command, the title of its table, its label and its meaning.
+# --node is not listed as a common option, because its meaning varies.
 # shellcheck disable=SC2016
-tables='
+rows='
 function with_code(text,    parts, count, i) {
     count = split(text, parts, "`")
     for (i = 1; i <= count; i++) {
@@ -85,41 +87,74 @@ function with_code(text,    parts, count, i) {
     }
     return text
 }
-function flush(    shared) {
-    shared = common && label !~ /--node[ ,]/
-    if (label != "" && (name == "" ? shared : !shared)) {
+function flush(    is_common) {
+    is_common = in_common && label !~ /--node[ ,]/
+    if (label != "" && (name == "common" ? is_common : !is_common)) {
         gsub(/[|]/, "\\|", label)
-        rows[section] = rows[section] "| `" label "` | " with_code(description) " |\n"
+        print name "\t" title "\t" label "\t" with_code(description)
     }
     label = ""
 }
-BEGIN { section = sections = 1; titles[1] = name == "" ? "Option" : "Option of `" name "`" }
-/^Options for / { flush(); titles[section = ++sections] = "Option of `" name "`" substr($0, 8, length($0) - 8) }
-/^Common options:/ { flush(); section = 1; common = 1 }
+BEGIN { title = main_title = name == "common" ? "Option" : "Option of `" name "`" }
+/^Options for / { flush(); title = main_title substr($0, 8, length($0) - 8) }
+/^Common options:/ { flush(); title = main_title; in_common = 1 }
 /^Examples:/ { exit }
-END {
-    flush()
-    for (n = 1; n <= sections; n++) if (rows[n] != "") printf "\n| %s | Meaning |\n|---|---|\n%s", titles[n], rows[n]
+END { flush() }'
+
+# Reads those lines, and then prints the reference with new tables. An option that is the same in several commands has one row,
+# in the table "shared", and those commands only name it.
+# shellcheck disable=SC2016
+tables='
+function is_shared(n) { return labels[n] ~ /^-/ && uses[rows[n]] > 1 }
+function print_shared_table(    n, printed) {
+    print "\n| Option | Meaning | Commands |\n|---|---|---|"
+    for (n = 1; n <= count; n++) if (is_shared(n) && !printed[rows[n]]++) print rows[n] " " users[rows[n]] " |"
+}
+function print_tables(command,    n, order, tables, body, names) {
+    for (n = 1; n <= count; n++) {
+        if (commands[n] != command) continue
+        if (is_shared(n)) {
+            match(labels[n], /--[a-z-]+/)
+            names = names (names == "" ? "" : ", ") "`" substr(labels[n], RSTART, RLENGTH) "`"
+        } else {
+            if (!(titles[n] in body)) order[++tables] = titles[n]
+            body[titles[n]] = body[titles[n]] rows[n] "\n"
+        }
+    }
+    for (n = 1; n <= tables; n++) printf "\n| %s | Meaning |\n|---|---|\n%s", order[n], body[order[n]]
+    if (names != "") print "\n[Shared options](#shared-options) of `" command "`: " names "."
+}
+NR == FNR {
+    commands[++count] = $1; titles[count] = $2; labels[count] = $3
+    row = rows[count] = "| `" $3 "` | " $4 " |"
+    separator = uses[row]++ ? ", " : ""
+    users[row] = users[row] separator "`" $1 "`"
+    next
+}
+$0 == end { is_generated = 0 }
+!is_generated { print }
+index($0, begin) == 1 {
+    is_generated = 1
+    split(substr($0, length(begin) + 1), words, " ")
+    if (words[1] == "shared") print_shared_table(); else print_tables(words[1])
+    print ""
 }'
 
-# option_tables COMMAND: an empty name selects the common options.
-option_tables() {
-    RABBITMQ_NODENAME=rabbit@HOST "$program" help ${1:+"$1"} | awk -v name="$1" "$tables$read_options"
-}
+export RABBITMQ_NODENAME=rabbit@HOST
+{
+    "$program" help | awk -v name=common "$rows$read_options"
+    for command in $commands; do
+        "$program" help "$command" | awk -v name="$command" "$rows$read_options"
+    done
+} > "$options"
 
 begin='<!-- generated options:'
 end='<!-- end of generated options -->'
-for command in $commands; do
-    if ! grep -qxF "$begin $command -->" "$reference" && [ -n "$(option_tables "$command")" ]; then
+for command in $(cut -f 1 "$options" | uniq) shared; do
+    if ! grep -qxF "$begin $command -->" "$reference"; then
         printf 'Add these lines to %s:\n%s\n%s\n' "$reference" "$begin $command -->" "$end" >&2
         exit 1
     fi
 done
-sed "/^$begin/,/^$end/{/^|/d;/^\$/d;}" "$reference" | while IFS= read -r line; do
-    printf '%s\n' "$line"
-    case $line in
-        "$begin common -->") option_tables ""; echo ;;
-        "$begin "*) command=${line#"$begin "}; option_tables "${command% -->}"; echo ;;
-    esac
-done > "$generated"
+awk -F '\t' -v begin="$begin" -v end="$end" "$tables" "$options" "$reference" > "$generated"
 update "$reference"

@@ -6,7 +6,6 @@
 #include "sidecar/cli/parsing/usage_error.hpp"
 
 #include <algorithm>
-#include <array>
 
 namespace hot_backup {
 namespace {
@@ -15,7 +14,7 @@ void add_verbosity(CLI::App& command) {
     auto* quiet = command.add_flag("-q,--quiet")
                       ->description("Print only errors, warnings and requested data.");
     command.add_flag("-v,--verbose")
-        ->description("Also print the repository, each phase and the total time.")
+        ->description("Also print all details, the repository, each phase and the total time.")
         ->excludes(quiet);
 }
 
@@ -54,17 +53,30 @@ void define_help(Commands& commands) {
     });
 }
 
-// In the order of the help.
-constexpr std::array command_definitions{
-    define_setup,       define_check,       define_create,        define_list,
-    define_undo,        define_restore,     define_status,        define_run_now,
-    define_show,        define_diff,        define_history,       define_verify,
-    define_definitions, define_messages,    define_search,        define_import,
-    define_journals,    define_recover,     define_standby,       define_archive,
-    define_copy,        define_delete,      define_protect,       define_note,
-    define_tag,         define_prune,       define_key,           define_unlock,
-    define_upgrade,     define_completion,  define_help,          define_complete_names,
-    define_relay,       define_fingerprint, define_frequent_copy, define_plugin_requests};
+struct CommandGroup {
+    const char* heading;
+    std::vector<CommandDefinition*> definitions;
+};
+
+// In the order of the help. The short help has only the first group.
+std::vector<CommandGroup> command_groups() {
+    return {
+        {"Commands",
+         {define_setup, define_check, define_create, define_list, define_undo, define_restore}},
+        {"Commands for monitoring and testing", {define_status, define_run_now, define_verify}},
+        {"Commands for inspecting backups",
+         {define_show, define_diff, define_history, define_search, define_messages,
+          define_definitions}},
+        {"Commands for recovery", {define_import, define_journals, define_recover, define_standby}},
+        {"Commands for managing backups",
+         {define_copy, define_archive, define_delete, define_prune, define_protect, define_note,
+          define_tag}},
+        {"Commands for repositories", {define_key, define_unlock, define_upgrade}},
+        {"Other commands",
+         {define_completion, define_help, define_complete_names, define_relay, define_fingerprint,
+          define_frequent_copy, define_plugin_requests}},
+    };
+}
 
 }  // namespace
 
@@ -77,11 +89,18 @@ Verbosity verbosity_of(const CLI::App& command, const CommandTraits& traits) {
 
 Commands::Commands(CLI::App& app, std::string first_word)
     : app_(app), only_(std::move(first_word)) {
-    const auto apply = [this](CommandDefinition* define) { define(*this); };
-    std::ranges::for_each(command_definitions, apply);
+    const auto define_all = [this] {
+        for (const auto& group : command_groups()) {
+            app_.group(group.heading);  // a command inherits it when it is added
+            for (auto* define : group.definitions) {
+                define(*this);
+            }
+        }
+    };
+    define_all();
     if (finishers_.empty()) {
         only_.clear();
-        std::ranges::for_each(command_definitions, apply);
+        define_all();
     }
 }
 

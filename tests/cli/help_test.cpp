@@ -33,7 +33,7 @@ Words commands() {
     const auto help = run_cli({"--help"}).output;
     const auto begin = help.find("Commands:\n");
     Words names;
-    for (const auto& line : lines_of(help.substr(begin, help.find("\n\n", begin) - begin))) {
+    for (const auto& line : lines_of(help.substr(begin, help.find("Common options:") - begin))) {
         if (line.starts_with("  ") && line[2] != ' ') {
             names.insert(line.substr(2, line.find(' ', 2) - 2));
         }
@@ -233,6 +233,27 @@ TEST_CASE("no help repeats an option, shortens a description or hides an argumen
     CHECK_THAT(run_cli({"--help"}).output, Contains("Key of an encrypted repository"));
     CHECK(run_cli({"--into", "rabbit@localhost", "undo", "-h"}).output ==
           run_cli({"undo", "-h"}).output);
+}
+
+TEST_CASE("the help groups the commands, and the short help of restore has the disaster option") {
+    CHECK_THAT(run_cli({"--help"}).output,
+               Contains("\n\nCommands for inspecting backups:\n  show") &&
+                   Contains("\n\nOther commands:\n  completion") && !Contains("relay"));
+    CHECK_THAT(run_cli({"-h"}).output, Contains("  restore") && !Contains("  show"));
+    CHECK_THAT(run_cli({"restore", "-h"}).output, Contains("\n  --everything "));
+}
+
+TEST_CASE("options for programs are hidden, but a mistake with one is still explained") {
+    for (const auto& [command, option] : {std::pair{"list", "--unless"},
+                                          {"list", "--changes"},
+                                          {"messages", "--serve"},
+                                          {"messages", "--page"},
+                                          {"archive", "--framed"}}) {
+        CHECK_THAT(run_cli({command, "--help"}).output + run_cli({command, "-h"}).output,
+                   !Contains(option));
+    }
+    CHECK_THAT(run_cli({"list", "--unless", "none"}).error_output,
+               Contains("--unless requires --json"));
 }
 
 TEST_CASE("the manual page and the option reference match the help") {

@@ -66,11 +66,12 @@ KnownOption known_option(const CLI::Option& option) {
 }
 
 KnownCommand known_command(const CLI::App& command) {
-    KnownCommand known{command.get_name(), command.get_description(), command.get_footer(), {}, {}};
-    const auto is_public = [](const CLI::Option* option) { return !option->get_group().empty(); };
-    for (const auto* option : command.get_options(is_public)) {
-        (option->nonpositional() ? known.options : known.arguments)
-            .push_back(known_option(*option));
+    KnownCommand known{command.get_name(), command.get_description(), command.get_group(),
+                       command.get_footer()};
+    for (const auto* option : command.get_options()) {
+        auto& listed = option->nonpositional() ? known.options : known.arguments;
+        const bool is_hidden = option->get_group().empty();
+        (is_hidden ? known.hidden_options : listed).push_back(known_option(*option));
     }
     // In a command that opens no repository, --key-file has a meaning of its own.
     for (auto& option : known.options) {
@@ -88,10 +89,15 @@ const std::string& KnownOption::long_name() const {
 }
 
 const KnownOption* KnownCommand::find(std::string_view option_name) const {
-    const auto found = std::ranges::find_if(options, [&](const KnownOption& option) {
+    const auto has_name = [&](const KnownOption& option) {
         return std::ranges::count(option.names, option_name) > 0;
-    });
-    return found == options.end() ? nullptr : &*found;
+    };
+    for (const auto* list : {&options, &hidden_options}) {
+        if (const auto found = std::ranges::find_if(*list, has_name); found != list->end()) {
+            return &*found;
+        }
+    }
+    return nullptr;
 }
 
 const KnownCommand* CommandTree::find(std::string_view name) const {

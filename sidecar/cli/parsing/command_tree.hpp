@@ -30,9 +30,11 @@ struct KnownOption {
 struct KnownCommand {
     std::string name;
     std::string description;
+    std::string heading;  // of its group in the program's help
     std::string footer;
-    std::vector<KnownOption> arguments;
-    std::vector<KnownOption> options;
+    std::vector<KnownOption> arguments = {};
+    std::vector<KnownOption> options = {};
+    std::vector<KnownOption> hidden_options = {};  // for programs: neither listed nor suggested
 
     // Null if there is no such option. `option_name` includes the dashes.
     const KnownOption* find(std::string_view option_name) const;

@@ -21,7 +21,6 @@ constexpr std::size_t help_width = 100;
 constexpr std::size_t screen_width = 80;
 constexpr std::ptrdiff_t screen_lines = 23;
 constexpr std::ptrdiff_t closing_lines = 2;  // "More:" and "All options:"
-constexpr std::size_t main_commands = 6;
 constexpr std::size_t command_column = 15;
 constexpr std::size_t option_column = 30;
 constexpr std::size_t short_option_column = 24;
@@ -76,21 +75,28 @@ std::string option_sections(const KnownCommand& command) {
     return text;
 }
 
-std::string command_entries(std::span<const KnownCommand> commands, std::size_t width) {
-    std::string text;
-    for (const auto& command : commands) {
-        text += help_entry("  " + command.name, command_column, command.description, width);
+std::string command_section(const CommandTree& tree, const std::string& heading,
+                            std::size_t width) {
+    std::string text = heading + ":\n";
+    for (const auto& command : tree.commands) {
+        if (command.heading == heading) {
+            text += help_entry("  " + command.name, command_column, command.description, width);
+        }
     }
-    return text;
+    return text + '\n';
 }
 
 std::string program_help(const CommandTree& tree) {
-    const std::span commands(tree.commands);
-    return help_entry("", 0, tree.program.description) + "\nUsage: " + program_name +
-           " [COMMON OPTIONS] COMMAND [OPTIONS]\n\nCommands:\n" +
-           command_entries(commands.first(main_commands), help_width) + "More commands:\n" +
-           command_entries(commands.subspan(main_commands), help_width) + '\n' +
-           option_sections(tree.program) + tree.program.footer + '\n';
+    auto text = help_entry("", 0, tree.program.description) + "\nUsage: " + program_name +
+                " [COMMON OPTIONS] COMMAND [OPTIONS]\n\n";
+    std::string heading;
+    for (const auto& command : tree.commands) {
+        if (command.heading != heading) {
+            heading = command.heading;
+            text += command_section(tree, heading, help_width);
+        }
+    }
+    return text + option_sections(tree.program) + tree.program.footer + '\n';
 }
 
 std::string usage_line(const KnownCommand& command) {
@@ -155,9 +161,8 @@ std::string short_help_for(const CommandTree& tree, const std::string& name) {
     auto text = help_entry("", 0, subject.description, screen_width) +
                 subject.footer.substr(0, subject.footer.find(exit_codes));
     if (command == nullptr) {
-        return text + "Commands:\n" +
-               command_entries(std::span(tree.commands).first(main_commands), screen_width) +
-               "\nAll commands: " + program_name + " --help\n";
+        return text + command_section(tree, tree.commands.front().heading, screen_width) +
+               "All commands: " + program_name + " --help\n";
     }
     text += usage_line(subject);
     for (const auto& argument : subject.arguments) {

@@ -11,7 +11,7 @@ struct OptionTask {
     std::string_view options;
 };
 
-constexpr std::array<OptionTask, 12> option_tasks{{
+constexpr std::array<OptionTask, 11> option_tasks{{
     {"choosing queues",
      "queue vhost exchange all everything exclude-queue exclude-vhost delayed delayed-only"},
     {"choosing a backup or period",
@@ -34,14 +34,14 @@ constexpr std::array<OptionTask, 12> option_tasks{{
      "time-zone configured"},
     {"clusters", "cluster this-node all-nodes allow-missing"},
     {"following a primary", "delay check-interval local-copy once"},
-    {"output", "body-dir serve page"},
     {"connecting over AMQP", "amqp-password-file amqp-ca-file amqp-cert-file amqp-key-file"},
     {"the sandbox", "boot rabbitmq-home scratch any-version boot-timeout"},
 }};
 
 constexpr std::string_view important_options =
-    "copy-to to queue vhost exchange target-dir keep-within keep-daily configured dry-run grep at "
-    "since missing as into transient key-file generate-key credentials-file endpoint";
+    "copy-to to queue vhost everything exchange target-dir keep-within keep-daily configured "
+    "dry-run grep at since missing as into transient key-file generate-key credentials-file "
+    "endpoint";
 
 // npos if it is not in the list.
 std::size_t place_in(std::string_view list, const KnownOption& option) {

@@ -378,6 +378,7 @@ void define_restore(Commands& commands) {
         .description = "Restore queues into a running broker, or a node's data directory.",
         .examples = "  sudo rabbitmq-hot-backup restore latest --queue orders\n"
                     "  sudo rabbitmq-hot-backup restore --since 14:05 --queue orders\n"
+                    "  sudo rabbitmq-hot-backup restore latest --everything -r /mnt/offsite\n"
                     "  rabbitmq-hot-backup restore latest --queue orders --into amqps://USER@HOST\n"
                     "  sudo rabbitmq-hot-backup restore latest --target-dir "
                     "/var/lib/rabbitmq/mnesia/rabbit@HOST\n",
