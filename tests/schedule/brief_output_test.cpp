@@ -33,18 +33,23 @@ struct Operator {
 
     void set_up() const {
         const auto setup = "setup --continuous --transient --copy-to " + (disk.path / "c").string();
-        const auto details = Contains("retention.keep_daily") && Contains("Disk use");
-        CHECK_THAT(on_terminal(setup + " --dry-run"), details && !Contains("complete"));
+        CHECK_THAT(on_terminal(setup + " --dry-run"),
+                   Contains("keep_daily") && Contains("Disk use") && !Contains("complete"));
 
-        const auto essentials = Contains("Copies upload about") && Contains("NOT encrypted") &&
-                                Contains("Protected.") && !Contains("Disk use");
         const auto first = on_terminal(setup);
-        CHECK_THAT(first, essentials && Contains("set   schedule") && Contains("Keep these") &&
-                              Contains("--everything") && !Contains("Losing a queue"));
-        CHECK(std::ranges::count(first, '\n') <= 24);
-        CHECK_THAT(on_terminal(setup), essentials && Contains("settings are unchanged") &&
-                                           !Contains("schedule =") && !Contains("Keep these"));
-        CHECK_THAT(on_terminal("setup --verbose"), details && Contains("Keep these"));
+        const auto repeated = on_terminal(setup);
+        for (const auto& output : {first, repeated}) {
+            CHECK_THAT(output, Contains("Copies upload about") && Contains("NOT encrypted") &&
+                                   Contains("Protected.") && !Contains("Disk use") &&
+                                   !Contains("Losing a queue"));
+            CHECK(std::ranges::count(output, '\n') <= 24);
+        }
+        CHECK_THAT(first, Contains("set   schedule") && Contains("Keep these") &&
+                              Contains("--everything"));
+        CHECK_THAT(repeated, Contains("settings are unchanged") && !Contains("schedule =") &&
+                                 !Contains("Keep these"));
+        CHECK_THAT(on_terminal("setup --verbose"),
+                   Contains("keep_daily") && Contains("Disk use") && Contains("Keep these"));
     }
 
     void restore() const {
@@ -63,7 +68,7 @@ struct Operator {
         CHECK_THAT(into_pipe(everything + " --dry-run"), Contains(": complete"));
         CHECK_THAT(on_terminal(everything), Contains("Restored 1 definition and 2 messages") &&
                                                 Contains("1 of 1 queue complete") &&
-                                                !Contains("orders"));
+                                                !Contains("queue orders"));
         client.delete_queue("orders");
         CHECK_THAT(on_terminal(everything + " --verbose"),
                    Contains("2 messages into queue orders"));

@@ -38,7 +38,7 @@ void bind_list(CLI::App& command, ListArguments& arguments) {
     command.add_flag("--parts", arguments.parts, "Also list each node's part of a cluster backup.");
     auto* unless = add_value(command, "--unless", "STAMP", arguments.unless,
                              "For scripts: list only if something has changed since this stamp.");
-    unless->group("")->needs("--json");
+    unless->group(hidden_group)->needs("--json");
     add_value(command, "-n,--node", "NODE", arguments.source,
               "List only the backups that contain this node, or are of this cluster.")
         ->excludes(unless);
@@ -52,7 +52,7 @@ void bind_list(CLI::App& command, ListArguments& arguments) {
     command
         .add_flag("--changes", arguments.only_changes,
                   "For scripts: list only the backups that are new or changed since the stamp.")
-        ->group("")
+        ->group(hidden_group)
         ->needs(unless);
     add_node_state(command, arguments.node_state);
 }

@@ -31,7 +31,7 @@ void bind_archive(CLI::App& command, ArchiveArguments& arguments) {
         .add_flag("--framed", arguments.framed,
                   "For programs: write one frame to standard output for each byte read from "
                   "standard input.")
-        ->group("")
+        ->group(hidden_group)
         ->excludes(output);
 }
 

@@ -70,7 +70,7 @@ KnownCommand known_command(const CLI::App& command) {
                        command.get_footer()};
     for (const auto* option : command.get_options()) {
         auto& listed = option->nonpositional() ? known.options : known.arguments;
-        const bool is_hidden = option->get_group().empty();
+        const bool is_hidden = option->get_group().empty() || option->get_group() == hidden_group;
         (is_hidden ? known.hidden_options : listed).push_back(known_option(*option));
     }
     // In a command that opens no repository, --key-file has a meaning of its own.

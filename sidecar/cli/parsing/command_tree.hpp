@@ -9,6 +9,8 @@
 namespace hot_backup {
 
 inline constexpr const char* program_name = "rabbitmq-hot-backup";
+// The CLI11 group of options that the help omits. Those of the group "" have no name in its errors.
+inline constexpr const char* hidden_group = "for programs";
 
 // An option or a positional argument.
 struct KnownOption {

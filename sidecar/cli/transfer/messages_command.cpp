@@ -76,7 +76,7 @@ void bind_messages(CLI::App& command, MessagesArguments& arguments) {
                 queue->required(false);
             },
             "For programs: serve page requests from standard input.")
-        ->group("")
+        ->group(hidden_group)
         ->needs("--json")
         ->excludes("--queue", "--from", "--count", "--body-dir");
     add_value(
@@ -86,7 +86,7 @@ void bind_messages(CLI::App& command, MessagesArguments& arguments) {
             queue->required(false);
         },
         "For programs: serve one page request, without booting a broker.")
-        ->group("")
+        ->group(hidden_group)
         ->needs("--json")
         ->excludes("--serve", "--queue", "--from", "--count", "--body-dir");
     for (auto* option : filters) {
