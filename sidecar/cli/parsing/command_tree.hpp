@@ -9,6 +9,8 @@
 namespace hot_backup {
 
 inline constexpr const char* program_name = "rabbitmq-hot-backup";
+// The CLI11 group of options that the help omits. Those of the group "" have no name in its errors.
+inline constexpr const char* hidden_group = "for programs";
 
 // An option or a positional argument.
 struct KnownOption {
@@ -30,9 +32,11 @@ struct KnownOption {
 struct KnownCommand {
     std::string name;
     std::string description;
+    std::string heading;  // of its group in the program's help
     std::string footer;
-    std::vector<KnownOption> arguments;
-    std::vector<KnownOption> options;
+    std::vector<KnownOption> arguments = {};
+    std::vector<KnownOption> options = {};
+    std::vector<KnownOption> hidden_options = {};  // for programs: neither listed nor suggested
 
     // Null if there is no such option. `option_name` includes the dashes.
     const KnownOption* find(std::string_view option_name) const;
