@@ -1,4 +1,5 @@
-// Identity of a stopped node: finds in its files what the plugin would report. docs/identity.md.
+// Identity of a stopped node: finds in its files what the plugin would report.
+// docs/reference/identity.md.
 #pragma once
 
 #include "sidecar/rabbitmq/queue/data_directory.hpp"

@@ -28,7 +28,7 @@ enum class ErrorCode {
 };
 
 // Why it failed, where a program can act on that. Unlike messages, the names are stable:
-// docs/json.md.
+// docs/reference/json.md.
 enum class ErrorCause {
     none,
     no_space,

@@ -1,5 +1,5 @@
 // Times as people type them: "2026-12-18 14:05", "yesterday 3:45pm", "2 hours ago", @1797602700.
-// docs/settings.md lists all forms.
+// docs/reference/settings.md lists all forms.
 #pragma once
 
 #include "sidecar/base/timestamp.hpp"

@@ -19,7 +19,7 @@ struct Series {
     unsigned minor;
 };
 
-// The support matrix of docs/versions.md, in order.
+// The support matrix of docs/reference/versions.md, in order.
 constexpr std::array tried_series{Series{3, 8}, Series{3, 10}, Series{3, 12}, Series{3, 13},
                                   Series{4, 0}, Series{4, 1},  Series{4, 2},  Series{4, 3}};
 

@@ -20,8 +20,8 @@ RabbitmqVersion newest_supported_series();
 
 class CompatibilityCheck {
 public:
-    // Of a release that the tests run on (docs/versions.md) nothing is checked. Error failed: the
-    // data directory lacks what a node has there.
+    // Of a release that the tests run on (docs/reference/versions.md) nothing is checked. Error
+    // failed: the data directory lacks what a node has there.
     explicit CompatibilityCheck(const NodeDescription& node);
 
     // Error failed: the release is outside the tested range, and a record of the stream of metadata

@@ -1,5 +1,5 @@
 // Local settings: storage settings, credentials, the key and the notification URL, which `setup`
-// stores on each node instead of in the global parameter. docs/settings.md has the rules.
+// stores on each node instead of in the global parameter. docs/reference/settings.md has the rules.
 #pragma once
 
 #include <functional>

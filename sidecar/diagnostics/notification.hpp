@@ -1,5 +1,5 @@
 // Notification: reports the outcome of a scheduled run to a heartbeat service or a webhook.
-// docs/monitoring.md, "Notifications".
+// docs/monitoring.md, "Get an alert when backups fail".
 //
 // The URL is a secret, including its host name: no Error contains any part of it.
 #pragma once

@@ -1,5 +1,5 @@
 // Problem codes: every code of the verdict, and for how long an administrator can accept it.
-// docs/monitoring.md, "Codes".
+// docs/reference/status.md, "Codes".
 #pragma once
 
 #include "sidecar/diagnostics/check_result.hpp"

@@ -28,7 +28,7 @@ struct LostNodeRequest {
 };
 
 struct StartWithoutRestore {
-    std::string outcome;  // docs/json.md
+    std::string outcome;  // docs/reference/json.md
     std::string reason;
 };
 

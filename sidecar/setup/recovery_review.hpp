@@ -1,6 +1,7 @@
 // Recovery review: notices that the recovery command, or a file that it needs, has changed.
 //
-// Each node records what the command depends on. docs/setup.md, "When it is outdated".
+// Each node records what the command depends on. docs/reference/setup-rules.md, "When it is
+// outdated".
 #pragma once
 
 #include "sidecar/broker/node_control.hpp"

@@ -1,4 +1,4 @@
-// Setup's estimate of the space and the requests that backups take. docs/storage-cost.md.
+// Setup's estimate of the space and the requests that backups take. docs/reference/storage-cost.md.
 #pragma once
 
 #include "sidecar/setup/setup_plan.hpp"

@@ -1,5 +1,5 @@
-// Inert rules: keep a standby from dropping or moving messages. docs/standby.md, "A standby is
-// inert".
+// Inert rules: keep a standby from dropping or moving messages. docs/reference/standby-rules.md, "A
+// standby is inert".
 //
 // Dead lettering, delivery limits and queue expiry are held back where a policy sets them. A TTL
 // cannot be: RabbitMQ stamps it on arrival, and a message without one keeps all later messages from

@@ -33,7 +33,7 @@ struct Examination {
     // Empty if the booted node lacks the queue.
     std::string type_of(const QueueName& queue) const;
     // Drops the duplicates that RabbitMQ 3.8 itself makes in a quorum queue after a change of
-    // leader: docs/versions.md.
+    // leader: docs/reference/versions.md.
     Messages without_resent_messages(Messages messages) const;
     // By its messages, its Raft logs and its streams.
     bool exact() const;

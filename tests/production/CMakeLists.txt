@@ -1,4 +1,4 @@
-# The promises of docs/production.md, on real brokers.
+# The promises of docs/reference/production.md, on real brokers.
 add_library(retry_loop STATIC retry_loop.cpp)
 target_link_libraries(retry_loop PUBLIC test_harness)
 

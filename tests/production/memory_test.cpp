@@ -1,4 +1,5 @@
-// The memory that docs/production.md tells container users to reserve, with all caches full.
+// The memory that docs/reference/production.md tells container users to reserve, with all caches
+// full.
 #include "tests/harness/cli.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/s3_server.hpp"

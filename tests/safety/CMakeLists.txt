@@ -1,4 +1,4 @@
-# The rules that keep stored backups safe (docs/deletion.md), across create, copy, verify and prune.
+# The rules that keep stored backups safe (docs/reference/retention.md), across create, copy, verify and prune.
 add_hot_backup_test(safety.rules
     LABEL unit
     SOURCES rules_test.cpp site.cpp source_node.cpp undo_window_test.cpp

@@ -233,7 +233,7 @@ std::vector<harness::Delivery> as_seen_from_4_0(const std::string& type) {
     return seen;
 }
 
-// As docs/move.md has it, "To a newer RabbitMQ".
+// As docs/standby.md has it, "To a newer RabbitMQ".
 TEST_CASE("users come into a later RabbitMQ") {
     const auto file = scene().directory.path() / "definitions.json";
     const auto written = harness::run_cli(

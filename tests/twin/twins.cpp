@@ -17,7 +17,7 @@ namespace {
 constexpr std::int64_t kibibyte = 1024;
 constexpr std::int64_t mebibyte = 1024 * kibibyte;
 
-// The bounds in docs/production.md, for each node.
+// The bounds in docs/reference/production.md, for each node.
 constexpr std::int64_t largest_memory_limit = 256 * mebibyte;
 constexpr std::int64_t idle_binaries = 4 * mebibyte;
 constexpr std::int64_t idle_memory = 32 * mebibyte;

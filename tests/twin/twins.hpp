@@ -1,5 +1,5 @@
 // The comparison of two brokers: one after the README's setup, and one that never had the plugin.
-// Each difference beyond the bounds in docs/production.md is a failed assertion.
+// Each difference beyond the bounds in docs/reference/production.md is a failed assertion.
 #pragma once
 
 #include "tests/twin/script.hpp"

@@ -201,7 +201,7 @@ prepare(_, _) ->
     ok.
 
 -spec is_supported_release(node()) -> boolean().
-%% Whether the node's release is in the range that docs/versions.md lists.
+%% Whether the node's release is in the range that docs/reference/versions.md lists.
 is_supported_release(Node) ->
     case [element(1, string:to_integer(Number)) || Number <- string:lexemes(version(Node), ".")] of
         [] -> true;

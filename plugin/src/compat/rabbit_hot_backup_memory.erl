@@ -1,4 +1,4 @@
-%% The node's limit for the message bytes that the plugin keeps in memory: docs/production.md,
+%% The node's limit for the message bytes that the plugin keeps in memory: docs/reference/production.md,
 %% "Broker memory".
 %%
 %% Each log has an account, and the jobs share one. The logs reserve their bytes, and drop what does

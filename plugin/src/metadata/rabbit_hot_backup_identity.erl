@@ -1,4 +1,4 @@
-%% The identity of this node's data: docs/identity.md.
+%% The identity of this node's data: docs/reference/identity.md.
 %%
 %% It starts as RabbitMQ's internal_cluster_id, which is all that older backups have. An import of
 %% definitions can overwrite that, and an export would carry a parameter of ours to other brokers.

@@ -1,5 +1,5 @@
 %% Timeline: the branch of its data's history that this node is on, and the backups that it has
-%% made. docs/identity.md, "Timelines". rabbit_hot_backup_identity stores it, and the program
+%% made. docs/reference/identity.md, "Timelines". rabbit_hot_backup_identity stores it, and the program
 %% interprets it.
 -module(rabbit_hot_backup_timeline).
 

@@ -1,4 +1,4 @@
-%% Metrics for Prometheus, where the plugin rabbitmq_prometheus is enabled: docs/monitoring.md,
+%% Metrics for Prometheus, where the plugin rabbitmq_prometheus is enabled: docs/reference/status.md,
 %% "Metrics".
 %%
 %% A collector of the library `prometheus`, which comes with RabbitMQ. Plugins come and go while the

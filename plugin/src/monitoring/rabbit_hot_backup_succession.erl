@@ -1,5 +1,5 @@
 %% Succession: an administrator's confirmation that other timelines have ended, which brings their
-%% backups under this timeline's retention. docs/identity.md, "Timelines".
+%% backups under this timeline's retention. docs/reference/identity.md, "Timelines".
 %%
 %% A review lists what retention would then delete, on every running member and in the off-site
 %% copies. Its token is valid as long as those timelines and the retention rules stay the same.

@@ -1,5 +1,5 @@
 %% Runs the program once, for one command: listing, verifying, deleting,
-%% restoring. What it can do, and what it prints with `--json`, is in docs/json.md.
+%% restoring. What it can do, and what it prints with `--json`, is in docs/reference/json.md.
 %%
 %% A program belongs to the process that started it and ends with it. What it prints is bounded:
 %% nothing that it does makes the broker's memory grow without an end.
@@ -341,7 +341,7 @@ error_of(#{<<"exit_code">> := Code, <<"message">> := Message} = Object) ->
     end.
 
 -spec error_code(non_neg_integer()) -> rabbit_hot_backup_protocol:error_code().
-%% The exit codes of the program: docs/json.md.
+%% The exit codes of the program: docs/reference/json.md.
 error_code(2) -> usage;
 error_code(3) -> damaged;
 error_code(10) -> not_found;

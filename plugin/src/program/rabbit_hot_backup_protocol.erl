@@ -59,7 +59,7 @@
                    node => binary()}.
 %% What happened (in lower case, without a full stop) and what the operator can do about it (a
 %% sentence, or empty). The plugin's functions return the same map in `{error, Error}`. Code acts
-%% on `cause` (docs/json.md), never on the text.
+%% on `cause` (docs/reference/json.md), never on the text.
 
 %% An engine only sends small messages: the data flows the other way. This bounds what a
 %% broken program can make the broker hold, long before the protocol's limit of 160 MiB.

@@ -27,7 +27,7 @@
 
 -type listing() :: {[rabbit_hot_backup_program:object()],
                     rabbit_hot_backup_protocol:error() | undefined}.
-%% The objects that `list` prints of backups (docs/json.md), the oldest first; and what was wrong
+%% The objects that `list` prints of backups (docs/reference/json.md), the oldest first; and what was wrong
 %% with one of them, or with the repository.
 
 -type space() :: #{free_bytes := non_neg_integer(), total_bytes := non_neg_integer(),
@@ -60,7 +60,7 @@
 -define(FETCH, 500).
 -define(COPIES, rabbit_hot_backup_copy_catalogue).
 
--record(state, {stamp = ?NO_STAMP :: binary(),  % of the list: docs/json.md, "list --unless"
+-record(state, {stamp = ?NO_STAMP :: binary(),  % of `list --unless`
                 listing = {[], undefined} :: listing(),
                 space = unknown :: {ok, space()} | unknown,
                 encrypted = unknown :: boolean() | unknown,

@@ -1,4 +1,4 @@
-%% History cache: what `history` prints about this node's backups (docs/json.md).
+%% History cache: what `history` prints about this node's backups (docs/reference/json.md).
 %%
 %% A run may read backups for some seconds. So there is one at a time, and its output is kept until
 %% a backup is added, removed or found damaged.

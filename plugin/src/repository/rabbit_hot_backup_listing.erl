@@ -1,5 +1,5 @@
 %% Questions about the list of backups that only this node's own concern. What an object of the list
-%% has is in docs/json.md.
+%% has is in docs/reference/json.md.
 -module(rabbit_hot_backup_listing).
 
 -export([of_node/1, managed/1, newest/1, to_drill/1]).

@@ -1,4 +1,4 @@
-// Output of `history`: docs/json.md.
+// Output of `history`: docs/reference/json.md.
 #pragma once
 
 #include "sidecar/cli/inspect/history_command.hpp"

@@ -1,5 +1,5 @@
 // List ETag: a token with which a client later asks what has changed in the list of backups.
-// docs/json.md, "list --unless".
+// docs/reference/json.md, "list --unless".
 //
 // Every change of the list adds or removes a name in one of four directories. Their modification
 // times have limited granularity, so two close changes can leave the same time. A granularity of

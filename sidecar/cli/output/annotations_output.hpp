@@ -11,7 +11,7 @@
 
 namespace hot_backup {
 
-// Adds "tags", "protected", "protection", "verified" and "booted": docs/json.md.
+// Adds "tags", "protected", "protection", "verified" and "booted": docs/reference/json.md.
 void add_annotations(OrderedJson& json, const Annotations& annotations);
 
 // With its age: "never", "intact 3 h, booted 2 d", "CORRUPT 5 min", "intact 3 h, DIFFERS 2 d".

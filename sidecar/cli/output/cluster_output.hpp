@@ -8,7 +8,7 @@
 
 namespace hot_backup {
 
-// With --json: docs/json.md.
+// With --json: docs/reference/json.md.
 OrderedJson to_json(const std::string& cluster_id, const ClusterManifest& manifest);
 
 // "8.2 ms at the most, all 3 nodes still together for 1.1 ms (proven by messages), 1 attempt".

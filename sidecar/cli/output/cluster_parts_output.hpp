@@ -9,7 +9,7 @@
 
 namespace hot_backup {
 
-// "here", "missing", "elsewhere": docs/json.md.
+// "here", "missing", "elsewhere": docs/reference/json.md.
 const char* name_of(PartState state);
 
 // Adds "state" to each of the "parts" of the JSON of the whole.

@@ -1,5 +1,5 @@
 // Exit codes: the only mapping from errors to exit codes. They are part of the interface: --help
-// and docs/command-line.md list them.
+// and docs/reference/command-line.md list them.
 #pragma once
 
 #include "sidecar/base/error.hpp"

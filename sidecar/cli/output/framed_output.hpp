@@ -1,6 +1,6 @@
 // Framed output: writes frames to standard output, each only on request. It provides flow control
-// for a parent process that has no other, such as the broker reading a port. docs/json.md,
-// "archive --framed".
+// for a parent process that has no other, such as the broker reading a port.
+// docs/reference/json.md, "archive --framed".
 //
 // A frame is `Length:32`, big-endian, and that many bytes, at most 256 KiB. Each byte read from
 // standard input requests one more frame.

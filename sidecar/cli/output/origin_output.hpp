@@ -13,7 +13,7 @@ namespace hot_backup {
 std::string describe_origin(const BackupOrigin& origin);
 // The same with its time and age, for the first line of a restore.
 std::string describe_restored(const BackupOrigin& origin);
-// docs/json.md, "source".
+// docs/reference/json.md, "source".
 OrderedJson to_json(const BackupOrigin& origin);
 
 void warn_of_missing_nodes(const BackupOrigin& origin, Output& output);

@@ -117,7 +117,7 @@ private:
     ProgressLine progress_line_;
 };
 
-// The line that an Error is for programs, without its line feed: docs/json.md.
+// The line that an Error is for programs, without its line feed: docs/reference/json.md.
 std::string error_line(const Error& error);
 
 // How many bytes of content there are to each that is stored, to two decimals. 1 without any.

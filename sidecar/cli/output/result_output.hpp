@@ -1,4 +1,4 @@
-// Result output: the closing line of a queue, and its JSON. docs/json.md, "queue_result".
+// Result output: the closing line of a queue, and its JSON. docs/reference/json.md, "queue_result".
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"

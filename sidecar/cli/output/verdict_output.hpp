@@ -6,7 +6,7 @@
 
 namespace hot_backup {
 
-// Adds "verdict", "problems" and "checked": docs/json.md.
+// Adds "verdict", "problems" and "checked": docs/reference/json.md.
 void add_verdict(OrderedJson& json, const BackupCondition& condition);
 void add_absent_parts(OrderedJson& json, const std::vector<std::string>& nodes);
 

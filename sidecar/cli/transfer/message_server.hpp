@@ -1,5 +1,5 @@
 // Message server: `messages --serve` answers many requests for a backup's queues in one process,
-// `messages --page` a single one. docs/json.md specifies the requests and replies.
+// `messages --page` a single one. docs/reference/json.md specifies the requests and replies.
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"

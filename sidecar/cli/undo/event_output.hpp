@@ -1,4 +1,4 @@
-// Event output: the events of `undo` for programs. docs/json.md, "undo".
+// Event output: the events of `undo` for programs. docs/reference/json.md, "undo".
 #pragma once
 
 #include "sidecar/undo/events/removal.hpp"

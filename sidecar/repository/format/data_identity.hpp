@@ -1,5 +1,5 @@
 // Data identity: which data a backup came from, and its place in the history of that data.
-// docs/identity.md; docs/internals/format.md, "Identity and timeline".
+// docs/reference/identity.md; docs/internals/format.md, "Identity and timeline".
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Absent parts: the parts of a cluster backup that belong in a repository, but are not there.
-// docs/clusters.md, "Incomplete copies".
+// docs/reference/clusters.md, "Incomplete copies".
 //
 // Each node copies its own part, and the first to arrive publishes the cluster manifest. A copy
 // does not record which nodes fill it, so that is derived from its contents. A part belongs

@@ -1,5 +1,5 @@
 // Backup choice: which backup `latest` and a moment stand for. A pure function of the
-// backups' origins. docs/identity.md, "Which backup a restore takes".
+// backups' origins. docs/reference/identity.md, "Which backup a restore takes".
 #pragma once
 
 #include "sidecar/repository/lineage/lineage.hpp"

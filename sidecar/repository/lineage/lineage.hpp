@@ -1,4 +1,4 @@
-// Lineage: which data each backup came from. docs/identity.md.
+// Lineage: which data each backup came from. docs/reference/identity.md.
 //
 // A node's name does not identify its data: a node that lost its data directory comes back under
 // the same name. Its identity does. A lineage is the backups of one identity that are connected by

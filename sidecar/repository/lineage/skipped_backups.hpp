@@ -1,5 +1,5 @@
 // Skipped backups: those that only their ID selects, because an earlier or concurrent one describes
-// the cluster better. docs/clusters.md, "Network partitions".
+// the cluster better. docs/reference/clusters.md, "Network partitions".
 #pragma once
 
 #include "sidecar/repository/lineage/backup_origin.hpp"

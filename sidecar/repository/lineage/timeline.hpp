@@ -1,4 +1,4 @@
-// Timelines: the branches in the history of one identity. docs/identity.md, "Timelines".
+// Timelines: the branches in the history of one identity. docs/reference/identity.md, "Timelines".
 //
 // A timeline has ended only when an administrator confirms a successor, and only as long as it gets
 // no further backup. Its backups then count as the successor's.

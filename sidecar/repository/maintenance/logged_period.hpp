@@ -30,7 +30,7 @@ std::optional<LoggedPeriod> find_logged_period(
     std::vector<const BackupOrigin*> backups, Timestamp time,
     const std::optional<LoggedPeriodFilter>& filter = {});
 
-// docs/json.md, "message_log".
+// docs/reference/json.md, "message_log".
 OrderedJson to_json(const LoggedPeriod& period);
 
 }  // namespace hot_backup

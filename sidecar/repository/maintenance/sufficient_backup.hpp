@@ -1,5 +1,5 @@
 // Sufficient backup: the one that `latest` or a time stands for if the newest lacks a part that the
-// request needs. docs/clusters.md, "Incomplete copies".
+// request needs. docs/reference/clusters.md, "Incomplete copies".
 #pragma once
 
 #include "sidecar/repository/lineage/select_backup.hpp"

@@ -1,5 +1,5 @@
 // Verdict: the one definition of a good backup, for `list`, `check`, retention and the plugin.
-// docs/verify.md, "The verdict".
+// docs/reference/status.md, "Backup states".
 //
 // It has two halves: the condition of the backup itself, and its relation to a node (lineage.hpp).
 #pragma once

@@ -1,6 +1,7 @@
 // Azure store: implements ObjectStore for Azure Blob Storage, with block blobs.
 //
-// docs/azure.md lists the variables that configure it. No message contains a secret.
+// docs/reference/object-storage.md lists the variables that configure it. No message contains a
+// secret.
 #pragma once
 
 #include "sidecar/storage/azure/azure_credentials.hpp"

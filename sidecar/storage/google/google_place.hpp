@@ -1,7 +1,8 @@
 // Google Cloud Storage: configures the S3 client for its XML API.
 //
-// docs/google.md lists the variables. Credentials come from the first source that is configured: an
-// HMAC key, a service account file, the metadata server. No message contains a secret.
+// docs/reference/object-storage.md lists the variables. Credentials come from the first source that
+// is configured: an HMAC key, a service account file, the metadata server. No message contains a
+// secret.
 #pragma once
 
 #include "sidecar/storage/s3/s3_store.hpp"

@@ -1,4 +1,5 @@
-// Object cache: copies of small objects on the local disk, kept across runs. docs/storage-cost.md.
+// Object cache: copies of small objects on the local disk, kept across runs.
+// docs/reference/storage-cost.md.
 //
 // It holds bytes, never the fact that an object exists. An entry is used only for an object that
 // the store has just described with the same key, size, tag and time, and only if the entry's

@@ -62,8 +62,8 @@ struct S3Place {
 };
 
 // Builds the configuration from a URL such as s3://BUCKET/PREFIX, and from the environment and AWS
-// profile for that URL's role (store_settings.hpp). docs/s3.md lists the variables. Throws Error
-// (usage) if any of these or the proxy settings are invalid.
+// profile for that URL's role (store_settings.hpp). docs/reference/object-storage.md lists the
+// variables. Throws Error (usage) if any of these or the proxy settings are invalid.
 S3Place s3_place_from_environment(std::string_view url, const StoreConfig& base = {});
 
 // For hints: "hot_backup.s3.sse (HOT_BACKUP_S3_SSE)", or the copy destination's.

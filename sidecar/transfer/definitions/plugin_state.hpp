@@ -12,7 +12,7 @@
 namespace hot_backup {
 
 struct StateNotice {
-    std::string kind;  // docs/json.md, `plugin_state`
+    std::string kind;  // docs/reference/json.md, `plugin_state`
     std::string vhost;
     std::string name;  // of the exchange, queue or parameter; empty: it is about the vhost
     bool restored = false;

@@ -1,4 +1,5 @@
-// Lossless conversion of message headers to and from JSON: docs/messages.md, "Header types".
+// Lossless conversion of message headers to and from JSON: docs/reference/message-rules.md, "Header
+// types".
 //
 // AMQP 0-9-1 has more types than JSON. Each JSON type maps to the AMQP type that clients usually
 // send. Any other type is an object with a single key that begins with "$": {"$uint8": 7}.

@@ -1,5 +1,5 @@
 // Foreign properties: converts message properties from the JSON of other tools to ours.
-// docs/messages.md, "Import from other tools".
+// docs/reference/message-rules.md, "Import from other tools".
 //
 // Those tools write headers as plain JSON, so AMQP types are lost. Only what can be recognized is
 // converted back: strings that are not UTF-8, and the fields of x-death, which clients cast.

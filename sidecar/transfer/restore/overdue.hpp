@@ -1,5 +1,5 @@
 // Overdue messages: those that expire while a restored node starts. RabbitMQ dead-letters them
-// before their targets are available, and so drops them. docs/delays.md.
+// before their targets are available, and so drops them. docs/reference/restore-queue-rules.md.
 #pragma once
 
 #include "sidecar/transfer/restore/rescheduling.hpp"

@@ -1,5 +1,6 @@
 // Rescheduling: makes up for a restored node's downtime in the delay levels, where a message that
-// is overdue in one level would still wait in the lower ones. docs/delays.md.
+// is overdue in one level would still wait in the lower ones.
+// docs/reference/restore-queue-rules.md.
 //
 // It holds all live messages, so that none moves, and proves that each is from the backup. It then
 // delivers those again with their deadlines, and only then acknowledges the held ones.

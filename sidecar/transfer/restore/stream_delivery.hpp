@@ -1,5 +1,5 @@
 // Stream delivery: restores a stream's messages in chunks, and then its tracking.
-// docs/restore-streams.md.
+// docs/reference/restore-queue-rules.md.
 #pragma once
 
 #include "sidecar/contents/backup_queues.hpp"

@@ -1,4 +1,5 @@
-// Deadlines: lets a restored message be dead-lettered when it was due. docs/delays.md.
+// Deadlines: lets a restored message be dead-lettered when it was due.
+// docs/reference/restore-queue-rules.md.
 //
 // The message gets the remaining time as its own TTL. RabbitMQ applies the lower of that and the
 // queue's, and removes it when it dead-letters the message.

@@ -1,5 +1,5 @@
 // Routine: deletions that belong to an application's normal work. They join no accident.
-// docs/undo.md, "Routine deletions".
+// docs/reference/undo-rules.md, "Routine deletions".
 #pragma once
 
 #include "sidecar/undo/events/removal.hpp"

@@ -1,6 +1,6 @@
 // Discard: messages that the broker itself removed from a queue. Many queues discard all day by
 // design, so a length limit or a TTL is recorded only in a window after the queue's limits have
-// changed. The delivery limit is always recorded. docs/undo-log.md has the rule.
+// changed. The delivery limit is always recorded. docs/reference/undo-rules.md has the rule.
 #pragma once
 
 #include "sidecar/message_log/slice_table.hpp"

@@ -1,5 +1,5 @@
 // Discard weight: whether a queue's last discard is the accident, or only followed it.
-// docs/undo.md, "Which event".
+// docs/reference/undo-rules.md, "Which event".
 #pragma once
 
 #include "sidecar/undo/events/episodes.hpp"

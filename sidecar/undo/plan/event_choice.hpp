@@ -1,4 +1,4 @@
-// Event choice: which event an undo is about. docs/undo.md, "Which event".
+// Event choice: which event an undo is about. docs/reference/undo-rules.md, "Which event".
 #pragma once
 
 #include "sidecar/transfer/restore/receipts.hpp"

@@ -1,5 +1,6 @@
 // Queue event choice: which of a queue's events the user means. It is a function of the events and
-// the receipts, and reads neither backups nor the broker. docs/undo.md, "Which event".
+// the receipts, and reads neither backups nor the broker. docs/reference/undo-rules.md, "Which
+// event".
 #pragma once
 
 #include "sidecar/undo/plan/event_choice.hpp"

@@ -1,5 +1,5 @@
 // Recent past: what the last backups of a broker show besides events. It gives a next step to a
-// command that has found nothing. docs/undo.md, "If it finds nothing".
+// command that has found nothing. docs/reference/undo-rules.md, "If it finds nothing".
 //
 // These are leads, not proofs. Each search goes back from the newest backup, and ends after two
 // seconds or at an unreadable backup.

@@ -1,5 +1,5 @@
 // Undo leads: what the backups show besides the event that `undo` has found, or has not found.
-// docs/undo.md, "If it finds nothing".
+// docs/reference/undo-rules.md, "If it finds nothing".
 #pragma once
 
 #include "sidecar/undo/plan/definition_event.hpp"
