@@ -1,5 +1,5 @@
-%% The node's limit for the message bytes that the plugin keeps in memory: docs/reference/production.md,
-%% "Broker memory".
+%% The node's limit for the message bytes that the plugin keeps in memory:
+%% docs/reference/production.md, "Broker memory".
 %%
 %% Each log has an account, and the jobs share one. The logs reserve their bytes, and drop what does
 %% not fit. A job is never refused, so the logs give way to it. An account that is opened again

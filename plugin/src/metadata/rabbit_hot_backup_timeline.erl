@@ -1,6 +1,6 @@
 %% Timeline: the branch of its data's history that this node is on, and the backups that it has
-%% made. docs/reference/identity.md, "Timelines". rabbit_hot_backup_identity stores it, and the program
-%% interprets it.
+%% made. docs/reference/identity.md, "Timelines". rabbit_hot_backup_identity stores it, and the
+%% program interprets it.
 -module(rabbit_hot_backup_timeline).
 
 -export([initial/0, restored/1, forked/2, stamped/2, merged/2, acknowledged/2, succeeding/2]).

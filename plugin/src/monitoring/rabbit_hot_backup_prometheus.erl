@@ -1,5 +1,5 @@
-%% Metrics for Prometheus, where the plugin rabbitmq_prometheus is enabled: docs/reference/status.md,
-%% "Metrics".
+%% Metrics for Prometheus, where the plugin rabbitmq_prometheus is enabled:
+%% docs/reference/status.md, "Metrics".
 %%
 %% A collector of the library `prometheus`, which comes with RabbitMQ. Plugins come and go while the
 %% node runs, so the collector is registered again and again, which costs nothing.

@@ -1,4 +1,5 @@
-%% A backup as one tar, piece by piece, as fast as it is taken: docs/reference/json.md, "archive --framed".
+%% A backup as one tar, piece by piece, as fast as it is taken: docs/reference/json.md, "archive
+%% --framed".
 %%
 %% The program reads the repository and sends a frame only when it was asked for one, so a download
 %% costs the broker the memory of one frame, however slow who takes it is. An archive belongs to the

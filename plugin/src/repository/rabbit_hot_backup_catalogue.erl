@@ -27,8 +27,8 @@
 
 -type listing() :: {[rabbit_hot_backup_program:object()],
                     rabbit_hot_backup_protocol:error() | undefined}.
-%% The objects that `list` prints of backups (docs/reference/json.md), the oldest first; and what was wrong
-%% with one of them, or with the repository.
+%% The objects that `list` prints of backups (docs/reference/json.md), the oldest first; and what
+%% was wrong with one of them, or with the repository.
 
 -type space() :: #{free_bytes := non_neg_integer(), total_bytes := non_neg_integer(),
                    used_bytes := non_neg_integer()}.
