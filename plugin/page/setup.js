@@ -3,6 +3,13 @@
 // The terminal has the same list, in sidecar/cli/maintenance/verdict_text.cpp.
 var codes_solved_by_setup = ['no_backup', 'no_schedule', 'no_copy', 'never_copied', 'only_local_backup', 'needs_all_nodes'];
 
+// On a broker that already has backups, setup also fixes these.
+var codes_solved_with_backups = ['no_retention', 'no_drill', 'not_verified'];
+
+// The schedules that setup chooses: sidecar/setup/setup_plan.cpp.
+var schedule_words = {'@every 10s': 'every 10 seconds', '@every 5min': 'every 5 minutes', '@hourly': 'every hour',
+                      '30 3 * * sun': 'once a week'};
+
 function has_problem(view, code) {
     return view.protection.ok && view.protection.body.problems.some(function(problem) {
         return problem.code === code;
@@ -15,6 +22,33 @@ function needs_setup(view) {
 
 function is_unconfigured(view) {
     return needs_setup(view) && has_problem(view, 'no_backup') && !view.protection.body.last_backup;
+}
+
+// From the first review on, so that the form does not move with each edit.
+function is_left_to_setup(view, problem) {
+    return Boolean(view.setup_reviewed) && needs_setup(view) &&
+        codes_solved_by_setup.concat(codes_solved_with_backups).includes(problem.code);
+}
+
+function schedule_text(schedule) {
+    return schedule_words[schedule] || 'on the schedule "' + schedule + '"';
+}
+
+// "all backups for 15 minutes, 25 hourly backups and 7 daily backups".
+function retention_text(settings, prefix) {
+    var period = settings[prefix + 'keep_within'];
+    var rules = period ? ['all backups for ' + ({'15min': '15 minutes', '1d': 'a day'}[period] || period)] : [];
+    ['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'].forEach(function(rule) {
+        var count = Number(settings[prefix + 'keep_' + rule]);
+        var kind = rule === 'last' ? 'latest' : rule;
+        if (count > 0) rules.push(fmt_plural(count, kind + ' backup', kind + ' backups'));
+    });
+    return rules.join(', ').replace(/, (?=[^,]*$)/, ' and ') || 'every backup';
+}
+
+// The notes that only explain. Any other may be a cost or a limit to know before the setup.
+function is_setup_detail(note) {
+    return /^(Disk use|The undo log makes|The message log adds|Backups do not keep)/.test(note);
 }
 
 // The value that the form would replace, or ''.
@@ -41,6 +75,7 @@ function request_setup(view, dry_run) {
         yes: !dry_run && view.setup.retention.length > 0
     }).then(function(answer) {
         view.setup = answer.ok && view.setup_edits === edits ? answer.body : undefined;
+        if (view.setup) view.setup_reviewed = true;
         update_page(view);
     });
 }
