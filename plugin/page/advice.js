@@ -26,7 +26,7 @@ var page_words = [
 function page_text(text) {
     return page_words.reduce(function(changed, words) {
         return changed.replace(words[0], words[1]);
-    }, text_or_dash(text));
+    }, with_browser_times(text_or_dash(text)));
 }
 
 // Capitalizes a message and adds a full stop. A first word with other characters than letters is a

@@ -64,7 +64,7 @@ function finding_text(finding) {
     case 'addition':
     case 'advice':
     case 'not_undone':
-        return finding.line;
+        return with_browser_times(finding.line);
     case 'queue_result':
         return result_text(finding);
     case 'log_backup':

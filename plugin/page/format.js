@@ -124,14 +124,25 @@ function fmt_day(day) {
     return ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'][new Date(day).getUTCDay()] + ' ' + day;
 }
 
-function fmt_run_at(iso, offset) {
-    var time = clock_time(iso, offset);
-    return fmt_day(time.slice(0, 10)) + time.slice(10).replace(/:00$/, '') + ' ' + fmt_offset(offset);
+// A scheduled run.
+function fmt_run(iso) {
+    var time = clock_time(iso, browser_offset(iso));
+    return fmt_day(time.slice(0, 10)) + time.slice(10).replace(/:00$/, '') + ' ' + fmt_offset(browser_offset(iso));
 }
 
-// A scheduled run, at the offset that the broker wrote it with: "30 2 * * *" reads 02:30 in any browser.
-function fmt_run(iso) {
-    return fmt_run_at(iso, written_offset(iso));
+// Explains why "30 2 * * *" does not read 02:30 in a browser in another zone.
+function schedule_clock_text(iso) {
+    return written_offset(iso) === browser_offset(iso) ? '' :
+        '. The first is at ' + clock_time(iso, written_offset(iso)).slice(11, 16) + ' in the time zone of the schedule.';
+}
+
+// The broker's texts have times in the zone of the node: moment_text in sidecar/base/moment.cpp.
+// A quoted time is part of a command, and stays.
+function with_browser_times(text) {
+    return text.replace(/ (\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d) (UTC(?![+-])|[+-]\d\d:\d\d)/g, function(written, day, clock, zone) {
+        var iso = day + 'T' + clock + zone.replace('UTC', 'Z');
+        return isNaN(new Date(iso)) ? written : ' ' + fmt_time(iso);
+    });
 }
 
 function seconds_since(iso) {

@@ -143,7 +143,7 @@ function outcome_text(job, backups) {
             (result.not_proven > 0 ? ', ' + fmt_count(result.not_proven) + ' not verified' : '') +
             '.' : '';
     case 'restore':
-        if (result.result) return result.result.join(' ');
+        if (result.result) return undo_sentences(result).join(' ');
         return is_number(result.messages) ?
             fmt_plural(result.messages, 'message', 'messages') + ' delivered' +
             (result.already_present > 0 ? ', ' + fmt_count(result.already_present) + ' already in the queue' : '') +

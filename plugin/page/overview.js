@@ -100,13 +100,11 @@ function listed_problems(view) {
     });
 }
 
-// In the schedule's time zone, whose offset comes with the settings.
 function next_run_text(view, kind) {
     var schedule = view.status.body.schedule;
     var next = schedule['next_' + kind];
     if (!next) return schedule.suspended ? 'Suspended until the standby is promoted' : 'Not scheduled';
-    var runs = view.settings.ok ? view.settings.body.next_runs_local[kind === 'drill' ? 'drill.schedule' : 'schedule'] : [];
-    return 'Next: ' + fmt_run_at(next, runs.length > 0 ? written_offset(runs[0]) : browser_offset(next));
+    return 'Next: ' + fmt_run(next);
 }
 
 function repository_text(status) {

@@ -135,10 +135,17 @@ function event_counts_text(events) {
     }).join(', ');
 }
 
+// The sentences of sidecar/cli/undo/undo_sentences.cpp, without their time: that is the node's, and names
+// no zone. It is matched only at the end of a sentence, so that a queue keeps its name.
+function undo_sentences(result) {
+    var time = / (?:at|before|since) (?:\d{4}-\d\d-\d\d )?\d\d:\d\d:\d\d( removed(?:, except [\w, ]+)?| is already undone|\. This is not proven complete)\.$/;
+    return (result.result || []).map(function(text) { return text.replace(time, '$1.'); });
+}
+
 function undo_plan_text(plan) {
     var events = plan.events;
     var selected = events.length === 1 ? event_text(events[0]) : event_counts_text(events) || 'nothing';
-    return (plan.runs[0].answer.body.result.result || []).concat('Selected: ' + selected + '.').join('\n');
+    return undo_sentences(plan.runs[0].answer.body.result).concat('Selected: ' + selected + '.').join('\n');
 }
 
 function listen_to_undo() {
