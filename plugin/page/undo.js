@@ -18,6 +18,8 @@ function read_undo_subject(text) {
 
 // `checked` has the user's own choices, by event ID.
 function open_undo(text) {
+    // RabbitMQ's "Queue purged" stays until it is closed, and would cover the dry run.
+    $('.form-popup-info').remove();
     open_page('undo', {subject: read_undo_subject(text), events: pending, checked: {}, changes: 0}, load_undo);
     if (page.subject) plan_undo(page);
 }
