@@ -68,12 +68,12 @@ var actions = {
         });
     },
     protect: function(button) {
-        var reason = prompt('A protected backup cannot be deleted or pruned. Reason (optional):', '');
+        var reason = prompt('Keep this backup? It then cannot be deleted or pruned. Reason (optional):', '');
         return reason === null ? undefined :
             send('PUT', path_of(id_of(button), '/protection'), {reason: reason});
     },
     unprotect: function(button) {
-        return confirm('Remove protection from backup ' + id_of(button) + '?') ?
+        return confirm('Stop keeping backup ' + id_of(button) + '? Retention may then delete it.') ?
             send('DELETE', path_of(id_of(button), '/protection')) : undefined;
     },
     remove: function(button, view) {

@@ -1,4 +1,4 @@
-// The geometry of the timeline: its axes, and a bar for each of the broker's buckets.
+// The geometry of the chart of all backups: its axes, and a bar for each of the broker's buckets.
 
 var chart_size = {width: 1080, height: 150, left: 70, right: 1050, top: 20, bottom: 118, buckets: 120};
 

@@ -198,7 +198,7 @@ function plan_of(lines) {
 var keep_reasons = {
     within: 'within the retention period',
     last: 'among the last backups', hourly: 'hourly', daily: 'daily', weekly: 'weekly',
-    monthly: 'monthly', yearly: 'yearly', protected: 'protected',
+    monthly: 'monthly', yearly: 'yearly', protected: 'marked as kept',
     other_node: 'belongs to another node', other_identity: 'different data identity',
     other_timeline: 'on another timeline', tag: 'tagged', undo: 'kept for a day for an undo',
     departed_node: 'last backup of a node that has left',

@@ -209,5 +209,5 @@ var event_titles = {
     begin: 'Started', wait: 'Waited', configuration: 'Configuration', count: 'Counted',
     metadata: 'Metadata', pass: 'Copied', checkpoint: 'Checkpoint', stop: 'Paused',
     warning: 'Warning', publish: 'Completed', verified: 'Verified', booted: 'Restore drill',
-    protected: 'Protected', unprotected: 'Unprotected', note: 'Note'
+    protected: 'Marked as kept', unprotected: 'No longer kept', note: 'Note'
 };

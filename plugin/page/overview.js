@@ -43,7 +43,7 @@ function verdict_title(protection) {
 // By the code of a problem: an action, a page, or the setting to change ('' for the whole form). The first
 // one that applies is offered. A problem that only a shell can fix has just its hint.
 var fixes = [
-    {codes: /^(never_copied|backup_overdue|(retention|notify)_failing|copy_(overdue|too_old|unchecked|incomplete|failing))$/, action: 'run_now', text: 'Run now'},
+    {codes: /^(never_copied|backup_overdue|(retention|notify)_failing|copy_(overdue|too_old|unchecked|incomplete|failing))$/, action: 'run_now', text: 'Run schedule now'},
     {codes: /^(messages_omitted|uncounted_queues)$/, setting: 'transient_messages', text: 'Include transient messages', if_off: true},
     {codes: /^(no_backup$|backup_|messages_omitted$|uncounted_queues$)/, action: 'create', text: 'Back up now'},
     {codes: /^(not_verified|verify_failing)$/, action: 'verify', text: 'Verify now'},

@@ -1,4 +1,4 @@
-// The filters that the timeline and the list of backups share, and the selected point in time.
+// The filters that the chart and the list of backups share, and the selected point in time.
 
 // In hours; 0 is unlimited.
 var timeline_ranges = {'Last hour': 1, 'Last day': 24, 'Last week': 168, 'All': 0};
@@ -44,7 +44,7 @@ function find_moment(view) {
         hide_popup_warn();
         select_moment(view, time);
     } else {
-        show_error({message: 'no point in time given', hint: 'Enter a date and a time, or click the timeline.'});
+        show_error({message: 'no point in time given', hint: 'Enter a date and a time, or click the chart.'});
     }
 }
 
