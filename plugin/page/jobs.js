@@ -7,9 +7,19 @@ function is_over(job) {
     return job.state !== 'running' && job.state !== 'requested';
 }
 
+// By the first word of a drill's phase.
+var drill_steps = {restore: 'Restore the backup into a sandbox', boot: 'Boot RabbitMQ there',
+                   compare: 'Compare it with the backup'};
+
+// Counts from 1. It is 0 before the first step, and for other jobs.
+function drill_step(job) {
+    return job.kind === 'drill' ? Object.keys(drill_steps).indexOf((job.phase || '').split(' ')[0]) + 1 : 0;
+}
+
 function progress_text(job) {
     if (job.state === 'requested') return 'starting';
-    var parts = [(job.phase || 'running').replace(' ' + job.backup, '')];
+    var parts = [drill_step(job) > 0 ? 'step ' + drill_step(job) + ' of ' + Object.keys(drill_steps).length :
+        (job.phase || 'running').replace(' ' + job.backup, '')];
     if (copied_text(job)) parts.push(copied_text(job));
     if (job.bytes_per_second > 0) parts.push(fmt_size(job.bytes_per_second) + '/s');
     if (is_number(job.seconds_remaining)) {
