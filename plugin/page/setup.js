@@ -4,7 +4,7 @@
 var codes_solved_by_setup = ['no_backup', 'no_schedule', 'no_copy', 'never_copied', 'only_local_backup', 'needs_all_nodes'];
 
 // On a broker that already has backups, setup also fixes these.
-var codes_solved_with_backups = ['no_retention', 'no_drill', 'not_verified'];
+var codes_solved_with_backups = ['no_retention', 'no_drill', 'not_verified', 'messages_omitted'];
 
 // The schedules that setup chooses: sidecar/setup/setup_plan.cpp.
 var schedule_words = {'@every 10s': 'every 10 seconds', '@every 5min': 'every 5 minutes', '@hourly': 'every hour',
