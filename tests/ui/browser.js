@@ -3,6 +3,7 @@
 'use strict';
 
 const assert = require('node:assert/strict');
+const axe = require('axe-core');
 const {chromium} = require('playwright-core');
 
 // Machines under test are busy: only what never happens takes as long.
@@ -83,6 +84,18 @@ class Session {
         const bottom = await this.page.evaluate(all => window.scrollY + Math.max(
             ...[...document.querySelectorAll(all)].map(each => each.getBoundingClientRect().bottom)), selector);
         assert.ok(bottom > 0 && bottom <= 800, `${selector} ends at ${bottom}`);
+    }
+
+    // Asserts contrast, table headers and the order of headings, in both themes.
+    async assertAccessible(selector = '#main') {
+        await this.page.evaluate(axe.source);
+        for (const colorScheme of ['dark', 'light']) {
+            await this.page.emulateMedia({colorScheme});
+            const {violations} = await this.page.evaluate(within => window.axe.run(
+                within, {runOnly: ['color-contrast', 'empty-table-header', 'heading-order']}), selector);
+            assert.deepEqual(violations.flatMap(({nodes}) =>
+                nodes.map(node => `${colorScheme}: ${node.html}: ${node.failureSummary}`)), []);
+        }
     }
 
     // Clicks "Restore now", and asserts that it sends the body of the last dry run. Returns that body.

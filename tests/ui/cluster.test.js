@@ -73,6 +73,10 @@ test('the backup of all is on every page, with the pause of each and their overl
                                          /\d+\.\d ms/.test(part)));
         }
         assert.equal(await session.page.locator('.hb-affected').count(), 0);
+        // An archive needs all parts in one repository.
+        await session.see(/cannot be downloaded here/);
+        assert.equal(await session.button('download').count(), 0);
+        await assert.rejects(session.broker.api('GET', `/hot-backup/backups/${backup}/download`), /: 404 .*is not in repository/);
         // Each node shows its own files.
         await session.section('Files').click();
         await session.see(new RegExp(`^Showing the files of ${session.broker.settings.NODE}\\. `));

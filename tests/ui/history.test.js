@@ -67,6 +67,8 @@ test('three clicks undo a purge, although the statistics of the backup after it 
     await admin.button('restore').waitFor();
     assert.equal(await admin.page.locator('#hb-missing').count(), 0);
     await screenshot('ui-queue', '#hb-queue');
+    assert.match(await admin.text('[data-explains=undo]'), /^Undo returns .* Restore returns /);
+    await admin.assertAccessible('#hb-queue');
     await restore_now(24);
     assert.equal(await broker.messagesIn('/', 'orders'), 24);
     assert_no_complaints(admin);

@@ -137,7 +137,8 @@ test('Verify and Restore drill say what they found', async () => {
     const row = admin.page.locator(`tr[data-backup="${backup}"]`);
     await row.locator('.hb-green', {hasText: 'checksums'}).waitFor();
     await admin.page.click('[data-code=no_drill] button');
-    await admin.page.locator('.hb-job[data-running=drill]').waitFor();
+    const drill = admin.page.locator('.hb-job[data-running=drill]', {hasText: 'step 2 of 3'});
+    assert.match(await drill.innerText(), /into a sandbox: done\s+Boot RabbitMQ there\s+Compare it with the backup$/);
     await admin.outcome('drill', 'done').getByText(/Booted RabbitMQ .*: 0 differences/).waitFor();
     await row.locator('.hb-green', {hasText: 'booted'}).waitFor();
     await admin.page.locator('[data-last=drill]').getByText('passed').waitFor();
@@ -157,7 +158,7 @@ test('a cancelled restore drill is not shown as an error', async () => {
     assert_no_complaints(admin);
 });
 
-test('a protected backup cannot be deleted', async () => {
+test('a kept backup cannot be deleted', async () => {
     const [{backup}] = await broker.backups();
     admin.answer = null;
     await admin.button('protect', backup).click();
@@ -169,9 +170,11 @@ test('a protected backup cannot be deleted', async () => {
     await admin.button('unprotect', backup).waitFor();
     await admin.openList();
     assert.equal((await broker.backups())[0].protection.reason, reason);
-    assert.equal(await admin.page.locator(`tr[data-backup="${backup}"] abbr:text-is("protected")`)
+    assert.equal(await admin.page.locator(`tr[data-backup="${backup}"] abbr:text-is("kept")`)
                  .getAttribute('title'), reason);
+    assert.doesNotMatch(await admin.text('.section:has(.hb-backups)'), /protect|timeline/i);
     await admin.openBackup(backup);
+    assert.doesNotMatch(await admin.text(), /protect/i);
     assert.ok(await admin.button('remove', backup).isDisabled());
     admin.answer = '';
     await admin.button('unprotect', backup).click();

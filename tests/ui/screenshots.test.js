@@ -23,11 +23,7 @@ const time_zone = is_night_in_europe ? 'Asia/Tokyo' : 'Europe/Berlin';
 let broker, browser, admin;
 
 before(async () => {
-    broker = await Broker.start({configuration: [
-        'hot_backup.retention.keep_within = 1d', 'hot_backup.retention.keep_last = 7',
-        'hot_backup.retention.keep_daily = 30', 'hot_backup.retention.keep_monthly = 12',
-        `hot_backup.time_zone = ${time_zone}`
-    ]});
+    broker = await Broker.start({configuration: [`hot_backup.time_zone = ${time_zone}`]});
     // Of what every throw-away broker has, only a little is to be seen.
     for (const {name} of await broker.api('GET', '/vhosts')) {
         if (name !== '/') await broker.api('DELETE', `/vhosts/${encodeURIComponent(name)}`);
@@ -38,7 +34,7 @@ before(async () => {
     await broker.api('PUT', '/vhosts/shop', {});
     await broker.allow('guest', 'shop');
     browser = await launch();
-    admin = await Session.open(browser, broker, 'administrator');
+    admin = await Session.open(browser, broker, 'administrator', undefined, {timezoneId: time_zone});
     await admin.page.waitForSelector('#tabs');
 });
 
@@ -48,11 +44,12 @@ after(async () => {
     if (!wanted) fs.rmSync(directory, {recursive: true, force: true});
 });
 
-async function screenshot(name) {
+async function screenshot(name, clip) {
     await admin.page.mouse.move(0, 0);
     await admin.page.evaluate(() => window.scrollTo(0, 0));
     await admin.page.screenshot({path: path.join(directory, `${name}.png`),
-                                 animations: 'disabled'});
+                                 animations: 'disabled', clip});
+    await admin.assertAccessible();
 }
 
 // The node counts the messages of a queue every few seconds.
@@ -67,7 +64,10 @@ test('the setup form', async () => {
     await admin.button('plan_setup').click();
     await admin.button('set_up').waitFor();
     await screenshot('ui-setup');
-    await broker.api('PUT', '/hot-backup/settings', {schedule: '30 2 * * *'});
+    await broker.api('PUT', '/hot-backup/settings', {
+        schedule: '30 2 * * *', 'retention.keep_within': '1d', 'retention.keep_last': 7,
+        'retention.keep_daily': 30, 'retention.keep_monthly': 12
+    });
     await admin.openSettings();
 });
 
@@ -96,7 +96,8 @@ test('a list of backups', async () => {
     await admin.page.click('[data-code=no_drill] [data-action=drill]');
     await admin.outcome('drill', 'done').waitFor();
     await admin.page.waitForSelector('[data-protection=protected]');
-    await admin.page.setViewportSize({width: 1366, height: 1040});
+    await admin.page.setViewportSize({width: 1366, height: 1080});
+    assert.match(await admin.text('[data-explains=undo]'), /^Undo returns .* Restore returns /);
     await screenshot('ui-backups');
 });
 
@@ -138,5 +139,21 @@ test('messages of a queue, and a search', async () => {
     await admin.button('search').click();
     await admin.page.locator('.hb-hits tr', {hasText: 'invoices'}).getByRole('checkbox').check();
     await screenshot('ui-search');
+    assert_no_complaints(admin);
+});
+
+test('the status after a continuous setup, for the README', async () => {
+    const {job} = await broker.api('POST', '/hot-backup/setup', {continuous: true, transient: true, replace: true, yes: true});
+    await broker.finished(job);
+    await admin.page.setViewportSize({width: 1170, height: 800});
+    await admin.openList();
+    await admin.page.waitForSelector('[data-protection=protected]');
+    await admin.page.waitForSelector('#hb-create:enabled');
+    await admin.page.evaluate(() => window.scrollTo(0, 0));
+    const title = await admin.page.locator('.hb-head').boundingBox();
+    const columns = await admin.page.locator('.hb-columns').boundingBox();
+    const margin = 4;
+    await screenshot('ui-readme', {x: title.x - margin, y: title.y - margin, width: title.width + 2 * margin,
+                                   height: columns.y + columns.height - title.y + margin});
     assert_no_complaints(admin);
 });

@@ -155,7 +155,7 @@ test('durations and sizes are spelled out, and sent as they are typed', async ()
 });
 
 // Neither zone has daylight saving time.
-test('next runs are in the zone of the schedule, other times in that of the browser', async () => {
+test('all times are in the zone of the browser', async () => {
     const backup = await broker.backUp();
     const away = await Session.open(browser, broker, 'administrator', undefined,
                                     {timezoneId: 'Pacific/Honolulu'});
@@ -167,17 +167,22 @@ test('next runs are in the zone of the schedule, other times in that of the brow
                  `${local.toISOString().slice(0, 19).replace('T', ' ')} UTC-10:00`);
     await away.openSettings();
     const runs = away.page.locator('[data-next=schedule]');
-    await runs.getByText(/^Next runs: \w+ \S+ 02:30 UTC,/).waitFor();
+    await runs.getByText(/^Next runs: \w+ \S+ 16:30 UTC-10:00,.* 02:30 in the time zone of the schedule/).waitFor();
 
     const zone = away.page.locator('#hb-settings [name=time_zone]');
     await zone.fill('Europe/Atlantis');
     await away.page.locator('[data-problem=time_zone]').getByText(/Europe\/Atlantis/).waitFor();
     await zone.fill('Asia/Kolkata');
-    await runs.getByText(/^Next runs: \w+ \S+ 02:30 UTC\+05:30,/).waitFor();
+    await runs.getByText(/^Next runs: \w+ \S+ 11:00 UTC-10:00,.* 02:30 in the time zone of the schedule/).waitFor();
     await away.button('save_settings').click();
     await away.see('Settings saved.');
     await away.openList();
-    await away.see(/Next: \w+ \S+ 02:30 UTC\+05:30/);
+    await away.see(/Next: \w+ \S+ 11:00 UTC-10:00/);
+    const message = 'nothing since 2026-12-18 14:05:00 +01:00 or 2026-12-18 14:05:00 UTC';
+    const json = {...await broker.api('GET', '/hot-backup/protection'),
+                  problems: [{code: 'other', message, hint: 'Use --at "2026-12-18 14:05:00 +01:00".'}]};
+    await away.page.route(/hot-backup\/protection/, route => route.fulfill({json}));
+    await away.see(/since 2026-12-18 03:05:00 UTC-10:00 or 2026-12-18 04:05:00 UTC-10:00\..*"2026-12-18 14:05:00 \+01:00"/);
     assert.equal((await setting('time_zone')).value, 'Asia/Kolkata');
     await broker.api('PUT', '/hot-backup/settings', {time_zone: null});
     assert_no_complaints(away);

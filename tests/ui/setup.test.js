@@ -24,11 +24,43 @@ after(async () => {
     await broker?.stop();
 });
 
+async function last_copy() {
+    return (await broker.api('GET', '/hot-backup/protection')).last_copy.id;
+}
+
 test('an unconfigured broker suggests only setup', async () => {
     await admin.openList();
     await admin.see('Backups are not set up.');
     assert.equal(await admin.page.locator('.hb-verdict :is(a, button)').count(), 0);
     await admin.assertOnFirstScreen('#hb-setup');
+});
+
+test('the review is a summary, with details on request', async () => {
+    await admin.page.fill('#hb-setup-copy', path.join(broker.directory, 'copies'));
+    assert.ok(await admin.page.isChecked('#hb-setup-continuous'));
+    await admin.button('plan_setup').click();
+    await admin.assertOnFirstScreen('[data-action=set_up]');
+    const review = await admin.text('#hb-setup');
+    assert.match(review, /Backs up every 10 seconds.* all backups for 15 minutes, 25 hourly backups and 7 daily backups\./);
+    assert.match(review, /Tests a restore once a week/);
+    assert.match(review, /In a month of constant traffic, the copies upload about [\d.]+ GB/);
+    assert.match(review, /NOT encrypted/);
+    assert.doesNotMatch(review, /keep_within|\* \*|Disk use of/);
+    await admin.page.click('#hb-setup summary');
+    assert.match(await admin.text('#hb-setup details'), /Disk use of.*schedule = @every 10s/s);
+
+    await admin.page.uncheck('#hb-setup-continuous');
+    await admin.page.fill('#hb-setup-copy', '');
+    await admin.button('plan_setup').click();
+    assert.match(await admin.text('.hb-review'), /Backs up every hour.*no off-site copy/s);
+    assert.doesNotMatch(await admin.text('#hb-setup'), /In a month/);
+});
+
+test('hovered buttons and links stay readable', async () => {
+    for (const control of ['[data-action=set_up]', '#hb-create', '.hb-tabs a[aria-current]', '.hb-tabs a:last-child']) {
+        await admin.page.hover(control);
+        await admin.assertAccessible(control);
+    }
 });
 
 test('the form asks for consent, and sets everything up', async () => {
@@ -37,6 +69,7 @@ test('the form asks for consent, and sets everything up', async () => {
     await admin.openSettings();
     await assert.rejects(broker.api('POST', '/hot-backup/setup', {}), /existing backups/);
     await admin.openList();
+    await admin.page.locator('[data-code=no_schedule]').waitFor();
     await admin.page.fill('#hb-setup-copy', 'nowhere');
     await admin.page.keyboard.press('Enter');
     await admin.page.locator('.form-popup-warn').getByText(/absolute path/).waitFor();
@@ -45,6 +78,9 @@ test('the form asks for consent, and sets everything up', async () => {
     await admin.button('plan_setup').click();
     await admin.see(/undo log is not turned on, because you declined it/);
     await admin.see(/instead of \S+\/wrong/);
+    await admin.see(/\d problems? that setup can fix/);
+    assert.equal(await admin.page.isVisible('[data-code=no_schedule]'), false);
+    assert.ok(await admin.page.isVisible('[data-code=copy_on_same_disk]'));
     await admin.page.locator('[data-encrypted=false]', {hasText: /not encrypted/i}).waitFor();
     if (!await broker.isBefore('3.13')) {
         await admin.page.fill('#hb-setup-log', 'orders,invoices');
@@ -54,8 +90,8 @@ test('the form asks for consent, and sets everything up', async () => {
     }
     await admin.page.check('#hb-setup-undo');
     await admin.button('plan_setup').click();
-    await admin.see(await broker.isBefore('3.13') ? /older than 3.13/ : /undo_log = true/);
-    await admin.see(/transient_messages = true/);
+    await admin.see(await broker.isBefore('3.13') ? /older than 3.13/ : /Records purges and deletions/);
+    await admin.see(/including transient messages/);
     await admin.see(/and 1 more when they expire/);
     assert.equal(await admin.page.locator('#main img').count(), 0);
     await admin.page.getByRole('button', {name: 'Agree and set up'}).click();
@@ -64,6 +100,17 @@ test('the form asks for consent, and sets everything up', async () => {
     assert.equal(await admin.page.isVisible('#hb-setup'), false);
     assert.match(await admin.text('.hb-recovery'), /restore latest .*<img src=x>/);
     assert_no_complaints(admin, refused(400));
+});
+
+test('"Every 10 seconds" backs up and copies without being asked', async () => {
+    const {settings} = await broker.api('GET', '/hot-backup/settings');
+    assert.equal(settings.find(setting => setting.name === 'schedule').value, '@every 10s');
+    const earlier = await last_copy();
+    await broker.addQueue('/', 'news', 1);
+    await until('the copy', patience, async () => await last_copy() !== earlier);
+    // The next tests start their own jobs.
+    await broker.api('PUT', '/hot-backup/settings', {schedule: '@hourly'});
+    await until('the last job', patience, async () => (await broker.api('GET', '/hot-backup/status')).running.length === 0);
 });
 
 test('an accepted warning stays listed, and can be revoked', async () => {
@@ -99,8 +146,8 @@ test('every warning offers its remedy before Accept', async () => {
     await session.close();
 });
 
-test('"Run now" also makes a copy', async () => {
-    const last_copy = async () => (await broker.api('GET', '/hot-backup/protection')).last_copy.id;
+test('"Run schedule now" also makes a copy, and says so', async () => {
+    assert.match(await admin.text('[data-explains=run_now]'), /Back up now .* Run schedule now .* off-site copy/);
     const earlier = await last_copy();
     await admin.button('run_now').click();
     await until('the copy', patience, async () => await last_copy() !== earlier);

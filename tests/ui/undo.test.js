@@ -8,6 +8,7 @@ const {assert_no_complaints, launch, patience, refused, Session} = require('./br
 const {until} = require('./until.js');
 
 const odd = '<img src=x onerror=alert(1)> a/b%2F&';
+const time_without_zone = /\d\d:\d\d:\d\d(?! UTC)/;
 let broker, browser, admin;
 
 before(async () => {
@@ -41,11 +42,14 @@ async function submit(hash, button) {
 
 async function accept_offer(state) {
     await admin.page.locator('#hb-undo-offer').waitFor();
-    await admin.page.evaluate(() => document.querySelector('.form-popup-info')?.remove());
     assert.equal(await admin.page.locator('img[src=x]').count(), 0);
     await admin.page.click('#hb-undo-offer a');
+    await admin.button('restore').waitFor();
+    assert.equal(await admin.page.locator('.form-popup-info').count(), 0);
+    assert.doesNotMatch(await admin.text('.hb-plan'), time_without_zone);
     await admin.button('restore').click();
     await admin.outcome('restore', state).waitFor();
+    assert.doesNotMatch(await admin.outcome('restore', state).innerText(), time_without_zone);
     return admin.outcome('restore', state);
 }
 
@@ -58,7 +62,8 @@ async function purged(queue, vhost = '/') {
 test('a purge is confirmed once, backed up first, and undone in green', async () => {
     await broker.addQueue('/', odd, 5, 'quorum');
     await submit(`#/queues/%2F/${encodeURIComponent(odd)}`, 'Purge Messages');
-    await purged(odd);
+    await admin.page.locator('.form-popup-info').waitFor();
+    assert.equal(await broker.messagesIn('/', odd), 0);
     assert.equal(admin.dialogs.length, 1);
     const outcome = await accept_offer('done');
     assert.equal(await outcome.locator('.status-green').count(), 1);
@@ -273,6 +278,8 @@ test('one button undoes the damage of a script to 50 queues', async () => {
 
     await admin.button('plan_undo').click();
     assert.match(await admin.text('.hb-plan'), /40 purges/);
+    assert.doesNotMatch(await admin.text('.hb-plan'), time_without_zone);
+    await admin.assertAccessible();
     assert.match(await admin.text('[data-rest=additions] code'), /clear_policy.*<img/);
     assert.equal(await admin.page.locator('#main img').count(), 0);
     await admin.button('restore').click();
