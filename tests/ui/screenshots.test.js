@@ -108,6 +108,7 @@ test('what is configured', async () => {
     assert.equal(await value('retention.keep_daily'), '30');
     await admin.page.locator('#hb-settings [name=schedule]').fill('30 2,14 * * *');
     await admin.page.locator('[data-next=schedule]').getByText(/14:30/).waitFor();
+    assert.equal(await admin.page.locator('tr:has([name="retention.keep_daily"]) sub:has-text("Overrides")').count(), 1);
     await screenshot('ui-settings');
 });
 
@@ -145,15 +146,18 @@ test('messages of a queue, and a search', async () => {
 test('the status after a continuous setup, for the README', async () => {
     const {job} = await broker.api('POST', '/hot-backup/setup', {continuous: true, transient: true, replace: true, yes: true});
     await broker.finished(job);
-    await admin.page.setViewportSize({width: 1170, height: 800});
+    // Times in UTC are short enough for the narrow tiles.
+    await admin.close();
+    admin = await Session.open(browser, broker, 'administrator', undefined, {viewport: {width: 1170, height: 800}});
+    await admin.page.waitForSelector('#tabs');
     await admin.openList();
     await admin.page.waitForSelector('[data-protection=protected]');
     await admin.page.waitForSelector('#hb-create:enabled');
     await admin.page.evaluate(() => window.scrollTo(0, 0));
-    const title = await admin.page.locator('.hb-head').boundingBox();
+    const tabs = await admin.page.locator('.hb-tabs').boundingBox();
     const columns = await admin.page.locator('.hb-columns').boundingBox();
-    const margin = 4;
-    await screenshot('ui-readme', {x: title.x - margin, y: title.y - margin, width: title.width + 2 * margin,
-                                   height: columns.y + columns.height - title.y + margin});
+    const margin = 8;
+    await screenshot('ui-readme', {x: columns.x - margin, y: tabs.y - margin, width: columns.width + 2 * margin,
+                                   height: columns.y + columns.height - tabs.y + margin});
     assert_no_complaints(admin);
 });
