@@ -43,7 +43,7 @@ function verdict_title(protection) {
 // By the code of a problem: an action, a page, or the setting to change ('' for the whole form). The first
 // one that applies is offered. A problem that only a shell can fix has just its hint.
 var fixes = [
-    {codes: /^(never_copied|backup_overdue|(retention|notify)_failing|copy_(overdue|too_old|unchecked|incomplete|failing))$/, action: 'run_now', text: 'Run now'},
+    {codes: /^(never_copied|backup_overdue|(retention|notify)_failing|copy_(overdue|too_old|unchecked|incomplete|failing))$/, action: 'run_now', text: 'Run schedule now'},
     {codes: /^(messages_omitted|uncounted_queues)$/, setting: 'transient_messages', text: 'Include transient messages', if_off: true},
     {codes: /^(no_backup$|backup_|messages_omitted$|uncounted_queues$)/, action: 'create', text: 'Back up now'},
     {codes: /^(not_verified|verify_failing)$/, action: 'verify', text: 'Verify now'},
@@ -100,13 +100,11 @@ function listed_problems(view) {
     });
 }
 
-// In the schedule's time zone, whose offset comes with the settings.
 function next_run_text(view, kind) {
     var schedule = view.status.body.schedule;
     var next = schedule['next_' + kind];
     if (!next) return schedule.suspended ? 'Suspended until the standby is promoted' : 'Not scheduled';
-    var runs = view.settings.ok ? view.settings.body.next_runs_local[kind === 'drill' ? 'drill.schedule' : 'schedule'] : [];
-    return 'Next: ' + fmt_run_at(next, runs.length > 0 ? written_offset(runs[0]) : browser_offset(next));
+    return 'Next: ' + fmt_run(next);
 }
 
 function repository_text(status) {
