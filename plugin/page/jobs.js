@@ -167,7 +167,9 @@ function outcome_text(job, backups) {
     return '';
 }
 
+// As estimate_messages() in sidecar/repository/format/manifest.cpp.
 function messages_of(backup) {
+    if (backup.coverage && is_number(backup.coverage.included_messages)) return backup.coverage.included_messages;
     var messages = backup.messages;
     var omitted = backup.coverage ? backup.coverage.transient_omitted : 0;
     return messages ? Math.max(0, messages.ready + messages.unacknowledged - omitted) : undefined;
