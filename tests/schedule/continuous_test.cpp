@@ -156,25 +156,21 @@ TEST_CASE_METHOD(Frequent,
     AmqpClient client(node.amqp_port());
     client.publish("", "first", "at the start of the outage");
     wait_sparingly("the warning", [&] { return has_problem("copy_failing"); });
-    const auto newest_before = files_in(away / "manifests").rbegin()->filename();
-    for (const auto first = backups(node.repository()).size();
-         backups(node.repository()).size() < first + 4;) {
+    const auto before = backups(node.repository()).size();
+    wait_for("four backups", [&] {
         client.publish("", "first", "during the outage");
-    }
+        return backups(node.repository()).size() >= before + 4;
+    });
+    const std::string missed = backups(node.repository()).at(before).at("backup");
+    const auto manifest = copies / "manifests" / (missed + ".manifest");
     CHECK(page_of(node).at("last_copy").is_null());
-    fs::rename(away, copies);
-    wait_sparingly("the end of the warning", [&] { return !has_problem("copy_failing"); });
-    await_idle_copier(node);
-    const auto without_catching_up = copied().size();
-    REQUIRE(run_now(node) == "done");
-    wait_for("the missed backups", [&] { return copied().size() >= without_catching_up + 4; });
 
-    std::vector<fs::path> missed;
-    std::ranges::copy_if(copied(), std::back_inserter(missed),
-                         [&](const fs::path& file) { return file.filename() > newest_before; });
-    const auto first_copied = std::ranges::min_element(
-        missed, {}, [](const fs::path& file) { return fs::last_write_time(file); });
-    CHECK(first_copied - missed.begin() >= 3);
+    fs::rename(away, copies);
+    await_current_copy(node);
+    wait_sparingly("the end of the warning", [&] { return !has_problem("copy_failing"); });
+    CHECK_FALSE(fs::exists(manifest));
+    REQUIRE(run_now(node) == "done");
+    wait_for("the missed backup", [&] { return fs::exists(manifest); });
 }
 
 TEST_CASE_METHOD(Frequent, "a copy that another program has deleted is not built upon") {

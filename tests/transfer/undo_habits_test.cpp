@@ -294,7 +294,7 @@ TEST_CASE_METHOD(Logged, "undo stays exact after retention has thinned the backu
     // Each backup has a backlog that is gone in the next one, and follows a routine expiry.
     const auto expire_one = [&] {
         const auto queue = "result." + std::to_string(published);
-        application.declare_queue(queue, {.arguments = {{"x-expires", {200}}}});
+        application.declare_queue(queue, {.arguments = {{"x-expires", {500}}}});
         application.publish("", queue, "unread");
         harness::wait_for("the expiry", [&] { return !exists(queue); });
     };
@@ -314,13 +314,13 @@ TEST_CASE_METHOD(Logged, "undo stays exact after retention has thinned the backu
         }
     }
     // The first backup has this queue, and retention deletes the record of its expiry.
-    application.declare_queue("result.first", {.arguments = {{"x-expires", {200}}}});
+    std::optional reader = client();
+    reader->declare_queue("result.first", {.arguments = {{"x-expires", {3000}}}});
+    reader->consume("result.first", 1);
     application.publish("", "result.first", "unread");
-    auto reader = client();
-    reader.consume("result.first", 1);
     const auto since = back_up();
     type("protect latest");
-    reader.abandon();
+    reader.reset();
     harness::wait_for("the expiry", [&] { return !exists("result.first"); });
     work(2);
     publish({"-purged", "-deleted"}, 15);

@@ -132,9 +132,11 @@ declaration(Record) when element(1, Record) =:= amqqueue ->
 -spec has_expiry_policy() -> boolean().
 %% Whether a policy or an operator policy sets `expires`.
 has_expiry_policy() ->
-    Definitions = [rabbit_data_coercion:to_proplist(proplists:get_value(definition, Policy))
-                   || Policy <- rabbit_policy:list() ++ rabbit_policy:list_op()],
-    lists:keymember(<<"expires">>, 1, lists:append(Definitions)).
+    Sets = fun(#{} = Definition) -> is_map_key(<<"expires">>, Definition);
+              (Definition) -> lists:keymember(<<"expires">>, 1, Definition)
+           end,
+    lists:any(Sets, [proplists:get_value(definition, Policy)
+                     || Policy <- rabbit_policy:list() ++ rabbit_policy:list_op()]).
 
 -spec delivery(Cast :: tuple()) -> {Sender :: pid() | undefined, Message :: term()}.
 %% Reads a `deliver` cast to a classic queue.

@@ -1,5 +1,5 @@
-%% A run of `copy`, which reads the state of the destination, with the verification and the retention
-%% that follow it. It runs in a process of rabbit_hot_backup_copies.
+%% A run of `copy`, which reads the state of the destination, with the verification and the
+%% retention that follow it. It runs in a process of rabbit_hot_backup_copies.
 -module(rabbit_hot_backup_full_copy).
 
 -export([run/2, failed/2]).
@@ -8,9 +8,9 @@
 
 -type order() :: #{directory := binary(), backup := binary(), scope := all | newest | upkeep,
                    unchanged => [binary()]}.
-%% `all`: every backup that was not copied yet, except the `unchanged` ones. `newest`: only `backup`,
-%% without verification and retention. `upkeep`: as `all`, while newer backups are being appended,
-%% but recent routine backups wait for a later run.
+%% `all`: every backup that was not copied yet, except the `unchanged` ones. `newest`: only
+%% `backup`, without verification and retention. `upkeep`: as `all`, while newer backups are being
+%% appended, but recent routine backups wait for a later run.
 
 -type stuck() :: rabbit_hot_backup_os_process:os_process() | none.
 %% A probe of the directory that has not returned.

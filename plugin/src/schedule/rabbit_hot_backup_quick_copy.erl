@@ -1,5 +1,5 @@
-%% The copy of an ordinary round of a frequent schedule: appends the new backups to the last one that
-%% was copied. It runs in a process of rabbit_hot_backup_copies.
+%% The copy of an ordinary round of a frequent schedule: appends the new backups to the last one
+%% that was copied. It runs in a process of rabbit_hot_backup_copies.
 %%
 %% A backup that is unchanged on all members is not copied. The copy then counts as current.
 -module(rabbit_hot_backup_quick_copy).
@@ -90,8 +90,10 @@ period(Backup) ->
 append(Backup, #{<<"elsewhere">> := Others} = Request, #{directory := Directory} = Chain) ->
     timer:sleep(?TURN * length([Node || Node <- Others, Node < atom_to_binary(node())])),
     case request("append-copies", Request#{destination => Directory}, ?APPEND_TIMEOUT) of
-        {ok, #{<<"appended">> := true}} -> {ok, record(Chain#{parent := Backup, covered := Backup})};
-        _ -> declined
+        {ok, #{<<"appended">> := true}} ->
+            {ok, record(Chain#{parent := Backup, covered := Backup})};
+        _ ->
+            declined
     end.
 
 -spec record(chain()) -> chain().
