@@ -314,7 +314,7 @@ TEST_CASE_METHOD(Logged, "undo stays exact after retention has thinned the backu
         }
     }
     // The first backup has this queue, and retention deletes the record of its expiry.
-    std::optional reader = client();
+    std::optional<AmqpClient> reader(std::in_place, node.amqp_port());
     reader->declare_queue("result.first", {.arguments = {{"x-expires", {3000}}}});
     reader->consume("result.first", 1);
     application.publish("", "result.first", "unread");
