@@ -28,6 +28,7 @@
                 chain = none :: chain(),
                 upkeep = none :: pid() | none,
                 upkeep_at = now_ms() :: integer(),  % in milliseconds of the monotonic clock
+                copies_to_upkeep = 0 :: integer(),
                 upkeep_result = ok :: result(),
                 is_upkeep_demanded = false :: boolean(),
                 %% The callers of await/0 that wait for the current run, and for the next one.
@@ -35,9 +36,12 @@
                 waiting_next = [] :: [gen_server:from()],
                 last = ok :: result()}).
 
-%% The time from one upkeep to the next, and after one that has failed.
--define(UPKEEP_INTERVAL, 15 * 60000).
+%% The time from one upkeep to the next, and after one that has failed. Appends wait while it
+%% deletes, so it must not have much to delete.
+-define(UPKEEP_INTERVAL, 5 * 60000).
 -define(UPKEEP_RETRY, 60000).
+%% An unchanged broker takes 15 minutes for so many copies.
+-define(COPIES_PER_UPKEEP, 3).
 
 -spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
@@ -168,9 +172,13 @@ run_ended({quick, {declined, Backup}, _, _}, #state{again = Again} = State) ->
 run_ended({quick, ok, _, Chain}, #state{upkeep_result = Result} = State) ->
     %% An append must not hide that the verification or the retention fails.
     _ = [rabbit_hot_backup_monitor:done(copy) || Result =:= ok],
-    answer(Result, start_due_upkeep(State#state{chain = Chain}));
+    Left = case Chain of
+               #{parent := Backup, covered := Backup} -> State#state.copies_to_upkeep - 1;
+               #{} -> State#state.copies_to_upkeep
+           end,
+    answer(Result, start_due_upkeep(State#state{chain = Chain, copies_to_upkeep = Left}));
 run_ended({newest, Result, Stuck, Chain}, State) ->
-    Ended = State#state{stuck = Stuck, chain = Chain, upkeep_at = now_ms()},
+    Ended = State#state{stuck = Stuck, chain = Chain, upkeep_at = now_ms(), copies_to_upkeep = 0},
     answer(Result, start_due_upkeep(Ended));
 run_ended({all, Result, Stuck, Chain}, State) ->
     answer(Result, upkeep_ended(Result, State#state{stuck = Stuck, chain = Chain})).
@@ -178,8 +186,8 @@ run_ended({all, Result, Stuck, Chain}, State) ->
 -spec start_due_upkeep(#state{}) -> #state{}.
 %% It starts just after a copy, so that it has the newest backup to verify, and no other to copy.
 start_due_upkeep(#state{upkeep = none, chain = #{parent := Backup, covered := Backup} = Chain,
-                        upkeep_at = Due} = State) ->
-    case now_ms() >= Due of
+                        upkeep_at = Due, copies_to_upkeep = Left} = State) ->
+    case now_ms() >= Due andalso Left =< 0 of
         true ->
             Order = (maps:with([directory, unchanged], Chain))#{backup => Backup, scope => upkeep},
             Run = fun() ->
@@ -198,13 +206,13 @@ upkeep_ended({error, #{code := damaged}} = Corrupt, State) ->
     %% An append to a corrupt copy would count as current.
     State#state{upkeep_result = Corrupt, is_upkeep_demanded = true};
 upkeep_ended(Result, State) ->
-    Interval = case Result of
-                   ok -> ?UPKEEP_INTERVAL;
-                   {error, _} -> ?UPKEEP_RETRY
-               end,
+    {Interval, Copies} = case Result of
+                             ok -> {?UPKEEP_INTERVAL, ?COPIES_PER_UPKEEP};
+                             {error, _} -> {?UPKEEP_RETRY, 0}
+                         end,
     %% Tests shorten it.
     Wait = application:get_env(rabbitmq_hot_backup, copy_upkeep_interval, Interval),
-    State#state{upkeep_result = Result, upkeep_at = now_ms() + Wait}.
+    State#state{upkeep_result = Result, upkeep_at = now_ms() + Wait, copies_to_upkeep = Copies}.
 
 -spec answer(result(), #state{}) -> #state{}.
 answer(Result, #state{waiting = Waiting} = State) ->
