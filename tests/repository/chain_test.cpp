@@ -208,8 +208,10 @@ TEST_CASE("what a backup shares is left unread only after a recent, good verific
         record_check(repository, id, CheckKind::verified, {when, findings, 1, 1, "0.1.0", ""});
     };
     const auto all = verify_backup(repository, ids[2]).bytes;
-    mark(ids[0], sample_time(), 0);
     CHECK(verify().bytes == all);
+    // The second backup is unverified, so its file is read too.
+    mark(ids[0], sample_time(), 0);
+    CHECK(verify().bytes == 2000);
     mark(ids[1], sample_time(), 1);
     CHECK(verify().bytes == all);
     mark(ids[1], sample_time() - std::chrono::seconds(1), 0);
