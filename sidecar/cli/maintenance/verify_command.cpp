@@ -35,7 +35,7 @@ void bind_verify(CLI::App& command, VerifyArguments& arguments) {
     auto* only_new =
         command
             .add_flag("--new", arguments.only_new,
-                      "Skip data shared with the previous backup, if that one was verified intact.")
+                      "Skip data shared with the last verified backup, if that one was intact.")
             ->excludes(boot);
     add_value(
         command, "--period", "DURATION",

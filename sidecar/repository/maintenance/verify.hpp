@@ -48,7 +48,7 @@ using WholeExtents = std::map<std::string, std::vector<Digest>>;
 
 // What is not read again.
 struct TrustedExtents {
-    // What the node's backup before shares, if a verification found it intact since then. Never a
+    // What the node's last verified backup shares, if that was found intact since then. Never a
     // pack with a damage record, and nothing of a backup that was found damaged.
     std::optional<Timestamp> since = {};
     // For several backups in a row: what they share is read once, and counted for each.
