@@ -59,7 +59,8 @@ TEST_CASE_METHOD(Verified, "a backup that failed its drill is bad, and displaces
 }
 
 TEST_CASE_METHOD(Verified, "a failed rehearsal that 1.3.0 has recorded does not count") {
-    record_check(open(), add(2min), CheckKind::booted,
+    const auto id = add(2min);
+    record_check(open(), id, CheckKind::booted,
                  finished_check(std::chrono::steady_clock::now(), 1, 1, "99.0.0"));
     CHECK(run({"show", "--json"}).line("summary")["verdict"] == "good");
 }
