@@ -26,13 +26,17 @@ create_s3_secret() {
         --from-literal AWS_ENDPOINT_URL_S3=http://$store_address:8333
 }
 
-# The chart is not available, so the operator's pod gets the additions of its values.
-helm_values_as_cluster() {
+# The charts are not available, so the operator's pod gets the additions of their values.
+helm_values_as_cluster() {  # VALUES_FILE
     yq --slurp '.[1] as $values | .[0] | .spec.resources = $values.resources |
         .spec.override.statefulSet.spec.template.spec = ($values | {
-            initContainers: .customScripts.initContainers,
-            containers: [{name: "rabbitmq", env: .extraEnvVars, volumeMounts: .extraVolumeMounts}],
-            volumes: .extraVolumes})' s3.yaml helm-values.yaml
+            initContainers: (.initContainers // .customScripts.initContainers),
+            containers: [{
+                name: "rabbitmq",
+                env: (.extraEnvVars // []),
+                envFrom: [{secretRef: {name: (.extraEnvVarsSecret // empty)}}],
+                volumeMounts: .extraVolumeMounts}],
+            volumes: .extraVolumes})' s3.yaml "$1"
 }
 
 initialize_twice() {
@@ -48,8 +52,10 @@ quota_reboot_and_deletion() {
     create_key_secret
     create_s3_secret
     quietly kubectl apply -f backups.yaml
-    helm_values_as_cluster > "$STATE/helm.json"
-    for example in $(grep -l '^kind: RabbitmqCluster' ./*.yaml) "$STATE/helm.json"; do
+    for values in helm-values bitnami-values; do
+        helm_values_as_cluster $values.yaml > "$STATE/$values.json"
+    done
+    for example in $(grep -l '^kind: RabbitmqCluster' ./*.yaml) "$STATE"/*-values.json; do
         echo "$example"
         quietly kubectl apply -f "$example"
         reconcile
