@@ -1,7 +1,9 @@
-// The files that a node of version 1.3.0 kept beside its data directory, read by this build's
-// plugin: 075ae25.tar.xz, which released_1_3_test.cpp describes.
+// The files that nodes of released versions kept, read by this build's plugin: 075ae25.tar.xz and
+// 1.4.0.tar.xz, which released_1_3_test.cpp and released_1_4_test.cpp describe.
 #include "tests/cli/released.hpp"
+#include "tests/harness/amqp_client.hpp"
 #include "tests/harness/broker.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 
 #include <catch2/catch.hpp>
@@ -80,6 +82,40 @@ struct UpgradedNode {
     }
 };
 
+// The node of 1.4.0 with all its data. After its last backup, three messages of 5,000 bytes were
+// routed to the queues `left` and `right`, and `left` was purged. So only the spool has that event,
+// and its messages are shared records.
+struct RestartedNode {
+    cli_test::Released sample{"1.4.0", "repository-1.4.0"};
+    harness::Broker broker{{.data = sample.path() / "data",
+                            .node = "a@localhost",
+                            .repository = sample.path() / "repository"}};
+
+    // Without its approval, a setting would not apply.
+    void check_approved_settings() const {
+        CHECK(broker.eval("rabbit_hot_backup_approval:unconfirmed().").is_atom("none"));
+        CHECK(broker.eval("rabbit_hot_backup_settings:transient_messages().").is_atom("true"));
+    }
+
+    // The record names the repository's original path. A node without a record gives no warning.
+    void check_recovery_record() const {
+        CHECK_THAT(erlang::to_string(broker.eval("rabbit_hot_backup_recovery:review().")),
+                   Catch::Contains("outdated by a change of the destination."));
+    }
+
+    void check_spooled_purge() const {
+        const auto undone = broker.shell("rabbitmq-hot-backup undo left --since 2027-01-04T00:00Z",
+                                         harness::default_deadline);
+        INFO(undone.output << undone.error_output << broker.end_of_log());
+        REQUIRE(undone.exit_code == 0);
+        harness::AmqpClient client(broker.amqp_port());
+        for (const char letter : {'a', 'b', 'c'}) {
+            CHECK(client.get("left") == std::string(5000, letter));
+        }
+        CHECK_FALSE(client.get("left"));
+    }
+};
+
 }  // namespace
 
 TEST_CASE_METHOD(UpgradedNode, "a node reads the key and the records that version 1.3.0 stored") {
@@ -87,6 +123,16 @@ TEST_CASE_METHOD(UpgradedNode, "a node reads the key and the records that versio
     check_last_copy();
     check_earlier_identity();
     check_list_of_events();
+}
+
+TEST_CASE("a node reads the data files and the recovery record that version 1.4.0 stored") {
+    if (harness::tested_version() < hot_backup::RabbitmqVersion{4, 2, 5}) {
+        harness::skip("the data directory is of RabbitMQ 4.2.5");
+    }
+    const RestartedNode node;
+    node.check_approved_settings();
+    node.check_recovery_record();
+    node.check_spooled_purge();
 }
 
 }  // namespace released_node_cases

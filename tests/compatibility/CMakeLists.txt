@@ -7,7 +7,7 @@ add_hot_backup_test(compatibility.manual_1_0_0
     LIBRARIES integration_support)
 suites_cover("^tests/compatibility/1.0.0.txt$" compatibility.manual_1_0_0)
 
-foreach(version 1.1.0 1.2.0 1.3.0)
+foreach(version 1.1.0 1.2.0 1.3.0 1.4.0)
     string(REPLACE . _ manual manual_${version})
     add_watched_test(compatibility.${manual} integration 1200
         $<TARGET_FILE:compatibility_integration> --durations yes --warn ${no_matching_case} "[${manual}]")

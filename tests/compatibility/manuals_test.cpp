@@ -241,4 +241,8 @@ TEST_CASE("the commands that 1.3.0 added have their results", "[additions][manua
     check_manual("1.3.0");
 }
 
+TEST_CASE("the commands that 1.4.0 added have their results", "[additions][manual_1_4_0]") {
+    check_manual("1.4.0");
+}
+
 }  // namespace manuals_cases
