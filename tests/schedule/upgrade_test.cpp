@@ -267,12 +267,21 @@ private:
     std::vector<std::string> ledger_;
 };
 
-// Omits stream replicas that failed to start, as they do when a node is stopped.
+// A copy of 1.3.0 can log this while its node stops. Later versions lack that function.
+bool is_stopped_copy_of_1_3(const std::string& report) {
+    return report.find("exception exit: terminating") != std::string::npos &&
+           report.find("rabbit_hot_backup_copies:glance/2") != std::string::npos;
+}
+
+// Also omits stream replicas that failed to start, as they do when a node is stopped.
 std::string crash_reports(const std::string& log) {
     std::string reports;
     for (auto at = log.find("crasher:"); at != std::string::npos;
          at = log.find("crasher:", at + 1)) {
         const auto report = log.substr(at, log.find("ancestors:", at) - at);
+        if (is_stopped_copy_of_1_3(report)) {
+            continue;
+        }
         if (report.find("initial call: osiris_replica:init/1") == std::string::npos ||
             (report.find("gen_server:init_it") == std::string::npos &&
              report.find("{badrpc,") == std::string::npos)) {
