@@ -450,7 +450,9 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         ProgressMeter progress(broker, job.number, listener);
         CreationLog log;
         std::optional<HeldListing> listing(std::in_place, file_system);
-        const auto lock = take_backup_lock(repository, request, log, [&](auto pause) {
+        auto lock_request = request;
+        lock_request.lock_patience = std::max(request.lock_patience, job.lock_patience);
+        const auto lock = take_backup_lock(repository, lock_request, log, [&](auto pause) {
             progress("waiting for the repository", 0);
             broker.wait(pause);
         });

@@ -263,6 +263,9 @@ Job Broker::begin_job(const std::string& repository, std::optional<std::uint64_t
     if (fields.find("pacing")) {
         begun.pacing = std::chrono::milliseconds(fields.integer("pacing"));
     }
+    if (fields.find("lock_patience")) {
+        begun.lock_patience = std::chrono::milliseconds(fields.integer("lock_patience"));
+    }
     // An earlier plugin knows none.
     if (fields.find("published")) {
         for (const auto& backup : fields.maps("published")) {

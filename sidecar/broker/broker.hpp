@@ -99,6 +99,7 @@ struct Job {
     bool has_message_log = false;         // this backup stores a slice of it
     bool has_undo_log = false;            // likewise
     bool is_scheduled = false;
+    std::chrono::milliseconds lock_patience{0};  // the least wait for another writer
 };
 
 // Mnesia's log at a moment when all that was committed was in it.

@@ -1,5 +1,6 @@
 // The copies of a frequent schedule: they append, skip what is unchanged, and survive whatever
 // happens to the destination. One round a second stands for one in ten.
+#include "sidecar/repository/lock.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/live_queues.hpp"
 #include "tests/harness/plugin_settings.hpp"
@@ -10,7 +11,9 @@
 
 #include <catch2/catch.hpp>
 
+#include <future>
 #include <sstream>
+#include <thread>
 
 namespace frequent_copy_cases {
 namespace {
@@ -228,6 +231,39 @@ TEST_CASE_METHOD(Frequent, "a slow link stretches the interval") {
     }
     CHECK(backups(node.repository()).size() - before <= 7);
     CHECK_FALSE(has_problem("backup_failing"));
+}
+
+TEST_CASE_METHOD(Frequent, "a user's job waits for that of the schedule") {
+    intercept("[ \"$1\" != verify ] || sleep 1");
+    const auto [slot, start] = GENERATE(table<std::string, std::string>(
+        {{"backup", "rabbit_hot_backup:start_backup(#{})"},
+         {"check", R"(rabbit_hot_backup:start_verification(<<"latest">>, #{user => <<"me">>}))"}}));
+    const auto await_slot = "Await = fun Again() -> case rabbit_hot_backup_jobs:running_in(" +
+                            slot +
+                            ") of none -> timer:sleep(1), Again(); _ -> ok end end, Await(), ";
+    CHECK(node.eval(await_slot + "element(1, " + start + ").", 1min).is_atom("ok"));
+}
+
+TEST_CASE_METHOD(Frequent, "create waits for a scheduled backup, and for the lock") {
+    // The scheduled backup cannot end before the lock is released.
+    auto lock = hot_backup::wait_for_lock(
+        hot_backup::posix_file_system(), node.repository(), "prune", 1min,
+        [](auto pause, const auto&) { std::this_thread::sleep_for(pause / 20); });
+    wait_for("a backup that waits for the lock", [&] {
+        return node
+            .eval(R"(case rabbit_hot_backup_jobs:current() of
+                #{phase := <<"waiting", _/binary>>} -> true; _ -> false end.)")
+            .is_atom("true");
+    });
+    auto created =
+        std::async(std::launch::async, [&] { return create_backup(node, node.repository()); });
+    CHECK(created.wait_for(2s) == std::future_status::timeout);
+    node.eval("rabbit_hot_backup:cancel().");
+    CHECK(created.wait_for(2s) == std::future_status::timeout);
+    lock.reset();
+    const auto result = created.get();
+    INFO(result.output << result.error_output);
+    CHECK(result.exit_code == 0);
 }
 
 TEST_CASE("appended copies get the bucket's object lock") {

@@ -116,8 +116,9 @@ start_checked_backup(Options) ->
 start_own_backup(Options) ->
     Repository = repository(Options),
     Actor = maps:get(actor, Options, ?NODE_ITSELF),
+    Start = fun() -> request_backup(Repository, Actor, Options) end,
     rabbit_hot_backup_audit:record(back_up, Actor, #{repository => Repository},
-                                   request_backup(Repository, Actor, Options)).
+                                   rabbit_hot_backup_contention:start(backup, Actor, Start)).
 
 -spec request_backup(binary(), rabbit_hot_backup_jobs:actor(), options()) ->
           {ok, job_id()} | {error, error()}.
@@ -143,8 +144,9 @@ start_cluster_backup(Given) ->
                   #{} -> Given
               end,
     Actor = maps:get(actor, Options, ?NODE_ITSELF),
+    Start = fun() -> rabbit_hot_backup_cluster:start(Options#{actor => Actor}) end,
     rabbit_hot_backup_audit:record(back_up, Actor, maps:with([repository], Options),
-                                   rabbit_hot_backup_cluster:start(Options#{actor => Actor})).
+                                   rabbit_hot_backup_contention:start(backup, Actor, Start)).
 
 -spec start_verification(Backup :: binary(), rabbit_hot_backup_jobs:actor()) ->
           {ok, job_id()} | {error, error()}.
@@ -234,8 +236,10 @@ this_node() ->
 start_task(Kind, Selection, Backup, Actor, Arguments) ->
     Repository = repository(Selection),
     Order = #{kind => Kind, backup => Backup, actor => Actor, repository => Repository},
+    Start = fun() -> rabbit_hot_backup_task:start(Order, Arguments ++ ["--repository", Repository]) end,
     Started = case check_request(Backup, Selection) of
-                  ok -> rabbit_hot_backup_task:start(Order, Arguments ++ ["--repository", Repository]);
+                  ok when Kind =:= restore -> Start();
+                  ok -> rabbit_hot_backup_contention:start(check, Actor, Start);
                   {error, Error} -> {error, Error}
               end,
     Details = [{backup, Backup} | [{repository, Repository} || Repository =/= repository(#{})]]

@@ -80,26 +80,37 @@ with_schedule(Id, Settings) ->
             Settings
     end.
 
+-spec job_begun({ok, rabbit_hot_backup_jobs:id()} | {error, rabbit_hot_backup_protocol:error()},
+                Repository :: binary()) -> answer().
+job_begun({ok, Id}, Repository) ->
+    Part = rabbit_hot_backup_part:of_job(Id),
+    Log = rabbit_hot_backup_log_control:stored_in(Repository),
+    Settings = #{max_pause => rabbit_hot_backup_settings:max_pause(),
+                 rate_limit => rabbit_hot_backup_settings:rate_limit(),
+                 compression => rabbit_hot_backup_settings:compression(),
+                 secrets => rabbit_hot_backup_settings:secrets(),
+                 transient => rabbit_hot_backup_settings:transient_messages(),
+                 lock_patience => rabbit_hot_backup_contention:lock_patience(),
+                 flow => true,
+                 published => rabbit_hot_backup_jobs:published()},
+    {ok, with_schedule(Id, maps:merge(Settings#{job => Id, census => true},
+                                      maps:merge(Log, wishes(Id, Part)))),
+     #{job => Id, part => maps:get(cluster_backup, Part, undefined)}};
+job_begun({error, Error}, _) ->
+    {error, Error}.
+
 -spec plan(atom() | {unknown, binary()}, rabbit_hot_backup_protocol:details(), context()) ->
           plan().
 plan(job_begin, #{kind := backup, repository := Repository} = Arguments, #{session := Session})
   when is_binary(Repository) ->
-    case rabbit_hot_backup_jobs:begin_job(
-           Session, maps:with([kind, repository, job], Arguments)) of
-        {ok, Id} ->
-            Part = rabbit_hot_backup_part:of_job(Id),
-            Log = rabbit_hot_backup_log_control:stored_in(Repository),
-            Settings = #{max_pause => rabbit_hot_backup_settings:max_pause(),
-                         rate_limit => rabbit_hot_backup_settings:rate_limit(),
-                         compression => rabbit_hot_backup_settings:compression(),
-                         secrets => rabbit_hot_backup_settings:secrets(),
-                         transient => rabbit_hot_backup_settings:transient_messages(),
-                         flow => true,
-                         published => rabbit_hot_backup_jobs:published()},
-            {now, {ok, with_schedule(Id, maps:merge(Settings#{job => Id, census => true},
-                                                    maps:merge(Log, wishes(Id, Part)))),
-                   #{job => Id, part => maps:get(cluster_backup, Part, undefined)}}};
-        {error, Error} -> {now, {error, Error}}
+    Order = maps:with([kind, repository, job], Arguments),
+    Begin = fun() -> rabbit_hot_backup_jobs:begin_job(Session, Order) end,
+    case Begin() of
+        {error, #{code := busy}} ->
+            Wait = fun() -> rabbit_hot_backup_contention:start(backup, none, Begin) end,
+            {later, fun() -> job_begun(Wait(), Repository) end};
+        Begun ->
+            {now, job_begun(Begun, Repository)}
     end;
 plan(job_end, #{job := Id, outcome := Outcome} = Arguments, #{session := Session, part := Part})
   when Outcome =:= done; Outcome =:= failed; Outcome =:= cancelled ->

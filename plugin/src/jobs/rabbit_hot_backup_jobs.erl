@@ -19,7 +19,7 @@
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 -export_type([id/0, kind/0, job/0, state/0, outcome/0, actor/0, order/0, part/0, wishes/0, node_progress/0,
-              published/0]).
+              published/0, slot/0]).
 
 -type id() :: pos_integer().
 %% Rises with every job of this life of the plugin.
