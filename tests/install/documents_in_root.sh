@@ -100,6 +100,8 @@ is_scheduled() { curl -u admin:admin http://localhost:15672/api/hot-backup/statu
 await "the README's schedule is not in effect" is_scheduled
 # A scheduled backup would hold the lock that the next commands need.
 rabbitmqctl clear_hot_backup schedule > /dev/null
+is_round_over() { rabbitmqctl eval 'false = rabbit_hot_backup_schedule:is_busy().'; }
+await "the last scheduled backup does not end" is_round_over
 rabbitmqctl clear_hot_backup copy_to > /dev/null
 rm -r /mnt/offsite/copies
 

@@ -63,6 +63,9 @@ upgrade_from_release() {
     [ "$new_plugin" != "$old_plugin" ] || fail "the old plugin still runs"
 }
 
+# Setup asks whether its retention may apply to the backups that exist.
+on_machine_agreeing() { on_machine "$(echo "$1" | sed 's/ setup / setup --yes /')"; }
+
 upgrade() {
     if is_soak; then
         upgrade_from_release
@@ -71,7 +74,7 @@ upgrade() {
         run_section docs/upgrade.md 'Upgrade the plugin' on_machine
     fi
     quietly on_machine 'chown rabbitmq /mnt/offsite'
-    run_section README.md 'Protect a broker' on_machine
+    run_section README.md 'Protect a broker' on_machine_agreeing
     expect_working_node
     quietly on_machine 'apt remove --yes rabbitmq-hot-backup'
     expect_removed
