@@ -62,11 +62,12 @@ run_linter() (
             # It keeps what it found in each file, by its content and that of its headers.
             cache=${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/rabbitmq-hot-backup/cppcheck
             mkdir -p "$cache"
-            # Catch2's macros, which it cannot follow, as plain C++. What is suppressed it gets wrong: views into objects that live on,
+            # The libraries' macros, which it cannot follow, as plain C++. What is suppressed it gets wrong: views into objects that live on,
             # values that are moved on, literals and lists that it does not know yet.
             check cppcheck --quiet --error-exitcode=1 --std=c++20 -I . -j "$(nproc)" --inline-suppr \
                 --enable=warning,performance,portability --cppcheck-build-dir="$cache" \
                 '-DTEST_CASE(...)=static void test_case()' '-DSECTION(...)=if(true)' '-DGENERATE(...)=1' \
+                '-DNLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(...)=' \
                 --suppress=returnDanglingLifetime --suppress=invalidLifetime \
                 --suppress=syntaxError --suppress=cppcheckError --suppress=passedByValue ;;
         clang-tidy)

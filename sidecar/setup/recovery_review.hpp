@@ -5,6 +5,7 @@
 #pragma once
 
 #include "sidecar/broker/node_control.hpp"
+#include "sidecar/repository/format/data_identity.hpp"
 
 namespace hot_backup {
 

@@ -343,7 +343,7 @@ TEST_CASE("an ageing installation stays recoverable with what the operator was t
     for (int pass = 0; pass < (is_soak() ? 3 : 1); ++pass) {
         std::ranges::shuffle(steps, installation.random);
         for (const auto& [name, step] : steps) {
-            std::cout << name << std::endl;
+            std::cout << name << '\n' << std::flush;
             INFO(name);
             (installation.*step)();
             installation.expect_protection();

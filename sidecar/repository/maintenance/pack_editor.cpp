@@ -5,7 +5,6 @@
 #include "sidecar/repository/maintenance/pack_rewrite.hpp"
 #include "sidecar/repository/pack_damage.hpp"
 #include "sidecar/storage/object/cache_control.hpp"
-#include "sidecar/storage/object/object_file_system.hpp"
 
 #include <algorithm>
 
@@ -19,10 +18,6 @@ std::vector<Piece> pieces_of(const NamedExtents& named) {
     std::vector<Piece> pieces;
     std::ranges::transform(named.extents, std::back_inserter(pieces), piece_of);
     return pieces;
-}
-
-bool supports_sparse_files(const Repository& repository) {
-    return object_storage_of(repository.file_system()) == nullptr;
 }
 
 // Whether the pack takes more than 1.3 times what it would if it were trimmed.

@@ -1,6 +1,7 @@
 #include "sidecar/repository/maintenance/pack_rewrite.hpp"
 
 #include "sidecar/repository/encryption/encrypted_block.hpp"
+#include "sidecar/storage/object/object_file_system.hpp"
 
 #include <algorithm>
 
@@ -85,6 +86,10 @@ std::string compact_header(const std::string& name, std::vector<ByteRange> range
 }
 
 }  // namespace
+
+bool supports_sparse_files(const Repository& repository) {
+    return object_storage_of(repository.file_system()) == nullptr;
+}
 
 void rewrite_pack(const Repository& repository, const Lock& lock, const PackRewrite& rewrite) {
     const Path path = repository.pack_path(rewrite.name);

@@ -45,4 +45,7 @@ private:
     std::uint64_t gathered_ = 0;
 };
 
+// If not, a pack that lacks some of its ranges has to be compact.
+bool supports_sparse_files(const Repository& repository);
+
 }  // namespace hot_backup
