@@ -48,8 +48,8 @@ struct MonthlyCopies {
 std::optional<MonthlyCopies> estimate_monthly_copies(const SetupPlan& plan) {
     // For one node, as docs/benchmarks.md has them.
     constexpr std::uint64_t rounds = std::chrono::days(30) / continuous_interval;
-    const std::uint64_t requests_per_round = plan.members > 1 ? 50 : 40;
-    const std::uint64_t writes_per_round = plan.members > 1 ? 9 : 7;
+    const std::uint64_t requests_per_round = plan.members > 1 ? 57 : 43;
+    const std::uint64_t writes_per_round = plan.members > 1 ? 10 : 7;
     constexpr std::uint64_t idle_requests = 400'000;
     constexpr std::uint64_t metadata_per_round = 100'000;
 

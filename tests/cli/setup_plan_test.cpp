@@ -156,9 +156,9 @@ TEST_CASE("setup estimates the uploads of continuous copies, and their requests 
     CHECK(describe_monthly_copies(plan).empty());
     plan.changes["schedule"] = continuous_schedule;
     CHECK_THAT(describe_monthly_copies(plan),
-               Contains("25.9 GB for each 10.0 kB/s") && Contains("7.0 million of them PUT"));
+               Contains("25.9 GB for each 10.0 kB/s") && Contains("7.8 million of them PUT"));
     CHECK(summarize_monthly_copies(plan) ==
-          "Copies upload about 77.8 GB a month plus the messages, in 38.9 million requests.");
+          "Copies upload about 77.8 GB a month plus the messages, in 44.3 million requests.");
     plan.changes["copy_to"] = "/mnt/offsite";
     CHECK_THAT(describe_monthly_copies(plan), Contains("upload") && !Contains("requests"));
 
