@@ -3,6 +3,7 @@
 // measures its restore beside `cp -r`. The messages are JSON orders, no two alike.
 //
 // Exits with status 1 when the backup is slower than restic, or needs 256 MiB.
+#include "tests/bench/protected_broker.hpp"
 #include "tests/bench/publisher.hpp"
 #include "tests/bench/statistics.hpp"
 #include "tests/bench/steps.hpp"
@@ -162,7 +163,8 @@ std::vector<Method> methods(Broker& broker, const fs::path& source_repository) {
 }
 
 int run(const Options& options) {
-    Broker broker;
+    bench::ProtectedBroker protected_broker;
+    auto& broker = protected_broker.node();
     for (const std::string type : {"classic", "quorum", "stream"}) {
         fill(broker, type, options.megabytes * 1'000'000 / 3);
     }

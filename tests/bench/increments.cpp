@@ -3,6 +3,7 @@
 // and so is restic on the same directory.
 #include "sidecar/repository/repository.hpp"
 #include "tests/bench/load.hpp"
+#include "tests/bench/protected_broker.hpp"
 #include "tests/bench/steps.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cli.hpp"
@@ -75,7 +76,7 @@ private:
 
     const harness::Broker& broker_;
     const harness::TempDir files_;
-    const std::filesystem::path directory_ = files_ / "repository";
+    const std::filesystem::path directory_ = broker_.repository();
 };
 
 // One message into each.
@@ -95,7 +96,8 @@ void write_small_queues(const harness::Broker& broker, std::size_t count) {
 }
 
 void run(const Options& options) {
-    const harness::Broker broker;
+    bench::ProtectedBroker protected_broker;
+    const auto& broker = protected_broker.node();
     for (const std::string type : {"classic", "quorum", "stream"}) {
         bench::fill(broker, "increments." + type, type, options.megabytes * 1'000'000 / 60'000,
                     20'000);

@@ -6,16 +6,15 @@
 // most 50 ms, and a pause that does not grow with the number of messages.
 #include "sidecar/base/timestamp.hpp"
 #include "tests/bench/load.hpp"
+#include "tests/bench/protected_broker.hpp"
 #include "tests/bench/statistics.hpp"
 #include "tests/bench/steps.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cli.hpp"
-#include "tests/harness/temp_dir.hpp"
 
 #include <CLI/CLI.hpp>
 
 #include <cstdio>
-#include <filesystem>
 #include <string>
 #include <thread>
 #include <vector>
@@ -43,10 +42,7 @@ struct Pauses {
 };
 
 nlohmann::json backed_up(const Broker& broker, const std::vector<std::string>& arguments = {}) {
-    // A node refuses to go on without a repository that it had: each backup gets a new one.
-    const harness::TempDir files;
-    const auto repository = files / "repository";
-    const auto result = harness::create_backup(broker, repository, arguments);
+    const auto result = harness::create_backup(broker, broker.repository(), arguments);
     bench::check(result, "the backup");
     return result.line("summary");
 }
@@ -111,7 +107,8 @@ bool by_queues(const Options& options) {
     std::printf("\nPause by queues, ms (%zu backups each)\n", options.rounds);
     print_head();
     bool kept = true;
-    Broker broker;
+    bench::ProtectedBroker protected_broker;
+    const auto& broker = protected_broker.node();
     std::size_t declared = 0;
     for (const auto queues : options.queues) {
         harness::AmqpClient client(broker.amqp_port());
@@ -134,7 +131,8 @@ bool by_messages(const Options& options) {
     std::printf("\nPause by messages (100 bytes, one classic queue, idle), ms\n");
     print_head();
     bool kept = true;
-    Broker broker;
+    bench::ProtectedBroker protected_broker;
+    const auto& broker = protected_broker.node();
     std::size_t published = 0;
     std::vector<double> medians;
     for (const auto messages : options.messages) {
@@ -160,11 +158,14 @@ double throughput(const Broker& broker, const std::function<void()>& meanwhile) 
 void print_throughput(const Options& options) {
     std::printf("\nThroughput of two publishers with confirms (10 kB), MB/s, over %zu MB\n",
                 options.copied_megabytes);
-    Broker broker;
+    bench::ProtectedBroker protected_broker;
+    const auto& broker = protected_broker.node();
     bench::fill(broker, "ballast", "classic", options.copied_megabytes * 10, 100'000);
     const double alone = throughput(broker, [] { std::this_thread::sleep_for(10s); });
-    const double unlimited = throughput(broker, [&] { backed_up(broker); });
-    const double limited = throughput(broker, [&] { backed_up(broker, {"--rate-limit", "50MB"}); });
+    const double unlimited = throughput(broker, [&] { backed_up(broker, {"--full"}); });
+    const double limited = throughput(broker, [&] {
+        backed_up(broker, {"--full", "--rate-limit", "50MB"});
+    });
     std::printf(
         "  without a backup %.1f   while it copies %.1f (%.0f %%)   at 50 MB/s %.1f "
         "(%.0f %%)\n",

@@ -1,0 +1,24 @@
+// The broker of the README's figures: one node after the README's setup, so it has the undo log,
+// and its backups include transient messages. Its schedule is paused, so that the only backups are
+// those that a benchmark times.
+#pragma once
+
+#include "tests/harness/plugin_settings.hpp"
+#include "tests/ordinary/nodes.hpp"
+
+namespace bench {
+
+class ProtectedBroker {
+public:
+    ProtectedBroker() {
+        nodes_.protect(ordinary::Schedule::continuous);
+        harness::set_hot_backup(node(), "schedule", "none");
+    }
+
+    harness::Broker& node() { return nodes_.at(0); }
+
+private:
+    ordinary::Nodes nodes_{1, ordinary::Copies::in_directory};
+};
+
+}  // namespace bench
