@@ -19,7 +19,7 @@
 
 -include_lib("kernel/include/file.hrl").
 
--export([log/3, notify/2, has/3, backup_level/0, set_backup_level/1]).
+-export([log/3, notify/2, has/3, backup_level/0, set_backup_level/1, remember/2]).
 -export([rabbitmq_version/0, cluster_name/0, data_dir/0, data_dir_inode/0, plugins/0, plugin_version/0]).
 -export([variables/0, data_dir_variable/0]).
 -export([is_booted/0, disk_free_limit/0, limits/0, memory_headroom/0, write_ahead_logs/0]).
@@ -58,7 +58,16 @@ backup_level() ->
 
 -spec set_backup_level(logger:level()) -> ok.
 set_backup_level(Level) ->
-    application:set_env(rabbitmq_hot_backup, backup_level, Level).
+    remember(backup_level, Level).
+
+-spec remember(atom(), term()) -> ok.
+%% Keeps a job's result in the application's environment, unless the VM is stopping meanwhile.
+remember(Key, Value) ->
+    try
+        application:set_env(rabbitmq_hot_backup, Key, Value)
+    catch
+        exit:terminating -> ok
+    end.
 
 -spec notify(Event :: atom(), [{atom(), term()}]) -> ok.
 %% To the broker's event handlers, if this VM is a broker.

@@ -24,8 +24,8 @@
 -spec note_copies(assessment()) -> ok.
 %% Records the assessment of the off-site copies: the repository may have been lost with the data.
 note_copies(Assessment) ->
-    application:set_env(rabbitmq_hot_backup, assessment_of_copies,
-                        maps:with([<<"other_identities">>, <<"other_timelines">>], Assessment)).
+    rabbit_hot_backup_compat:remember(
+      assessment_of_copies, maps:with([<<"other_identities">>, <<"other_timelines">>], Assessment)).
 
 -spec pending() -> changes().
 %% The unacknowledged changes, after a fresh look at the repository. Also called by other members.

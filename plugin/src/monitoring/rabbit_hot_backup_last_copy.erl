@@ -84,8 +84,8 @@ appended(Destination, Backup, Since, Until) ->
     {ok, From} = time_of(Since),
     {ok, To} = time_of(Until),
     ok = copied(Destination, Backup),
-    application:set_env(rabbitmq_hot_backup, appended_copies,
-                        #{backup => Backup, since => From, until => To}).
+    rabbit_hot_backup_compat:remember(appended_copies,
+                                      #{backup => Backup, since => From, until => To}).
 
 -spec appends(Backup :: binary()) -> #{backup => binary(), since => integer(), until => integer()}.
 appends(Backup) ->

@@ -22,7 +22,7 @@ review() ->
         {ok, #{<<"warning">> := Warning}} ->
             _ = [rabbit_hot_backup_compat:log(warning, "~ts", [Warning])
                  || Warning =/= Earlier, Warning =/= <<>>],
-            ok = application:set_env(rabbitmq_hot_backup, recovery_warning, Warning),
+            ok = rabbit_hot_backup_compat:remember(recovery_warning, Warning),
             Warning;
         _ ->
             Earlier

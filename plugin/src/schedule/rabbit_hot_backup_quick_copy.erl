@@ -75,7 +75,7 @@ may_skip(Backup, Parent, #{<<"unchanged">> := IsUnchanged, <<"elsewhere">> := Ot
               true -> {unchanged_since, Parent};
               false -> changed
           end,
-    ok = application:set_env(rabbitmq_hot_backup, copy_comparison, {Backup, Own}),
+    ok = rabbit_hot_backup_compat:remember(copy_comparison, {Backup, Own}),
     Peers = lists:map(fun binary_to_atom/1, Others),
     Own =/= changed andalso
         lists:all(fun(Answer) -> Answer =:= {ok, Own} end,
