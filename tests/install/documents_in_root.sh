@@ -104,6 +104,8 @@ is_round_over() { rabbitmqctl eval 'false = rabbit_hot_backup_schedule:is_busy()
 await "the last scheduled backup does not end" is_round_over
 rabbitmqctl clear_hot_backup copy_to > /dev/null
 rm -r /mnt/offsite/copies
+# The manual deletes setup's backup, and its health check then needs another verified one.
+rabbitmqctl hot_backup > /dev/null
 
 # The settings that the documents show; the places that they name.
 grep -h '^hot_backup[.].* = ' docs/*.md docs/reference/*.md | grep -v 's3[:.]' >> /etc/rabbitmq/conf.d/hot-backup.conf
