@@ -1,5 +1,6 @@
 // What a cluster does by schedule: one backup of all nodes, whichever of them it is that makes it.
 #include "tests/harness/cluster.hpp"
+#include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/plugin_settings.hpp"
 #include "tests/harness/rotation.hpp"
@@ -152,7 +153,13 @@ struct CommonCopy {
         for (int round = 0; round < 3; ++round) {
             CHECK(next_outcome() == "done");
         }
-        wait_sparingly("the copies of these rounds", [&] { return complete_copies() >= 5; });
+        // The backups of an unchanged broker are not copied.
+        AmqpClient client(conducts.amqp_port());
+        client.declare_queue("changes");
+        wait_sparingly("the copies of further rounds", [&] {
+            client.publish("", "changes", "one more");
+            return complete_copies() >= 5;
+        });
     }
 
     // The retention must not wait for its verification, which would block the next round.
