@@ -141,7 +141,7 @@ settings_come_with_the_job() ->
                         ask(Holder, job_begin, #{kind => backup, repository => <<"/r">>}),
                     {ok, _} = ask(Holder, job_end, #{job => Job, outcome => done,
                                                      backup => <<"B">>, bytes => 1}),
-                    maps:without([job, published, census, flow], Result)
+                    maps:without([job, published, census, flow, lock_patience], Result)
             end,
     Default = #{max_pause => 250, rate_limit => 0, compression => zstd},
     ?assertEqual(Default#{secrets => false, transient => false}, Begin()),
