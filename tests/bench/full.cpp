@@ -111,8 +111,9 @@ struct Method {
 };
 
 harness::Result archive(const Broker& broker, const fs::path& target) {
-    return checked("sh", {"-c", R"(tar -cf - -C "$1" . | zstd -q -1 -T2 -o "$2" && sync "$2")",
-                          "sh", broker.data_directory(), target});
+    return checked(
+        "sh", {"-c", R"(tar -cf - --exclude "$3" -C "$1" . | zstd -q -1 -T2 -o "$2" && sync "$2")",
+               "sh", broker.data_directory(), target, bench::plugin_directory});
 }
 
 // The other tools need a directory that does not change.
@@ -138,7 +139,8 @@ std::vector<Method> methods(Broker& broker, const fs::path& source_repository) {
          [&](const fs::path& target) {
              bench::check(restic(target, {"init"}), "restic init");
              return while_suspended(broker, [&] {
-                 return restic(target, {"backup", "--quiet", broker.data_directory()});
+                 return restic(target, {"backup", "--quiet", "--exclude", bench::plugin_directory,
+                                        broker.data_directory()});
              });
          }},
         {"create --compression none",
@@ -156,8 +158,10 @@ std::vector<Method> methods(Broker& broker, const fs::path& source_repository) {
          }},
         {"cp -r, sync",
          [&](const fs::path& target) {
-             return checked("sh", {"-c", R"(cp -r "$1" "$2" && sync -f "$2")", "sh",
-                                   broker.data_directory(), target});
+             const auto* copy = R"(mkdir "$2" && cd "$1" &&
+                 ls | grep -vxF "$3" | xargs cp -r -t "$2" && sync -f "$2")";
+             return checked("sh", {"-c", copy, "sh", broker.data_directory(), target,
+                                   bench::plugin_directory});
          }},
     };
 }
@@ -183,8 +187,7 @@ int run(const Options& options) {
             method.peak_rss_kib = std::max(method.peak_rss_kib, result.peak_rss_kib);
         }
     }
-    std::printf("%.0f MB, median of %d rounds\n", megabytes_in(broker.data_directory()),
-                options.rounds);
+    std::printf("Median of %d rounds\n", options.rounds);
     for (const auto& method : all) {
         std::printf("  %-26s %6.2f s %6.0f MB written, peak memory %.0f MiB\n", method.name,
                     bench::median(method.seconds), method.megabytes,

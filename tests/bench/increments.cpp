@@ -56,7 +56,8 @@ public:
     // The node stands still meanwhile, as it would have to.
     void back_up_by_restic() const {
         ::kill(broker_.pid(), SIGSTOP);
-        const auto result = restic({"backup", "--quiet", "--json", broker_.data_directory()});
+        const auto result = restic({"backup", "--quiet", "--json", "--exclude",
+                                    bench::plugin_directory, broker_.data_directory()});
         ::kill(broker_.pid(), SIGCONT);
         const auto summary = nlohmann::json::parse(result.output.substr(result.output.rfind('{')));
         std::printf("  restic: %.2f s, %.3f MB added, peak memory %.0f MiB\n", result.wall.count(),
@@ -104,7 +105,8 @@ void run(const Options& options) {
     }
     write_small_queues(broker, options.queues);
     Series series(broker);
-    series.back_up("the first");
+    // A half-full undo log may have caused a backup already.
+    series.back_up("the first", {"--full"});
     series.back_up_by_restic();
     for (int round = 0; round < options.rounds; ++round) {
         series.back_up("nothing changed");
@@ -120,7 +122,6 @@ void run(const Options& options) {
                        std::to_string(options.written) + " queues written");
         series.back_up_by_restic();
     }
-    series.back_up("--full", {"--full"});
 }
 
 }  // namespace

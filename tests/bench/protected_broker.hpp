@@ -3,10 +3,16 @@
 // those that a benchmark times.
 #pragma once
 
+#include "sidecar/rabbitmq/data_files.hpp"
 #include "tests/harness/plugin_settings.hpp"
 #include "tests/ordinary/nodes.hpp"
 
+#include <string>
+
 namespace bench {
+
+// Has the undo log's spool, which the other tools need not copy. Relative to the data directory.
+inline const std::string plugin_directory(hot_backup::data_files_directory);
 
 class ProtectedBroker {
 public:
