@@ -2,6 +2,7 @@
 // happens to the destination. One round a second stands for one in ten.
 #include "sidecar/repository/lock.hpp"
 #include "tests/harness/amqp_client.hpp"
+#include "tests/harness/cluster.hpp"
 #include "tests/harness/live_queues.hpp"
 #include "tests/harness/plugin_settings.hpp"
 #include "tests/harness/s3_server.hpp"
@@ -264,6 +265,19 @@ TEST_CASE_METHOD(Frequent, "create waits for a scheduled backup, and for the loc
     const auto result = created.get();
     INFO(result.output << result.error_output);
     CHECK(result.exit_code == 0);
+}
+
+TEST_CASE("create waits for the scheduled backup of a cluster, on any member") {
+    const Cluster cluster(2, {.configuration = frequent});
+    for (std::size_t attempt = 0; attempt < 6; ++attempt) {
+        const auto& member = cluster.at(attempt % cluster.size());
+        wait_for("a scheduled backup", [&] {
+            return !member.eval("rabbit_hot_backup_jobs:current().").is_atom("none");
+        });
+        const auto result = member.shell("rabbitmq-hot-backup create", 2min);
+        INFO(result.output << result.error_output);
+        CHECK(result.exit_code == 0);
+    }
 }
 
 TEST_CASE("appended copies get the bucket's object lock") {
