@@ -105,7 +105,8 @@ void run(const Options& options) {
     }
     write_small_queues(broker, options.queues);
     Series series(broker);
-    // A half-full undo log may have caused a backup already.
+    // Otherwise a half-full undo log could start a backup during the series.
+    bench::check(ordinary::type_command(broker, "run-now"), "run-now");
     series.back_up("the first", {"--full"});
     series.back_up_by_restic();
     for (int round = 0; round < options.rounds; ++round) {
