@@ -271,9 +271,8 @@ TEST_CASE("create waits for the scheduled backup of a cluster, on any member") {
     const Cluster cluster(2, {.configuration = frequent});
     for (std::size_t attempt = 0; attempt < 6; ++attempt) {
         const auto& member = cluster.at(attempt % cluster.size());
-        wait_for("a scheduled backup", [&] {
-            return !member.eval("rabbit_hot_backup_jobs:current().").is_atom("none");
-        });
+        wait_for("a scheduled backup",
+                 [&] { return !member.eval("rabbit_hot_backup_jobs:current().").is_atom("none"); });
         const auto result = member.shell("rabbitmq-hot-backup create", 2min);
         INFO(result.output << result.error_output);
         CHECK(result.exit_code == 0);
