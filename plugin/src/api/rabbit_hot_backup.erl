@@ -236,7 +236,8 @@ this_node() ->
 start_task(Kind, Selection, Backup, Actor, Arguments) ->
     Repository = repository(Selection),
     Order = #{kind => Kind, backup => Backup, actor => Actor, repository => Repository},
-    Start = fun() -> rabbit_hot_backup_task:start(Order, Arguments ++ ["--repository", Repository]) end,
+    Words = Arguments ++ ["--repository", Repository],
+    Start = fun() -> rabbit_hot_backup_task:start(Order, Words) end,
     Started = case check_request(Backup, Selection) of
                   ok when Kind =:= restore -> Start();
                   ok -> rabbit_hot_backup_contention:start(check, Actor, Start);
