@@ -62,6 +62,17 @@ std::set<fs::path> files_in(const fs::path& directory) {
     return files;
 }
 
+// The queues may still write their files, and every fifth minute has a copy.
+void await_rounds_without_copy(const Broker& node, const fs::path& copies) {
+    wait_for("three rounds without a copy", [&] {
+        const auto before = files_in(copies / "manifests");
+        for (int round = 0; round < 3; ++round) {
+            await_current_copy(node);
+        }
+        return files_in(copies / "manifests") == before;
+    });
+}
+
 struct Site {
     TempDir files;
     fs::path copies = files / "copies";
@@ -135,14 +146,7 @@ TEST_CASE_METHOD(Frequent, "healthy rounds add no job, log line or repeated noti
 
 TEST_CASE_METHOD(Frequent, "an unchanged broker is not copied, and its next purge can be undone") {
     publish_and_copy(node, "idle", 3);
-    // The queues may still write their files, and every fifth minute has a copy.
-    wait_for("three rounds without a copy", [&] {
-        const auto before = copied();
-        for (int round = 0; round < 3; ++round) {
-            await_current_copy(node);
-        }
-        return copied() == before;
-    });
+    await_rounds_without_copy(node, copies);
     CHECK_FALSE(has_problem("copy_overdue"));
 
     AmqpClient(node.amqp_port()).purge_queue("idle");
@@ -151,6 +155,25 @@ TEST_CASE_METHOD(Frequent, "an unchanged broker is not copied, and its next purg
     CAPTURE(undone.output);
     CHECK(undone.exit_code == 0);
     await_depth(node, "idle", 3);
+}
+
+TEST_CASE("with Mnesia, an unchanged broker is not copied, but a change in memory is") {
+    if (!has_metadata_store("mnesia")) {
+        skip("this RabbitMQ has no metadata store mnesia");
+    }
+    const TempDir files;
+    const auto copies = files / "copies";
+    const Broker node(
+        {.configuration = frequent + ("hot_backup.copy_to = " + copies.string()) + '\n',
+         .metadata_store = "mnesia"});
+    publish_and_copy(node, "idle", 1);
+    await_rounds_without_copy(node, copies);
+
+    // Mnesia writes no file for a non-durable exchange.
+    const auto before = files_in(copies / "manifests");
+    AmqpClient(node.amqp_port()).declare_exchange("transient", "direct", {.durable = false});
+    await_current_copy(node);
+    CHECK(files_in(copies / "manifests") != before);
 }
 
 TEST_CASE_METHOD(Frequent,
