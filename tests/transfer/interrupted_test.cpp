@@ -314,14 +314,15 @@ TEST_CASE("a queue that rejects is one clear error, and nothing is lost or doubl
         const harness::TempDir directory;
         const auto queue = "full." + type;
         const auto journal = directory.path() / "journal";
-        // The types take turns in exceeding the plugin's window.
-        const auto messages = harness::has_turn(type == "classic" ? 0 : 1, 2) ? many : some;
+        // A quorum queue accepts all that is on its way when it becomes full, so it is certain to
+        // reject only what exceeds its limit by more than the plugin's window.
+        const auto messages = type == "quorum" || harness::has_turn(0, 2) ? many : some;
         std::cout << messages << " messages for the full " << type << " queue\n";
         fill(source_broker(), "/", queue, type, messages);
         const harness::Policy limit{
             .name = "full",
             .pattern = "^full",
-            .definition = R"({"max-length":4000,"overflow":"reject-publish"})"};
+            .definition = R"({"max-length":2000,"overflow":"reject-publish"})"};
         harness::set_policy(target_broker(), limit);
         CHECK_THROWS_WITH(transfer({"//" + queue}, {.journal = journal}),
                           Catch::Contains("rejected a message"));
