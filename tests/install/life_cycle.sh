@@ -42,10 +42,16 @@ expect_working_node() {
 
 # interrupt_backup COMMAND...: the command must stop the node and start it again.
 interrupt_backup() {
+    # A scheduled backup would meet the rate limit first, and not end.
+    schedule=$(api hot-backup/settings |
+        jq --raw-output '.settings[] | select(.name == "schedule") | .value // "none"')
+    quietly podman exec "$container" rabbitmqctl set_hot_backup schedule none
+    await "the last scheduled backup does not end" \
+        in_container "$container" 'false = rabbit_hot_backup_schedule:is_busy()'
+    await "a job does not end" is_idle
     quietly podman exec --user rabbitmq "$container" sh -c \
         'head -c 20M /dev/urandom > "/var/lib/rabbitmq/mnesia/rabbit@$(hostname)/ballast"'
     quietly podman exec "$container" rabbitmqctl set_hot_backup rate_limit 10kB
-    await "a job does not end" is_idle
     hot_backup run-now > "$STATE/interrupted" 2>&1 &
     round=$!
     await "the backup does not start" is_backing_up
@@ -55,6 +61,7 @@ interrupt_backup() {
     await_container "$container"
     quietly podman exec "$container" sh -ec \
         'rm /var/lib/rabbitmq/mnesia/*/ballast; rabbitmqctl clear_hot_backup rate_limit'
+    quietly podman exec "$container" rabbitmqctl set_hot_backup schedule "$schedule"
     expect_working_node
 }
 
