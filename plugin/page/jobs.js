@@ -76,14 +76,23 @@ function status_colour(job) {
 }
 
 // The latest backup, and what was done last after it: a backup may be verified right away, and what
-// it cost is to be seen nevertheless. The newest come first in `jobs`. What waits to be seen has its
-// own place.
+// it cost is to be seen nevertheless.
+function last_job_and_backup(jobs) {
+    return jobs.slice(0, 1).concat(jobs.filter(function(job) { return job.kind === 'backup'; }).slice(0, 1));
+}
+
+// The results to show. Those of users stay for a while, because a frequent schedule would replace them
+// within seconds. The newest come first in `jobs`. What waits to be seen has its own place.
 function latest_outcomes(jobs, unseen) {
+    var reading_time = 10 * 60 * 1000;
     var over = jobs.filter(function(job) {
         return is_over(job) && !(unseen && unseen.job === job.id);
     });
-    var backup = over.filter(function(job) { return job.kind === 'backup'; })[0];
-    return over[0] === backup ? over.slice(0, 1) : over.slice(0, 1).concat(backup || []);
+    var recent_of_users = over.filter(function(job) {
+        return job.user !== 'schedule' && Date.parse(over[0].finished) - Date.parse(job.finished) < reading_time;
+    });
+    var shown = last_job_and_backup(over).concat(last_job_and_backup(recent_of_users));
+    return over.filter(function(job) { return shown.indexOf(job) >= 0; });
 }
 
 // The rows of the history: {jobs}. What the schedule did again and again is one of them.

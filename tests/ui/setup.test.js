@@ -108,6 +108,8 @@ test('"Every 10 seconds" backs up and copies without being asked', async () => {
     const earlier = await last_copy();
     await broker.addQueue('/', 'news', 1);
     await until('the copy', patience, async () => await last_copy() !== earlier);
+    // The result of the setup stays, below that of a later job.
+    await admin.page.locator('#main .hb-outcome ~ .hb-outcome[data-kind="setup"]').waitFor();
     // The next tests start their own jobs.
     await broker.api('PUT', '/hot-backup/settings', {schedule: '@hourly'});
     await until('the last job', patience, async () => (await broker.api('GET', '/hot-backup/status')).running.length === 0);
