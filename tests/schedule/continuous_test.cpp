@@ -25,8 +25,19 @@ using namespace std::chrono_literals;
 using hot_backup::now;
 namespace fs = std::filesystem;
 
-constexpr const char* frequent =
-    "hot_backup.schedule = @every 1s\nhot_backup.undo_log = true\nhot_backup.max_pause = 10s\n";
+bool has_undo_log() {
+    return tested_version() >= hot_backup::RabbitmqVersion{3, 13, 0};
+}
+
+// As `setup` does, it turns on the undo log where there is one.
+std::string frequent() {
+    return std::string("hot_backup.schedule = @every 1s\nhot_backup.max_pause = 10s\n") +
+           (has_undo_log() ? "hot_backup.undo_log = true\n" : "");
+}
+
+std::string frequent_to(const fs::path& copies) {
+    return frequent() + "hot_backup.copy_to = " + copies.string() + '\n';
+}
 
 // Waits until the verdict states that the copy has all that was confirmed before the call.
 void await_current_copy(const Broker& node) {
@@ -76,7 +87,7 @@ void await_rounds_without_copy(const Broker& node, const fs::path& copies) {
 struct Site {
     TempDir files;
     fs::path copies = files / "copies";
-    Broker node{{.configuration = frequent + ("hot_backup.copy_to = " + copies.string()) + '\n'}};
+    Broker node{{.configuration = frequent_to(copies)}};
 };
 
 // Each case begins after the first upkeep, with a chain of appends.
@@ -130,6 +141,9 @@ TEST_CASE_METHOD(Frequent, "healthy rounds add no job, log line or repeated noti
     const Webhook webhook;
     set(node, "notify_on", "always");
     set(node, "notify_url", '"' + webhook.origin() + "/\"");
+    // RabbitMQ 3.8 writes its log late.
+    wait_for("the first backup's line",
+             [&] { return lines_of_plugin().find(" completed") != std::string::npos; });
     const auto jobs = jobs_of_copy();
     const auto logged = lines_of_plugin();
     const auto before = copied().size();
@@ -145,6 +159,9 @@ TEST_CASE_METHOD(Frequent, "healthy rounds add no job, log line or repeated noti
 }
 
 TEST_CASE_METHOD(Frequent, "an unchanged broker is not copied, and its next purge can be undone") {
+    if (!has_undo_log()) {
+        skip("the undo log requires RabbitMQ 3.13");
+    }
     publish_and_copy(node, "idle", 3);
     await_rounds_without_copy(node, copies);
     CHECK_FALSE(has_problem("copy_overdue"));
@@ -163,9 +180,7 @@ TEST_CASE("with Mnesia, an unchanged broker is not copied, but a change in memor
     }
     const TempDir files;
     const auto copies = files / "copies";
-    const Broker node(
-        {.configuration = frequent + ("hot_backup.copy_to = " + copies.string()) + '\n',
-         .metadata_store = "mnesia"});
+    const Broker node({.configuration = frequent_to(copies), .metadata_store = "mnesia"});
     publish_and_copy(node, "idle", 1);
     await_rounds_without_copy(node, copies);
 
@@ -209,6 +224,21 @@ TEST_CASE_METHOD(Frequent, "a copy that another program has deleted is not built
     }
     set_hot_backup(node, "schedule", "@every 1s");
     publish_and_copy(node, "first", 1);
+    CHECK(is_newest_intact());
+}
+
+// docs/backup.md, "Delete backups".
+TEST_CASE_METHOD(Frequent, "a backup that is deleted, and then its copy, is not copied again") {
+    const auto manifest = *copied().rbegin();
+    for (const auto& location : {node.repository(), copies}) {
+        const auto deleted =
+            run_cli({"delete", manifest.stem(), "--retry-lock", "1min", "--repository", location});
+        CAPTURE(location, deleted.output, deleted.error_output);
+        REQUIRE(deleted.exit_code == 0);
+    }
+    publish_and_copy(node, "first", 1);
+    REQUIRE(run_now(node) == "done");
+    CHECK_FALSE(fs::exists(manifest));
     CHECK(is_newest_intact());
 }
 
@@ -291,7 +321,7 @@ TEST_CASE_METHOD(Frequent, "create waits for a scheduled backup, and for the loc
 }
 
 TEST_CASE("create waits for the scheduled backup of a cluster, on any member") {
-    const Cluster cluster(2, {.configuration = frequent});
+    const Cluster cluster(2, {.configuration = frequent()});
     for (std::size_t attempt = 0; attempt < 6; ++attempt) {
         const auto& member = cluster.at(attempt % cluster.size());
         wait_for("a scheduled backup",
@@ -307,9 +337,7 @@ TEST_CASE("appended copies get the bucket's object lock") {
     const S3Server server(S3Product::minio);
     server.administer({"mb", "--with-lock", "store/locked"});
     const Broker node(
-        {.configuration =
-             frequent +
-             std::string("hot_backup.copy_to = s3://locked/r\nhot_backup.copy_to.s3.lock = 1d\n"),
+        {.configuration = frequent_to("s3://locked/r") + "hot_backup.copy_to.s3.lock = 1d\n",
          .environment = server.environment()});
     publish_and_copy(node, "orders", 4);
     set_hot_backup(node, "schedule", "none");
