@@ -366,9 +366,9 @@ TEST_CASE_METHOD(Unlogged, "after a reset, undo prints the restore and does not 
     client().declare_queue("survivor");
     fill("survivor", 5);
     type("create");
-    node.eval(
-        "ok = rabbit:stop(), ok = case code:ensure_loaded(rabbit_db) of {module, _} -> "
-        "rabbit_db:reset(); _ -> rabbit_mnesia:reset() end, ok = rabbit:start().");
+    for (const std::string command : {"stop_app", "reset", "start_app"}) {
+        node.rabbitmqctl({command});
+    }
     client().declare_queue("survivor");
 
     const auto answer = type("undo survivor", 1);
