@@ -444,7 +444,8 @@ TEST_CASE("setup on one node protects a cluster, which is restored from the copy
     CHECK(AmqpClient(cluster.at(0).amqp_port()).get("classic") == "first");
     cluster.kill9();
     const Broker replacement;
-    typed(replacement, summary["recovery"]["command"]);
+    CHECK_THAT(typed(replacement, summary["recovery"]["command"]),
+               Catch::Contains("with all its options"));
     for (const auto* queue : {"classic", "quorum"}) {
         CHECK(AmqpClient(replacement.amqp_port()).get(queue) == "first");
     }

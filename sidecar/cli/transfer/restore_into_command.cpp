@@ -174,9 +174,11 @@ ExitCode restore_into_command(const RestoreArguments& arguments, Output& output)
     }
     printer.conclude(result, summary);
     if (request.scope.definitions.everything && !request.dry_run && !printer.is_own_backup()) {
-        output.paragraph(std::string("The backup schedule is not restored. To protect this broker, "
-                                     "run `rabbitmq-hot-backup setup`") +
-                         (repository.master_keys() ? " with the same --key-file." : "."));
+        // Without its options, setup would print a recovery command for local backups alone.
+        output.paragraph(
+            std::string("The backup schedule is not restored. To protect this broker, repeat your "
+                        "`rabbitmq-hot-backup setup` command with all its options") +
+            (repository.master_keys() ? " and the same key." : "."));
     }
     return exit_done;
 }
