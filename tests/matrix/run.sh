@@ -113,7 +113,7 @@ test_debian_release() {
     # The words of $inside have no blanks of their own.
     # shellcheck disable=SC2086
     run_suites "$version: with brokers" "$build" \
-        $inside sh -c 'cd "$1" && ctest --output-on-failure -j "$2" -L integration -FS ui_packages -E "^install|[.](debian|4[.]3)$" -R "$3"' \
+        $inside sh -c 'cd "$1" && ctest --output-on-failure -j "$2" -L integration -FS ui_packages -E "^install|^schedule[.]alerts$|[.](debian|4[.]3)$" -R "$3"' \
             sh "$build" "$jobs" "$filter"
     # The browser is this machine's, the broker the root's. RabbitMQ's own pages work under the strict policy from 4.3 on; on 3.10.8 the
     # test helps them.

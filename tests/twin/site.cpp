@@ -1,6 +1,7 @@
 #include "tests/twin/site.hpp"
 
 #include "sidecar/base/environment.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/tools/document.hpp"
 
@@ -41,11 +42,15 @@ void Site::back_up() const {
 }
 
 void Site::start(const std::string& name, const std::string& configuration) {
+    const auto store = hot_backup::environment_value("HOT_BACKUP_TEST_METADATA").value_or("");
+    if (!store.empty() && !harness::has_metadata_store(store)) {
+        harness::skip("this RabbitMQ has no metadata store " + store);
+    }
     nodes_.emplace_back(harness::BrokerOptions{
         .hot_backup = has_plugin_,
         .configuration = configuration +
                          "vm_memory_high_watermark.absolute = " + std::to_string(watermark) + '\n',
-        .metadata_store = hot_backup::environment_value("HOT_BACKUP_TEST_METADATA").value_or(""),
+        .metadata_store = store,
         // RabbitMQ's own boot: the harness's quick one is a module of the plugin.
         .environment = {{"RABBITMQ_BOOT_MODULE", std::nullopt},
                         {"RABBITMQ_SERVER_START_ARGS", std::nullopt}},

@@ -134,8 +134,13 @@ class Broker {
                         {BROKER: this.settings.NODE, EXPRESSION: expression, ERL_CRASH_DUMP_SECONDS: '0'});
     }
 
+    // Debian's rabbitmqctl 4.3 finds the plugin's commands only with the node's variables.
     rabbitmqctl(...command) {
-        return this.run(this.settings.RABBITMQCTL, ['--node', this.settings.NODE, ...command]);
+        const of_plugins = fs.readFileSync(`/proc/${this.settings.BROKER_PID}/environ`, 'utf8').split('\0')
+            .filter(variable => /^RABBITMQ_(PLUGINS_DIR|ENABLED_PLUGINS_FILE)=/.test(variable))
+            .map(variable => variable.split('='));
+        return this.run(this.settings.RABBITMQCTL, ['--node', this.settings.NODE, ...command],
+                        Object.fromEntries(of_plugins));
     }
 
     run(program, args, variables = {}) {
