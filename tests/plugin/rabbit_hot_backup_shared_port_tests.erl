@@ -9,6 +9,7 @@ shared_port_test_() ->
      || Test <- [fun older_program_prints_plain_lines/0,
                  fun packets_may_arrive_in_pieces/0,
                  fun invalid_packets_close_the_port/0,
+                 fun caller_may_lose_its_name_while_the_port_opens/0,
                  fun channels_end_with_the_program/0,
                  fun channel_closes_when_its_session_ends/0,
                  fun channel_to_an_unknown_node_is_closed/0]].
@@ -34,6 +35,22 @@ invalid_packets_close_the_port() ->
          ?assertEqual(undefined, erlang:port_info(Port))
      end || Bytes <- [<<255, 0:32, -1:32>>, [packet(1, <<>>), "not a header"],
                       packet(1, <<"not a term">>)]].
+
+%% As a server does that is stopped at that moment. Repeated, because the port may open first.
+caller_may_lose_its_name_while_the_port_opens() ->
+    [begin
+         {Caller, Monitor} = spawn_monitor(fun open_when_told/0),
+         register(?MODULE, Caller),
+         erlang:trace(Caller, true, [procs]),
+         Caller ! open,
+         receive {trace, Caller, spawn, _, _} -> unregister(?MODULE) end,
+         Caller ! stop,
+         receive {'DOWN', Monitor, _, _, Reason} -> ?assertEqual(normal, Reason) end
+     end || _ <- lists:seq(1, 20)].
+
+open_when_told() ->
+    receive open -> start("exec cat", bytes) end,
+    receive stop -> ok end.
 
 channels_end_with_the_program() ->
     Bytes = [[packet(Channel, connect(node())), packet(Channel, term_to_binary({self(), hello}))]

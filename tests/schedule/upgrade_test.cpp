@@ -273,13 +273,21 @@ bool is_stopped_copy_of_1_3(const std::string& report) {
            report.find("rabbit_hot_backup_copies:glance/2") != std::string::npos;
 }
 
+// Up to 1.3.0, a plugin can log this if it stops while it starts a program. Later versions
+// acknowledge that start to a pid, which is never an invalid destination.
+bool is_interrupted_start_of_1_3(const std::string& report) {
+    return report.find("invalid destination") != std::string::npos &&
+           report.find("proc_lib:init_ack/2") != std::string::npos &&
+           report.find("rabbit_hot_backup_shared_port:init/4") != std::string::npos;
+}
+
 // Also omits stream replicas that failed to start, as they do when a node is stopped.
 std::string crash_reports(const std::string& log) {
     std::string reports;
     for (auto at = log.find("crasher:"); at != std::string::npos;
          at = log.find("crasher:", at + 1)) {
         const auto report = log.substr(at, log.find("ancestors:", at) - at);
-        if (is_stopped_copy_of_1_3(report)) {
+        if (is_stopped_copy_of_1_3(report) || is_interrupted_start_of_1_3(report)) {
             continue;
         }
         if (report.find("initial call: osiris_replica:init/1") == std::string::npos ||

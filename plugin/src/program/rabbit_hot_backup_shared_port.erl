@@ -54,12 +54,14 @@ init(Caller, Executable, Settings, Mode) ->
     process_flag(trap_exit, true),
     try open_port({spawn_executable, Executable}, [stream, binary, exit_status | Settings]) of
         Port ->
-            proc_lib:init_ack({ok, self(), Port, rabbit_hot_backup_os_process:of_port(Port)}),
+            %% init_ack/1 would use the name of the caller, and crash if that has just stopped.
+            Process = rabbit_hot_backup_os_process:of_port(Port),
+            proc_lib:init_ack(Caller, {ok, self(), Port, Process}),
             loop(#relay{port = Port, caller = Caller, mode = Mode})
     catch
         error:Reason ->
             unlink(Caller),
-            proc_lib:init_ack({error, Reason}),
+            proc_lib:init_ack(Caller, {error, Reason}),
             exit(normal)
     end.
 
