@@ -94,10 +94,10 @@ struct CommonCopy {
     }
 
     // The outcome that the next round reports.
-    std::string next_outcome() {
-        auto event = nlohmann::json::parse(webhook.next().body);
+    std::string next_outcome(std::chrono::minutes timeout = 1min) {
+        auto event = nlohmann::json::parse(webhook.next(timeout).body);
         while (event["kind"] != "backup") {
-            event = nlohmann::json::parse(webhook.next().body);
+            event = nlohmann::json::parse(webhook.next(timeout).body);
         }
         UNSCOPED_INFO(event);
         return event["outcome"];
@@ -150,8 +150,9 @@ struct CommonCopy {
         REQUIRE(next_outcome() == "failed");
         mount(follows);
         set_hot_backup(conducts, "schedule", "@every 5s");
-        for (int round = 0; round < 3; ++round) {
-            CHECK(next_outcome() == "done");
+        // The same outcome is repeated by the first round that ends about a minute later.
+        for (int report = 0; report < 3; ++report) {
+            CHECK(next_outcome(2min) == "done");
         }
         // The backups of an unchanged broker are not copied.
         AmqpClient client(conducts.amqp_port());

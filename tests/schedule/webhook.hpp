@@ -15,9 +15,8 @@ public:
     void answer_with(int status) { status_ = status; }
 
     // Waits for the first request that it has not returned yet.
-    StandInRequest next() {
-        harness::wait_for("a request", std::chrono::minutes(1),
-                          [&] { return received().size() > taken_; });
+    StandInRequest next(std::chrono::minutes timeout = std::chrono::minutes(1)) {
+        harness::wait_for("a request", timeout, [&] { return received().size() > taken_; });
         return received().at(taken_++);
     }
 
