@@ -122,7 +122,9 @@ CopyOptions Campaign::choose_options() {
 
 void Campaign::choose_pace() {
     constexpr std::uint32_t paces[] = {0, 10, 10, 100, 200, 1000, mutator::idle};
-    pause_ = paces[random_.below(std::size(paces))];
+    // Without idle rounds in a row, a fast machine leaves few files for the next copy to reuse.
+    const bool is_idle = plan_.chained && tally_.rounds % 10 >= 6;
+    pause_ = is_idle ? mutator::idle : paces[random_.below(std::size(paces))];
     mutator_.set_pause(pause_);
 }
 

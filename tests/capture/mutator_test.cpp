@@ -201,7 +201,7 @@ TEST_CASE("an image is exact where only some directories get a watch") {
 TEST_CASE("images that are built upon each other are exact") {
     for (const bool inotify : {true, false}) {
         const Tally tally =
-            play_all({.inotify = inotify, .chained = true}, variant_rounds(400, rounds_of_a_tree));
+            play_all({.inotify = inotify, .chained = true}, variant_rounds(660, rounds_of_a_tree));
         std::cout << to_text(tally);
         CHECK(tally.unchanged_files > 10 * tally.rounds);
     }
