@@ -14,6 +14,8 @@ keeper_test_() ->
 
 start() ->
     _ = application:load(rabbitmq_hot_backup),
+    %% From 3.11, the plugin asks RabbitMQ for this directory.
+    ok = application:set_env(rabbit, data_dir, "/nowhere"),
     hot_backup_harness:set(#{port => false, repository => "/nowhere"}),
     {ok, Root} = rabbit_hot_backup_app:start(normal, []),
     unlink(Root),

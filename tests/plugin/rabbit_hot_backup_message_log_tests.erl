@@ -144,7 +144,7 @@ stalled_writer() ->
     {_, Limit} = rabbit_hot_backup_memory:usage(),
     Lease = rabbit_hot_backup_memory:lease(Limit - (65 bsl 19)),
     eventually(fun() -> element(1, rabbit_hot_backup_memory:usage()) >= Limit - (65 bsl 19) end),
-    true = erlang:suspend_process(whereis(?WRITER)),
+    suspend(?WRITER),
     publish(<<"a.classic">>, 50, 1 bsl 20),
     ?assertMatch(#{dropping := true, dropped := 18}, ?LOG:status()),
     ok = rabbit_hot_backup_memory:end_lease(Lease),
@@ -189,7 +189,7 @@ killed_processes() ->
 stale_allowance() ->
     release(),
     set(max_spool, 1000000),
-    true = erlang:suspend_process(whereis(?WRITER)),
+    suspend(?WRITER),
     lists:foreach(fun(Limit) -> publish(<<"a.classic">>, 30, 50000), set(max_spool, Limit) end,
                   [1000001, 1000002, 1000003]),
     true = erlang:resume_process(whereis(?WRITER)),
@@ -271,7 +271,7 @@ unusable_spool() ->
     assert_logging().
 
 reset_while_stalled() ->
-    [true = erlang:suspend_process(whereis(Name)) || Name <- [?WRITER, ?SPOOL]],
+    [suspend(Name) || Name <- [?WRITER, ?SPOOL]],
     [publish(Name, 1) || Name <- [<<"a.classic">>, <<"a.quorum">>]],
     restart(fun() -> ok = rabbit_db:reset() end),
     eventually(fun() -> ?LOG:status() =:= off end),
@@ -288,6 +288,12 @@ change(Name, Value) ->
 set(Name, Value) -> {ok, _} = change(Name, Value).
 
 turn_on() -> set(queues, <<"^a\\.">>).
+
+%% The synchronous call fails with `internal_error` while the process is in a file operation.
+suspend(Name) ->
+    Pid = whereis(Name),
+    true = erlang:suspend_process(Pid, [asynchronous]),
+    eventually(fun() -> process_info(Pid, status) =:= {status, suspended} end).
 
 spool(Name) -> filename:join([rabbit:data_dir(), "rabbitmq_metadata/hot_backup_spool", Name]).
 
