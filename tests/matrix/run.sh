@@ -106,6 +106,11 @@ test_debian_release() {
             sh "$matrix/in_root.sh" "$root" "$project" sh tests/install/package.sh "$plugin" \
                 "$(sed -n 's/^CMAKE_PROJECT_VERSION:STATIC=//p' "$plugin/CMakeCache.txt")"
     fi
+    # It installs a build, so it needs the one for this Erlang.
+    if is_selected restore.other_host; then
+        run "$version: a restore on another host" \
+            sh "$matrix/in_root.sh" "$root" "$project" sh tests/restore/other_host.sh "$plugin"
+    fi
 
     inside="sh $matrix/in_root.sh $root $project --over $plugin/plugins $build/plugins"
     # The stream client comes from npm, which a root does not have.
@@ -113,7 +118,7 @@ test_debian_release() {
     # The words of $inside have no blanks of their own.
     # shellcheck disable=SC2086
     run_suites "$version: with brokers" "$build" \
-        $inside sh -c 'cd "$1" && ctest --output-on-failure -j "$2" -L integration -FS ui_packages -E "^install|^schedule[.]alerts$|[.](debian|4[.]3)$" -R "$3"' \
+        $inside sh -c 'cd "$1" && ctest --output-on-failure -j "$2" -L integration -FS ui_packages -E "^install|^(schedule[.]alerts|restore[.]other_host)$|[.](debian|4[.]3)$" -R "$3"' \
             sh "$build" "$jobs" "$filter"
     # The browser is this machine's, the broker the root's. RabbitMQ's own pages work under the strict policy from 4.3 on; on 3.10.8 the
     # test helps them.
