@@ -176,9 +176,10 @@ ExitCode restore_into_command(const RestoreArguments& arguments, Output& output)
     if (request.scope.definitions.everything && !request.dry_run && !printer.is_own_backup()) {
         // Without its options, setup would print a recovery command for local backups alone.
         output.paragraph(
-            std::string("The backup schedule is not restored. To protect this broker, repeat your "
-                        "`rabbitmq-hot-backup setup` command with all its options") +
-            (repository.master_keys() ? " and the same key." : "."));
+            std::string("The backup schedule is not restored. If this broker replaces a lost one, "
+                        "repeat its `rabbitmq-hot-backup setup` command with all its options") +
+            (repository.master_keys() ? " and the same key." : ".") +
+            " A clone needs its own destination.");
     }
     return exit_done;
 }
