@@ -17,4 +17,10 @@ inline void skip_without_quorum_reader() {
     }
 }
 
+inline void skip_without_store(const std::string& store) {
+    if (!has_metadata_store(store)) {
+        skip("this RabbitMQ has no metadata store " + store);
+    }
+}
+
 }  // namespace harness

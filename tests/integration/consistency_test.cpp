@@ -3,6 +3,7 @@
 #include "erlang_port/external_term.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
 #include "sidecar/repository/stored_snapshot.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/integration/service_watch.hpp"
 #include "tests/integration/support.hpp"
@@ -139,7 +140,7 @@ std::string violation(const View& view) {
 }  // namespace
 
 TEST_CASE("snapshots under writers that change several tables at once are consistent") {
-    skip_without_store("mnesia");
+    harness::skip_without_store("mnesia");
     Broker broker({.metadata_store = "mnesia"});
     const TempDir files;
     const auto directory = files / "repository";

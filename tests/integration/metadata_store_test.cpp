@@ -1,6 +1,7 @@
 // Metadata that changes all the time, in each store that the broker can have it in: a backup shows
 // the very state that its own files come to, and nobody waits long for it.
 #include "tests/harness/paths.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/soak.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
@@ -174,7 +175,7 @@ TEST_CASE("a program that ends or hangs lets metadata be changed again", "[timed
 
 // Mnesia has a checkpoint instead of an export: integration.killed_program.
 TEST_CASE("an export that is killed fails its backup, and no more") {
-    skip_without_store("khepri");
+    harness::skip_without_store("khepri");
     Broker& broker = broker_with("khepri");
     add_ballast(broker);
     const TempDir files;

@@ -4,7 +4,6 @@
 #include "sidecar/repository/repository.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/rotation.hpp"
-#include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 
 #include <catch2/catch.hpp>
@@ -86,12 +85,6 @@ void pretend_release(const Broker& broker, const std::string& version) {
 
 std::string metadata_store(const Broker& broker) {
     return erlang::to_string(broker.call("rabbit_hot_backup_compat", "metadata_store", {}));
-}
-
-void skip_without_store(const std::string& store) {
-    if (!harness::has_metadata_store(store)) {
-        harness::skip("this RabbitMQ has no metadata store " + store);
-    }
 }
 
 void add_ballast(const Broker& broker) {

@@ -28,8 +28,6 @@ erlang::Term probe(const harness::Broker& broker, const std::string& function,
 
 // "mnesia" or "khepri".
 std::string metadata_store(const harness::Broker& broker);
-// Skips the case if the release under test does not have this metadata store.
-void skip_without_store(const std::string& store);
 
 // What the node says that it is from now on.
 void pretend_release(const harness::Broker& broker, const std::string& version);

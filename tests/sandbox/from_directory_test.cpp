@@ -2,6 +2,7 @@
 #include "sidecar/storage/noatime_read.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/cluster.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/sandbox/support.hpp"
 
@@ -363,7 +364,7 @@ TEST_CASE("messages that a boot drops are named, and --salvage keeps them", "[an
 TEST_CASE("a queue that was declared in a node's last seconds is never left out without a word",
           "[any_release]") {
     // Khepri has written a declaration before it answers.
-    integration::skip_without_store("mnesia");
+    harness::skip_without_store("mnesia");
     const TempDir files;
     const TempDir scratch;
     Broker broker({.metadata_store = "mnesia"});

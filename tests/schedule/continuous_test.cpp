@@ -175,9 +175,7 @@ TEST_CASE_METHOD(Frequent, "an unchanged broker is not copied, and its next purg
 }
 
 TEST_CASE("with Mnesia, an unchanged broker is not copied, but a change in memory is") {
-    if (!has_metadata_store("mnesia")) {
-        skip("this RabbitMQ has no metadata store mnesia");
-    }
+    skip_without_store("mnesia");
     const TempDir files;
     const auto copies = files / "copies";
     const Broker node({.configuration = frequent_to(copies), .metadata_store = "mnesia"});

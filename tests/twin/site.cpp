@@ -43,8 +43,8 @@ void Site::back_up() const {
 
 void Site::start(const std::string& name, const std::string& configuration) {
     const auto store = hot_backup::environment_value("HOT_BACKUP_TEST_METADATA").value_or("");
-    if (!store.empty() && !harness::has_metadata_store(store)) {
-        harness::skip("this RabbitMQ has no metadata store " + store);
+    if (!store.empty()) {
+        harness::skip_without_store(store);
     }
     nodes_.emplace_back(harness::BrokerOptions{
         .hot_backup = has_plugin_,

@@ -20,14 +20,8 @@ using harness::AmqpClient;
 // The message log has the last two, and would serve their undo.
 constexpr std::array queues{"classic", "quorum", "logged.classic", "logged.quorum"};
 
-void require_store(const std::string& store) {
-    if (!harness::has_metadata_store(store)) {
-        harness::skip("this RabbitMQ has no metadata store " + store);
-    }
-}
-
 harness::BrokerOptions options_for(const std::string& store) {
-    require_store(store);
+    harness::skip_without_store(store);
     return {
         .configuration = "hot_backup.undo_log = true\nhot_backup.message_log.queues = ^logged\n",
         .metadata_store = store};
@@ -158,7 +152,7 @@ TEST_CASE("an upgrade from 1.3.0 keeps the data files, and a reset without the p
 }
 
 TEST_CASE("the migration to Khepri keeps the data files") {
-    require_store("khepri");
+    harness::skip_without_store("khepri");
     PurgedNode site("mnesia");
     site.node.eval("ok = rabbit_feature_flags:enable(khepri_db).", harness::default_deadline);
     site.node.stop();
