@@ -4,11 +4,19 @@
 
 #include <unistd.h>
 #include <atomic>
+#include <chrono>
 #include <csignal>
 #include <string>
 
 namespace hot_backup {
 namespace {
+
+using Clock = std::chrono::steady_clock;
+
+// Limited, so that a signal still ends a report that waits for unreachable storage.
+constexpr std::chrono::seconds postponement{5};
+
+std::atomic<Clock::time_point> postponed_until{Clock::time_point::min()};
 
 std::atomic<int> received_signal{0};
 static_assert(std::atomic<int>::is_always_lock_free, "a signal handler may only touch it then");
@@ -38,11 +46,15 @@ void catch_signals() {
 }
 
 void throw_if_interrupted() {
-    if (received_signal.load() != 0) {
+    if (received_signal.load() != 0 && Clock::now() >= postponed_until.load()) {
         throw Error(ErrorCode::interrupted,
                     "interrupted by signal " + std::to_string(received_signal.load()),
                     "Run the command again.");
     }
+}
+
+void postpone_interrupts() {
+    postponed_until.store(Clock::now() + postponement);
 }
 
 }  // namespace hot_backup

@@ -13,4 +13,8 @@ void catch_signals();
 // Throws Error (interrupted) once one of the signals has come.
 void throw_if_interrupted();
 
+// Lets no signal interrupt for the next seconds. For a command whose change is made, and that has
+// yet to report it.
+void postpone_interrupts();
+
 }  // namespace hot_backup

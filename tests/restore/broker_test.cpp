@@ -16,6 +16,7 @@
 #include <csignal>
 #include <iostream>
 #include <map>
+#include <thread>
 
 namespace broker_cases {
 
@@ -377,6 +378,24 @@ TEST_CASE("a signal leaves nothing", "[any_release]") {
         }
     }
     CHECK(interrupted > 0);
+}
+
+TEST_CASE("a signal that comes when the node is in place does not hide it", "[any_release]") {
+    const Backup& backup = shared_backup();
+    const TempDir scratch;
+    for (int round = 0; round < 3; ++round) {
+        const fs::path target = scratch / std::to_string(round);
+        Process running(cli_path(), restore_arguments(backup, target));
+        // No sleep: the restore ends milliseconds later.
+        const auto deadline = std::chrono::steady_clock::now() + default_deadline;
+        while (!fs::exists(target) && std::chrono::steady_clock::now() < deadline) {
+            std::this_thread::yield();
+        }
+        running.signal(SIGTERM);
+        const auto result = running.wait();
+        INFO(result.output << result.error_output);
+        CHECK(result.exit_code == 0);
+    }
 }
 
 TEST_CASE("a disk without space, or without permission, is one clear error", "[any_release]") {

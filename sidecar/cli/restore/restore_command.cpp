@@ -75,6 +75,7 @@ Restored restore(const Repository& repository, const std::string& id, const std:
     };
     const auto start = std::chrono::steady_clock::now();
     auto node = restore_node(repository, id, options, callbacks);
+    postpone_interrupts();  // the node is in place: the user needs its warnings and start steps
     const std::chrono::duration<double> time = std::chrono::steady_clock::now() - start;
     if (!cluster.empty()) {
         log_or_warn(repository, cluster,
