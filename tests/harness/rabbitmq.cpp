@@ -154,6 +154,15 @@ std::string wal_size_setting(std::size_t bytes) {
     return prefix + ".wal_max_size_bytes = " + std::to_string(bytes) + '\n';
 }
 
+std::vector<std::string> separate_wal_settings(const std::filesystem::path& directory) {
+    const auto version = tested_version();
+    if (version >= RabbitmqVersion{4, 1, 0} && version < RabbitmqVersion{4, 2, 0}) {
+        std::puts("this RabbitMQ cannot restart with a separate write-ahead log: none is tested");
+        return {};
+    }
+    return {"{wal_data_dir,\"" + directory.string() + "\"}"};
+}
+
 std::vector<std::string> metadata_stores() {
     std::vector<std::string> stores;
     if (tested_version() < RabbitmqVersion{4, 3, 0}) {

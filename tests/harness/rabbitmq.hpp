@@ -45,6 +45,10 @@ bool has_quorum_reader();
 // the earlier name, but ignores it.
 std::string wal_size_setting(std::size_t bytes);
 
+// Ra's settings that put the write-ahead log into `directory`. None for RabbitMQ 4.1, which cannot
+// restart with such a log (https://github.com/rabbitmq/ra/issues/560).
+std::vector<std::string> separate_wal_settings(const std::filesystem::path& directory);
+
 // "mnesia" up to RabbitMQ 4.2, "khepri" from 4.0 on.
 std::vector<std::string> metadata_stores();
 bool has_metadata_store(const std::string& store);

@@ -24,7 +24,7 @@ BrokerOptions scattered_node(const TempDir& files) {
     write_file(files / "cert.pem", "certificate");
     write_file(files / "tls", "[{server, [{keyfile, \"" + path("key.pem") + "\"}]}].\n");
     write_file(files / "args", "-ssl_dist_optfile " + path("tls") + "\n");
-    return {.application_settings = {{"ra", {"{wal_data_dir,\"" + path("wal") + "\"}"}}},
+    return {.application_settings = {{"ra", separate_wal_settings(files / "wal")}},
             .environment = {{"RABBITMQ_QUORUM_DIR", path("raft-link")},
                             {"RABBITMQ_STREAM_DIR", path("streams")},
                             {"RABBITMQ_FEATURE_FLAGS_FILE", path("feature_flags")},

@@ -114,12 +114,10 @@ const CliResult& drill_of_unusual_node() {
         write_file(files / "inetrc",
                    "{lookup, [file]}.\n{host, {127,0,0,1}, [\"localhost\", \"no-such-host\"]}.\n");
         const bool has_version_2 = tested_version() >= hot_backup::RabbitmqVersion{3, 10, 0};
-        Broker broker(
-            {.configuration = has_version_2 ? "classic_queue.default_version = 2\n" : "",
-             .application_settings = {{"ra",
-                                       {"{wal_data_dir,\"" + (files / "wal").string() + "\"}"}}},
-             .environment = {{"ERL_INETRC", (files / "inetrc").string()}},
-             .node = "rabbit" + std::to_string(getpid()) + "@no-such-host"});
+        Broker broker({.configuration = has_version_2 ? "classic_queue.default_version = 2\n" : "",
+                       .application_settings = {{"ra", separate_wal_settings(files / "wal")}},
+                       .environment = {{"ERL_INETRC", (files / "inetrc").string()}},
+                       .node = "rabbit" + std::to_string(getpid()) + "@no-such-host"});
         AmqpClient client(broker.amqp_port());
         client.declare_queue("orders");
         client.publish("", "orders", "one");
