@@ -17,6 +17,12 @@ inline void skip_without_quorum_reader() {
     }
 }
 
+inline void skip_without_undo_log() {
+    if (tested_version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
+        skip("the undo log needs RabbitMQ 3.13 or later");
+    }
+}
+
 inline void skip_without_store(const std::string& store) {
     if (!has_metadata_store(store)) {
         skip("this RabbitMQ has no metadata store " + store);

@@ -439,7 +439,8 @@ TEST_CASE("a script purges and deletes 50 quorum queues", in_turn(4, turns)) {
 }
 
 TEST_CASE("no undo of the table has touched another queue") {
-    CHECK(shared_site().audit() == "");
+    auto& site = shared_site();
+    CHECK(site.audit() == "");
 }
 
 }  // namespace accident_table_cases

@@ -8,9 +8,7 @@
 namespace ordinary {
 
 Site& shared_site() {
-    if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
-        harness::skip("the undo log needs RabbitMQ 3.13 or later");
-    }
+    harness::skip_without_undo_log();
     const auto is_set = [](const char* name) {
         return hot_backup::environment_value(name).has_value();
     };

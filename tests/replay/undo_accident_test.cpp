@@ -2,6 +2,7 @@
 #include "tests/cli/on_terminal.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/http_client.hpp"
+#include "tests/harness/wait.hpp"
 #include "tests/replay/undo_support.hpp"
 
 #include <csignal>
@@ -253,7 +254,8 @@ TEST_CASE("undo rejects a contradictory selection", "[undo][accident]") {
                             {"--user", "u", "--vhost", "v"},
                             {"--restore-access"}}) {
         CAPTURE(arguments);
-        CHECK(undo(arguments).exit_code == 2);
+        const auto result = undo(arguments);
+        CHECK(result.exit_code == 2);
     }
 }
 

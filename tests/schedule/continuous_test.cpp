@@ -159,9 +159,7 @@ TEST_CASE_METHOD(Frequent, "healthy rounds add no job, log line or repeated noti
 }
 
 TEST_CASE_METHOD(Frequent, "an unchanged broker is not copied, and its next purge can be undone") {
-    if (!has_undo_log()) {
-        skip("the undo log requires RabbitMQ 3.13");
-    }
+    skip_without_undo_log();
     publish_and_copy(node, "idle", 3);
     await_rounds_without_copy(node, copies);
     CHECK_FALSE(has_problem("copy_overdue"));

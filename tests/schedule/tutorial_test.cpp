@@ -1,6 +1,7 @@
 // Runs docs/tutorial.md from its text, on a terminal, and compares the output that it shows.
 #include "sidecar/base/pattern.hpp"
 #include "tests/harness/cluster.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/s3/stand_in.hpp"
 #include "tests/schedule/reader.hpp"
@@ -35,6 +36,7 @@ std::string kept_line(const std::string& text) {
 }  // namespace
 
 TEST_CASE("the tutorial's first part works on one node") {
+    skip_without_undo_log();
     const auto text = steps("Tutorial", part_two);
     CHECK(shows(steps("4. Lose the data, and restore it", part_two), kept_line(text)));
     const TempDir home;
@@ -47,6 +49,7 @@ TEST_CASE("the tutorial's first part works on one node") {
 }
 
 TEST_CASE("the tutorial's second part recovers a cluster from its bucket") {
+    skip_without_undo_log();
     S3Server::skip_unless_installed(S3Product::minio);
     const auto protection = steps(part_two, "6. Trigger an alert");
     const auto alert = steps("6. Trigger an alert", "7. Recover on a new machine");

@@ -68,9 +68,7 @@ struct Unlogged {
 
 struct Logged : Unlogged {
     Logged() {
-        if (node.version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
-            harness::skip("the undo log requires RabbitMQ 3.13");
-        }
+        harness::skip_without_undo_log();
         harness::set_hot_backup(node, "transient_messages", "true");
         harness::set_hot_backup(node, "undo_log", "true");
         harness::await_undo_log(node, "#{problem := none, spool_bytes := B} when B > 0");

@@ -89,9 +89,7 @@ void await_undo_log(const harness::Broker& node) {
 }  // namespace
 
 Twins Twins::start() {
-    if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
-        harness::skip("the undo log needs RabbitMQ 3.13 or later");
-    }
+    harness::skip_without_undo_log();
     return {};
 }
 

@@ -28,9 +28,7 @@ struct Logged {
     explicit Logged(const std::string& type = "classic",
                     harness::Broker& broker = harness::shared_broker())
         : node(broker) {
-        if (node.version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
-            harness::skip("the undo log requires RabbitMQ 3.13");
-        }
+        harness::skip_without_undo_log();
         static int queues = 0;
         queue = type + std::to_string(++queues);
         set_hot_backup(node, "undo_log", "true");
