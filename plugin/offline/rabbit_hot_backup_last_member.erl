@@ -1,9 +1,9 @@
 %% Forced quorum: makes this node the only member of each quorum queue, so that it runs without the
-%% others. In a sandbox only. RabbitMQ has a function for this from 3.12.14 on; for older releases
-%% the other members are removed from this member's files before it starts.
+%% others. In a sandbox only. Where RabbitMQ has no function for this, the other members are
+%% removed from this member's files before it starts.
 -module(rabbit_hot_backup_last_member).
 
--export([prepare/1, stand_alone/0]).
+-export([prepare/1, stand_alone/1]).
 
 -define(FUNCTION, force_all_queues_shrink_member_to_current_member).
 
@@ -48,26 +48,48 @@ forget_in_snapshot(File, Id) ->
             ok
     end.
 
--spec stand_alone() -> [rabbit_hot_backup_compat:queue()].
+-spec stand_alone(Marker :: file:filename()) -> [rabbit_hot_backup_compat:queue()].
 %% Runs once the metadata is loaded, before any queue starts. Returns the queues that lose members.
-stand_alone() ->
+%% The file `Marker` exists until they have lost them.
+stand_alone(Marker) ->
     Queues = [Queue || Queue <- rabbit_hot_backup_queue_compat:durable(),
                        rabbit_hot_backup_queue_compat:type(Queue) =:= <<"quorum">>,
                        [_, _ | _] = Nodes <- [rabbit_hot_backup_queue_compat:nodes(Queue)],
                        lists:member(node(), Nodes)],
     case has_function() of
-        true when Queues =/= [] -> _ = spawn(fun shrink_when_booted/0), ok;
+        true when Queues =/= [] -> shrink_in_background(Queues, Marker);
         true -> ok;
         false -> lists:foreach(fun keep_here/1, Queues)
     end,
     [rabbit_hot_backup_queue_compat:name(Queue) || Queue <- Queues].
 
--spec shrink_when_booted() -> ok.
-shrink_when_booted() ->
+-spec shrink_in_background([amqqueue:amqqueue()], file:filename()) -> ok.
+shrink_in_background(Queues, Marker) ->
+    ok = file:write_file(Marker, ""),
+    _ = spawn(fun() -> try shrink_when_booted(Queues) after file:delete(Marker) end end),
+    ok.
+
+-spec shrink_when_booted([amqqueue:amqqueue()]) -> ok.
+shrink_when_booted(Queues) ->
     case rabbit_hot_backup_compat:is_booted() of
-        true -> _ = rabbit_quorum_queue:?FUNCTION(), ok;
-        false -> timer:sleep(100), shrink_when_booted()
+        true ->
+            _ = rabbit_quorum_queue:?FUNCTION(),
+            persist_members(rabbit_hot_backup_compat:rabbitmq_version(), Queues);
+        false ->
+            timer:sleep(100),
+            shrink_when_booted(Queues)
     end.
+
+-spec persist_members(Version :: binary(), [amqqueue:amqqueue()]) -> ok.
+%% Before Ra 2.9.1, a server that starts ignores a membership change after the last applied index
+%% in meta.dets, and that file lags by seconds. A restored queue would wait for its former members.
+persist_members(<<"3.", _/binary>>, Queues) ->
+    _ = [ra:consistent_query({Server, node()}, fun(_) -> ok end)
+         || Queue <- Queues, {Server, _} <- [amqqueue:get_pid(Queue)]],
+    %% Deletes nothing, but syncs the file after all earlier updates.
+    ra_log_meta:delete_sync(ra_log_meta, <<"no server">>);
+persist_members(_, _) ->
+    ok.
 
 -spec keep_here(amqqueue:amqqueue()) -> ok.
 keep_here(Queue) ->

@@ -144,8 +144,8 @@ undeclared_queues() ->
 -spec report(Undeclared :: [found()]) -> ok.
 report(Undeclared) ->
     Names = [{VHost, Name} || #{vhost := VHost, name := Name} <- Undeclared],
-    file:write_file(beside_data("revived_queues"),
-                    term_to_binary({Names, rabbit_hot_backup_last_member:stand_alone()})).
+    Alone = rabbit_hot_backup_last_member:stand_alone(beside_data("shrinking_queues")),
+    file:write_file(beside_data("revived_queues"), term_to_binary({Names, Alone})).
 
 -spec beside_data(string()) -> file:filename().
 %% A file that is exchanged with the program.

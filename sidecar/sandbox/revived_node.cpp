@@ -8,6 +8,7 @@
 #include <fcntl.h>
 
 #include <chrono>
+#include <filesystem>
 #include <map>
 #include <utility>
 
@@ -130,18 +131,15 @@ void RevivedNode::look_at_queues(Broker& broker) {
         erlang::decode_message(read_target(directory_of(scratch_, 0) / "revived_queues"));
     undeclared_ = queue_names(*report.element(0));
     const auto alone = queue_names(*report.element(1));
+    // RabbitMQ takes the other members from quorum queues only after its boot, one by one.
+    const auto marker = directory_of(scratch_, 0) / "shrinking_queues";
+    const auto shrunk_by = Clock::now() + 1min + 1s * std::ssize(alone);
+    while (std::filesystem::exists(marker) && Clock::now() < shrunk_by) {
+        broker.wait(200ms);
+    }
     ExpectedQueues expected;
     expected.nodes.push_back({nodes_.front().node, {}, {}, {}});
     auto served = wait_for_queues({&broker}, expected);
-    // RabbitMQ takes the other members from quorum queues only after its boot, one by one.
-    const auto has_others = [&](const ServedQueue& queue) {
-        return alone.contains({queue.vhost, queue.name}) && queue.nodes.size() > 1;
-    };
-    const auto shrunk_by = Clock::now() + 1min + 1s * std::ssize(alone);
-    while (std::ranges::any_of(served.front().queues, has_others) && Clock::now() < shrunk_by) {
-        broker.wait(200ms);
-        served = wait_for_queues({&broker}, expected);
-    }
     for (auto& queue : served.front().queues) {
         const bool out_of_reach = !queue.running() && expected.is_out_of_reach(queue);
         const bool was_shrunk = alone.contains({queue.vhost, queue.name});

@@ -41,7 +41,7 @@ is_rabbitmq(Module) ->
                           rabbit_db_queue, rabbit_db_vhost, rabbit_access_control, vm_memory_monitor,
                           rabbit_auth_backend_internal, rabbit_binding, rabbit_exchange, rabbit_vhost, rabbit_event, rabbit_nodes, rabbit_khepri, khepri_machine, rabbit_prelaunch,
                           rabbit_prelaunch_conf, rabbit_feature_flags, rabbit_disk_monitor,
-                          ra, ra_directory, ra_leaderboard, ra_system, rabbit_fifo, rabbit_quorum_queue, osiris_counters, rabbit_definitions, rabbit_alarm, rabbit_json,
+                          ra, ra_directory, ra_leaderboard, ra_log_meta, ra_system, rabbit_fifo, rabbit_quorum_queue, osiris_counters, rabbit_definitions, rabbit_alarm, rabbit_json,
                           rabbit_queue_type, rabbit_registry, rabbit_amqqueue, amqqueue, rabbit_misc, rabbit_basic, rabbit_runtime_parameters,
                           rabbit_binary_parser, credit_flow, mc, mc_amqpl, amqp10_framing,
                           rabbit_framing_amqp_0_9_1, prometheus_model_helpers,
