@@ -35,17 +35,7 @@ Term argument_table(const Term& arguments) {
 
 Term vhost_declaration(const Term& record) {
     const auto vhost = vhost_of(record);
-    erlang::Map metadata;
-    if (const auto* known =
-            vhost.metadata != nullptr ? vhost.metadata->as<erlang::Map>() : nullptr) {
-        metadata = *known;
-    }
-    // Some releases write down that there is none.
-    std::erase_if(metadata.pairs, [](const auto& pair) {
-        return pair.first.is_atom("default_queue_type") &&
-               (pair.second.is_atom("undefined") || pair.second == binary("undefined"));
-    });
-    return tuple({atom("vhost"), binary(vhost.name), std::move(metadata)});
+    return tuple({atom("vhost"), binary(vhost.name), importable_metadata(vhost)});
 }
 
 Term user_declaration(const Term& record) {

@@ -98,11 +98,10 @@ private:
         const auto vhost = vhost_of(record);
         json_.begin_object();
         member("name", vhost.name);
-        for (const auto& [key, value] :
-             {std::pair("limits", vhost.limits), std::pair("metadata", vhost.metadata)}) {
-            json_.key(key);
-            json_.object(value != nullptr ? *value : Term());
-        }
+        json_.key("limits");
+        json_.object(vhost.limits != nullptr ? *vhost.limits : Term());
+        json_.key("metadata");
+        json_.object(importable_metadata(vhost));
         json_.end_object();
     }
 

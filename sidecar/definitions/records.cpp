@@ -223,6 +223,16 @@ VirtualHost vhost_of(const Term& record) {
     return {.name = fields.binary(1), .limits = known(2), .metadata = known(3)};
 }
 
+Map importable_metadata(const VirtualHost& vhost) {
+    const auto* stored = vhost.metadata != nullptr ? vhost.metadata->as<Map>() : nullptr;
+    auto metadata = stored != nullptr ? *stored : Map();
+    std::erase_if(metadata.pairs, [](const auto& pair) {
+        return pair.first.is_atom("default_queue_type") &&
+               (pair.second.is_atom("undefined") || pair.second == erlang::binary("undefined"));
+    });
+    return metadata;
+}
+
 // #user_permission, #user_vhost and #permission in rabbit.hrl.
 Permission permission_of(const Term& record) {
     constexpr auto what = "a permission";

@@ -158,6 +158,9 @@ struct Binding {
 Resource resource_of(const erlang::Term& name);
 User user_of(const erlang::Term& record);
 VirtualHost vhost_of(const erlang::Term& record);
+// Without the default queue type `undefined`, by which some releases record that there is none. An
+// import takes it for the name of a type, and declarations in the vhost then fail.
+erlang::Map importable_metadata(const VirtualHost& vhost);
 Permission permission_of(const erlang::Term& record);
 TopicPermission topic_permission_of(const erlang::Term& record);
 Parameter parameter_of(const erlang::Term& record);

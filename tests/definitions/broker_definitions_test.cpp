@@ -129,6 +129,7 @@ TEST_CASE("definitions equal the broker's export, and a fresh node takes them") 
         INFO(key);
         CHECK_FALSE(category.empty());
     }
+    drop_undefined_default_types(expected);
     auto backed_up = json::parse(ours);
     for (auto* document : {&backed_up, &expected}) {
         drop_what_3_8_loses(*document, false);

@@ -148,6 +148,14 @@ TEST_CASE("virtual hosts with limits and metadata") {
         {"name": "bare", "limits": {}, "metadata": {}}])"));
 }
 
+TEST_CASE("the default queue type `undefined` is not exported, because an import would set it") {
+    const auto none = GENERATE(atom("undefined"), binary("undefined"));
+    const auto record =
+        with(vhost("v"), 3, map({{"description", binary("d")}, {"default_queue_type", none}}));
+    CHECK(definitions({in_table("rabbit_vhost", record)})["vhosts"][0]["metadata"] ==
+          json::parse(R"({"description": "d"})"));
+}
+
 TEST_CASE("permissions and topic permissions") {
     const auto user_vhost = tuple({atom("user_vhost"), binary("u"), binary("v")});
     const auto document = definitions(

@@ -7,22 +7,32 @@
 
 namespace harness {
 
-// RabbitMQ 3.13 gives an imported virtual host without a default queue type the type "undefined",
-// and copies that into the arguments of its queues.
+inline void drop_if_undefined(nlohmann::json& object, const char* key) {
+    if (object.contains(key) && object.at(key) == "undefined") {
+        object.erase(key);
+    }
+}
+
+// RabbitMQ 3.12 and 3.13 give a virtual host the default queue type "undefined" when they import or
+// update it without one. They export that, and our export does not.
+inline void drop_undefined_default_types(nlohmann::json& definitions) {
+    const auto version = tested_version();
+    if (version.major != 3 || version.minor < 12) {
+        return;
+    }
+    for (auto& vhost : definitions.at("vhosts")) {
+        drop_if_undefined(vhost.at("metadata"), "default_queue_type");
+    }
+}
+
+// RabbitMQ 3.13 also copies that type into the arguments of imported queues.
 inline void drop_undefined_queue_types(nlohmann::json& definitions) {
+    drop_undefined_default_types(definitions);
     if (const auto version = tested_version(); version.major != 3 || version.minor != 13) {
         return;
     }
-    const auto drop = [](nlohmann::json& object, const char* key) {
-        if (object.contains(key) && object.at(key) == "undefined") {
-            object.erase(key);
-        }
-    };
-    for (auto& vhost : definitions.at("vhosts")) {
-        drop(vhost.at("metadata"), "default_queue_type");
-    }
     for (auto& queue : definitions.at("queues")) {
-        drop(queue.at("arguments"), "x-queue-type");
+        drop_if_undefined(queue.at("arguments"), "x-queue-type");
     }
 }
 

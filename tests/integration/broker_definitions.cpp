@@ -56,7 +56,9 @@ json exported_definitions(const harness::Broker& broker) {
     const auto file = files / "export.json";
     broker.eval("ok = definitions_probe:export(\"" + file.string() + "\").",
                 std::chrono::minutes(2));
-    return json::parse(harness::read_file(file));
+    auto definitions = json::parse(harness::read_file(file));
+    harness::drop_undefined_default_types(definitions);
+    return definitions;
 }
 
 void check_same_definitions(const json& ours, const json& brokers) {
