@@ -76,7 +76,11 @@ void Nodes::protect(Schedule schedule) {
 }
 
 void Nodes::run_setup(const std::string& command) {
-    const auto result = run_in_shell(at(0), command);
+    auto result = run_in_shell(at(0), command);
+    if (result.exit_code != 0) {
+        // What its drill has found, if that is why it failed.
+        result.error_output += type_command(at(0), "show latest --list findings").output;
+    }
     require_success(command, result);
     std::istringstream output(result.output);
     for (std::string line; std::getline(output, line);) {

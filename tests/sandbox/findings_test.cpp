@@ -46,6 +46,12 @@ std::vector<nlohmann::json> findings_with(const BackedUpNode& node, const Conten
     CHECK(result.line("error").at("message").get<std::string>().starts_with(
         std::to_string(found.size()) + " difference"));
     CHECK(names_in(scratch.path()).empty());
+    // A job of the node, such as the drill of `setup`, passes on only the error.
+    CHECK_THAT(result.line("error").at("hint"),
+               Catch::StartsWith("`show " + changed + " --list findings`"));
+    const auto listed =
+        run_cli({"show", changed, "--list", "findings", "-r", node.repository(), "--json"});
+    CHECK(lines_of(listed, "finding").size() == found.size());
     std::ranges::sort(found, {}, [](const auto& line) {
         return line.at("kind").template get<std::string>() +
                line.at("name").template get<std::string>();

@@ -196,8 +196,9 @@ void throw_unless_drill_passed(const BackupSet& backup, const DrillReport& drill
             is_rehearsal
                 ? "An upgrade to this RabbitMQ would change the data in the same way. This does "
                   "not count against the backup."
-                : "Create a new backup and run the drill again. If it also differs, report a bug "
-                  "with this output.");
+                : "`show " + backup.id +
+                      " --list findings` lists the differences. Create a new backup and run the "
+                      "drill again. If it also differs, report a bug with that list.");
     }
     if (!backup.unavailable.empty()) {
         const auto& reason = backup.unavailable.front().reason;
