@@ -68,8 +68,8 @@ SubprocessOptions confined_options(const ChildOptions& options, const Descriptor
 
 ChildProcess::ChildProcess(const ChildOptions& options) try
     : Subprocess(confined_options(
-          options,
-          Descriptor(::open(options.output.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0660)))) {
+          options, Descriptor(::open(options.output.c_str(),
+                                     O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0660)))) {
 } catch (const std::system_error& error) {
     throw Error(ErrorCode::failed,
                 "cannot start " + options.program.string() + ": " + error.code().message(),

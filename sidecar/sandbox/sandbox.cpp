@@ -72,6 +72,12 @@ bool is_ram_node(const RestoredNode& restored) {
     return listed.find("," + restored.node + ",") == std::string::npos;
 }
 
+// A node that asks a peer for its status exits if the peer is reachable, but not yet configured
+// (`feature_flags_file_not_set`). It has not started any queue by then.
+bool has_failed_cluster_check(const ChildOptions& broker) {
+    return text_of_file(broker.output).find("rabbit_prelaunch_cluster:setup") != std::string::npos;
+}
+
 // A node of the sandbox while it comes up.
 class Starting {
 public:
@@ -254,7 +260,10 @@ void Sandbox::keep_running() {
     const std::lock_guard lock(brokers_mutex_);
     for (std::size_t number = 0; number < size(); ++number) {
         if (!brokers_[number]->running()) {
-            if (ram_nodes_.contains(number)) {
+            const bool gets_second_start =
+                !restarted_.contains(number) && has_failed_cluster_check(broker_options_[number]);
+            if (ram_nodes_.contains(number) || gets_second_start) {
+                restarted_.insert(number);
                 brokers_[number].emplace(broker_options_[number]);
                 continue;
             }

@@ -80,6 +80,7 @@ private:
     std::deque<ChildProcess> epmds_;  // of each host
     std::vector<ChildOptions> broker_options_;
     std::set<std::size_t> ram_nodes_;
+    std::set<std::size_t> restarted_;
     std::deque<std::optional<ChildProcess>> brokers_;
     std::mutex brokers_mutex_;
     std::jthread watchdog_;

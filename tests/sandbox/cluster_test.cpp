@@ -134,6 +134,29 @@ std::string directory_of(const std::filesystem::path& repository, const std::str
     throw hot_backup::Error(hot_backup::ErrorCode::failed, "no directory of the queue " + queue);
 }
 
+// Its output is an excerpt of that of RabbitMQ 4.1.3.
+constexpr auto failing_start = R"sh(
+if [ "$RABBITMQ_NODENAME" = rabbit@node-b ]; then
+    echo >> "$0.starts"
+    if [ "$(wc -l < "$0.starts")" -le "$failures" ]; then
+        echo 'error:{case_clause,feature_flags_file_not_set}'
+        echo '    rabbit_prelaunch_cluster:setup/1, line 27'
+        exit 1
+    fi
+fi
+)sh";
+
+// The real server, except that the first starts of one node fail the cluster check.
+void make_failing_server(const std::filesystem::path& home, int failures) {
+    std::filesystem::create_directory_symlink(rabbitmq_home() / "plugins", home / "plugins");
+    std::filesystem::create_directory(home / "sbin");
+    const auto server = home / "sbin/rabbitmq-server";
+    const auto real_server = rabbitmq_home() / "sbin/rabbitmq-server";
+    write_file(server, "#!/bin/sh\nfailures=" + std::to_string(failures) + failing_start +
+                           "exec '" + real_server.string() + "'\n");
+    std::filesystem::permissions(server, std::filesystem::perms::owner_all);
+}
+
 }  // namespace
 
 TEST_CASE("a backup of a cluster boots as one and differs in nothing, while the cluster runs") {
@@ -164,6 +187,21 @@ TEST_CASE("a backup of a cluster boots as one and differs in nothing, while the 
             CHECK_FALSE(seen.connected_to(port));
         }
     }
+}
+
+TEST_CASE("a node that asks a peer for its status too early is started again, but only once") {
+    auto& filled = filled_cluster();
+    const TempDir scratch;
+    const auto drill_with_failures = [&](int failures) {
+        const TempDir home;
+        make_failing_server(home.path(), failures);
+        return drill(
+            filled.own(0), filled.in_own, scratch.path(),
+            {"--with", filled.own(1), "--with", filled.own(2), "--rabbitmq-home", home.path()});
+    };
+    check_whole(drill_with_failures(1));
+    CHECK_THAT(error_of(drill_with_failures(2), 1),
+               Catch::Contains("rabbit@node-b exited during boot"));
 }
 
 TEST_CASE("a drill without most parts is one error, which names a node and --with") {
