@@ -110,7 +110,12 @@ function(add_fuzzer name library)
         add_dependencies(${name} fuzz_seeds)
         add_dependencies(fuzzers ${name})
         get_filename_component(folder ${CMAKE_CURRENT_SOURCE_DIR} NAME)
-        add_watched_test(${folder}.${name} unit 300 sh -c [[exec "$0" "$1"/*]] $<TARGET_FILE:${name}> ${PROJECT_BINARY_DIR}/corpus/${name})
+        # The sanitizer enforces libFuzzer's memory limit. libFuzzer would start a thread for it,
+        # which is reported as a leak if the replay ends while that thread starts.
+        set(sanitizer_limit [[ASAN_OPTIONS="$ASAN_OPTIONS:hard_rss_limit_mb=2048"]])
+        set(replay [[exec "$0" -rss_limit_mb=0 -malloc_limit_mb=2048 "$1"/*]])
+        add_watched_test(${folder}.${name} unit 300 sh -c "${sanitizer_limit} ${replay}"
+            $<TARGET_FILE:${name}> ${PROJECT_BINARY_DIR}/corpus/${name})
     endif()
 endfunction()
 
