@@ -1,4 +1,5 @@
 // A cluster backup with a repository on each node, of which some are lost.
+#include "tests/harness/skip.hpp"
 #include "tests/sandbox/named_cluster.hpp"
 #include "tests/transfer/two_brokers.hpp"
 
@@ -52,6 +53,7 @@ TEST_CASE("parts: each one has the definitions and its node's classic queues") {
 }
 
 TEST_CASE("parts: a restore names the queues that need another one, and continues with it") {
+    skip_without_quorum_reader();
     auto& filled = filled_cluster();
     const auto& target = shared_broker();
     const TempDir scratch;
@@ -99,6 +101,7 @@ TEST_CASE("parts: a corrupt manifest fails only the queues that need it") {
 }
 
 TEST_CASE("parts: a minority of the members is read only on request") {
+    skip_without_quorum_reader();
     auto& filled = filled_cluster();
     const TempDir files;
     filled.cluster.back_up(files / "alone", "this_node => true");

@@ -134,9 +134,11 @@ TEST_CASE("a restore into another cluster that is cut off goes on, and brings no
         REQUIRE(result.exit_code == 0);
         return result.line("summary").at("messages");
     };
-    // Consumers remove nothing from the streams.
-    CHECK(restore_missing() == 2 * NamedCluster::nodes * cluster_messages);
-    CHECK(restore_missing() == 0);
+    if (has_quorum_reader()) {
+        // Consumers remove nothing from the streams.
+        CHECK(restore_missing() == 2 * NamedCluster::nodes * cluster_messages);
+        CHECK(restore_missing() == 0);
+    }
 
     // The nodes of this cluster have one host, and share its epmd in a sandbox, too.
     const auto created =

@@ -5,6 +5,7 @@
 #include "sidecar/restore/restore.hpp"
 #include "sidecar/storage/noatime_read.hpp"
 #include "tests/harness/administration.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/sandbox/support.hpp"
 
 #include <catch2/catch.hpp>
@@ -116,6 +117,7 @@ std::map<std::string, std::string> files_below(const fs::path& directory) {
 }
 
 TEST_CASE("without a boot: the backup has the node's queues, messages and identity") {
+    skip_without_quorum_reader();
     const auto& killed = killed_node();
     const MixedRepository repository;
     const auto listed = lines_of(repository.run({"list"}), "summary");
@@ -172,6 +174,7 @@ TEST_CASE("without a boot: nothing boots the backup, and it displaces no bootabl
 
 TEST_CASE("without a boot: restore --into brings the queues and keeps what the target has",
           "[any_release]") {
+    skip_without_quorum_reader();
     const auto& killed = killed_node();
     const MixedRepository repository;
     Broker target;
@@ -208,7 +211,13 @@ TEST_CASE("without a boot: restore --into brings the queues and keeps what the t
 
 TEST_CASE("messages --from-directory prints what a backup has, and changes nothing") {
     const auto& killed = killed_node();
-    const auto before = files_below(killed.files.path());
+    const auto node_files = [&] {
+        auto files = files_below(killed.files.path());
+        // The first reader of the live backup creates the directory of pins there.
+        files.erase("repository/marks");
+        return files;
+    };
+    const auto before = node_files();
     for (const auto& queue : killed.queues) {
         CAPTURE(queue);
         const auto read = read_directory(killed.directory(), {"--queue", queue});
@@ -225,7 +234,7 @@ TEST_CASE("messages --from-directory prints what a backup has, and changes nothi
     read_directory(killed.directory(), {"--queue", "quorum", "latest"}, 2);
     read_directory(killed.directory(),
                    {"--queue", "quorum", "--body-dir", killed.directory() / "bodies"}, 2);
-    CHECK((files_below(killed.files.path()) == before));
+    CHECK((node_files() == before));
 }
 
 TEST_CASE("messages --from-directory reads past damage, and reports that of the queue") {

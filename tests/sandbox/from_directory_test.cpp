@@ -328,6 +328,7 @@ TEST_CASE("--salvage makes a backup from the files where RabbitMQ cannot boot th
 }
 
 TEST_CASE("messages that a boot drops are named, and --salvage keeps them", "[any_release]") {
+    skip_without_quorum_reader();
     const TempDir files;
     const TempDir scratch;
     Broker broker;
