@@ -62,7 +62,7 @@ bool are_equivalent(Category category, const Definition& backup, const Definitio
 
 std::string assumed_queue_type(const Definition& vhost) {
     const auto type = text_of(part_of(vhost.text, "metadata"), "default_queue_type");
-    return type.empty() || type == "undefined" ? "classic" : type;
+    return type.empty() ? "classic" : type;
 }
 
 bool is_unchanged(const DefinitionKey& key, const Definition& before, const Definition& after) {

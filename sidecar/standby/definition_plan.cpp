@@ -26,8 +26,7 @@ int declaration_stage(const DefinitionKey& key) {
 
 // Undetermined if the vhost names none.
 AnyQueueType default_queue_type_of(const Definition& vhost) {
-    const auto type = text_of(part_of(vhost.text, "metadata"), "default_queue_type");
-    return AnyQueueType::from_name(type == "undefined" ? "" : type);
+    return AnyQueueType::from_name(text_of(part_of(vhost.text, "metadata"), "default_queue_type"));
 }
 
 class DefinitionPlanner {
