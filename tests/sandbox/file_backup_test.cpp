@@ -211,13 +211,9 @@ TEST_CASE("without a boot: restore --into brings the queues and keeps what the t
 
 TEST_CASE("messages --from-directory prints what a backup has, and changes nothing") {
     const auto& killed = killed_node();
-    const auto node_files = [&] {
-        auto files = files_below(killed.files.path());
-        // The first reader of the live backup creates the directory of pins there.
-        files.erase("repository/marks");
-        return files;
-    };
-    const auto before = node_files();
+    // The first reader of the live backup creates the repository's directory of pins.
+    const auto third = live_messages("quorum").at(2);
+    const auto before = files_below(killed.files.path());
     for (const auto& queue : killed.queues) {
         CAPTURE(queue);
         const auto read = read_directory(killed.directory(), {"--queue", queue});
@@ -226,7 +222,7 @@ TEST_CASE("messages --from-directory prints what a backup has, and changes nothi
     }
     CHECK(lines_of(read_directory(killed.files.path(),
                                   {"--queue", "//quorum", "--from", "3", "--count", "1"}),
-                   "message") == std::vector{live_messages("quorum").at(2)});
+                   "message") == std::vector{third});
 
     CHECK_THAT(read_directory(killed.directory(), {"--queue", "orders"}, 2).output,
                Contains("has no queue") && Contains("//classic, //priority, //quorum"));
@@ -234,7 +230,7 @@ TEST_CASE("messages --from-directory prints what a backup has, and changes nothi
     read_directory(killed.directory(), {"--queue", "quorum", "latest"}, 2);
     read_directory(killed.directory(),
                    {"--queue", "quorum", "--body-dir", killed.directory() / "bodies"}, 2);
-    CHECK((node_files() == before));
+    CHECK((files_below(killed.files.path()) == before));
 }
 
 TEST_CASE("messages --from-directory reads past damage, and reports that of the queue") {
