@@ -15,13 +15,15 @@ inline void drop_if_undefined(nlohmann::json& object, const char* key) {
 
 // RabbitMQ 3.12 and 3.13 give a virtual host the default queue type "undefined" when they import or
 // update it without one. They export that, and our export does not.
-inline void drop_undefined_default_types(nlohmann::json& definitions) {
-    const auto version = tested_version();
-    if (version.major != 3 || version.minor < 12) {
-        return;
-    }
-    for (auto& vhost : definitions.at("vhosts")) {
+inline void drop_undefined_default_type(nlohmann::json& vhost) {
+    if (const auto version = tested_version(); version.major == 3 && version.minor >= 12) {
         drop_if_undefined(vhost.at("metadata"), "default_queue_type");
+    }
+}
+
+inline void drop_undefined_default_types(nlohmann::json& definitions) {
+    for (auto& vhost : definitions.at("vhosts")) {
+        drop_undefined_default_type(vhost);
     }
 }
 

@@ -137,6 +137,10 @@ bool has_quorum_reader() {
     return tested_version() >= RabbitmqVersion{3, 10, 0};
 }
 
+bool has_undo_log() {
+    return tested_version() >= RabbitmqVersion{3, 13, 0};
+}
+
 std::vector<std::string> queue_types() {
     std::vector<std::string> types{"classic", "quorum"};
     if (has_streams()) {

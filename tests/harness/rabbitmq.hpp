@@ -41,6 +41,9 @@ std::vector<std::string> queue_types();
 // Quorum queues are read from their files from RabbitMQ 3.10 on, and from a sandbox before.
 bool has_quorum_reader();
 
+// From RabbitMQ 3.13 on.
+bool has_undo_log();
+
 // The line of rabbitmq.conf that limits the quorum queues' write-ahead log. RabbitMQ 4.3 accepts
 // the earlier name, but ignores it.
 std::string wal_size_setting(std::size_t bytes);

@@ -18,7 +18,7 @@ inline void skip_without_quorum_reader() {
 }
 
 inline void skip_without_undo_log() {
-    if (tested_version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
+    if (!has_undo_log()) {
         skip("the undo log needs RabbitMQ 3.13 or later");
     }
 }

@@ -25,10 +25,6 @@ using namespace std::chrono_literals;
 using hot_backup::now;
 namespace fs = std::filesystem;
 
-bool has_undo_log() {
-    return tested_version() >= hot_backup::RabbitmqVersion{3, 13, 0};
-}
-
 // As `setup` does, it turns on the undo log where there is one.
 std::string frequent() {
     return std::string("hot_backup.schedule = @every 1s\nhot_backup.max_pause = 10s\n") +

@@ -50,10 +50,6 @@ Codes problems_of(const Broker& broker) {
     return codes_in(page_of(broker)["problems"]);
 }
 
-bool has_undo_log() {
-    return tested_version() >= hot_backup::RabbitmqVersion{3, 13, 0};
-}
-
 // The hourly schedule must not interfere with the rest of a test.
 void postpone_schedule(const Broker& broker) {
     const auto hour = erlang::to_string(broker.eval("(element(1, time()) + 12) rem 24."));

@@ -1,6 +1,7 @@
 // `undo` of removed and changed definitions. The broker's own export is the witness.
 #include "tests/harness/cli.hpp"
 #include "tests/harness/http_client.hpp"
+#include "tests/harness/import_quirks.hpp"
 #include "tests/harness/live_queues.hpp"
 #include "tests/harness/rotation.hpp"
 #include "tests/harness/skip.hpp"
@@ -31,18 +32,9 @@ Json api(const std::string& method, const std::string& path, const std::string& 
     return response.json();
 }
 
-// On 3.12 and 3.13, an update through the API adds a default queue type that means none.
-Json metadata_of(const Json& vhost) {
-    using hot_backup::RabbitmqVersion;
-    const auto version = harness::tested_version();
-    const bool adds_type =
-        RabbitmqVersion{3, 12, 0} <= version && version < RabbitmqVersion{4, 0, 0};
-    auto metadata = vhost.at("metadata");
-    const auto type = metadata.find("default_queue_type");
-    if (adds_type && type != metadata.end() && *type == "undefined") {
-        metadata.erase(type);
-    }
-    return metadata;
+Json metadata_of(Json vhost) {
+    harness::drop_undefined_default_type(vhost);
+    return vhost.at("metadata");
 }
 
 Json exported() {
