@@ -15,7 +15,7 @@ if(NOT HOT_BACKUP_PROGRAMS)
     endif()
 endif()
 
-project(rabbitmq_hot_backup VERSION 1.4.0 LANGUAGES NONE)
+project(rabbitmq_hot_backup VERSION 2.0.0 LANGUAGES NONE)
 
 # Other compilers and libraries have other warnings, which must not break a user's build. The presets select CI_PLATFORM.
 set(HOT_BACKUP_WERROR OFF CACHE STRING "Treat compiler warnings as errors: ON, OFF, or CI_PLATFORM (only on Debian 12)")
