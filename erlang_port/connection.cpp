@@ -3,7 +3,6 @@
 #include "erlang_port/plugin_error.hpp"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 namespace erlang {
@@ -13,9 +12,6 @@ using hot_backup::Error;
 using hot_backup::ErrorCode;
 using namespace std::chrono_literals;
 using What = Channel::Received::What;
-
-// The protocol versions that this program knows, highest first.
-constexpr std::array<std::uint64_t, 1> known_versions{1};
 
 constexpr auto hello_timeout = 10s;
 // How long a message that is not tied to a deadline of the caller may take to be sent.
@@ -81,16 +77,16 @@ private:
     const Term& term_;
 };
 
-std::vector<std::uint64_t> versions_of(const Term& hello) {
-    std::vector<std::uint64_t> versions;
+std::vector<std::uint64_t> version_of(const Term& hello) {
+    std::vector<std::uint64_t> numbers;
     for (const auto& element : Message(hello).get<List>(1).elements) {
-        const auto version = element.as_unsigned();
-        if (!version) {
+        const auto number = element.as_unsigned();
+        if (!number) {
             unexpected(hello);
         }
-        versions.push_back(*version);
+        numbers.push_back(*number);
     }
-    return versions;
+    return numbers;
 }
 
 // Throws when the message is none of the grammar that the plugin may send, or when the hello is
@@ -101,7 +97,7 @@ void check_grammar(const Term& term, bool hello_expected) {
         unexpected(term);
     }
     if (message.is("hello", 3)) {
-        versions_of(term);
+        version_of(term);
         message.get<Map>(2);
     } else if (message.is("request", 5)) {
         message.number(1);
@@ -130,29 +126,10 @@ void check_grammar(const Term& term, bool hello_expected) {
     }
 }
 
-template <class Versions>
-std::string join(const Versions& versions) {
-    std::string text;
-    for (const auto version : versions) {
-        text += (text.empty() ? "" : ", ") + std::to_string(version);
-    }
-    return text.empty() ? "none" : text;
-}
-
-void check_versions(const std::vector<std::uint64_t>& theirs) {
-    if (std::find_first_of(theirs.begin(), theirs.end(), known_versions.begin(),
-                           known_versions.end()) != theirs.end()) {
-        return;
-    }
-    const bool they_are_newer =
-        !theirs.empty() && *std::max_element(theirs.begin(), theirs.end()) > known_versions.front();
-    throw Error(
-        ErrorCode::unreachable,
-        "the plugin and the CLI have no protocol version in common: the plugin supports " +
-            join(theirs) + ", the CLI supports " + join(known_versions),
-        they_are_newer
-            ? "Upgrade rabbitmq-hot-backup to the plugin's version."
-            : "Upgrade the plugin rabbitmq_hot_backup to the version of rabbitmq-hot-backup.");
+std::string text_in_hello(const Map& info, std::string_view key) {
+    const auto* value = info.find(key);
+    const auto* text = value != nullptr ? value->as<Binary>() : nullptr;
+    return text != nullptr ? text->bytes : "unknown";
 }
 
 }  // namespace
@@ -167,11 +144,11 @@ void Connection::on_interrupt(Interrupt interrupt) {
     interrupt_ = std::move(interrupt);
 }
 
-Map Connection::hello(Map info) {
+Map Connection::hello(std::span<const std::uint64_t> version, Map info) {
     const auto deadline = Clock::now() + hello_timeout;
-    std::vector<Term> versions(known_versions.size());
-    std::transform(known_versions.begin(), known_versions.end(), versions.begin(), integer);
-    send(tuple({atom("hello"), list(std::move(versions)), std::move(info)}), deadline);
+    std::vector<Term> numbers(version.size());
+    std::ranges::transform(version, numbers.begin(), integer);
+    send(tuple({atom("hello"), list(std::move(numbers)), std::move(info)}), deadline);
     hello_expected_ = true;
     const auto received = wait(deadline, [](const Term&) { return true; });
     if (received.what == What::timeout) {
@@ -183,8 +160,12 @@ Map Connection::hello(Map info) {
         throw Error(ErrorCode::unreachable, "the broker closed the connection before the handshake",
                     "Check the broker's log.");
     }
-    check_versions(versions_of(received.message));
-    return Message(received.message).get<Map>(2);
+    auto theirs = Message(received.message).get<Map>(2);
+    if (!std::ranges::equal(version_of(received.message), version)) {
+        throw other_release_error(text_in_hello(theirs, "node"),
+                                  text_in_hello(theirs, "plugin_version"));
+    }
+    return theirs;
 }
 
 Map Connection::call(const std::string& operation, Map arguments,

@@ -19,6 +19,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -45,8 +46,8 @@ public:
     void on_interrupt(Interrupt interrupt);
 
     // Exchanges hellos (10 s). Returns the plugin's info map. Throws Error (unreachable) when none
-    // comes, and naming both version lists on a mismatch.
-    Map hello(Map info);
+    // comes, or the plugin has another version.
+    Map hello(std::span<const std::uint64_t> version, Map info);
 
     // Asks and waits. Throws Error with the plugin's message and hint when it answers with an
     // error, Error (failed) when the deadline passes or the connection closes. Requests that arrive

@@ -1,5 +1,7 @@
 #include "erlang_port/plugin_error.hpp"
 
+#include "sidecar/base/version.hpp"
+
 #include <algorithm>
 #include <string>
 
@@ -44,6 +46,14 @@ Error plugin_error(const Map& error) {
         hint = "Check the broker's log.";
     }
     return {code_of(error), message, hint, cause_of(error)};
+}
+
+Error other_release_error(const std::string& node, const std::string& plugin_version) {
+    return {ErrorCode::unreachable,
+            node + " runs version " + plugin_version + " of the plugin, but this program is " +
+                "version " + std::string(hot_backup::program_version),
+            "Use the program that came with that plugin, or finish the upgrade: see \"Upgrade the "
+            "plugin\" in the manual."};
 }
 
 Term error_for_plugin(const Error& error) {

@@ -74,12 +74,7 @@ banner(_, _) ->
 run(Queues, #{backup := BacksUp} = Options) ->
     Keys = maps:keys(rabbit_hot_backup_restore_options:undo_types()),
     Given = maps:with(Keys, Options#{no_backup => not BacksUp}),
-    Selection = with_queues(Queues, with_events(Given)),
-    Recent = maps:with([all, until, queues, events, user, restore_access], Selection),
-    case rabbit_hot_backup_cli:check_support(Options, undo_types, maps:keys(Recent)) of
-        ok -> undo(Selection, Options);
-        Failure -> Failure
-    end.
+    undo(with_queues(Queues, with_events(Given)), Options).
 
 -spec with_queues([binary()], rabbit_hot_backup:selection()) -> rabbit_hot_backup:selection().
 with_queues([], Selection) -> Selection;
@@ -179,7 +174,7 @@ describe(#{<<"state">> := State, <<"kind">> := Kind, <<"name">> := Name, <<"deta
                [global, unicode, {return, binary}]).
 
 -spec other_events(Result :: map()) -> [iodata()].
-%% Only the rows of purges, deletions and drops begin with an ID, as in 1.2.0.
+%% Only the rows of purges, deletions and drops begin with an ID.
 other_events(Result) ->
     [["also: ", Line] || Line <- lines_of(maps:get(<<"other_events">>, Result, []))].
 

@@ -7,7 +7,7 @@
          merge_defaults/2, validate/2, banner/2, run/2, output/2]).
 
 -spec extra_options() -> [{Key :: atom(), boolean | string, Usage :: binary(), Help :: binary()}].
-%% Keys of rabbit_hot_backup_restore_options that an older version of the plugin would ignore.
+%% Keys of rabbit_hot_backup_restore_options that are passed on as they are given.
 extra_options() ->
     [{since, string, <<"--since <time>">>,
       <<"replay the messages of the period that begins at this time">>},
@@ -89,13 +89,8 @@ run([Queue], #{vhost := VHost, backup := Backup, missing := Missing, append := A
     Selection = (maps:with([at, as, source, missing | Extra], Options))#{
                   queues => [queue_argument(VHost, Queue)],
                   if_empty => not (Missing orelse Append)},
-    case rabbit_hot_backup_cli:check_support(Options, types, Extra) of
-        ok ->
-            rabbit_hot_backup_cli:start(Options, start_restore,
-                                        [Backup, Selection, rabbit_hot_backup_cli:actor()]);
-        Failure ->
-            Failure
-    end.
+    rabbit_hot_backup_cli:start(Options, start_restore,
+                                [Backup, Selection, rabbit_hot_backup_cli:actor()]).
 
 -spec queue_argument(VHost :: binary(), Pattern :: binary()) -> binary().
 %% See sidecar/transfer/source/queue_argument.hpp. The backup may lack the queue, and then even a

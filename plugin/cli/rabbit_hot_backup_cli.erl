@@ -4,7 +4,7 @@
 %% Exit codes are those that rabbitmqctl uses, which are those of sysexits.h.
 -module(rabbit_hot_backup_cli).
 
--export([call/4, actor/0, check_support/3, start/3, run_job/3, outcome/1, change_backup/3]).
+-export([call/4, actor/0, start/3, run_job/3, outcome/1, change_backup/3]).
 -export([change_setting/3, setting_output/2]).
 -export([is_json/1, json/1, failure/1, size_text/1, time_text/1]).
 
@@ -34,8 +34,8 @@
           {answer, term()} | {badrpc, term()} | failure().
 %% Calls a function of the plugin on the node.
 call(#{node := Node, timeout := Timeout}, Module, Function, Arguments) ->
-    case rpc:call(Node, Module, Function, Arguments, Timeout) of
-        {badrpc, {'EXIT', {undef, _}}} -> not_enabled(Node);
+    case rabbit_hot_backup_release:call(Node, Module, Function, Arguments, Timeout) of
+        {badrpc, {'EXIT', {undef, _}}} -> absent(Node);
         {badrpc, {'EXIT', {noproc, _}}} -> not_enabled(Node);
         {badrpc, {'EXIT', Reason}} -> crashed(Node, Reason);
         {badrpc, Reason} -> {badrpc, Reason};
@@ -45,10 +45,23 @@ call(#{node := Node, timeout := Timeout}, Module, Function, Arguments) ->
 -spec crashed(node(), Reason :: term()) -> failure() | {badrpc, term()}.
 %% The node describes the reason, so that the term ends up in its log and not on the terminal.
 crashed(Node, Reason) ->
-    case rpc:call(Node, rabbit_hot_backup_reason, describe, [Reason], ?DESCRIBE) of
+    case rabbit_hot_backup_release:call(Node, rabbit_hot_backup_reason, describe, [Reason],
+                                        ?DESCRIBE) of
         {badrpc, {'EXIT', _}} -> not_enabled(Node);
         {badrpc, Unreachable} -> {badrpc, Unreachable};
         Words -> {error, ?SOFTWARE, text("the command failed on node ~ts: ~ts.", [Node, Words])}
+    end.
+
+-spec absent(node()) -> failure().
+absent(Node) ->
+    case rabbit_hot_backup_release:other_version(Node) of
+        none ->
+            not_enabled(Node);
+        Version ->
+            {error, ?UNAVAILABLE,
+             text("node ~ts runs version ~ts of the plugin, but this command is from version ~ts. "
+                  "Run it on that node, or finish the upgrade: see \"Upgrade the plugin\" in the "
+                  "manual.", [Node, Version, rabbit_hot_backup_release:version()])}
     end.
 
 -spec not_enabled(node()) -> failure().
@@ -69,29 +82,6 @@ change_backup(Options, Function, Arguments) ->
         {answer, ok} -> ok;
         {answer, {error, Error}} -> failure(Error);
         Other -> Other
-    end.
-
--spec check_support(options(), types | undo_types, Keys :: [atom()]) -> ok | failure().
-%% An older node would ignore the options of a restore or an undo that it does not know.
-check_support(Options, Table, Keys) ->
-    case unknown_options(Options, Table, Keys) of
-        [] ->
-            ok;
-        [Unknown | _] ->
-            failure(rabbit_hot_backup_protocol:error(
-                      unsupported, "the node does not support the option ~ts", [Unknown],
-                      "Enable or upgrade the plugin rabbitmq_hot_backup there."))
-    end.
-
--spec unknown_options(options(), types | undo_types, [atom()]) -> [atom()].
-unknown_options(_, _, []) ->
-    [];
-unknown_options(Options, Table, Keys) ->
-    case call(Options, rabbit_hot_backup_restore_options, Table, []) of
-        {answer, Types} -> Keys -- maps:keys(Types);
-        {error, _, _} -> Keys;
-        %% The next call reports a node that is down.
-        {badrpc, _} -> []
     end.
 
 -spec start(options(), Function :: atom(), [term()]) ->

@@ -107,7 +107,7 @@ report(Objects) ->
     separate_events(#{result => Result, findings => Findings}).
 
 -spec separate_events(json()) -> json().
-%% Clients of 1.2.0 may take every finding in the list of `undo` for a purge, a deletion or a drop.
+%% The API documents `events` as purges, deletions and drops, so other findings are listed apart.
 separate_events(#{result := #{<<"definition_events">> := _} = Result, findings := Lines} = List) ->
     {Others, Rest} = partition_by_type([<<"discard">>, <<"definition_event">>], Lines),
     {Advice, Findings} = partition_by_type([<<"advice">>], Rest),

@@ -95,12 +95,6 @@ function listen_to_setup() {
     });
 }
 
-// A node with version 1.2.0 answers without `acceptance`.
-function can_accept(problem) {
-    if (problem.acceptance) return problem.acceptance !== 'never';
-    return problem.severity === 'warning' && !/^(no_backup|standby_waiting)$/.test(problem.code);
-}
-
 function set_acceptance(code, is_accepted) {
     return send('GET', '/settings').then(function(answer) {
         if (!answer.ok) return undefined;

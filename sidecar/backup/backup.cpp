@@ -79,8 +79,6 @@ struct Plan {
     std::chrono::milliseconds pacing{};
     Compression compression = Compression::zstd;
     NamedFiles named_files = NamedFiles::definitions;
-    bool has_census = false;
-    bool has_flow = false;
     bool transient = false;
     PauseBudget* pause_budget = nullptr;
     BackupStamp stamp;
@@ -97,8 +95,6 @@ Plan make_plan(Broker& broker, const BackupRequest& request, const Job& job) {
     plan.pause_budget = job.is_scheduled ? request.pause_budget : nullptr;
     plan.pacing = job.pacing;
     plan.compression = request.compression.value_or(job.compression);
-    plan.has_census = job.has_census;
-    plan.has_flow = job.has_flow;
     plan.transient = request.transient || job.transient;
     if (request.secrets || job.secrets) {
         plan.named_files = NamedFiles::all;
@@ -296,18 +292,14 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
         counted = {};
         broker.stream_statistics([&](const QueueStatistics& queue) { counted.add(queue); });
         work.log.counted(counted.totals());
-        if (work.plan.has_flow) {
-            flow = capture_flow(broker);
-        }
+        flow = capture_flow(broker);
     };
     if (work.part) {
         calls.ready = [&](const Remainder& left) { return work.part->ready(left); };
     }
     QueueCapture queues(broker, work.writer, work.log, work.plan.transient);
-    if (work.plan.has_census) {
-        calls.flush = [&] { queues.flush(); };
-        calls.after_stop = [&] { queues.count_after_pause(); };
-    }
+    calls.flush = [&] { queues.flush(); };
+    calls.after_stop = [&] { queues.count_after_pause(); };
     const auto image =
         take_image(broker, copy, pacer, {work.plan.max_pause, work.plan.pause_budget},
                    work.plan.busy_patience, calls, work.log);
@@ -326,15 +318,8 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
         write_metadata(work, image.checkpoint, summary);
     }
     broker.end_checkpoint();
-    if (work.plan.has_census) {
-        summary.coverage = queues.conclude(image.dead_letters_at_risk, counted, work.warnings);
-        flow.depths = queues.quorum_depths();
-    } else {
-        work.warnings.emplace_back(
-            "the node runs an older plugin, which cannot flush classic queues: the backup has no "
-            "transient messages, and may lack those published without confirms. Upgrade the "
-            "plugin");
-    }
+    summary.coverage = queues.conclude(image.dead_letters_at_risk, counted, work.warnings);
+    flow.depths = queues.quorum_depths();
     counted.write(work.writer, summary);
     write_flow(work.writer, flow);
 

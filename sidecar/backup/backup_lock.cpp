@@ -16,7 +16,7 @@ std::unique_ptr<Lock> take_backup_lock(const Repository& repository, const Backu
             wait(pause);
         },
         request.part ? request.part->cluster_backup : std::string(),
-        request.part ? request.part->lock_share : std::nullopt);
+        request.part ? std::optional(request.part->lock_share) : std::nullopt);
     if (begin) {
         log.waited(*begin);
     }

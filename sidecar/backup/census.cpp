@@ -51,9 +51,8 @@ Census take_census(Broker& broker, CensusMode mode, std::chrono::milliseconds ti
             const bool classic = item.atom("classic") == "true";
             const bool responded =
                 !item.find("state") && !(classic && unflushed_stores.contains(name.vhost));
-            census.queues[std::move(name)] = {
-                classic, responded, own_count_of(item),
-                !item.find("dead_letters") || item.atom("dead_letters") == "true"};
+            census.queues[std::move(name)] = {classic, responded, own_count_of(item),
+                                              item.atom("dead_letters") == "true"};
         }
     };
     broker.stream_maps("census_stream",

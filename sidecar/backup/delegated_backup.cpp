@@ -4,6 +4,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/sleep.hpp"
 #include "sidecar/broker/fields.hpp"
+#include "sidecar/broker/plugin_call.hpp"
 #include "sidecar/repository/open.hpp"
 
 #include <thread>
@@ -40,8 +41,8 @@ erlang::Term job_api_value(const erlang::NodeConnection& connection, const erlan
 
 erlang::Term call_job_api(erlang::NodeConnection& connection, const std::string& function,
                           erlang::Term argument, std::chrono::milliseconds patience) {
-    return job_api_value(connection, connection.call("rabbit_hot_backup", function,
-                                                     {std::move(argument)}, patience));
+    return job_api_value(connection, call_plugin(connection, "rabbit_hot_backup", function,
+                                                 {std::move(argument)}, patience));
 }
 
 bool is_busy_answer(const erlang::Term& answer) {
@@ -58,10 +59,11 @@ erlang::Term start_when_idle(erlang::NodeConnection& connection, const erlang::T
     for (;;) {
         const bool is_late = std::chrono::steady_clock::now() >= deadline;
         auto pause = job_poll_interval;
-        if (is_late || connection.call("rabbit_hot_backup_jobs", "current", {}, job_call_timeout)
-                           .is_atom("none")) {
-            const auto answer =
-                connection.call("rabbit_hot_backup", "start_backup", {options}, job_start_timeout);
+        if (is_late ||
+            call_plugin(connection, "rabbit_hot_backup_jobs", "current", {}, job_call_timeout)
+                .is_atom("none")) {
+            const auto answer = call_plugin(connection, "rabbit_hot_backup", "start_backup",
+                                            {options}, job_start_timeout);
             if (is_late || !is_busy_answer(answer)) {
                 return job_api_value(connection, answer);
             }
@@ -75,7 +77,7 @@ erlang::Term start_when_idle(erlang::NodeConnection& connection, const erlang::T
 erlang::Term schedule_options(erlang::NodeConnection& connection,
                               const std::vector<std::string>& tags) {
     const auto answer =
-        connection.call("rabbit_hot_backup_election", "options", {}, job_call_timeout);
+        call_plugin(connection, "rabbit_hot_backup_election", "options", {}, job_call_timeout);
     const auto* scope = answer.as<erlang::Map>();
     if (scope == nullptr) {
         MapFields::throw_unexpected("answer", "options");

@@ -61,20 +61,17 @@ Readiness Part::ready(const Remainder& left) {
                   {"dirty_bytes", erlang::integer(left.memory_bytes + left.tail_bytes)}}),
         readiness);
     const MapFields fields("answer to part_ready", answer);
-    can_share_ = fields.find("share") != nullptr;
     return {fields.atom("go") == "true", fields.atom("lock") == "true"};
 }
 
 void Part::share_metadata(BackupWriter& writer, const Summary& summary,
                           std::vector<std::string>& warnings) {
     if (has_metadata(summary)) {
-        if (can_share_) {
-            send_metadata();
-        }
-    } else if (!can_share_ || !receive_metadata(writer)) {
+        send_metadata();
+    } else if (!receive_metadata(writer)) {
         warnings.push_back(
             "this part has no copy of the definitions, so a restore also needs the part with the "
-            "metadata: a node runs an older version, or they exceed " +
+            "metadata: they exceed " +
             std::to_string(max_parcel_size >> 20) + " MiB compressed");
     }
 }

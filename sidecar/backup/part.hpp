@@ -54,7 +54,6 @@ private:
     Broker& broker_;
     PartOrder order_;
     std::uint64_t job_;
-    bool can_share_ = false;  // an older plugin cannot relay the metadata
     MetadataParcel parcel_;
 };
 

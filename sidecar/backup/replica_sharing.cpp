@@ -62,7 +62,7 @@ bool ReplicaSharing::meet(const Repository& repository, const BackupWriter& writ
     const auto here = repository.id() + ' ';
     const auto greeting = here + broker_.identity().node;
     post(greeting);
-    while (posts_read_ < order_.lock_share->parts) {
+    while (posts_read_ < order_.lock_share.parts) {
         if (const auto other = await_post(); other != greeting && other.starts_with(here)) {
             peers_.push_back(other.substr(here.size()));
         }

@@ -73,7 +73,7 @@ void read_spool_settings(DataDirectory& files, SealedSpool& spool, SliceSummary&
 
 SealedSpool seal_spool(Broker& broker, SliceSummary& summary) {
     std::vector<erlang::Map> items;
-    broker.stream_maps("message_log_seal", {{"inventories", erlang::atom("true")}},
+    broker.stream_maps("message_log_seal", {},
                        [&](const erlang::Map& map) { items.push_back(map); });
     SealedSpool spool;
     spool.sealed = now();

@@ -69,8 +69,7 @@ LiveSpool seal_undo_spool(Broker& broker, UndoSeal& seal, const std::function<vo
             directory = item.text("directory");
             started = item.time("started");
             seal.exclude = item.text("exclude");
-            const auto* has_policy = item.find("expiry_policy");
-            seal.has_expiry_policy = has_policy == nullptr || !has_policy->is_atom("false");
+            seal.has_expiry_policy = item.atom("expiry_policy") == "true";
         } else if (item.find("queue")) {
             seal.untapped.push_back({item.text("vhost"), item.text("queue")});
         } else {

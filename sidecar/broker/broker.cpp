@@ -30,21 +30,17 @@ constexpr auto together = 120s;
 // How long a stream may stand still before the backup gives up.
 constexpr auto stall = 60s;
 
-DataIdentity data_identity(const MapFields& fields) {
-    if (!fields.find("data_identity")) {
-        return {};
-    }
-    return {fields.text("data_identity"), fields.texts("supersedes")};
-}
-
 NodeIdentity node_identity(const MapFields& fields) {
     const auto state = parse_node_state(fields.find("state") ? fields.text("state") : "");
-    return {fields.text("node"), fields.text("cluster"), fields.text("rabbitmq_version"),
-            fields.text("erlang_version"), fields.text("plugin_version"),
+    return {fields.text("node"),
+            fields.text("cluster"),
+            fields.text("rabbitmq_version"),
+            fields.text("erlang_version"),
+            fields.text("plugin_version"),
             fields.atom("metadata_store"),
-            // None: a plugin of before clusters.
-            fields.find("members") ? fields.texts("members") : std::vector<std::string>{},
-            state ? state->data : data_identity(fields), state};
+            fields.texts("members"),
+            state ? state->data : DataIdentity(),
+            state};
 }
 
 // When a configuration file was changed; 1970 for a file whose time a repository cannot write down.
@@ -146,17 +142,13 @@ Broker::BackupOrder backup_order(const MapFields& fields) {
     order.rate_limit = fields.optional_count("rate_limit");
     if (fields.find("part")) {
         const auto part = fields.object("part");
-        order.part = {part.text("cluster_backup"), part.text("coordinator"), part.texts("missing")};
-        if (part.find("lock_share")) {
-            const auto share = part.object("lock_share");
-            if (share.count("rank") >= share.count("parts")) {
-                MapFields::throw_unexpected("share of the lock", "rank");
-            }
-            order.part->lock_share = {share.text("token"), share.count("rank"),
-                                      share.count("parts")};
-            order.part->shares_replicas =
-                share.find("replicas") != nullptr && share.atom("replicas") == "true";
+        const auto share = part.object("lock_share");
+        if (share.count("rank") >= share.count("parts")) {
+            MapFields::throw_unexpected("share of the lock", "rank");
         }
+        order.part = {part.text("cluster_backup"), part.text("coordinator"), part.texts("missing"),
+                      LockShare{share.text("token"), share.count("rank"), share.count("parts")},
+                      share.atom("replicas") == "true"};
     }
     return order;
 }
@@ -204,10 +196,9 @@ Broker::Broker(std::unique_ptr<erlang::Channel> channel, std::function<void()> i
     connection_.on_notice(
         [this](const std::string& topic, const Map& details) { hear_notice(topic, details); });
     const auto info = connection_.hello(
+        program_version_numbers,
         make_map({{"program", erlang::binary("rabbitmq-hot-backup")},
                   {"version", erlang::binary(program_version)},
-                  {"shares_lock", erlang::atom("true")},
-                  {"shares_replicas", erlang::atom("true")},
                   {"os_pid", erlang::integer(static_cast<std::uint64_t>(::getpid()))}}));
     identity_ = node_identity(MapFields("hello", info));
 }
@@ -255,25 +246,16 @@ Job Broker::begin_job(const std::string& repository, std::optional<std::uint64_t
     const auto result = connection_.call("job_begin", make_map(std::move(arguments)), quick);
     const MapFields fields("answer to job_begin", result);
     Job begun{fields.count("job"), std::chrono::milliseconds(fields.integer("max_pause")),
-              fields.count("rate_limit"),
-              fields.find("secrets") && fields.atom("secrets") == "true",
-              fields.find("compression") ? compression_of(fields.atom("compression"))
-                                         : Compression::zstd};
-    begun.transient = fields.find("transient") && fields.atom("transient") == "true";
+              fields.count("rate_limit"), fields.atom("secrets") == "true",
+              compression_of(fields.atom("compression"))};
+    begun.transient = fields.atom("transient") == "true";
     if (fields.find("pacing")) {
         begun.pacing = std::chrono::milliseconds(fields.integer("pacing"));
     }
-    if (fields.find("lock_patience")) {
-        begun.lock_patience = std::chrono::milliseconds(fields.integer("lock_patience"));
+    begun.lock_patience = std::chrono::milliseconds(fields.integer("lock_patience"));
+    for (const auto& backup : fields.maps("published")) {
+        begun.known.push_back({backup.text("backup"), backup.text("manifest_xxh3_128")});
     }
-    // An earlier plugin knows none.
-    if (fields.find("published")) {
-        for (const auto& backup : fields.maps("published")) {
-            begun.known.push_back({backup.text("backup"), backup.text("manifest_xxh3_128")});
-        }
-    }
-    begun.has_census = fields.find("census") != nullptr;
-    begun.has_flow = fields.find("flow") != nullptr;
     begun.has_message_log = fields.find("message_log") != nullptr;
     begun.has_undo_log = fields.find("undo_log") != nullptr;
     begun.is_scheduled = fields.find("scheduled") != nullptr;
@@ -323,10 +305,8 @@ NodeDescription Broker::describe(const std::string& repository) {
         "describe", make_map({{"repository", erlang::binary(repository)}}), thorough);
     const MapFields fields("answer to describe", result);
     NodeDescription description;
-    // Without these two: an earlier plugin.
-    description.identity =
-        fields.find("identity") ? node_identity(fields.object("identity")) : identity_;
-    description.disc_node = !fields.find("disc_node") || fields.atom("disc_node") == "true";
+    description.identity = node_identity(fields.object("identity"));
+    description.disc_node = fields.atom("disc_node") == "true";
     description.repository_id = fields.find("repository_id") ? fields.text("repository_id") : "";
     description.master_id = fields.find("master_key") ? fields.text("master_key") : "";
     description.data_dir = fields.text("data_dir");
@@ -340,16 +320,11 @@ NodeDescription Broker::describe(const std::string& repository) {
         description.directories.push_back({directory.text("role"), directory.text("path")});
         description.limits.directories.emplace_back(directory.text("path"));
     }
-    if (fields.find("limits")) {
-        description.limits = parse_node_limits(fields.text("limits")).value_or(description.limits);
-    }
+    description.limits = parse_node_limits(fields.text("limits")).value_or(description.limits);
     for (const auto& file : fields.maps("node_files")) {
         description.files.push_back({file.text("role"), file.text("path")});
     }
     for (const char* key : {"flag_files", "setting_files"}) {
-        if (!fields.find(key)) {
-            continue;
-        }
         for (const auto& file : fields.maps(key)) {
             description.flag_files.push_back({file.text("role"), file.text("path")});
         }
@@ -357,9 +332,7 @@ NodeDescription Broker::describe(const std::string& repository) {
     for (const auto& file : fields.maps("configuration")) {
         description.configuration.push_back(configuration_file(file));
     }
-    if (fields.find("warnings")) {
-        description.warnings = fields.texts("warnings");
-    }
+    description.warnings = fields.texts("warnings");
     return description;
 }
 

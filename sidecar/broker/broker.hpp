@@ -37,8 +37,8 @@ struct NodeIdentity {
     std::string plugin_version;
     std::string metadata_store;           // "mnesia" or "khepri"
     std::vector<std::string> members;     // of the cluster, running or not, this node too
-    DataIdentity data = {};               // empty: the plugin is older
-    std::optional<NodeState> state = {};  // none: the plugin has no timelines
+    DataIdentity data = {};               // empty: the node has not determined it
+    std::optional<NodeState> state = {};  // none: likewise
 };
 
 // One of the node's configuration files; either content or the reason why the node could not read
@@ -94,8 +94,6 @@ struct Job {
     std::vector<KnownBackup> known = {};
     std::chrono::milliseconds pacing{0};  // over how long the copy may be spread
     bool transient = false;               // whether transient messages are backed up
-    bool has_census = false;              // the plugin can flush and count queues
-    bool has_flow = false;                // it can read their counters
     bool has_message_log = false;         // this backup stores a slice of it
     bool has_undo_log = false;            // likewise
     bool is_scheduled = false;
@@ -177,11 +175,11 @@ struct JobOutcome {
 
 // A part in the backup of a whole cluster.
 struct PartOrder {
-    std::string cluster_backup;                // its ID
-    std::string coordinator;                   // the node that was asked for it
-    std::vector<std::string> missing;          // nodes of the cluster that are not in it
-    std::optional<LockShare> lock_share = {};  // none if a node runs an older version
-    bool shares_replicas = false;              // implies a lock share
+    std::string cluster_backup;        // its ID
+    std::string coordinator;           // the node that was asked for it
+    std::vector<std::string> missing;  // nodes of the cluster that are not in it
+    LockShare lock_share = {};
+    bool shares_replicas = false;
 };
 
 class Broker {
@@ -207,7 +205,7 @@ public:
     void report_progress(std::uint64_t job, std::string_view phase, std::uint64_t done,
                          std::uint64_t total);
 
-    // Into the broker's log. Only a plugin that reports scheduled jobs has this operation.
+    // Into the broker's log.
     void log_warning(const std::string& message);
 
     // `repository` is an absolute path.

@@ -1,6 +1,7 @@
 #include "sidecar/broker/choose_repository.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/configured_repository.hpp"
 #include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/broker/setting_table.hpp"
@@ -16,18 +17,19 @@ namespace {
 
 constexpr const char* how_to_name = "specify it with --repository DIR";
 
-// Does nothing if the node does not run, or this user may not talk to it.
-void ask_node_here(const NodeCredentials& credentials, const std::string& node,
-                   const std::function<void(const erlang::NodeOptions&)>& ask) {
-    try {
-        if (const auto access = local_node_access(credentials, node)) {
-            ask(*access);
-        }
-    } catch (const Error& error) {
-        if (error.code() == ErrorCode::interrupted) {
-            throw;
-        }
+// Nothing if the node or its plugin does not run, or this user may not talk to it.
+std::optional<NodeInquiry> local_plugin(const NodeCredentials& credentials,
+                                        const std::string& node) try {
+    const auto access = local_node_access(credentials, node);
+    if (!access) {
+        return std::nullopt;
     }
+    NodeInquiry inquiry(*access);
+    inquiry.require_plugin();
+    return inquiry;
+} catch (const Error&) {
+    throw_if_interrupted();
+    return std::nullopt;
 }
 
 // A replacement may lack its required settings. The user then brings their own.
@@ -42,12 +44,8 @@ void adopt_unless_incomplete(const StoreVariables& variables) {
 
 }  // namespace
 
-std::optional<ChosenRepository> ask_for_repository(const erlang::NodeOptions& node) {
-    NodeInquiry inquiry(node);
+ChosenRepository ask_for_repository(NodeInquiry& inquiry) {
     const auto path = inquiry.text_setting("repository");
-    if (!has_scheme(path) && !path.starts_with('/')) {
-        return std::nullopt;  // the plugin is not enabled
-    }
     const auto variables = inquiry.store_variables();
     if (has_scheme(path) || variables.contains(copy_destination_variable)) {
         adopt_store_variables(variables, program_store_config());
@@ -69,13 +67,14 @@ void adopt_settings_for_copies(NodeInquiry& node, const std::string& location) {
 
 void adopt_settings_of_node(const NodeCredentials& credentials, const std::string& node,
                             const std::string& location) {
-    ask_node_here(credentials, node, [&](const auto& access) {
-        NodeInquiry inquiry(access);
-        if (backs_up_into(inquiry, location)) {
-            adopt_unless_incomplete(inquiry.store_variables());
-        }
-        adopt_settings_for_copies(inquiry, location);
-    });
+    auto inquiry = local_plugin(credentials, node);
+    if (!inquiry) {
+        return;
+    }
+    if (backs_up_into(*inquiry, location)) {
+        adopt_unless_incomplete(inquiry->store_variables());
+    }
+    adopt_settings_for_copies(*inquiry, location);
 }
 
 ChosenRepository choose_configured_repository() {
@@ -107,8 +106,8 @@ ChosenRepository choose_configured_repository() {
 bool backs_up_into(NodeInquiry& node, const std::string& location) {
     const auto configured = node.text_setting("repository");
     std::error_code error;
-    return !configured.empty() && (is_same_location(configured, location) ||
-                                   std::filesystem::equivalent(configured, location, error));
+    return is_same_location(configured, location) ||
+           std::filesystem::equivalent(configured, location, error);
 }
 
 void use_key_of(const ChosenRepository& chosen) {
@@ -118,10 +117,8 @@ void use_key_of(const ChosenRepository& chosen) {
 }
 
 ChosenRepository choose_repository(const NodeCredentials& credentials, const std::string& node) {
-    std::optional<ChosenRepository> answer;
-    ask_node_here(credentials, node,
-                  [&](const auto& access) { answer = ask_for_repository(access); });
-    return answer ? std::move(*answer) : choose_configured_repository();
+    auto inquiry = local_plugin(credentials, node);
+    return inquiry ? ask_for_repository(*inquiry) : choose_configured_repository();
 }
 
 }  // namespace hot_backup

@@ -24,8 +24,8 @@ struct ChosenRepository {
     std::string key_file = {};  // the node's encryption key; empty: none
 };
 
-// The repository that a running node reports. Nothing if its plugin is not enabled.
-std::optional<ChosenRepository> ask_for_repository(const erlang::NodeOptions& node);
+// The repository that a running node reports.
+ChosenRepository ask_for_repository(NodeInquiry& inquiry);
 
 // Asks a local node, with a short timeout, and falls back to the configuration files.
 ChosenRepository choose_repository(const NodeCredentials& credentials, const std::string& node);

@@ -156,23 +156,10 @@ private:
     LocalPlan plan_;
 };
 
-void require_storing_plugins(const LocalMembers& members, const LocalSettings& wanted) {
-    const bool is_in_use = std::ranges::any_of(members, [](const auto& member) {
-        return !member.second.stored.empty() || !member.second.required.empty();
-    });
-    for (const auto& [node, member] : members) {
-        if (!member.can_store && (is_in_use || !wanted.empty())) {
-            throw local_refusal(node + " runs plugin 1.2.0, which cannot store these settings",
-                                "Upgrade the plugin there, or use the configuration files.");
-        }
-    }
-}
-
 }  // namespace
 
 LocalPlan plan_local_settings(const LocalMembers& members, const LocalSettings& wanted,
                               const ReadLocalContent& read) {
-    require_storing_plugins(members, wanted);
     LocalPlanner planner(members, read);
     for (const auto* contents : {&wanted.values, &wanted.files}) {
         for (const auto& [name, content] : *contents) {

@@ -37,7 +37,6 @@ struct MemberLocalSettings {
     std::set<std::string> stored = {};
     std::set<std::string> required = {};  // hot_backup.required_settings
     std::set<std::string> required_by_files = {};
-    bool can_store = true;  // false for plugin 1.2.0
 
     bool has(const std::string& name) const {
         return configured.contains(name) || stored.contains(name);
@@ -63,8 +62,8 @@ struct LocalPlan {
 
 // Also gives each member the stored settings that it lacks and another member has.
 //
-// Error usage: it would replace or remove a key or a value of a configuration file, a member
-// cannot store settings, or a required setting would still be missing.
+// Error usage: it would replace or remove a key or a value of a configuration file, or a required
+// setting would still be missing.
 LocalPlan plan_local_settings(const LocalMembers& members, const LocalSettings& wanted,
                               const ReadLocalContent& read);
 

@@ -12,30 +12,7 @@ namespace hot_backup {
 namespace {
 
 constexpr std::chrono::milliseconds control_poll{200};
-
-bool is_failed_call(const erlang::Term& answer) {
-    return answer.element(0) != nullptr && answer.element(0)->is_atom("badrpc");
-}
-
-// The error map of {error, Map}; null for any other answer.
-const erlang::Map* refusal_in(const erlang::Term& answer) {
-    return answer.element(1) != nullptr && answer.element(0)->is_atom("error")
-               ? answer.element(1)->as<erlang::Map>()
-               : nullptr;
-}
-
-bool is_refused_as(const erlang::Term& answer, std::string_view code) {
-    const auto* error = refusal_in(answer);
-    return error != nullptr && MapFields("error", *error).atom("code") == code;
-}
-
-// The value of {ok, Value}.
-erlang::Term granted(const erlang::Term& answer) {
-    if (const auto* error = refusal_in(answer)) {
-        throw error_of(make_map({{"error", *error}}), "error");
-    }
-    return answer.element(1) != nullptr ? *answer.element(1) : answer;
-}
+constexpr std::chrono::minutes control_timeout{2};
 
 erlang::Map settings_term(const SettingValues& values) {
     erlang::Map map;
@@ -82,11 +59,7 @@ Error round_failure(const MapFields& failure) {
 }  // namespace
 
 NodeControl::NodeControl(const erlang::NodeOptions& options) : NodeInquiry(options) {
-    if (ask_plugin("schedule", "is_busy").as<erlang::Atom>() == nullptr) {
-        throw Error(ErrorCode::unreachable,
-                    "the plugin on " + name() + " is not running, or is older than 1.2.0",
-                    "Install this version, and run `rabbitmq-plugins enable rabbitmq_hot_backup`.");
-    }
+    require_plugin();
     if (ask_plugin("standby_state", "is_standby").is_atom("true")) {
         throw Error(ErrorCode::failed, name() + " is a standby, which creates no backups",
                     "Run this command on the primary, or after the promotion.");
@@ -94,23 +67,18 @@ NodeControl::NodeControl(const erlang::NodeOptions& options) : NodeInquiry(optio
 }
 
 erlang::Term NodeControl::call_on(const std::string& member, const std::string& module,
-                                  const char* function, std::vector<erlang::Term> values) {
-    auto answer =
-        connection().rpc("rpc", "call",
-                         {erlang::atom(member), erlang::atom("rabbit_hot_backup_" + module),
-                          erlang::atom(function), erlang::list(std::move(values))},
-                         std::chrono::minutes(2));
-    if (is_failed_call(answer)) {
-        throw Error(
-            ErrorCode::unreachable, member + " is down, or does not run plugin 1.2.0 or later",
-            "The settings apply to all nodes, so start or upgrade it first. Nothing was changed.");
-    }
-    return answer;
+                                  const char* function, std::vector<erlang::Term> values) try {
+    return call_plugin_on(connection(), member, "rabbit_hot_backup_" + module, function,
+                          std::move(values), control_timeout);
+} catch (const PluginAbsent& error) {
+    throw Error(error, error.what(),
+                "The settings apply to all nodes, so start it with this version of the plugin "
+                "first.");
 }
 
 std::vector<MemberSettings> NodeControl::members() {
     std::vector<MemberSettings> all;
-    for (const auto& node : as_json(ask("rabbit_hot_backup_compat", "members"))) {
+    for (const auto& node : as_json(ask_plugin("compat", "members"))) {
         read_capabilities(all.emplace_back(member(node)));
     }
     return all;
@@ -132,9 +100,6 @@ MemberSettings NodeControl::member(const std::string& node) {
             member.chosen[setting.at("name")] = text;
         }
     }
-    member.knows_undo_log = std::ranges::any_of(answer.at("settings"), [](const Json& setting) {
-        return setting.at("name") == "undo_log";
-    });
     return member;
 }
 
@@ -145,18 +110,14 @@ std::string NodeControl::identity() {
 
 void NodeControl::leave_move_note(const std::string& member, const std::string& location,
                                   const std::string& destination) {
-    connection().rpc("rpc", "call",
-                     {erlang::atom(member), erlang::atom("rabbit_hot_backup_recovery"),
-                      erlang::atom("leave_note"),
-                      erlang::list({erlang::binary(location), erlang::binary(destination)})},
-                     std::chrono::minutes(2));
+    granted(call_on(member, "recovery", "leave_note",
+                    {erlang::binary(location), erlang::binary(destination)}));
 }
 
 void NodeControl::renew_recovery() {
-    connection().rpc("rpc", "multicall",
-                     {erlang::atom("rabbit_hot_backup_recovery"), erlang::atom("renew"),
-                      erlang::list({}), erlang::integer(60'000)},
-                     std::chrono::minutes(2));
+    for (const auto& member : as_json(ask_plugin("compat", "members"))) {
+        granted(call_on(member.get<std::string>(), "recovery", "renew"));
+    }
 }
 
 void NodeControl::read_capabilities(MemberSettings& member) {
@@ -164,7 +125,7 @@ void NodeControl::read_capabilities(MemberSettings& member) {
         as_json(call_on(member.node, "compat", "rabbitmq_version")).get<std::string>());
     member.is_before_3_13 = version && *version < RabbitmqVersion{3, 13, 0};
     member.can_capture = call_on(member.node, "log_compat", "unsupported").is_atom("none");
-    if (!member.can_capture || !member.knows_undo_log) {
+    if (!member.can_capture) {
         return;
     }
     const auto headroom = call_on(member.node, "log_compat", "disk_headroom");
@@ -178,26 +139,16 @@ void NodeControl::read_capabilities(MemberSettings& member) {
 }
 
 MemberLocalSettings NodeControl::local_settings_of(const std::string& member) {
-    const auto sources = as_json(call_on(member, "configuration", "sources"));
-    if (sources.contains("required_settings")) {
-        const auto names = as_json(call_on(member, "local_changes", "describe"));
-        return {.configured = names.at("configured"),
-                .stored = names.at("stored"),
-                .required = names.at("required"),
-                .required_by_files = names.at("required_by_files")};
-    }
-    MemberLocalSettings older{.can_store = false};
-    for (const auto& [setting, source] : sources.items()) {
-        if (source == "configuration") {
-            older.configured.insert(setting);
-        }
-    }
-    return older;
+    const auto names = as_json(call_on(member, "local_changes", "describe"));
+    return {.configured = names.at("configured"),
+            .stored = names.at("stored"),
+            .required = names.at("required"),
+            .required_by_files = names.at("required_by_files")};
 }
 
 LocalPlan NodeControl::propose_local(const LocalSettings& wanted) {
     LocalMembers all;
-    for (const auto& node : as_json(ask("rabbit_hot_backup_compat", "members"))) {
+    for (const auto& node : as_json(ask_plugin("compat", "members"))) {
         const auto member = node.get<std::string>();
         all[member] = local_settings_of(member);
     }
@@ -235,8 +186,9 @@ void NodeControl::test_settings(const std::string& member, const SettingValues& 
 }
 
 void NodeControl::change_settings(const SettingValues& values, const std::string& user) {
-    granted(ask("rabbit_hot_backup", "change_settings",
-                {settings_term(values), erlang::map({{"user", erlang::binary(user)}})}));
+    granted(call_plugin(connection(), "rabbit_hot_backup", "change_settings",
+                        {settings_term(values), erlang::map({{"user", erlang::binary(user)}})},
+                        control_timeout));
 }
 
 Json NodeControl::preview_retention(const std::string& member, const std::string& location,
@@ -288,21 +240,11 @@ std::vector<QueueName> NodeControl::queue_names() {
     return names;
 }
 
-Json NodeControl::verdict() {
-    auto report = protection();
-    if (!report.is_object()) {
-        throw plugin_stopped(name());
-    }
-    return report;
-}
-
 erlang::Term NodeControl::ask_running(const char* module, const char* function,
-                                      std::vector<erlang::Term> values) {
-    auto answer = connection().rpc(module, function, std::move(values), std::chrono::minutes(2));
-    if (is_failed_call(answer)) {
-        throw plugin_stopped(name());
-    }
-    return answer;
+                                      std::vector<erlang::Term> values) try {
+    return call_plugin(connection(), module, function, std::move(values), control_timeout);
+} catch (const PluginAbsent&) {
+    throw plugin_stopped(name());
 }
 
 erlang::Term NodeControl::start_when_idle(const char* module, const char* function,
@@ -317,46 +259,7 @@ erlang::Term NodeControl::start_when_idle(const char* module, const char* functi
     }
 }
 
-bool NodeControl::is_any_member_busy() {
-    const auto answer = ask("rpc", "multicall",
-                            {erlang::atom("rabbit_hot_backup_schedule"), erlang::atom("is_busy"),
-                             erlang::list({}), erlang::integer(10'000)});
-    const auto* answers =
-        answer.element(0) != nullptr ? answer.element(0)->as<erlang::List>() : nullptr;
-    return answers != nullptr && std::ranges::count(answers->elements, erlang::atom("true")) > 0;
-}
-
-// Plugin 1.2.0 has only the outcome of its last steps, and the ID of its last backup or copy.
-void NodeControl::run_round_without_id(const Waiting& waiting) {
-    const bool copies = !settings().value("copy_to").empty();
-    const auto newest = [&] { return verdict()[copies ? "last_copy" : "last_backup"]["id"]; };
-    const auto earlier = newest();
-    start_when_idle("rabbit_hot_backup_schedule", "run_now", {}, waiting);
-    // With a frequent schedule, the node may never be idle.
-    const bool is_frequent = ask_plugin("settings", "is_frequent").is_atom("true");
-    while (is_any_member_busy() && !(is_frequent && newest() != earlier)) {
-        waiting();
-        sleep_interruptibly(std::chrono::seconds(1));
-    }
-    const bool is_new = newest() != earlier;
-    const auto status = ask_map("rabbit_hot_backup_schedule", "status");
-    const auto line = MapFields("schedule", status).object("backup");
-    const bool steps_failed = is_new && line.atom("running") == "false" &&
-                              line.object("last").atom("outcome") == "failed";
-    const bool copy_failed = copies && plugin_facts().failures.contains("copy");
-    if (!is_new || steps_failed || copy_failed) {
-        throw Error(ErrorCode::failed, "the round failed, or was cancelled",
-                    "See `rabbitmq-hot-backup check`.");
-    }
-}
-
 CompletedRound NodeControl::run_round(const Waiting& waiting) {
-    const bool has_ids =
-        ask_plugin("schedule", "round_result", {erlang::binary("")}).is_atom("unknown");
-    if (!has_ids) {
-        run_round_without_id(waiting);
-        return {};
-    }
     const auto id = start_when_idle("rabbit_hot_backup_schedule", "start_round", {}, waiting);
     auto answer = erlang::atom("running");
     while (answer.is_atom("running")) {

@@ -18,13 +18,11 @@ struct MemberSettings {
     SettingValues chosen;  // without defaults, and without `none` and 0
     bool has_runtime_repository = false;
     bool is_before_3_13 = false;
-    bool can_capture = true;     // the messages that enter its queues
-    bool knows_undo_log = true;  // false for plugin 1.2.0
+    bool can_capture = true;  // the messages that enter its queues
     std::uint64_t undo_spool_bytes = 0;
     std::optional<std::uint64_t> disk_headroom;  // free bytes above disk_free_limit, if measured
 };
 
-// Both are empty with plugin 1.2.0.
 struct CompletedRound {
     std::string id;
     std::string backup;
@@ -33,7 +31,7 @@ struct CompletedRound {
 // Every function throws the plugin's errors.
 class NodeControl : public NodeInquiry {
 public:
-    // Error failed: the node is a standby, or its plugin is older than 1.2.0.
+    // Error failed: the node is a standby.
     explicit NodeControl(const erlang::NodeOptions& options);
 
     // Fails if a member is down or has invalid settings.
@@ -54,7 +52,7 @@ public:
     Json preview_retention(const std::string& member, const std::string& location, bool is_copy,
                            const SettingValues& changes);
 
-    // These do nothing before plugin 1.4: setup/recovery_review.hpp.
+    // setup/recovery_review.hpp explains these two.
     void leave_move_note(const std::string& member, const std::string& location,
                          const std::string& destination);
     // Ends the warning about an outdated recovery command on all members.
@@ -63,9 +61,6 @@ public:
     // Has the member run survey_machine(): setup/setup_survey.hpp.
     Json survey(const std::string& member, const std::vector<std::string>& locations);
     std::vector<QueueName> queue_names();
-
-    // The answer to GET /protection. Fails if the plugin has stopped.
-    Json verdict();
 
     // Both wait for the end, and call `waiting` at least once a second. An interruption does not
     // stop the node's work. A round ends when all members have made their copies.
@@ -82,8 +77,6 @@ private:
                              std::vector<erlang::Term> values = {});
     erlang::Term start_when_idle(const char* module, const char* function,
                                  const std::vector<erlang::Term>& values, const Waiting& waiting);
-    bool is_any_member_busy();
-    void run_round_without_id(const Waiting& waiting);
 
     std::map<std::string, LocalChanges>
         proposed_;  // for each member that has or gets local settings

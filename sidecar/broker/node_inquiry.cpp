@@ -11,6 +11,8 @@
 namespace hot_backup {
 namespace {
 
+constexpr std::chrono::seconds inquiry_timeout{15};
+
 // Positions in Erlang's record file_info.
 constexpr std::size_t file_info_type = 2;
 constexpr std::size_t file_info_access = 3;
@@ -55,24 +57,35 @@ std::string binary_text(const erlang::Term& term) {
     return text != nullptr ? text->bytes : "";
 }
 
-// Nothing if the log is off, or the plugin does not have it.
+const std::vector<erlang::Term>& elements_of_answer(const erlang::Term& answer, const char* name) {
+    if (const auto* list = answer.as<erlang::List>()) {
+        return list->elements;
+    }
+    MapFields::throw_unexpected("answer", name);
+}
+
+erlang::Map map_of_answer(const erlang::Term& answer, const char* name) {
+    if (const auto* map = answer.as<erlang::Map>()) {
+        return *map;
+    }
+    MapFields::throw_unexpected("answer", name);
+}
+
+// Nothing if the log is off.
 std::optional<SpoolStatus> spool_status_of(const erlang::Term& answer, const char* pattern_key) {
-    const auto* map = answer.as<erlang::Map>();
-    if (map == nullptr) {
+    if (answer.is_atom("off")) {
         return std::nullopt;
     }
-    const MapFields fields("status of the spool", *map);
+    const auto map = map_of_answer(answer, "status");
+    const MapFields fields("status of the spool", map);
     const auto* problem = fields.find("problem");
-    SpoolStatus status{
-        fields.text(pattern_key), fields.count("spool_bytes"), fields.count("max_spool"),
-        fields.atom("dropping") == "true",
-        problem != nullptr && problem->is_atom("none") ? "" : fields.text("problem")};
-    // Plugins before 1.4 do not report gaps.
-    if (fields.find("gap") != nullptr) {
-        status.has_gap = fields.atom("gap") != "none";
-        status.dropped = fields.count("dropped");
-    }
-    return status;
+    return SpoolStatus{fields.text(pattern_key),
+                       fields.count("spool_bytes"),
+                       fields.count("max_spool"),
+                       fields.atom("dropping") == "true",
+                       problem != nullptr && problem->is_atom("none") ? "" : fields.text("problem"),
+                       fields.atom("gap") != "none",
+                       fields.count("dropped")};
 }
 
 }  // namespace
@@ -102,30 +115,32 @@ erlang::NodeConnection& NodeInquiry::connection() {
 }
 
 erlang::Term NodeInquiry::ask_plugin(const std::string& module, const char* function,
-                                     std::vector<erlang::Term> values) {
-    return connection().rpc("rabbit_hot_backup_" + module, function, std::move(values),
-                            options_.timeout);
+                                     std::vector<erlang::Term> values,
+                                     std::optional<std::chrono::milliseconds> timeout) {
+    return call_plugin(connection(), "rabbit_hot_backup_" + module, function, std::move(values),
+                       timeout.value_or(options_.timeout));
 }
 
 erlang::Term NodeInquiry::ask(const char* module, const char* function,
                               std::vector<erlang::Term> values) {
-    return connection().call(module, function, std::move(values), std::chrono::seconds(15));
+    return connection().call(module, function, std::move(values), inquiry_timeout);
 }
 
-erlang::Map NodeInquiry::ask_map(const char* module, const char* function) {
-    const auto answer = ask(module, function);
-    if (const auto* map = answer.as<erlang::Map>()) {
-        return *map;
-    }
-    MapFields::throw_unexpected("answer", function);
+erlang::Map NodeInquiry::plugin_status() {
+    return map_of_answer(
+        call_plugin(connection(), "rabbit_hot_backup", "status", {}, inquiry_timeout), "status");
 }
 
 bool NodeInquiry::runs_rabbitmq() {
     return ask("rabbit", "is_running").is_atom("true");
 }
 
-bool NodeInquiry::runs_plugin() {
-    return !ask("erlang", "whereis", {erlang::atom("rabbit_hot_backup_jobs")}).is_atom("undefined");
+void NodeInquiry::require_plugin() {
+    const auto jobs = call_plugin(connection(), "erlang", "whereis",
+                                  {erlang::atom("rabbit_hot_backup_jobs")}, options_.timeout);
+    if (jobs.is_atom("undefined")) {
+        throw plugin_not_running(name());
+    }
 }
 
 FileAccess NodeInquiry::access(const Path& path) {
@@ -158,7 +173,8 @@ std::string NodeInquiry::boot_path(const std::string& key) {
 }
 
 EffectiveSettings NodeInquiry::settings() {
-    const auto answer = ask_map("rabbit_hot_backup_configuration", "look");
+    const auto answer =
+        map_of_answer(ask_plugin("configuration", "look", {}, inquiry_timeout), "look");
     const MapFields fields("settings", answer);
     EffectiveSettings settings;
     for (const auto& setting : fields.maps("settings")) {
@@ -179,13 +195,13 @@ EffectiveSettings NodeInquiry::settings() {
 }
 
 std::uint64_t NodeInquiry::min_free_bytes(std::uint64_t total) {
-    return ask("rabbit_hot_backup_settings", "min_free_bytes", {erlang::integer(total)})
+    return ask_plugin("settings", "min_free_bytes", {erlang::integer(total)})
         .as_unsigned()
         .value_or(0);
 }
 
 std::optional<Error> NodeInquiry::background_error() {
-    const auto status = ask_map("rabbit_hot_backup", "status");
+    const auto status = plugin_status();
     const auto port = MapFields("status", status).object("port");
     if (port.atom("state") != "waiting" || port.find("error") == nullptr) {
         return std::nullopt;
@@ -194,7 +210,7 @@ std::optional<Error> NodeInquiry::background_error() {
 }
 
 std::vector<std::string> NodeInquiry::running_jobs() {
-    const auto status = ask_map("rabbit_hot_backup", "status");
+    const auto status = plugin_status();
     std::vector<std::string> kinds;
     for (const auto& job : MapFields("status", status).maps("jobs")) {
         kinds.push_back(job.atom("kind"));
@@ -208,21 +224,17 @@ PluginFacts NodeInquiry::plugin_facts() {
     facts.undo_spool = spool_status_of(ask_plugin("undo_log", "status"), "exclude");
     facts.limits = limits();
     const auto features = ask_plugin("features", "warnings");
-    if (const auto* warnings = features.as<erlang::List>()) {
-        std::ranges::transform(warnings->elements, std::back_inserter(facts.features_off),
-                               binary_text);
-    }
+    std::ranges::transform(elements_of_answer(features, "warnings"),
+                           std::back_inserter(facts.features_off), binary_text);
     const auto retention = ask_plugin("settings", "retention");
-    if (const auto* rules = retention.as<erlang::List>()) {
-        for (const auto& rule : rules->elements) {
-            if (const auto* value = rule.element(1);
-                value != nullptr && value->as<std::int64_t>() != nullptr) {
-                facts.retention[erlang::to_string(*rule.element(0))] = *value->as<std::int64_t>();
-            }
+    for (const auto& rule : elements_of_answer(retention, "retention")) {
+        if (const auto* value = rule.element(1);
+            value != nullptr && value->as<std::int64_t>() != nullptr) {
+            facts.retention[erlang::to_string(*rule.element(0))] = *value->as<std::int64_t>();
         }
     }
     facts.recovery_warning = binary_text(ask_plugin("recovery", "warning"));
-    facts.verifies = !ask_plugin("settings", "verify_after_backup").is_atom("false");
+    facts.verifies = ask_plugin("settings", "verify_after_backup").is_atom("true");
     facts.includes_transient = ask_plugin("settings", "transient_messages").is_atom("true");
     const auto metrics = ask_plugin("monitor", "metrics");
     if (const auto* map = metrics.element(1); map != nullptr && map->as<erlang::Map>() != nullptr) {
@@ -240,49 +252,43 @@ Json NodeInquiry::as_json(const erlang::Term& term) {
 }
 
 std::string NodeInquiry::review_recovery() {
-    return binary_text(
-        connection().rpc("rabbit_hot_backup_recovery", "review", {}, std::chrono::minutes(1)));
+    return binary_text(ask_plugin("recovery", "review", {}, std::chrono::minutes(1)));
 }
 
 Json NodeInquiry::protection() {
-    const auto report =
-        connection().rpc("rabbit_hot_backup_protection", "report", {}, std::chrono::minutes(3));
-    return report.as<erlang::Map>() != nullptr ? as_json(report) : Json();
+    return as_json(ask_plugin("protection", "report", {}, std::chrono::minutes(3)));
 }
 
 std::optional<std::string> NodeInquiry::check(std::optional<std::chrono::seconds> max_age) {
     const auto limit = max_age ? erlang::integer(static_cast<std::uint64_t>(max_age->count()))
                                : erlang::atom("null");
-    const auto answer = connection().rpc("rabbit_hot_backup_protection", "check", {limit},
-                                         std::chrono::minutes(12));
+    const auto answer = ask_plugin("protection", "check", {limit}, std::chrono::minutes(12));
     if (answer.is_atom("timeout")) {
         throw Error(ErrorCode::failed,
                     name() + " did not finish the test of its storage within ten minutes",
                     "Check its disks and its network.");
     }
-    return answer.as<erlang::Binary>() != nullptr ? std::optional(binary_text(answer))
-                                                  : std::nullopt;
+    if (answer.is_atom("left_to_caller")) {
+        return std::nullopt;
+    }
+    return binary_text(granted(answer));
 }
 
 Json NodeInquiry::member_reports() {
-    const auto reports = connection().rpc("rabbit_hot_backup_protection", "member_reports", {},
-                                          std::chrono::minutes(3));
-    return reports.as<erlang::Map>() != nullptr ? as_json(reports) : Json();
+    return as_json(ask_plugin("protection", "member_reports", {}, std::chrono::minutes(3)));
 }
 
 std::vector<std::string> NodeInquiry::facts_of_peers() {
     const auto answer = ask_plugin("protection", "facts_of_peers");
     std::vector<std::string> facts;
-    if (const auto* texts = answer.as<erlang::List>()) {
-        std::ranges::transform(texts->elements, std::back_inserter(facts), binary_text);
-    }
+    std::ranges::transform(elements_of_answer(answer, "facts_of_peers"), std::back_inserter(facts),
+                           binary_text);
     return facts;
 }
 
 MemberSetup NodeInquiry::member_setup() {
-    // An older plugin cannot tell, so its node may have classic queues.
     return {.node = name(),
-            .has_classic_queues = !ask_plugin("queue_compat", "has_local_classic").is_atom("false"),
+            .has_classic_queues = ask_plugin("queue_compat", "has_local_classic").is_atom("true"),
             .schedule_needs_all_nodes =
                 ask_plugin("settings", "schedules_cluster").is_atom("true") &&
                 ask_plugin("settings", "schedule_allow_missing").is_atom("false")};
@@ -303,8 +309,7 @@ std::string NodeInquiry::text_setting(const char* name) {
 StoreVariables NodeInquiry::store_variables() {
     StoreVariables variables;
     const auto answer = ask_plugin("store", "told");
-    const auto* pairs = answer.as<erlang::List>();
-    for (const auto& pair : pairs != nullptr ? pairs->elements : std::vector<erlang::Term>()) {
+    for (const auto& pair : elements_of_answer(answer, "told")) {
         if (const auto* value = pair.element(1);
             value != nullptr && value->as<erlang::Binary>() != nullptr) {
             variables[binary_text(*pair.element(0))] = binary_text(*value);
@@ -320,17 +325,14 @@ std::optional<Timestamp> NodeInquiry::due_after(Timestamp time) {
     return due ? std::optional(Timestamp(std::chrono::seconds(*due))) : std::nullopt;
 }
 
-std::optional<std::vector<SettingDifference>> NodeInquiry::compare_settings(
+std::vector<SettingDifference> NodeInquiry::compare_settings(
     const std::vector<std::string>& names, const std::vector<std::string>& values,
     const std::vector<std::string>& term_files) {
     const auto answer = ask_plugin("file_settings", "compare",
                                    {binaries(names), binaries(values), binaries(term_files)});
-    const auto* map = answer.as<erlang::Map>();
-    if (map == nullptr) {
-        return std::nullopt;
-    }
+    const auto map = map_of_answer(answer, "compare");
     std::vector<SettingDifference> all;
-    for (const auto& fields : MapFields("settings", *map).maps("differences")) {
+    for (const auto& fields : MapFields("settings", map).maps("differences")) {
         all.push_back({fields.text("name"), fields.atom("kind")});
         if (auto& last = all.back(); last.kind != "invalid" && last.kind != "needs_restart") {
             last.written = fields.text("written");
@@ -341,21 +343,17 @@ std::optional<std::vector<SettingDifference>> NodeInquiry::compare_settings(
     return all;
 }
 
-std::optional<NodeRetention> NodeInquiry::retention() {
-    const auto answer = connection().rpc("rabbit_hot_backup_prune_options", "configured", {},
-                                         std::chrono::minutes(10));
-    const auto* map = answer.as<erlang::Map>();
-    if (map == nullptr) {
-        return std::nullopt;
-    }
-    const MapFields fields("retention", *map);
+NodeRetention NodeInquiry::retention() {
+    const auto answer = ask_plugin("prune_options", "configured", {}, std::chrono::minutes(10));
+    const auto map = map_of_answer(answer, "configured");
+    const MapFields fields("retention", map);
     if (fields.find("obstacle") != nullptr) {
         throw Error(ErrorCode::failed,
                     options_.node + " applies no retention: " + fields.text("obstacle"),
                     "See `rabbitmq-hot-backup check`. Nothing was deleted.");
     }
-    return {{fields.texts("options"),
-             fields.find("tz") ? std::optional(fields.text("tz")) : std::nullopt}};
+    return {fields.texts("options"),
+            fields.find("tz") ? std::optional(fields.text("tz")) : std::nullopt};
 }
 
 }  // namespace hot_backup

@@ -5,6 +5,7 @@
 #include "erlang_port/node_connection.hpp"
 #include "sidecar/base/json.hpp"
 #include "sidecar/base/timestamp.hpp"
+#include "sidecar/broker/plugin_call.hpp"
 #include "sidecar/broker/store_environment.hpp"
 #include "sidecar/storage/node_limits.hpp"
 
@@ -106,30 +107,29 @@ public:
 
     // False while it boots, and after `rabbitmqctl stop_app`.
     bool runs_rabbitmq();
-    bool runs_plugin();
+    // Throws PluginAbsent unless the plugin of this release is running.
+    void require_plugin();
     // The permissions of the user that RabbitMQ runs as.
     FileAccess access(const Path& path);
     // A path that RabbitMQ has resolved at boot, such as `main_config_file`; empty if unknown.
     std::string boot_path(const std::string& key);
 
-    // These need the plugin.
+    // These need the plugin, and throw the errors of call_plugin().
     EffectiveSettings settings();
     std::uint64_t min_free_bytes(std::uint64_t total);
     // Why the plugin's background process does not run; nothing if it does.
     std::optional<Error> background_error();
     // Their kinds: "backup", "verify", ...
     std::vector<std::string> running_jobs();
-
-    // These also work with an older plugin or none, and leave empty what the node cannot tell.
     PluginFacts plugin_facts();
     // Has the node review its recovery command, and returns the warning, if any.
     std::string review_recovery();
-    // The answer to GET /protection; null if the plugin has none.
+    // The answer to GET /protection.
     Json protection();
-    // Has the node run check_as_node(), and returns its report. Nothing if the plugin is older than
-    // 1.4, or cannot run its program. Error failed: the test timed out.
+    // Has the node run check_as_node(), and returns its report. Nothing if the storage needs the
+    // caller's credentials. Error failed: the test timed out, or the program did not run.
     std::optional<std::string> check(std::optional<std::chrono::seconds> max_age);
-    // The report of each cluster member about itself, by node; null up to plugin 1.2.0.
+    // The report of each cluster member about itself, by node.
     Json member_reports();
     // What the other members have cached of their repositories: diagnostics/backup_facts.hpp.
     std::vector<std::string> facts_of_peers();
@@ -145,23 +145,26 @@ public:
     std::optional<Timestamp> due_after(Timestamp time);
     // Compares the running settings with the names and values in rabbitmq.conf, and with files of
     // Erlang terms.
-    std::optional<std::vector<SettingDifference>> compare_settings(
-        const std::vector<std::string>& names, const std::vector<std::string>& values,
-        const std::vector<std::string>& term_files);
+    std::vector<SettingDifference> compare_settings(const std::vector<std::string>& names,
+                                                    const std::vector<std::string>& values,
+                                                    const std::vector<std::string>& term_files);
     // Error failed: the node applies no retention now.
-    std::optional<NodeRetention> retention();
+    NodeRetention retention();
 
 protected:
     erlang::NodeConnection& connection();
     Json as_json(const erlang::Term& term);
-    // Calls rabbit_hot_backup_MODULE. Returns {badrpc, Reason} if the plugin lacks the function.
+    // Calls rabbit_hot_backup_MODULE, by default within the timeout of the connection.
     erlang::Term ask_plugin(const std::string& module, const char* function,
-                            std::vector<erlang::Term> values = {});
+                            std::vector<erlang::Term> values = {},
+                            std::optional<std::chrono::milliseconds> timeout = {});
+    // Calls RabbitMQ or OTP.
     erlang::Term ask(const char* module, const char* function,
                      std::vector<erlang::Term> values = {});
-    erlang::Map ask_map(const char* module, const char* function);
 
 private:
+    erlang::Map plugin_status();
+
     erlang::NodeOptions options_;
     std::unique_ptr<erlang::NodeConnection> connection_;
     std::chrono::steady_clock::time_point used_ = std::chrono::steady_clock::now();

@@ -1,6 +1,7 @@
 #include "sidecar/broker/peer_command.hpp"
 
 #include "sidecar/broker/fields.hpp"
+#include "sidecar/broker/plugin_call.hpp"
 
 #include <map>
 
@@ -32,17 +33,15 @@ PeerResult run_on_peer(const erlang::NodeOptions& entry, const ClusterPart& part
                      {"path", erlang::binary(part.path)},
                      {"arguments", binaries(arguments)},
                      {"timeout", erlang::integer(static_cast<std::uint64_t>(timeout.count()))}});
-    const auto answer =
-        connection.rpc("rabbit_hot_backup_peer", "run", {erlang::binary(part.node), request},
-                       timeout + entry.timeout);
+    const auto answer = call_plugin(connection, "rabbit_hot_backup_peer", "run",
+                                    {erlang::binary(part.node), request}, timeout + entry.timeout);
     if (answer.is_atom("down")) {
         throw Error(ErrorCode::unreachable, "the node is down or does not respond");
     }
     const auto* map = answer.as<erlang::Map>();
     if (map == nullptr) {
         throw Error(ErrorCode::unreachable,
-                    "the plugin on " + (answer.is_atom("no_plugin") ? part.node : entry.node) +
-                        " is not running, or is an older version");
+                    "the plugin on " + part.node + " is not running, or has another version");
     }
     const MapFields fields("peer command", *map);
     PeerResult result;

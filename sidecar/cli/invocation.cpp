@@ -3,6 +3,7 @@
 #include "erlang_port/shared_port.hpp"
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/version.hpp"
 #include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/broker/configured_repository.hpp"
 #include "sidecar/broker/node_inquiry.hpp"
@@ -85,6 +86,17 @@ void guard_running_nodes(const NodeArguments& given) {
     disk_guard().name_node(given.name);
 }
 
+// A package replaces the program while the previous plugin still runs.
+void refuse_other_plugin() {
+    const bool is_own_plugin = environment_value("HOT_BACKUP_PLUGIN_VERSION") == program_version;
+    if (erlang::is_run_by_plugin() && !is_own_plugin) {
+        throw Error(ErrorCode::unreachable,
+                    "the plugin has started the program of another version, " +
+                        std::string(program_version),
+                    "Finish the upgrade: see \"Upgrade the plugin\" in the manual.");
+    }
+}
+
 ExitCode set_up_and_run(const Invocation& invocation, Output& output) {
     const auto& traits = invocation.traits;
     const auto& repository = *invocation.repository;
@@ -123,6 +135,7 @@ ExitCode set_up_and_run(const Invocation& invocation, Output& output) {
 }  // namespace
 
 ExitCode run_invocation(const Invocation& invocation, Output& output) {
+    refuse_other_plugin();
     const auto& repository = *invocation.repository;
     output.set_verbosity(invocation.verbosity);
     output.lead_with_verdict(invocation.traits.leads_with_verdict);

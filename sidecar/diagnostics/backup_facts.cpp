@@ -41,14 +41,6 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(MemberFacts, backups, drill, is_logging, acce
 
 namespace {
 
-// The text of an earlier version lacks the newer fields.
-template <class Facts>
-Json with_defaults(const Json& known) {
-    Json json = Facts();
-    json.update(known);
-    return json;
-}
-
 CheckResult check_coverage(const std::optional<Coverage>& coverage) {
     if (!coverage) {
         return {CheckResult::skipped, "the backup does not record which messages it omits"};
@@ -220,7 +212,10 @@ std::string encode_backup_facts(const BackupFacts& facts) {
 }
 
 std::optional<BackupFacts> decode_backup_facts(const std::string& text) try {
-    return with_defaults<BackupFacts>(Json::parse(text)).get<BackupFacts>();
+    // The record of the last copy may be from an earlier version, which lacks the newer fields.
+    Json json = BackupFacts();
+    json.update(Json::parse(text));
+    return json.get<BackupFacts>();
 } catch (const Json::exception&) {
     return std::nullopt;
 }
@@ -230,9 +225,7 @@ std::string encode_member_facts(const MemberFacts& facts) {
 }
 
 std::optional<MemberFacts> decode_member_facts(const std::string& text) try {
-    auto json = with_defaults<MemberFacts>(Json::parse(text));
-    json["backups"] = with_defaults<BackupFacts>(json["backups"]);
-    return json.get<MemberFacts>();
+    return Json::parse(text).get<MemberFacts>();
 } catch (const Json::exception&) {
     return std::nullopt;
 }

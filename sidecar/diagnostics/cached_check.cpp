@@ -149,8 +149,7 @@ OrderedJson check_from_cache(const Json& cache) {
     auto json = protection_json({verdict, rules.is_standby(), rules.outcome(),
                                  rules.backups ? rules.backups->last_good : BackupSketch(),
                                  rules.last_drill(), last_copy});
-    // Plugin 1.2.0 would show the extra key to its users.
-    if (cache.value("as_member", false) && rules.shares_verdict()) {
+    if (rules.shares_verdict()) {
         json["member"] = encode_member_facts(rules.member_facts());
     }
     return json;

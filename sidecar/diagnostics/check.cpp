@@ -73,9 +73,8 @@ public:
     }
 
     CheckResult repository() {
-        const auto answer =
-            rules_.plugin_facts() ? ask_for_repository(rules_.access) : std::nullopt;
-        const auto chosen = answer ? *answer : choose_configured_repository();
+        const auto chosen = rules_.plugin_facts() ? ask_for_repository(*rules_.node)
+                                                  : choose_configured_repository();
         const auto path = request_.repository.value_or(chosen.path);
         storage_of(path);  // rejects a malformed address before it can be taken for a directory
         rules_.location = absolute_directory(path);

@@ -66,11 +66,8 @@ CheckResult check_applied_settings(const SettingsFiles& files, NodeInquiry& node
     const auto [names, values] = written_plugin_settings(conf);
     const auto differences =
         node.compare_settings(names, values, {files.terms.begin(), files.terms.end()});
-    if (!differences) {
-        return CheckResult::needs("plugin 1.1.0 or later");
-    }
     CheckResult result;
-    for (const auto& difference : *differences) {
+    for (const auto& difference : differences) {
         result.add(describe_setting_difference(difference));
     }
     return result.findings.empty()

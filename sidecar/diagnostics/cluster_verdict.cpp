@@ -1,41 +1,28 @@
 #include "sidecar/diagnostics/cluster_verdict.hpp"
 
 #include "sidecar/base/text.hpp"
+#include "sidecar/base/version.hpp"
 
 #include <algorithm>
 
 namespace hot_backup {
 namespace {
 
+// `reason`: "timeout", "down", or the version of another release.
 CheckResult unanswered_problem(const std::string& node, const Json& reason) {
     if (reason == "timeout") {
         return {CheckResult::warning, node + " did not report on its backups in time",
                 "Run `rabbitmq-hot-backup check` on that node.", "member_unchecked"};
     }
-    return {CheckResult::warning, node + " is down, or does not run the plugin",
-            "Start it with the plugin enabled, or remove it from the cluster.", "member_down"};
-}
-
-// A member of another version vouches only for the copy of its own part.
-MemberFacts facts_in_report(const std::string& node, const Json& report) {
-    if (auto decoded = decode_member_facts(report.value("member", ""))) {
-        return *decoded;
+    if (reason == "down") {
+        return {CheckResult::warning, node + " is down, or does not run the plugin",
+                "Start it with the plugin enabled, or remove it from the cluster.", "member_down"};
     }
-    MemberFacts facts;
-    if (const auto& copy = report.at("last_copy"); copy.is_object()) {
-        const auto time = parse_timestamp(copy.at("time").get<std::string>());
-        facts.copied[node] = {copy.at("id"), time.value_or(Timestamp())};
-    }
-    const auto outcome = report.value("outcome", Json());
-    if (outcome.is_object() && outcome.at("machine_loss_seconds").is_number()) {
-        facts.off_site = facts.copied;
-        // Its report has the condition only in words.
-        const std::string volume = "the backup volume";
-        if (to_line(outcome).find(volume) != std::string::npos) {
-            facts.volume = volume;
-        }
-    }
-    return facts;
+    return {CheckResult::warning,
+            node + " counts as absent, because it runs version " + reason.get<std::string>() +
+                " of the plugin, and this node version " + std::string(program_version),
+            "Finish the upgrade on all nodes, then run `rabbitmq-hot-backup run-now`.",
+            "member_down"};
 }
 
 void add_member_problem(const std::string& node, const CheckResult& problem,
@@ -63,7 +50,8 @@ ClusterVerdict::ClusterVerdict(const Json& reports) {
             unanswered_.push_back(unanswered_problem(node, entry.value()));
             continue;
         }
-        members_[node] = facts_in_report(node, entry.value());
+        members_[node] =
+            decode_member_facts(entry.value().value("member", "")).value_or(MemberFacts());
         for (const auto& problem : problems_in_report(entry.value())) {
             add_member_problem(node, problem, reported_);
         }

@@ -30,7 +30,7 @@ private:
     BackupSketch appended_by_all() const;
     OutcomeFacts outcome_facts() const;
 
-    // By node. A member that gave no report has empty facts.
+    // By node. A member that gave no report, or one without facts, has empty facts.
     std::map<std::string, MemberFacts> members_;
     std::vector<CheckResult> reported_;
     std::vector<CheckResult> unanswered_;

@@ -210,12 +210,10 @@ void post_event(const std::string& setting, Json event) {
 }  // namespace
 
 std::string send_notification(const Json& request) {
-    // During an upgrade, the plugin of 1.1.0 sends only `url` and `event`.
-    const Json no_verdict{{"verdict", "unknown"}, {"problems", Json::array()}};
-    const auto event = judged_event(request.at("event"), request.value("protection", no_verdict));
+    const auto event = judged_event(request.at("event"), request.at("protection"));
     const bool has_failed = event.at("outcome") != "done";
     std::string state = has_failed ? "failed" : event.at("verdict").get<std::string>();
-    const auto wanted = request.value("on", "always");
+    const auto& wanted = request.at("on");
     if (wanted == (has_failed ? "success" : "failure") ||
         (wanted == "change" && request.at("previous") == state)) {
         return {};

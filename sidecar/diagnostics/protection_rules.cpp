@@ -151,10 +151,10 @@ CheckResult ProtectionRules::copy_failure(Timestamp resolved_at) const {
 // While the destination is unreadable, only the nodes know whether the last copy is too old.
 CheckResult ProtectionRules::unreadable_copy(const Error& error) {
     is_copy_unreadable_ = true;
-    const auto reports = skip_jobs() ? Json() : node->member_reports();
-    if (!reports.is_object()) {
+    if (skip_jobs()) {
         return {CheckResult::failed, error.what(), error.hint()};
     }
+    const auto reports = node->member_reports();
     auto failure = copy_failure();
     failure.accept("copies", settings_.value("accepted_warnings"));
     const bool is_accepted_outage =
@@ -329,9 +329,8 @@ bool ProtectionRules::shares_verdict() const {
 }
 
 void ProtectionRules::ask_members() try {
-    const auto reports = shares_verdict() ? node->member_reports() : Json();
-    if (reports.is_object()) {
-        cluster_.emplace(reports);
+    if (shares_verdict()) {
+        cluster_.emplace(node->member_reports());
     }
 } catch (const Error& error) {
     members_error_ = error;

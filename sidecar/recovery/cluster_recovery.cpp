@@ -2,6 +2,7 @@
 
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/broker/plugin_call.hpp"
 #include "sidecar/recovery/fence.hpp"
 #include "sidecar/recovery/lost_writers.hpp"
 #include "sidecar/recovery/raft_group.hpp"
@@ -211,16 +212,17 @@ private:
                 continue;
             }
             has_plugin = true;
-            const auto result = rpc_.attempt(node, "rabbit_hot_backup_identity", "record_recovery",
-                                             {erlang::list(lost)});
+            const auto result = rpc_.attempt(
+                node, release_module, "serve",
+                served_call("rabbit_hot_backup_identity", "record_recovery", {erlang::list(lost)}));
             if (result.is_atom("ok")) {
                 return;
             }
         }
         if (has_plugin) {
             outcome_.warnings.emplace_back(
-                "the survivors' plugin is too old, or cannot record the recovery. If the lost "
-                "nodes return, `latest` may select their backups");
+                "the survivors' plugin has another version, or cannot record the recovery. If the "
+                "lost nodes return, `latest` may select their backups");
         }
     }
 

@@ -24,13 +24,6 @@ std::string text_or_empty(ClusterRpc& rpc, const std::string& node, const std::s
     return text_of(element_at(rpc.call(node, "file", "read_file", {erlang::binary(path)}), 1));
 }
 
-// Whether it has the plugin of 1.3.0, which may not have started yet.
-bool needs_old_location(ClusterRpc& rpc, const std::string& node) {
-    const auto fence = rpc.call(node, "code", "which", {atom("rabbit_hot_backup_fence")});
-    const auto files = rpc.call(node, "code", "which", {atom("rabbit_hot_backup_data_files")});
-    return !fence.is_atom("non_existing") && files.is_atom("non_existing");
-}
-
 // Throws Error if that cannot be told, as while Khepri is stopped.
 Nodes recorded_members(ClusterRpc& rpc, bool khepri) {
     const auto directory = data_directory_of(rpc, rpc.entry());
@@ -54,13 +47,9 @@ Fence::Fence(ClusterRpc& rpc, const Nodes& members) : rpc_(rpc) {
     for (const auto& member : members) {
         const auto directory = data_directory_of(rpc, member) + '/';
         const auto [old_path, path] = data_file_paths("hot_backup_fence");
-        const auto read = [&](const std::string& relative) {
-            return File{directory + relative, text_or_empty(rpc, member, directory + relative)};
-        };
-        const File old_file = read(old_path);
-        const File file = read(path);
-        files_[member] = needs_old_location(rpc, member) ? old_file : file;
-        std::istringstream lines(old_file.text + file.text);
+        const File file{directory + path, text_or_empty(rpc, member, directory + path)};
+        files_[member] = file;
+        std::istringstream lines(text_or_empty(rpc, member, directory + old_path) + file.text);
         std::uint64_t version = 0;
         for (std::string node, state; lines >> node >> version >> state;) {
             entries_[node] = std::max(entries_[node], Entry{version, state == "fenced"});
@@ -119,7 +108,7 @@ std::vector<std::string> Fence::weaknesses(bool khepri) {
     for (const auto& [member, file] : files_) {
         if (!rpc_.is_registered(member, "rabbit_hot_backup_fence")) {
             texts.push_back(member +
-                            " does not run this version of the plugin, so its fence ends when it "
+                            " does not run the plugin, so its fence ends when it "
                             "restarts, and even an empty node needs --readmit");
         } else if (khepri) {
             const auto state = rpc_.call(member, "rabbit_prelaunch_conf", "get_config_state");

@@ -2,6 +2,7 @@
 
 #include "erlang_port/node_connection.hpp"
 #include "sidecar/base/error.hpp"
+#include "sidecar/broker/plugin_call.hpp"
 #include "sidecar/rabbitmq/data_files.hpp"
 #include "sidecar/restore/restore.hpp"
 
@@ -33,7 +34,8 @@ public:
     bool serves() { return ask("rabbit", "is_running", {}).is_atom("true"); }
 
     std::string served_identity() {
-        const auto answer = ask("rabbit_hot_backup_identity", "id", {});
+        const auto answer =
+            ask(release_module, "serve", served_call("rabbit_hot_backup_identity", "id", {}));
         const auto* identity = answer.as<erlang::Binary>();
         return identity != nullptr && serves() ? identity->bytes : std::string();
     }

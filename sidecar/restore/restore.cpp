@@ -223,7 +223,7 @@ private:
 
     void write_origin() {
         const Summary& summary = layout_.summary();
-        const Path directory = marker_directory();
+        const Path directory = staging_.data() / data_files_directory;
         if (!is_there(directory)) {
             add_directory(directory, 0700);
         }
@@ -232,12 +232,6 @@ private:
         }
         // Even an empty one makes the plugin start a new timeline.
         write_marker(directory / restored_identity_file, summary.identity.id);
-    }
-
-    // A node that had a plugin up to 1.3.0 may start with it again, so it keeps the old location.
-    Path marker_directory() const {
-        const bool has_old_plugin = is_there(staging_.data() / "hot_backup_settings");
-        return has_old_plugin ? staging_.data() : staging_.data() / data_files_directory;
     }
 
     void write_marker(const Path& place, std::string_view content) const {

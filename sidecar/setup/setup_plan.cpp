@@ -162,14 +162,7 @@ void check_member_machine(NodeControl& node, const MemberSettings& member, const
     if (member.chosen.contains("copy_to")) {
         locations.push_back(member.chosen.at("copy_to"));
     }
-    const bool can_survey = member.knows_undo_log;  // both came after 1.2.0
-    if (!can_survey && member.node != node.name()) {
-        warn("the configuration files of " + member.node +
-             " are not checked, because it runs plugin 1.2.0");
-        return;
-    }
-    const auto survey =
-        can_survey ? node.survey(member.node, locations) : survey_machine(node, locations);
+    const auto survey = node.survey(member.node, locations);
     for (const auto& name : survey.at("written").get<std::vector<std::string>>()) {
         if (member.chosen.contains(name)) {
             continue;

@@ -30,10 +30,6 @@ std::string undo_log_obstacle(const MemberSettings& member) {
     if (member.is_before_3_13) {
         return member.node + " runs a RabbitMQ older than 3.13";
     }
-    // That plugin would report the setting as invalid, and its node as unprotected.
-    if (!member.knows_undo_log) {
-        return member.node + " runs an older version of the plugin";
-    }
     if (!member.can_capture) {
         return "the plugin cannot capture messages on the RabbitMQ of " + member.node;
     }
@@ -98,8 +94,7 @@ UndoLogPlan plan_undo_log(const std::vector<MemberSettings>& members, bool is_wa
             return chosen_on(member, "undo_log") == "false";
         };
         // The setting keeps a later run from turning it on.
-        if (std::ranges::all_of(members, &MemberSettings::knows_undo_log) &&
-            std::ranges::none_of(members, is_declined)) {
+        if (std::ranges::none_of(members, is_declined)) {
             declined.changes["undo_log"] = "false";
         }
         return declined;

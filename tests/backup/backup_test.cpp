@@ -134,9 +134,10 @@ TEST_CASE("a backup holds what the plugin said") {
 
     CHECK(record->outcome == "done");
     CHECK(record->operations ==
-          std::vector<std::string>{"job_begin", "describe", "statistics_stream", "census_stream",
-                                   "checkpoint_begin", "stop", "census_stream", "checkpoint_stream",
-                                   "checkpoint_end", "remember_repository", "job_end"});
+          std::vector<std::string>{"job_begin", "describe", "statistics_stream", "flow_stream",
+                                   "census_stream", "checkpoint_begin", "stop", "census_stream",
+                                   "checkpoint_stream", "checkpoint_end", "remember_repository",
+                                   "job_end"});
     REQUIRE(result.warnings.size() == 1);
     CHECK_THAT(result.warnings[0],
                Catch::Contains("advanced.config") && Catch::Contains("permission denied"));
@@ -530,16 +531,18 @@ TEST_CASE("what fails without being an Error ends the job too") {
     CHECK(count_whole_backups(files) == 0);
 }
 
-TEST_CASE("a plugin of another protocol version is refused with both lists") {
+TEST_CASE("a plugin of another release is refused with both versions") {
     MemoryFileSystem files;
     auto behaviour = well_behaved();
     behaviour.version = erlang::list({erlang::integer(9), erlang::integer(8)});
+    behaviour.plugin_version = "9.8";
     try {
         back_up_with(behaviour, files, std::make_shared<Record>());
         FAIL("no error");
     } catch (const Error& error) {
         CHECK(error.code() == ErrorCode::unreachable);
-        CHECK_THAT(error.what(), Catch::Contains("9") && Catch::Contains("1"));
+        CHECK_THAT(error.what(), Catch::Contains("version 9.8 of the plugin") &&
+                                     Catch::Contains(std::string(program_version)));
         CHECK_FALSE(error.hint().empty());
     }
 }

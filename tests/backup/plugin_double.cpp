@@ -41,12 +41,13 @@ std::uint64_t inode_of(const std::filesystem::path& path) {
 }
 
 Term identity(const Behaviour& behaviour) {
-    return map({{"plugin_version", binary("0.1.0")},
+    return map({{"plugin_version", binary(behaviour.plugin_version)},
                 {"node", binary("rabbit@double")},
                 {"cluster", binary(behaviour.cluster)},
                 {"rabbitmq_version", binary(behaviour.rabbitmq_version)},
                 {"erlang_version", binary("25")},
-                {"metadata_store", atom(behaviour.metadata_store)}});
+                {"metadata_store", atom(behaviour.metadata_store)},
+                {"members", list({binary("rabbit@double")})}});
 }
 
 Term description(const Behaviour& behaviour) {
@@ -75,7 +76,11 @@ Term description(const Behaviour& behaviour) {
                                                              : behaviour.boot_id)},
                 {"disk_free_limit", integer(50'000'000)},
                 {"directories", list(std::move(directories))},
+                {"limits", binary("")},
                 {"node_files", list({})},
+                {"flag_files", list({})},
+                {"setting_files", list({})},
+                {"warnings", list({})},
                 {"configuration", list({file, unreadable})}});
 }
 
@@ -241,7 +246,10 @@ void PluginDouble::answer(const Term& id, const std::string& operation,
         result = map({{"job", integer(7)},
                       {"max_pause", integer(250)},
                       {"rate_limit", integer(0)},
-                      {"census", atom("true")},
+                      {"secrets", atom("false")},
+                      {"transient", atom("false")},
+                      {"compression", atom("zstd")},
+                      {"lock_patience", integer(0)},
                       {"pacing", integer(behaviour_.pacing)},
                       {"published", list(std::move(published))}});
     } else if (operation == "describe") {
@@ -264,7 +272,7 @@ void PluginDouble::answer(const Term& id, const std::string& operation,
         queue_stream(*arguments.find("stream"), behaviour_.payloads);
     } else if (operation == "statistics_stream") {
         queue_stream(*arguments.find("stream"), behaviour_.statistics);
-    } else if (operation == "census_stream") {
+    } else if (operation == "census_stream" || operation == "flow_stream") {
         queue_stream(*arguments.find("stream"), {});
     }
 }

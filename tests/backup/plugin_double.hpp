@@ -6,6 +6,7 @@
 
 #include "erlang_port/channel.hpp"
 #include "sidecar/broker/broker.hpp"
+#include "tests/harness/hello_version.hpp"
 
 #include <cstdint>
 #include <deque>
@@ -62,7 +63,8 @@ struct Behaviour {
     bool abort_stream = false;     // stream_abort in the place of stream_end
     std::uint64_t at_message = 0;  // at this message of the engine ...
     std::function<void()> then;    // ... this happens
-    erlang::Term version = erlang::list({erlang::integer(1)});  // of the hello
+    erlang::Term version = harness::hello_version();
+    std::string plugin_version{hot_backup::program_version};
 };
 
 // A list of Mnesia records for a payload.

@@ -59,16 +59,18 @@ TEST_CASE_METHOD(ThreeMembers, "a cluster's copy is as old as its newest complet
                    {"b", report_of(having_seen(4, 4, "b"))},
                    {"c", report_of(having_seen(5, 5, "c"))}};
     }
-    SECTION("one has version 1.2.0, and its own destination") {
-        ProtectionReport older;
-        older.last_copy = numbered(4);
-        older.outcome["machine_loss_seconds"] = 1;
-        reports["a"] = reports["b"] = report_of(having_seen(5, 5, "ab"));
-        reports["c"] = protection_json(older);
-    }
     CHECK(merged()["verdict"] == "protected");
     CHECK(merged()["last_copy"]["id"] == expected);
     CHECK(merged()["outcome"]["machine_loss_seconds"].is_number());
+}
+
+TEST_CASE_METHOD(ThreeMembers, "a member of another release counts as absent") {
+    reports["c"] = "0.9.0";
+    const auto report = merged();
+    CHECK(report["verdict"] == "warning");
+    CHECK(report["problems"][0]["code"] == "member_down");
+    CHECK_THAT(report["problems"][0]["message"].get<std::string>(),
+               Catch::StartsWith("c counts as absent, because it runs version 0.9.0"));
 }
 
 TEST_CASE_METHOD(ThreeMembers,

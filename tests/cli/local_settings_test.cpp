@@ -100,12 +100,4 @@ TEST_CASE("what a node has kept through a reset is required again, but does not 
     CHECK(plan_for(members, {.removed = {url}}).changed == Names{url});
 }
 
-TEST_CASE("a member with plugin 1.2.0 prevents only local settings") {
-    const LocalMembers members{{"a", {.configured = {key}}},
-                               {"b", {.configured = {key}, .can_store = false}}};
-    CHECK(plan_for(members, {}).is_encrypted);
-    CHECK(plan_for(members, {}).runtime_changes.empty());
-    CHECK_THROWS_WITH(plan_for(members, {.files = {{url, "U"}}}), Contains("b runs plugin 1.2.0"));
-}
-
 }  // namespace local_plan_cases

@@ -52,7 +52,6 @@ TEST_CASE("setup turns on the undo log only if every member can run it") {
          "2048MiB"},
         {[](auto& b) { b.chosen["undo_log"] = "false"; }, {}, "set to false on b"},
         {[](auto& b) { b.is_before_3_13 = true; }, {}, "older than 3.13. Without it, undo may"},
-        {[](auto& b) { b.knows_undo_log = false; }, {}, "b runs an older version of the plugin"},
         {[](auto& b) { b.can_capture = false; }, {}, "cannot capture"},
         {[](auto& b) { b.disk_headroom = 300 * mib; }, {}, "too little free space"}};
     MemberSettings roomy;

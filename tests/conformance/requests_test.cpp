@@ -52,15 +52,6 @@ public:
         set_on_all("retention", "[{keep_last," + std::to_string(backups) + "}]");
     }
 
-    // As if the node's program were of version 1.0.0, or current again.
-    void set_shares_lock(std::size_t node, const std::string& boolean) {
-        cluster_.at(node).eval(
-            "Edit = fun(#{shares_lock := _} = Hello) -> Hello#{shares_lock := " + boolean +
-            "};"
-            " (Other) -> Other end, sys:replace_state(rabbit_hot_backup_port,"
-            " fun(State) -> list_to_tuple(lists:map(Edit, tuple_to_list(State))) end), ok.");
-    }
-
     void move_to_new_repository(std::initializer_list<std::size_t> nodes) {
         const auto address = backend_.address(backend_.new_prefix());
         for (const std::size_t node : nodes) {
@@ -177,10 +168,6 @@ TEST_CASE("a cluster's round takes at most 120 requests, and an older node can j
         const auto separate = scene.replicated_round(false, megabytes);
         CHECK(scene.replicated_round(true, megabytes) <= separate * 13 / 10);
     }
-    scene.set_shares_lock(2, "false");
-    CHECK(scene.round("one older node").by_subject.contains("writers"));
-    scene.set_shares_lock(2, "true");
-    scene.round("after its upgrade");
 
     scene.move_to_new_repository({0});
     scene.move_to_new_repository({1, 2});

@@ -18,8 +18,11 @@ struct Session {
     Connection connection{std::make_unique<scripted::Channel>(plugin)};
 };
 
-Term hello(std::vector<Term> versions) {
-    return tuple({atom("hello"), list(std::move(versions)), map({{"node", binary("a@b")}})});
+constexpr std::array<std::uint64_t, 2> own_version{2, 1};
+
+Term hello(std::vector<Term> version) {
+    return tuple({atom("hello"), list(std::move(version)),
+                  map({{"node", binary("a@b")}, {"plugin_version", binary("X.Y")}})});
 }
 
 Term reply(std::uint64_t id, std::uint64_t value) {
@@ -59,23 +62,21 @@ Error error_of(Action&& action) {
 TEST_CASE("hello gives the plugin's information") {
     Session session;
     session.plugin.incoming = {hello({integer(2), integer(1)})};
-    const auto info = session.connection.hello({});
+    const auto info = session.connection.hello(own_version, {});
     REQUIRE(info.find("node") != nullptr);
-    CHECK(session.plugin.sent == std::vector{tuple({atom("hello"), list({integer(1)}), Map{}})});
+    CHECK(session.plugin.sent ==
+          std::vector{tuple({atom("hello"), list({integer(2), integer(1)}), Map{}})});
 }
 
-TEST_CASE("hello names both sides' versions and which side is too old") {
+TEST_CASE("hello refuses every other version, and names the plugin's") {
     Session session;
-    session.plugin.incoming = {hello({integer(3), integer(2)})};
-    auto error = error_of([&] { session.connection.hello({}); });
-    CHECK(error.code() == ErrorCode::unreachable);
-    CHECK_THAT(error.what(), Catch::Contains("the plugin supports 3, 2, the CLI supports 1"));
-    CHECK_THAT(error.hint(), Catch::Contains("Upgrade rabbitmq-hot-backup"));
-
-    for (const auto& old : {hello({integer(0)}), hello({})}) {
-        session.plugin.incoming = {old};
-        error = error_of([&] { session.connection.hello({}); });
+    for (const auto& other :
+         {hello({integer(2), integer(2)}), hello({integer(1), integer(2)}),
+          hello({integer(2), integer(1), integer(0)}), hello({integer(1)}), hello({})}) {
+        session.plugin.incoming = {other};
+        const auto error = error_of([&] { session.connection.hello(own_version, {}); });
         CHECK(error.code() == ErrorCode::unreachable);
+        CHECK_THAT(error.what(), Catch::Contains("a@b runs version X.Y of the plugin"));
         CHECK_THAT(error.hint(), Catch::Contains("Upgrade the plugin"));
     }
 }
@@ -87,19 +88,19 @@ TEST_CASE("nothing comes before hello, and it must come") {
           tuple({atom("hello"), list({integer(1)}), atom("info")})}) {
         Session session;
         session.plugin.incoming = {first};
-        CHECK_THAT(error_of([&] { session.connection.hello({}); }).what(),
+        CHECK_THAT(error_of([&] { session.connection.hello(own_version, {}); }).what(),
                    Catch::Contains("unexpected protocol message from the plugin"));
     }
     Session session;
     session.plugin.closed = true;
     session.plugin.incoming = {};
-    CHECK(error_of([&] { session.connection.hello({}); }).code() != ErrorCode::usage);
+    CHECK(error_of([&] { session.connection.hello(own_version, {}); }).code() != ErrorCode::usage);
 }
 
 TEST_CASE("a session that closes before hello is one that cannot be reached") {
     Session session;
     session.plugin.on_sent = [&](const Term&) { session.plugin.closed = true; };
-    const auto error = error_of([&] { session.connection.hello({}); });
+    const auto error = error_of([&] { session.connection.hello(own_version, {}); });
     CHECK(error.code() == ErrorCode::unreachable);
     CHECK(error.what() == std::string("the broker closed the connection before the handshake"));
 }
@@ -243,7 +244,7 @@ TEST_CASE("an interrupt ends the wait for the hello") {
     struct Interrupted {};
     Session session;
     session.connection.on_interrupt([] { throw Interrupted(); });
-    CHECK_THROWS_AS(session.connection.hello({}), Interrupted);
+    CHECK_THROWS_AS(session.connection.hello(own_version, {}), Interrupted);
 }
 
 TEST_CASE("an interrupt ends every wait") {
@@ -400,7 +401,7 @@ TEST_CASE("a broken session stays broken, with the same error") {
     const Request request{1, Clock::now(), "backup", {}};
     const std::vector<std::function<void()>> calls = {
         [&] { session.connection.next_request(); },
-        [&] { session.connection.hello({}); },
+        [&] { session.connection.hello(own_version, {}); },
         [&] { session.connection.call("describe", {}, 1s); },
         [&] { session.connection.notify("progress", {}); },
         [&] { session.connection.reply(request, {}); },

@@ -76,19 +76,20 @@ TEST_CASE("every recorded message survives decoding and encoding") {
 }
 
 TEST_CASE("recorded hellos") {
+    const std::vector<std::uint64_t> version{2, 0, 0};
     const std::map<std::string, std::string> stores{{"hello_plugin", "mnesia"},
                                                     {"hello_plugin_khepri", "khepri"}};
     for (const auto& [name, store] : stores) {
         Session session;
         session.plugin.add(message(name));
-        const auto info = session.connection.hello(map_of("hello_engine", 2));
+        const auto info = session.connection.hello(version, map_of("hello_engine", 2));
         CHECK(to_hex(session.plugin.last_sent()) == to_hex(message("hello_engine")));
         CHECK(info == map_of(name, 2));
         CHECK(info.find("metadata_store")->is_atom(store));
     }
     Session session;
     session.plugin.add(message("hello_plugin_newer"));
-    CHECK_THROWS_WITH(session.connection.hello({}), Catch::Contains("the plugin supports 3, 2"));
+    CHECK_THROWS_WITH(session.connection.hello(version, {}), Catch::Contains("runs version 9.0.0"));
 }
 
 TEST_CASE("recorded requests and their replies") {

@@ -25,6 +25,17 @@ in_node '200 = rabbit_hot_backup_settings:max_pause()' || fail "the setting is n
 dpkg -i /tmp/package.deb > /tmp/dpkg.log 2>&1 || { cat /tmp/dpkg.log >&2; fail "dpkg -i, again"; }
 grep -q "max_pause = 200ms" /etc/rabbitmq/conf.d/hot-backup.conf || fail "an upgrade loses settings"
 
+# A running plugin of another version is restarted, and the node keeps running.
+rabbitmq-plugins disable rabbitmq_hot_backup > /dev/null
+sed -i 's/{vsn, "[^"]*"}/{vsn, "0.9.0"}/' /usr/lib/rabbitmq/plugins/rabbitmq_hot_backup-*/ebin/rabbitmq_hot_backup.app
+rabbitmq-plugins enable rabbitmq_hot_backup > /dev/null
+if rabbitmq-hot-backup create > /tmp/backup.log 2>&1; then fail "the program speaks to another version"; fi
+grep -q "runs version 0.9.0 of the plugin" /tmp/backup.log || fail "the refusal does not say why: $(cat /tmp/backup.log)"
+dpkg -i /tmp/package.deb > /tmp/dpkg.log 2>&1 || { cat /tmp/dpkg.log >&2; fail "dpkg -i, over another version"; }
+rabbitmq-hot-backup create > /dev/null || fail "no backup after the upgrade"
+in_node '200 = rabbit_hot_backup_settings:max_pause()' || fail "the restart loses a setting"
+kill -0 "$node" || fail "the node has stopped"
+
 # Other plugins go on and off beside it, and no tool misses it.
 rabbitmq-plugins enable rabbitmq_shovel > /tmp/plugins.log 2>&1 || { cat /tmp/plugins.log >&2; fail "no other plugin is enabled"; }
 rabbitmq-plugins disable rabbitmq_shovel >> /tmp/plugins.log 2>&1 || { cat /tmp/plugins.log >&2; fail "no other plugin is disabled"; }

@@ -1,6 +1,7 @@
 // Bytes and terms that nobody sends who means well, to each side.
 #include "erlang_port/external_term.hpp"
 #include "erlang_port/node_connection.hpp"
+#include "tests/harness/hello_version.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/service_watch.hpp"
@@ -43,18 +44,19 @@ std::string frame(const Term& message) {
 }
 
 Term plugin_hello() {
-    return tuple({atom("hello"), list({integer(1)}),
+    return tuple({atom("hello"), hello_version(),
                   map({{"plugin_version", binary("1")},
                        {"node", binary("n@h")},
                        {"cluster", binary("c")},
                        {"rabbitmq_version", binary("3")},
                        {"erlang_version", binary("25")},
-                       {"metadata_store", atom("mnesia")}})});
+                       {"metadata_store", atom("mnesia")},
+                       {"members", list({})}})});
 }
 
 Term engine_hello() {
     return tuple(
-        {atom("hello"), list({integer(1)}),
+        {atom("hello"), hello_version(),
          map({{"program", binary("hostile")}, {"version", binary("0")}, {"os_pid", integer(1)}})});
 }
 
@@ -114,7 +116,7 @@ TEST_CASE("a port program that reads hostile bytes ends with one error", "[any_r
                                                     5))},
         {"a term without end", frame(std::string("\x83l\xFF\xFF\xFF\xFF", 6))},
         {"no hello", frame(tuple({atom("ack"), integer(1), integer(1)}))},
-        {"a hello without its info", frame(tuple({atom("hello"), list({integer(1)}), map({})}))},
+        {"a hello without its info", frame(tuple({atom("hello"), hello_version(), map({})}))},
         {"garbage behind the hello", hello + frame(std::string("garbage"))},
         {"deep nesting behind the hello", hello + frame(nested)},
         {"a second hello", hello + hello},

@@ -76,7 +76,7 @@ add_watched_test(plugin.dialyzer plugin 900
     ${ESCRIPT_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/dialyzer.escript
         ${HOT_BACKUP_PLUGIN_EBIN} ${HOT_BACKUP_LOADER_EBIN} ${HOT_BACKUP_BEHAVIOUR_EBIN})
 suites_cover("^plugin/.*[.]erl$" plugin.xref plugin.layers plugin.guarded plugin.old_catch plugin.dialyzer)
-suites_cover("^plugin/.*[.]erl$|^(sidecar|erlang_port)/|^docs/internals/protocol[.]md$" plugin.called_by_name)
+suites_cover("^plugin/.*[.]erl$|^(sidecar|erlang_port)/" plugin.called_by_name)
 suites_cover("^tests/protocol/" plugin.protocol)
 
 # Clocks are put forward and back there, as in Berlin.

@@ -1,7 +1,6 @@
 #!/usr/bin/env escript
 %% Checks the plugin functions that the program calls by name, which neither the compiler nor xref
-%% sees. Each call in the C++ sources, and each call of a released program, must be listed in
-%% protocol.md. Each listed function must be exported.
+%% sees: each one in the C++ sources must be exported.
 %% usage: called_by_name.escript PROJECT EBIN...
 %%
 %% C++ that names a plugin module in an unknown form is an error, so a new helper hides no calls.
@@ -25,41 +24,35 @@ call_forms() ->
      {"\\bcall_on\\([^,]+, " ?QUOTED_SUFFIX ", " ?QUOTED_NAME, ?PREFIX "_", counted},
      {"\\btext_setting\\(" ?QUOTED_NAME, ?PREFIX "_settings", 0},
      {"\\bcall_job_api\\([^,]+, " ?QUOTED_NAME, ?PREFIX, 1},
-     {"\\bsession_module, " ?QUOTED_NAME, ?PREFIX "_session", counted}].
+     {"\\bsession_module, " ?QUOTED_NAME, ?PREFIX "_session", counted},
+     {"\\brelease_module, " ?QUOTED_NAME, ?PREFIX "_release", 4}].
 
 %% Forms that name only a module, or its registered process.
 module_forms() ->
     ["\"(whereis|which|send|statistics)\", \\{(erlang::)?atom\\(" ?QUOTED_MODULE,
      "is_registered\\([^,]+, " ?QUOTED_MODULE,
      "\"RABBITMQ_BOOT_MODULE\", " ?QUOTED_MODULE,
-     "session_module = " ?QUOTED_MODULE].
+     "(session|release)_module = " ?QUOTED_MODULE].
 
 main([Project | Ebins]) ->
     ok = file:set_cwd(Project),
     [_ | _] = Sources = filelib:wildcard("{sidecar,erlang_port}/**/*.{cpp,hpp}"),
     [_ | _] = Uses = [{Source, Use} || Source <- Sources, Use <- uses(read(Source))],
-    [_ | _] = Released = [{File, {call, Function}}
-                          || File <- filelib:wildcard("tests/compatibility/calls-*.txt"),
-                             Function <- functions(read(File))],
-    Listed = listed(),
-    Checks = Uses ++ Released ++ [{"protocol.md", {export, Function}} || Function <- Listed],
-    Results = [{Place, check(Use, Listed, Ebins)} || {Place, Use} <- lists:usort(Checks)],
+    Results = [{Place, check(Use, Ebins)} || {Place, Use} <- lists:usort(Uses)],
     case [[Place, ": ", Problem, "\n"] || {Place, {error, Problem}} <- Results] of
         [] ->
-            io:format("checked ~b functions~n", [length(Listed)]);
+            io:format("checked ~b calls~n", [length(Results)]);
         Problems ->
             io:put_chars(Problems),
             halt(1)
     end.
 
-check({call, Function}, Listed, _) ->
-    require(lists:member(Function, Listed), [format(Function), " is not listed in protocol.md"]);
-check({export, {Module, Name, Arity} = Function}, _, Ebins) ->
+check({call, {Module, Name, Arity} = Function}, Ebins) ->
     IsExported = lists:member({list_to_atom(Name), Arity}, exports(Module, Ebins)),
     require(IsExported, [format(Function), " is not exported"]);
-check({module, Module}, _, Ebins) ->
+check({module, Module}, Ebins) ->
     require(exports(Module, Ebins) =/= [], ["there is no module ", Module]);
-check({unknown, Text}, _, _) ->
+check({unknown, Text}, _) ->
     {error, ["unknown form of call; write out the names and arguments, or extend call_forms/0: ",
              Text]}.
 
@@ -130,28 +123,6 @@ commas([$, | Rest], 0) -> 1 + commas(Rest, 0);
 commas([Bracket | Rest], Depth) when Bracket =:= $(; Bracket =:= ${ -> commas(Rest, Depth + 1);
 commas([Bracket | Rest], Depth) when Bracket =:= $); Bracket =:= $} -> commas(Rest, Depth - 1);
 commas([_ | Rest], Depth) -> commas(Rest, Depth).
-
-%% ------------------------------------------------------------------
-%% The lists
-
-listed() ->
-    Protocol = read("docs/internals/protocol.md"),
-    [[Section]] = matches(Protocol, "(?s)\n## Calls outside a session\n.*?\n#", first),
-    lists:usort(functions(Section)).
-
-%% Parses `module:name/1`, `_module:name/1`, and `name/1` of the module before it.
-functions(Text) ->
-    Matches = matches(Text, "(?:(\\w+):)?(\\w+)/(\\d+)", all_but_first),
-    {Functions, _} = lists:mapfoldl(fun function/2, "", Matches),
-    Functions.
-
-function([Written, Name, Arity], Previous) ->
-    Module = case Written of
-                 "" -> Previous;
-                 "_" ++ _ -> ?PREFIX ++ Written;
-                 _ -> Written
-             end,
-    {{Module, Name, list_to_integer(Arity)}, Module}.
 
 %% ------------------------------------------------------------------
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env escript
-%% Checks that only rabbit_hot_backup_guard reaches into RabbitMQ's processes.
+%% Checks that only rabbit_hot_backup_guard reaches into RabbitMQ's processes, and that calls to the
+%% plugin on other nodes pass rabbit_hot_backup_release.
 %% usage: guarded.escript PLUGIN
 -mode(compile).
 
@@ -12,6 +13,8 @@ rules() ->
      {"gen_event:add_", ["parameter_compat"]},
      {"rabbit_registry:register|start_child\\(ra_", ["log_compat"]},
      {"erlang:trace", ["queue_watch"]},
+     {"(\\be?rpc:[a-z_]+|(?<!release:)spawn[a-z_]*)\\([A-Z(a-z][^,]*, "
+      "(\\?MODULE|Module|Schedule|rabbit_hot_backup[a-z_]*), [A-Za-z]|multi_call", ["release"]},
      %% All but the first two call the plugin's own servers. The second asks a supervisor for its
      %% children.
      {"gen_(server|statem):(call|cast)\\((?!\\?MODULE)",
@@ -19,7 +22,7 @@ rules() ->
        "session", "cluster", "log_sink", "log_spool"]}].
 
 main([Plugin]) ->
-    [_ | _] = Files = filelib:wildcard(Plugin ++ "/{src,management}/**/*.erl"),
+    [_ | _] = Files = filelib:wildcard(Plugin ++ "/{src,management,cli}/**/*.erl"),
     case [{File, Line} || File <- Files, Line <- lines(File), bypasses_guard(File, Line)] of
         [] ->
             io:format("checked ~b modules~n", [length(Files)]);

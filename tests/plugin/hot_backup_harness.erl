@@ -138,7 +138,9 @@ discard(<<>>) -> [];
 discard(Bytes) -> ["head -c ", integer_to_list(byte_size(Bytes)), " > /dev/null; "].
 
 hello() ->
-    {hello, [1], #{program => <<"rabbitmq-hot-backup">>, version => <<"0.0.0">>, os_pid => 1}}.
+    ok = set(#{}),
+    {hello, rabbit_hot_backup_release:numbers(),
+     #{program => <<"rabbitmq-hot-backup">>, version => <<"0.0.0">>, os_pid => 1}}.
 
 %% ------------------------------------------------------------------
 %% Waiting
@@ -178,7 +180,7 @@ drained() ->
 attach() ->
     {ok, Holder} = rabbit_hot_backup_session:attach(self()),
     Holder ! hello(),
-    {hello, [1], _} = expect(hello),
+    {hello, _, _} = expect(hello),
     Holder.
 
 %% The session behind a holder.

@@ -100,14 +100,13 @@ sends_garbage(Directory) ->
     end).
 
 other_version(Directory) ->
-    Hello = frame({hello, [99], #{program => <<"rabbitmq-hot-backup">>}}),
+    Hello = frame({hello, [99], #{program => <<"rabbitmq-hot-backup">>, version => <<"99">>}}),
     ok = file:write_file(filename:join(Directory, "other"), Hello),
     with_program(Directory, "cat " ++ filename:join(Directory, "other") ++ "; exec sleep 1000",
                  fun(_) ->
-        ?assertEqual(#{code => mismatch,
-                       message => <<"protocol version mismatch: the backup process supports 99, "
-                                    "the plugin 1">>,
-                       hint => <<"Upgrade the plugin rabbitmq_hot_backup.">>},
+        ?assertMatch(#{code := mismatch,
+                       message := <<"the program has version 99, but the plugin", _/binary>>,
+                       hint := <<"Finish the upgrade", _/binary>>},
                      failure())
     end).
 

@@ -99,15 +99,14 @@ errors_of_an_engine_are_made_whole_test() ->
 %% ------------------------------------------------------------------
 %% Versions
 
-versions_test() ->
-    ?assertEqual({ok, 1}, rabbit_hot_backup_protocol:agree([3, 2, 1])),
-    {error, Newer} = rabbit_hot_backup_protocol:agree([3, 2]),
-    ?assertMatch(#{code := mismatch,
-                   message := <<"protocol version mismatch: the backup process supports 3, 2, "
-                                "the plugin 1">>,
-                   hint := <<"Upgrade the plugin rabbitmq_hot_backup.">>}, Newer),
-    {error, Older} = rabbit_hot_backup_protocol:agree([0]),
-    ?assertMatch(#{hint := <<"Upgrade the program rabbitmq-hot-backup.">>}, Older).
+only_the_own_release_is_accepted_test() ->
+    ok = hot_backup_harness:set(#{}),
+    [Major, Minor, Patch] = Own = rabbit_hot_backup_release:numbers(),
+    ?assertEqual(ok, rabbit_hot_backup_protocol:check_release(Own, #{})),
+    [?assertMatch({error, #{code := mismatch,
+                            message := <<"the program has version X, but the plugin", _/binary>>}},
+                  rabbit_hot_backup_protocol:check_release(Other, #{version => <<"X">>}))
+     || Other <- [[1], [], [Major, Minor], [Major, Minor, Patch + 1], [Major + 1, Minor, Patch]]].
 
 messages_are_cut_test() ->
     #{message := Message} = rabbit_hot_backup_protocol:error(failed, "~p", [lists:seq(1, 100000)]),

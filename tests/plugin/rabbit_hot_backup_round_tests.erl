@@ -83,7 +83,7 @@ the_cause_decides_test() ->
                                                          message => <<"/min_free_space">>})).
 
 full_disk_test_() ->
-    Full = {failed, backup, #{code => failed, message => <<"No space left on device">>}, 7},
+    Full = {failed, backup, #{code => failed, cause => <<"no_space">>, message => <<"full">>}, 7},
     table([{"retried", backup, #{},
             [attempted(Full), {make_room_on_all, true}, tl(created(node)), verified(?LONG),
              pruned(), hook(done)], {[], 2}},

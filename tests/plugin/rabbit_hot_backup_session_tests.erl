@@ -41,7 +41,9 @@ session_test_() ->
 hellos_are_exchanged() ->
     {ok, Session} = rabbit_hot_backup_session:attach(self()),
     Session ! hello(),
-    {hello, [1], Info} = expect(hello),
+    {hello, [Major, Minor, Patch], Info} = expect(hello),
+    ?assertEqual(iolist_to_binary(io_lib:format("~b.~b.~b", [Major, Minor, Patch])),
+                 maps:get(plugin_version, Info)),
     Node = atom_to_binary(node()),
     ?assertMatch(#{plugin_version := <<_, _/binary>>, node := Node, cluster := _,
                    rabbitmq_version := _, erlang_version := _, metadata_store := mnesia}, Info),
@@ -52,8 +54,8 @@ a_version_that_does_not_fit_is_told() ->
     {ok, Session} = rabbit_hot_backup_session:attach(self()),
     Monitor = monitor(process, Session),
     Session ! {hello, [7], #{}},
-    {hello, [1], _} = expect(hello),
-    ?assertMatch(#{code := mismatch, hint := <<"Upgrade the plugin", _/binary>>}, ended(Monitor)).
+    {hello, [_, _, _], _} = expect(hello),
+    ?assertMatch(#{code := mismatch, hint := <<"Finish the upgrade", _/binary>>}, ended(Monitor)).
 
 nothing_comes_before_hello() ->
     {ok, Session} = rabbit_hot_backup_session:attach(self()),

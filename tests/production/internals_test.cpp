@@ -47,8 +47,6 @@ TEST_CASE("queues on a node without the plugin survive restores and their dry ru
         CHECK(process() == before);
     }
     CHECK_THAT(peer.log(), !Contains("hot_backup"));
-    // Plugins up to 1.1.0 have a leader call this, and Ra does not catch its exceptions.
-    CHECK(broker.eval("rabbit_hot_backup_queue_compat:count(old_state).").is_atom("unknown"));
 }
 
 TEST_CASE("an unknown release loses the features whose internals have changed, and says so") {

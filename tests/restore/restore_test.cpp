@@ -398,7 +398,7 @@ TEST_CASE("the message store of an affected version is repaired") {
     }
 }
 
-TEST_CASE("restore: the markers are where the node's plugin keeps its data files") {
+TEST_CASE("restore: the markers are among the data files, and replace those of the backup") {
     const std::string location = GENERATE("", "rabbitmq_metadata/");
     NodeBackup backup;
     backup.summary.identity.id = "restored";
@@ -414,8 +414,9 @@ TEST_CASE("restore: the markers are where the node's plugin keeps its data files
             files.insert(entry.path().lexically_relative(backup.target()));
         }
     }
-    CHECK(files == std::set{location + "hot_backup_identity", location + "hot_backup_settings"});
-    CHECK(read_file(backup.target() / (location + "hot_backup_identity")) == "restored");
+    const std::string marker = "rabbitmq_metadata/hot_backup_identity";
+    CHECK(files == std::set{marker, location + "hot_backup_settings"});
+    CHECK(read_file(backup.target() / marker) == "restored");
 }
 
 }  // namespace restore_cases

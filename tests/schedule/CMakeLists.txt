@@ -30,6 +30,8 @@ add_schedule_test(sabotage sabotage_test.cpp)
 add_schedule_test(full_bucket full_bucket_test.cpp)
 add_schedule_test(assessment assessment_test.cpp)
 add_schedule_test(cluster cluster_test.cpp)
+add_schedule_test(releases releases_test.cpp)
+also_on_debian(schedule.releases)
 add_schedule_test(metrics metrics_test.cpp exposition.cpp)
 add_watched_test(schedule.alerts integration 120 sh ${CMAKE_CURRENT_SOURCE_DIR}/alerts.sh)
 # tests/matrix/upgrade.sh runs it, after it has built a released version.

@@ -34,6 +34,7 @@ void fill_alternately(harness::AmqpClient& client, const std::string& type) {
 // The threads of a `messages` that waits for its reader. The plugin sets the variable.
 int threads_of_export(const harness::Broker& broker, const std::string& port_node) {
     const auto* script = R"(mkfifo "$3" || exit
+        export HOT_BACKUP_PLUGIN_VERSION=$("$0" --version)
         HOT_BACKUP_PORT_NODE=$2 "$0" messages latest --queue quorum1 --repository "$1" > "$3" &
         { read -r line && ls /proc/$!/task | wc -l; cat > /dev/null; } < "$3"; wait)";
     const harness::TempDir directory;

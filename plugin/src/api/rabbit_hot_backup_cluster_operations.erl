@@ -75,7 +75,7 @@ shared({fail, Error}) -> {error, Error}.
 
 -spec ready(rabbit_hot_backup_part:order() | again) -> answer().
 ready(again) -> {ok, #{go => false, lock => false}, #{}};
-ready({prepare, _, Attempt}) -> {ok, (maps:with([lock, share], Attempt))#{go => true}, #{}};
+ready({prepare, _, #{lock := Lock}}) -> {ok, #{go => true, lock => Lock}, #{}};
 ready({fail, Error}) -> {error, Error}.
 
 -spec is_prepared(rabbit_hot_backup_protocol:details()) -> boolean().

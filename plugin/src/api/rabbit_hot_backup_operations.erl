@@ -91,10 +91,8 @@ job_begun({ok, Id}, Repository) ->
                  secrets => rabbit_hot_backup_settings:secrets(),
                  transient => rabbit_hot_backup_settings:transient_messages(),
                  lock_patience => rabbit_hot_backup_contention:lock_patience(),
-                 flow => true,
                  published => rabbit_hot_backup_jobs:published()},
-    {ok, with_schedule(Id, maps:merge(Settings#{job => Id, census => true},
-                                      maps:merge(Log, wishes(Id, Part)))),
+    {ok, with_schedule(Id, maps:merge(Settings#{job => Id}, maps:merge(Log, wishes(Id, Part)))),
      #{job => Id, part => maps:get(cluster_backup, Part, undefined)}};
 job_begun({error, Error}, _) ->
     {error, Error}.
@@ -193,11 +191,9 @@ plan(census_stream, #{stream := Stream, flush := Flush, timeout := Timeout}, _)
 plan(transient_stream, #{stream := Stream, vhost := VHost, queue := Queue}, _)
   when is_integer(Stream), Stream >= 0, is_binary(VHost), is_binary(Queue) ->
     {stream, Stream, fun(HandOver) -> rabbit_hot_backup_transient:run({VHost, Queue}, HandOver) end};
-plan(message_log_seal, #{stream := Stream, inventories := true}, _)
+plan(message_log_seal, #{stream := Stream}, _)
   when is_integer(Stream), Stream >= 0 ->
     {stream, Stream, fun rabbit_hot_backup_message_log:seal/1};
-plan(message_log_seal, #{stream := _} = Arguments, _) when not is_map_key(inventories, Arguments) ->
-    failed("this program is too old for the node's spool. Use the one that comes with the plugin");
 plan(receipts, #{add := Receipt}, _) when is_binary(Receipt) ->
     {later, fun() -> answer_of(rabbit_hot_backup_receipts:exchange(Receipt)) end};
 plan(message_log_release, #{files := Files, deleted_members := Uids, cursor := Cursor}, _)

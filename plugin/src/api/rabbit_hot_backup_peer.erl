@@ -20,7 +20,8 @@ run(Name, #{caller := Caller} = Request) ->
     case [Node || Node <- [node() | nodes()], atom_to_binary(Node) =:= Name] of
         [Node] ->
             Left = monitor(process, Caller),
-            {Worker, Monitor} = spawn_monitor(Node, ?MODULE, run_here, [Request]),
+            {Worker, Monitor} =
+                rabbit_hot_backup_release:spawn_monitor(Node, ?MODULE, run_here, [Request]),
             receive
                 {'DOWN', Monitor, _, _, {shutdown, Answer}} -> Answer;
                 {'DOWN', Monitor, _, _, noconnection} -> down;

@@ -69,7 +69,7 @@ status(Job) ->
 progress(#{state := State, part := #{cluster_backup := Id, coordinator := Coordinator}} = Job)
   when State =:= requested; State =:= running ->
     case lists:member(Coordinator, [node() | nodes()])
-        andalso rpc:call(Coordinator, ?MODULE, nodes_of, [Id], ?GLANCE) of
+        andalso rabbit_hot_backup_release:call(Coordinator, ?MODULE, nodes_of, [Id], ?GLANCE) of
         [_ | _] = Nodes -> Job#{nodes => Nodes};
         _ -> Job
     end;

@@ -228,24 +228,22 @@ names(Nodes) ->
     lists:join(", ", [atom_to_list(Node) || Node <- Nodes]).
 
 -spec join(#cluster{}) -> ok.
-%% All parts get a share of the lock, or none: it would lock out a part without one.
-join(#cluster{id = Id, plan = #{shares_lock := true, nodes := Nodes} = Plan} = Data) ->
+join(#cluster{id = Id, plan = #{nodes := Nodes} = Plan} = Data) ->
     SharesReplicas = maps:get(shares_replicas, Plan) andalso length(Nodes) > 1,
-    Spec = spec(Data),
     Token = integer_to_binary(binary:decode_unsigned(crypto:strong_rand_bytes(16)), 36),
     lists:foreach(fun({Rank, Node}) ->
                           Share = #{token => Token, rank => Rank, parts => length(Nodes),
                                     replicas => SharesReplicas},
-                          rabbit_hot_backup_part:tell(Node, Id, {join, Spec#{lock_share => Share}})
-                  end, lists:zip(lists:seq(0, length(Nodes) - 1), [node() | Nodes -- [node()]]));
-join(Data) ->
-    tell_all({join, spec(Data)}, Data).
+                          rabbit_hot_backup_part:tell(Node, Id, {join, spec(Share, Data)})
+                  end, lists:zip(lists:seq(0, length(Nodes) - 1), [node() | Nodes -- [node()]])).
 
--spec spec(#cluster{}) -> rabbit_hot_backup_part:spec().
-spec(#cluster{id = Id, options = #{actor := Actor} = Options, plan = #{missing := Missing}}) ->
+-spec spec(rabbit_hot_backup_part:lock_share(), #cluster{}) -> rabbit_hot_backup_part:spec().
+spec(Share,
+     #cluster{id = Id, options = #{actor := Actor} = Options, plan = #{missing := Missing}}) ->
     Part = rabbit_hot_backup_jobs:wishes(Options),
     Spec = maps:with([repository, new_repository, full, tags], Options),
     Spec#{conductor => self(),
+          lock_share => Share,
           part => Part#{cluster_backup => Id, coordinator => node()},
           missing => [atom_to_binary(Node) || Node <- Missing],
           lock_patience => maps:get(lock_patience, Options, 0),
@@ -275,7 +273,7 @@ heard({share, Piece}, Node, storing, #cluster{metadata = Node} = Data) ->
     ok = share(Piece, Data),
     {keep_state_and_data, [hibernate]};
 heard({prepared, Prepared}, Node, storing, #cluster{metadata = Node} = Data) ->
-    %% An older program shares nothing, and the others must not wait for it.
+    %% If the metadata was too large to share, the others must not wait for it.
     ok = share(<<>>, Data),
     answered(Node, Prepared, storing, Data);
 heard({published, Manifest}, Node, publishing, Data) when Node =:= node() ->
@@ -375,7 +373,7 @@ number(#cluster{attempts = Attempts}) ->
 -spec prepare(#cluster{}) -> result().
 prepare(#cluster{attempts = Earlier, plan = #{nodes := Nodes, metadata := Metadata}} = Data) ->
     Node = case Metadata of
-               leader -> rabbit_hot_backup_khepri:leader();
+               leader -> store_holder(rabbit_hot_backup_khepri:leader(), Nodes);
                _ -> Metadata
            end,
     Next = Data#cluster{attempts = rabbit_hot_backup_attempts:next(Earlier), metadata = Node},
@@ -391,10 +389,19 @@ prepare(#cluster{attempts = Earlier, plan = #{nodes := Nodes, metadata := Metada
             leaderless(Data)
     end.
 
+-spec store_holder(Leader :: node() | none, Participants :: [node()]) -> node() | none.
+%% The node that locks and exports Khepri's store. A leader that runs without this release of the
+%% plugin is never replaced by an election, so a follower stands in for it.
+store_holder(Leader, Participants) ->
+    IsRunningOutside = lists:member(Leader, nodes() -- Participants),
+    case IsRunningOutside of
+        true -> node();
+        false -> Leader
+    end.
+
 -spec prepare(node(), Lock :: boolean(), #cluster{}) -> ok.
 prepare(Node, Lock, #cluster{id = Id, plan = #{nodes := Nodes}} = Data) ->
-    rabbit_hot_backup_part:tell(Node, Id, {prepare, number(Data),
-                                           #{lock => Lock, nodes => Nodes, share => true}}).
+    rabbit_hot_backup_part:tell(Node, Id, {prepare, number(Data), #{lock => Lock, nodes => Nodes}}).
 
 -spec excluded(#cluster{}) -> result().
 %% Metadata writers wait now, on all nodes. The other nodes count their commits only from here on.

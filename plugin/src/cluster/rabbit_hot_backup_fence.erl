@@ -95,17 +95,7 @@ handle_info(timeout, State) ->
     Polled = rabbit_hot_backup_guard:protect(fun() -> poll(State) end, State),
     {noreply, Polled, next_poll()};
 handle_info(_Changed, State) ->
-    Next = rabbit_hot_backup_guard:protect(fun() -> adopt_old_file(State) end, State),
-    {noreply, Next, next_poll()}.
-
--spec adopt_old_file(#state{}) -> #state{}.
-%% The program of 1.3.0 does not see this node's entries, so it may have applied outdated ones. The
-%% review corrects that, also on the members that run 1.3.0.
-adopt_old_file(State) ->
-    case rabbit_hot_backup_data_files:adopt(fence) of
-        true -> review(observe(State));
-        false -> State
-    end.
+    {noreply, State, next_poll()}.
 
 -spec next_poll() -> timeout().
 next_poll() ->

@@ -11,11 +11,9 @@
 -type allowed() :: [binary()] | any.
 
 -type plan() :: #{members := [node()], nodes := [node(), ...], missing := [node()],
-                  metadata := node() | leader, shares_lock => boolean(),
-                  shares_replicas => boolean()}.
+                  metadata := node() | leader, shares_replicas => boolean()}.
 %% `nodes` take part; the metadata of all is stored with the part of one of them. With Khepri that
-%% is the leader of the store, whichever node that is then. `shares_lock`: all of their plugins and
-%% programs can hold a repository's lock together.
+%% is the leader of the store, whichever node that is then, or a follower in its place.
 
 -type problem() :: {node(), rabbit_hot_backup_protocol:error()}.
 
@@ -58,34 +56,36 @@ is_allowed(Node, Allowed) -> lists:member(atom_to_binary(Node), Allowed).
 -spec problem(node(), Running :: [node()], [rabbit_hot_backup_part:about()]) -> [problem()].
 %% Why a node cannot take part; none if it can.
 problem(Node, Running, About) ->
-    Ours = rabbit_hot_backup_part:protocol_version(),
-    case [Each || #{node := Known} = Each <- About, Known =:= Node] of
-        [#{obstacle := <<Reason/binary>>}] ->
-            [{Node, rabbit_hot_backup_protocol:error(failed, "~ts", [Reason])}];
-        [#{version := Ours}] ->
+    IsRunning = lists:member(Node, Running) andalso lists:member(Node, [node() | nodes()]),
+    case [Obstacle || #{node := Known, obstacle := Obstacle} <- About, Known =:= Node] of
+        [none] ->
             [];
-        [#{version := Theirs}] ->
-            [{Node, rabbit_hot_backup_protocol:error(
-                      mismatch, "the plugin rabbitmq_hot_backup on ~ts uses cluster protocol ~ts, "
-                      "but that on ~ts uses ~ts", [Node, Theirs, node(), Ours],
-                      "Install the same version on all nodes of the cluster.")}];
+        [Reason] ->
+            [{Node, rabbit_hot_backup_protocol:error(failed, "~ts", [Reason])}];
+        [] when IsRunning ->
+            [{Node, unanswered(Node, rabbit_hot_backup_release:other_version(Node))}];
         [] ->
-            case lists:member(Node, Running) andalso lists:member(Node, [node() | nodes()]) of
-                true ->
-                    [{Node, rabbit_hot_backup_protocol:error(
-                              failed, "~ts is not responding, or does not have this version of "
-                                      "the plugin rabbitmq_hot_backup", [Node],
-                              "Check that node's load, or run `rabbitmq-plugins enable "
-                              "rabbitmq_hot_backup` on it.")}];
-                false ->
-                    Error = rabbit_hot_backup_protocol:error(
-                              failed, "~ts is down or unreachable, so the cluster cannot be "
-                                      "backed up completely", [Node],
-                              lists:concat(["Start it, or pass --allow-missing ", Node,
-                                            " to back up without the data that only it holds."])),
-                    [{Node, Error#{cause => <<"node_missing">>, node => atom_to_binary(Node)}}]
-            end
+            [{Node, absent(Node, "is down or unreachable", "Start it")}]
     end.
+
+-spec unanswered(node(), OtherVersion :: binary() | none) -> rabbit_hot_backup_protocol:error().
+unanswered(Node, none) ->
+    rabbit_hot_backup_protocol:error(
+      failed, "~ts is not responding, or does not run the plugin rabbitmq_hot_backup", [Node],
+      "Check that node's load, or run `rabbitmq-plugins enable rabbitmq_hot_backup` on it.");
+unanswered(Node, Version) ->
+    Why = io_lib:format("runs version ~ts of the plugin, and ~ts version ~ts",
+                        [Version, node(), rabbit_hot_backup_release:version()]),
+    absent(Node, Why, "Finish the upgrade on all nodes").
+
+-spec absent(node(), Why :: io_lib:chars(), Remedy :: string()) ->
+          rabbit_hot_backup_protocol:error().
+absent(Node, Why, Remedy) ->
+    Error = rabbit_hot_backup_protocol:error(
+              failed, "~ts ~ts, so the cluster cannot be backed up completely", [Node, Why],
+              lists:concat([Remedy, ", or pass --allow-missing ", Node,
+                            " to back up without the data that only it holds."])),
+    Error#{cause => <<"node_missing">>, node => atom_to_binary(Node)}.
 
 -spec needless(allowed(), Missing :: [node()]) -> ok.
 needless(any, _) ->
@@ -116,16 +116,15 @@ agreed(Members, Missing, About) ->
                 {ok, Metadata} ->
                     {ok, #{members => Members, nodes => Nodes, missing => Missing,
                            metadata => Metadata,
-                           shares_lock => all_have(shares_lock, About),
-                           shares_replicas => all_have(shares_replicas, About)}};
+                           shares_replicas => lists:all(fun shares_replicas/1, About)}};
                 {error, Error} ->
                     {error, Error}
             end
     end.
 
--spec all_have(shares_lock | shares_replicas, [rabbit_hot_backup_part:about()]) -> boolean().
-all_have(Feature, About) ->
-    lists:all(fun(Each) -> maps:get(Feature, Each, false) end, About).
+-spec shares_replicas(rabbit_hot_backup_part:about()) -> boolean().
+shares_replicas(#{shares_replicas := Shares}) ->
+    Shares.
 
 -spec metadata(mnesia | khepri, [node()], [rabbit_hot_backup_part:about()]) ->
           {ok, node() | leader} | {error, rabbit_hot_backup_protocol:error()}.
@@ -146,7 +145,7 @@ metadata(khepri, Members, About) ->
             {error, rabbit_hot_backup_protocol:error(
                       failed, "only ~b of the cluster's ~b members can participate, and the "
                               "metadata store needs a majority", [length(About), length(Members)],
-                      "Start more nodes.")}
+                      "Start more nodes with this version of the plugin.")}
     end.
 
 -spec differ([node()], [node()]) -> rabbit_hot_backup_protocol:error().

@@ -14,7 +14,10 @@
 -behaviour(gen_server).
 
 %% For the conductor.
--export([start_link/0, about/1, protocol_version/0, tell/3]).
+-export([start_link/0, about/1, tell/3]).
+
+%% For the other members.
+-export([about/0]).
 
 %% For the session.
 -export([of_job/1, at/2, progressed/2]).
@@ -24,30 +27,29 @@
 
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
--export_type([id/0, spec/0, about/0, order/0, step/0, news/0, joined/0]).
+-export_type([id/0, spec/0, lock_share/0, about/0, order/0, step/0, news/0, joined/0]).
 
 -type id() :: binary().
 %% Names the cluster backup.
 
 -type spec() :: #{conductor := pid(), part := rabbit_hot_backup_jobs:part(), missing := [binary()],
                   repository => binary(), new_repository => boolean(), full => boolean(),
-                  tags => [binary()], lock_share => lock_share(),
+                  tags => [binary()], lock_share := lock_share(),
                   lock_patience := non_neg_integer(), actor := rabbit_hot_backup_jobs:actor()}.
 
 -type lock_share() :: #{token := binary(), rank := non_neg_integer(), parts := pos_integer(),
-                        replicas => boolean()}.
+                        replicas := boolean()}.
 %% Lets the parts hold a repository's lock together: docs/internals/format.md, "The shared lock".
 
--type about() :: #{node := node(), version := binary(), members := [node()], sees := [node()],
-                   is_disc := boolean(), schedules_cluster => boolean(), makes_copies => boolean(),
-                   shares_lock => boolean(), shares_replicas => boolean(),
-                   obstacle => binary() | none}.
+-type about() :: #{node := node(), members := [node()], sees := [node()], is_disc := boolean(),
+                   schedules_cluster := boolean(), makes_copies := boolean(),
+                   shares_replicas := boolean(), obstacle := binary() | none}.
 %% `obstacle`: why the node cannot write a backup.
 
 -type attempt() :: rabbit_hot_backup_instant:attempt().
 
 -type order() :: {join, spec()}
-               | {prepare, attempt(), #{lock := boolean(), nodes := [node()], share => true}}
+               | {prepare, attempt(), #{lock := boolean(), nodes := [node()]}}
                | {share, Piece :: binary()} | {pieces, [binary()]} | {board, map()}
                | rabbit_hot_backup_instant:order()
                | {publish, map()}
@@ -121,16 +123,9 @@ start_link() ->
     gen_server:start_link({local, ?MODULE}, ?MODULE, [], [{spawn_opt, [{priority, high}]}]).
 
 -spec about([node()]) -> [about()].
-%% What the nodes say of themselves that answer within ten seconds.
+%% What the nodes of this release say of themselves, if they answer within ten seconds.
 about(Nodes) ->
-    {Answers, _} = gen_server:multi_call(Nodes, ?MODULE, about, 10000),
-    [About || {_, About} <- Answers].
-
--spec protocol_version() -> binary().
-%% The release that last changed orders and news incompatibly. A conductor accepts only nodes with
-%% its own, so a change interrupts the backups of a rolling upgrade: add a key to about() instead.
-protocol_version() ->
-    <<"1.0.0">>.
+    rabbit_hot_backup_release:answers(Nodes, ?MODULE, about, [], 10000).
 
 -spec tell(node(), id(), order()) -> ok.
 %% An order of the conductor's. It is lost when the node is not there; the conductor watches it.
@@ -181,10 +176,6 @@ init([]) ->
 
 -spec handle_call(term(), gen_server:from(), state()) ->
           {reply, term(), state()} | {noreply, state()}.
-handle_call(about, From, State) ->
-    %% The metadata store is asked, which may be busy.
-    _ = spawn(fun() -> gen_server:reply(From, about()) end),
-    {noreply, State};
 handle_call({at, Id, Step}, From, #part{id = Id, failed = undefined} = Part) ->
     {noreply, arrived(Step, From, waited_no_more(Part))};
 handle_call({at, Id, _}, _, #part{id = Id, failed = Error} = Part) ->
@@ -222,23 +213,17 @@ handle_info(_, State) ->
     {noreply, State}.
 
 -spec about() -> about().
+%% Raises an exception if the plugin's processes are not running.
 about() ->
-    Status = rabbit_hot_backup_port:status(),
+    true = is_pid(whereis(?MODULE)),
     #{node => node(),
-      version => protocol_version(),
       members => rabbit_hot_backup_compat:members(),
       sees => [node() | nodes()],
       is_disc => rabbit_hot_backup_compat:is_disc_node(),
       schedules_cluster => rabbit_hot_backup_settings:schedules_cluster(),
       obstacle => rabbit_hot_backup_settings:backup_obstacle(),
       makes_copies => rabbit_hot_backup_settings:copy_to() =/= none,
-      shares_lock => program_has(shares_lock, Status),
-      shares_replicas => program_has(shares_replicas, Status)
-          andalso rabbit_hot_backup_settings:share_replicas()}.
-
--spec program_has(shares_lock | shares_replicas, rabbit_hot_backup_port:status()) -> boolean().
-program_has(Feature, #{program := #{} = Program}) -> maps:get(Feature, Program, false);
-program_has(_, _) -> false.
+      shares_replicas => rabbit_hot_backup_settings:share_replicas()}.
 
 %% ------------------------------------------------------------------
 %% Beginning and end
@@ -266,7 +251,7 @@ order(#{actor := Actor} = Spec) ->
 -spec request(spec()) -> {ok, pid(), rabbit_hot_backup_jobs:id()}
                        | {error, rabbit_hot_backup_protocol:error()}.
 request(#{part := #{cluster_backup := Id, coordinator := Coordinator} = Part, actor := Actor,
-        lock_patience := LockPatience, missing := Missing} = Spec) ->
+        lock_patience := LockPatience, missing := Missing, lock_share := Share} = Spec) ->
     Repository = case Spec of
                      #{repository := Named} -> Named;
                      #{} -> rabbit_hot_backup_settings:repository()
@@ -277,9 +262,8 @@ request(#{part := #{cluster_backup := Id, coordinator := Coordinator} = Part, ac
         repository => Repository, lock_patience => LockPatience,
         new_repository => maps:get(new_repository, Spec, false),
         full => maps:get(full, Spec, false),
-        part => (maps:with([lock_share], Spec))#{
-                  cluster_backup => Id, coordinator => atom_to_binary(Coordinator),
-                  missing => Missing}}).
+        part => #{cluster_backup => Id, coordinator => atom_to_binary(Coordinator),
+                  missing => Missing, lock_share => Share}}).
 
 -spec began(term(), #part{}) -> state().
 began({ordered, {ok, Session, Job}}, #part{failed = Failed} = Part) ->

@@ -19,7 +19,7 @@ name(message_log) -> <<"the message log">>;
 name(undo_log) -> <<"the undo log">>.
 
 -spec unsupported() -> Reason :: binary() | none.
-%% Both logs have the same requirements. `setup` asks this of every member, also of version 1.2.0.
+%% Both logs have the same requirements. `setup` asks this of every member.
 unsupported() ->
     unsupported(message_log).
 

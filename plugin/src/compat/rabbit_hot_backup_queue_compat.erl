@@ -6,8 +6,6 @@
          member_uid/3, depth/2, stored/0, local/0, is_local/1, server/1, leader_count/2, capacity/1,
          has_local_classic/0, non_durable/0, is_stored/1, local_classic/1, ready/3,
          retry_delayed/2]).
-%% Plugins up to 1.1.0 on other nodes have this node's quorum queues call it.
--export([count/1]).
 
 -export_type([numbers/0, occupancy/0, files/0, local/0]).
 
@@ -397,14 +395,6 @@ retry_delayed({VHost, Name}, Timeout) ->
         _ ->
             ok
     end.
-
--spec count(term()) -> {Ready :: non_neg_integer(), Unacknowledged :: non_neg_integer()} | unknown.
-count(Machine) ->
-    Count = fun() ->
-                    {rabbit_fifo:query_messages_ready(Machine),
-                     rabbit_fifo:query_messages_checked_out(Machine)}
-            end,
-    rabbit_hot_backup_guard:protect(Count, unknown).
 
 -spec stream(term(), timeout()) -> numbers().
 stream(Queue, Timeout) ->

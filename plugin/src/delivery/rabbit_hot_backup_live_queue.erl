@@ -35,7 +35,9 @@ relay({Worker, Monitor} = Step, HandOver) ->
     receive
         {Worker, {read, Node, Description}} ->
             erlang:demonitor(Monitor, [flush]),
-            relay(spawn_monitor(Node, ?MODULE, read, [self(), Description]), HandOver);
+            relay(rabbit_hot_backup_release:spawn_monitor(
+                    Node, ?MODULE, read, [self(), Description]),
+                  HandOver);
         {Worker, {item, Item}} ->
             hand_over(Item, HandOver, fun() -> relay(Step, HandOver) end);
         {Worker, done} ->
@@ -98,7 +100,8 @@ find(#{vhost := VHost, queue := Name} = Request) ->
 -spec describe(node(), rabbit_hot_backup_queue_compat:files(), request()) ->
           {read, node(), map()} | {error, rabbit_hot_backup_protocol:error()}.
 describe(Node, Files, Request) ->
-    case is_pid(rpc:call(Node, erlang, whereis, [rabbit_hot_backup_programs], ?ANSWER)) of
+    case is_pid(rabbit_hot_backup_release:call(Node, erlang, whereis,
+                                               [rabbit_hot_backup_programs], ?ANSWER)) of
         true ->
             Names = maps:map(fun(_, Name) -> base64:encode(Name) end,
                              maps:with([vhost, queue, source_queue], Request)),

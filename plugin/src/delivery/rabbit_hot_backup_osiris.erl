@@ -52,10 +52,11 @@ info(VHost, Name, FromEnd) ->
                             rabbit_hot_backup_guard:call(streams, Pid, get_reader_context,
                                                          ?TIMEOUT),
                         Notes = maps:to_list(map_get(note, tracked(Writer))),
+                        Request = rabbit_hot_backup_release:send_request(
+                                    node(Pid), rabbit_hot_backup_stream_index, offsets_from_end,
+                                    [Directory, End, FromEnd]),
                         Range#{notes => [{note, Id, Value} || {Id, Value} <- Notes],
-                               offsets => erpc:call(node(Pid), rabbit_hot_backup_stream_index,
-                                                    offsets_from_end, [Directory, End, FromEnd],
-                                                    ?TIMEOUT)}
+                               offsets => erpc:receive_response(Request, ?TIMEOUT)}
                 end).
 
 -spec range(writer()) -> map().

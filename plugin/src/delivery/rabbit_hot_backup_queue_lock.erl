@@ -53,6 +53,6 @@ hold_first(Queue, Session, Caller) ->
 -spec is_settled(rabbit_hot_backup_compat:queue()) -> boolean().
 %% A node without the plugin raises an exception, and has no deliveries.
 is_settled(Queue) ->
-    Answers = erpc:multicall([node() | nodes()], rabbit_hot_backup_delivery, settle, [Queue],
-                             ?SETTLE),
+    Answers = rabbit_hot_backup_release:multicall([node() | nodes()], rabbit_hot_backup_delivery,
+                                                  settle, [Queue], ?SETTLE),
     not (lists:member({ok, busy}, Answers) orelse lists:member({error, {erpc, timeout}}, Answers)).

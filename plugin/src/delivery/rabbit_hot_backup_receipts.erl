@@ -19,8 +19,8 @@
 %% Appends the lines on all connected nodes. Without lines, reads the files of those nodes instead.
 %% Only this node must succeed.
 exchange(Lines) ->
-    Answers = erpc:multicall(nodes(), ?MODULE, exchange_here, [Lines], ?TIMEOUT),
-    Others = lists:append([Contents || {ok, {ok, Contents}} <- Answers]),
+    Answers = rabbit_hot_backup_release:answers(nodes(), ?MODULE, exchange_here, [Lines], ?TIMEOUT),
+    Others = lists:append([Contents || {ok, Contents} <- Answers]),
     case exchange_here(Lines) of
         {ok, Own} ->
             {ok, #{files => lists:usort(Own ++ Others)}};

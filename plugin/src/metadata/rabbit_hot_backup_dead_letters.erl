@@ -87,8 +87,7 @@ is_leaderless({Server, Applied}) ->
     Applied =:= -1 andalso rabbit_hot_backup_dead_letter_compat:log_position(Server) =:= unknown.
 
 -spec agree([Armed :: map()]) -> #{validation => [offer()]}.
-%% The fields to add to every node's appointment. A node with an older plugin or program makes no
-%% offer.
+%% The fields to add to every node's appointment. A node that cannot validate makes no offer.
 agree(Armed) ->
     Offers = [Offer || #{dead_letters := #{} = Offer} <- Armed],
     case length(Offers) =:= length(Armed) of

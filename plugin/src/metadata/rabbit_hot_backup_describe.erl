@@ -20,11 +20,8 @@
 %% What the plugin says in its hello.
 info() ->
     Data = case rabbit_hot_backup_identity:current() of
-               #{id := Id, supersedes := Others} = Identity ->
-                   #{data_identity => Id, supersedes => Others,
-                     state => rabbit_hot_backup_identity:to_json(Identity)};
-               none ->
-                   #{}
+               none -> #{};
+               Identity -> #{state => rabbit_hot_backup_identity:to_json(Identity)}
            end,
     Data#{
       plugin_version => rabbit_hot_backup_compat:plugin_version(),

@@ -229,7 +229,7 @@ observed(Identity) ->
 -spec with_peers(identity()) -> identity().
 with_peers(Own) ->
     Members = rabbit_hot_backup_compat:members(),
-    {Answers, _} = rpc:multicall(peers(Members), ?MODULE, current, [], ?ANSWER),
+    Answers = rabbit_hot_backup_release:answers(peers(Members), ?MODULE, current, [], ?ANSWER),
     All = [Own | [Answer || #{id := _} = Answer <- Answers]],
     {Since, Id} = lists:min([{Time, Of} || #{since := Time, id := Of} <- All]),
     Timeline = case Own of
@@ -250,7 +250,8 @@ peers(Members) ->
           ok | {error, rabbit_hot_backup_protocol:error()}.
 update_on_all(Change) ->
     Result = update(Change),
-    _ = rpc:multicall(peers(rabbit_hot_backup_compat:members()), ?MODULE, refresh, [], 2 * ?ANSWER),
+    Peers = peers(rabbit_hot_backup_compat:members()),
+    _ = rabbit_hot_backup_release:multicall(Peers, ?MODULE, refresh, [], 2 * ?ANSWER),
     Result.
 
 -spec update(fun((identity()) -> identity())) -> ok | {error, rabbit_hot_backup_protocol:error()}.

@@ -10,6 +10,10 @@
 %%   Another leader would have begun another one.
 %% - The leader exports the store as it is at that position.
 %%
+%% If the leader's node does not participate, a follower takes its steps. The same checks apply, and
+%% each committed change is on a participant, because those are a majority. But the lock holds up
+%% only that follower, so a change during the attempt repeats it.
+%%
 %% A node alone takes the steps of the leader, and has no others to wait for.
 -module(rabbit_hot_backup_khepri_instant).
 
@@ -104,7 +108,8 @@ is_followed(Position, Followers, Members) ->
 -spec is_followed(rabbit_hot_backup_khepri:position(), [node()], pos_integer(), integer()) ->
           boolean().
 is_followed(#{last := Last, term := Term} = Position, Followers, Members, Deadline) ->
-    {Positions, _} = rpc:multicall(Followers, rabbit_hot_backup_khepri, position, [], ?FOLLOWING),
+    Positions = rabbit_hot_backup_release:answers(Followers, rabbit_hot_backup_khepri, position, [],
+                                                  ?FOLLOWING),
     There = [There || {ok, #{last := L, written := W, term := T} = There} <- Positions,
                       L =:= Last, W =:= Last, T =:= Term],
     %% All if they can, and at the least a majority together with the leader.

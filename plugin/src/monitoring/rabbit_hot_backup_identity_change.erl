@@ -90,7 +90,7 @@ describe(timeline, Others) ->
 %% Acknowledges the changes cluster-wide. Deletes nothing, and brings no backup under retention.
 acknowledge(Actor) ->
     Peers = rabbit_hot_backup_compat:running() -- [node()],
-    OfPeers = [Changes || {ok, Changes} <- erpc:multicall(Peers, ?MODULE, pending, [], ?TIMEOUT)],
+    OfPeers = rabbit_hot_backup_release:answers(Peers, ?MODULE, pending, [], ?TIMEOUT),
     All = [pending() | OfPeers],
     Results = [rabbit_hot_backup_audit:record(
                  acknowledge, Actor, #{Kind => iolist_to_binary(lists:join(" ", Names))},

@@ -7,6 +7,9 @@
 %% Called by the program.
 -export([check/1, due_after/1, facts_of_peers/0, member_reports/0]).
 
+-type peer_report() :: map() | down | timeout | binary().
+%% A binary is the version of a member of another release.
+
 %% In milliseconds: for the program on any node, and for what other nodes have cached.
 -define(TIMEOUT, 20000).
 -define(PEER_TIMEOUT, 2000).
@@ -20,7 +23,7 @@ report() ->
         Own -> Own
     end.
 
--spec member_reports() -> #{node() => map() | down | timeout}.
+-spec member_reports() -> #{node() => peer_report()}.
 member_reports() ->
     with_peers(member_report()).
 
@@ -35,26 +38,26 @@ member_report() ->
     Cache = maps:merge(Space#{node => node(), repository => rabbit_hot_backup_settings:repository(),
                               error => Error, copy => copy(rabbit_hot_backup_last_copy:evidence())},
                        maps:with([<<"facts">>], rabbit_hot_backup_catalogue:assessment())),
-    judge(Cache#{as_member => true}).
+    judge(Cache).
 
--spec with_peers(Own :: map()) -> #{node() => map() | down | timeout}.
-%% Up to 1.2.0, a member has only report/0, which is about itself.
+-spec with_peers(Own :: map()) -> #{node() => peer_report()}.
 with_peers(Own) ->
-    Peers = rabbit_hot_backup_compat:members() -- [node()],
-    Answers = ask([Peer || Peer <- Peers, lists:member(Peer, nodes())], member_report),
-    Older = [Peer || {Peer, {error, {exception, undef, [{?MODULE, _, _, _} | _]}}} <- Answers],
-    Known = maps:from_list(Answers ++ ask(Older, report)),
-    Reports = [{Peer, peer_report(maps:get(Peer, Known, down))} || Peer <- Peers],
-    maps:from_list([{node(), Own} | Reports]).
+    {Peers, Down} = lists:partition(fun(Peer) -> lists:member(Peer, nodes()) end,
+                                    rabbit_hot_backup_compat:members() -- [node()]),
+    Answers = rabbit_hot_backup_release:multicall(Peers, ?MODULE, member_report, [], ?TIMEOUT),
+    Reports = [{Peer, peer_report(Peer, Answer)} || {Peer, Answer} <- lists:zip(Peers, Answers)],
+    maps:from_list([{node(), Own} | Reports] ++ [{Peer, down} || Peer <- Down]).
 
--spec ask([node()], Function :: atom()) -> [{node(), Answer :: term()}].
-ask(Nodes, Function) ->
-    lists:zip(Nodes, erpc:multicall(Nodes, ?MODULE, Function, [], ?TIMEOUT)).
-
--spec peer_report(Answer :: term()) -> map() | down | timeout.
-peer_report({ok, Report}) -> Report;
-peer_report({error, {erpc, timeout}}) -> timeout;
-peer_report(_) -> down.
+-spec peer_report(node(), Answer :: term()) -> peer_report().
+peer_report(_, {ok, Report}) ->
+    Report;
+peer_report(_, {error, {erpc, timeout}}) ->
+    timeout;
+peer_report(Peer, _) ->
+    case rabbit_hot_backup_release:other_version(Peer) of
+        none -> down;
+        Version -> Version
+    end.
 
 -spec judge(Request :: map()) -> map().
 judge(Request) ->
@@ -67,7 +70,9 @@ judge(Request) ->
             without_program(<<"the check timed out">>, <<"Run `rabbitmq-hot-backup check`.">>)
     end.
 
--spec check(MaxAge :: pos_integer() | null) -> Report :: binary() | timeout | unavailable.
+-spec check(MaxAge :: pos_integer() | null) ->
+          {ok, Report :: binary()} | {error, rabbit_hot_backup_protocol:error()} | timeout
+        | left_to_caller.
 %% Tests the storage for `check`. The page, the health route and the metrics learn the result.
 check(MaxAge) ->
     _ = rabbit_hot_backup_recovery:review(),
@@ -81,11 +86,12 @@ check(MaxAge) ->
             %% A copy that has ended meanwhile has the newer facts.
             _ = [learn_of_copy(Found) || rabbit_hot_backup_last_copy:read() =:= Copy],
             ok = learn_of_repository(Found),
-            Report;
-        timeout ->
-            timeout;
-        _ ->
-            unavailable
+            {ok, Report};
+        {ok, #{}} ->
+            %% The copies were made with a user's credentials.
+            left_to_caller;
+        Failure ->
+            Failure
     end.
 
 -spec learn_of_copy(Found :: rabbit_hot_backup_program:object()) -> ok.
@@ -119,13 +125,14 @@ due_after(Time) ->
 
 -spec facts_of_peers() -> [binary()].
 facts_of_peers() ->
-    {Answers, _} = rpc:multicall(nodes(), rabbit_hot_backup_catalogue, assessment, [],
-                                 ?PEER_TIMEOUT),
+    Answers = rabbit_hot_backup_release:answers(nodes(), rabbit_hot_backup_catalogue, assessment,
+                                                [], ?PEER_TIMEOUT),
     [Facts || #{<<"facts">> := Facts} <- Answers].
 
 -spec copy(map() | rabbit_hot_backup_last_copy:state()) -> map() | off | none | unknown.
 copy({left_to, Node}) ->
-    case rpc:call(Node, rabbit_hot_backup_last_copy, evidence, [], ?PEER_TIMEOUT) of
+    case rabbit_hot_backup_release:call(Node, rabbit_hot_backup_last_copy, evidence, [],
+                                        ?PEER_TIMEOUT) of
         Evidence when is_map(Evidence); Evidence =:= none -> Evidence;
         _ -> unknown
     end;
@@ -135,5 +142,6 @@ copy(Evidence) ->
 -spec without_program(Message :: binary(), Hint :: binary()) -> map().
 without_program(Message, Hint) ->
     #{verdict => unprotected, standby => rabbit_hot_backup_standby_state:is_standby(),
-      problems => [#{code => plugin_problem, severity => failed, message => Message, hint => Hint}],
+      problems => [#{code => plugin_problem, severity => failed, message => Message, hint => Hint,
+                     acceptance => never}],
       accepted => [], outcome => null, last_backup => null, last_drill => null, last_copy => null}.

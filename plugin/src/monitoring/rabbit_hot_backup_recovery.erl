@@ -34,25 +34,34 @@ warnings_after(Names) ->
         true ->
             %% Otherwise another member would go on with its warning for minutes.
             Peers = rabbit_hot_backup_compat:running() -- [node()],
-            _ = erpc:multicall(Peers, ?MODULE, review, [], ?TIMEOUT),
+            _ = rabbit_hot_backup_release:multicall(Peers, ?MODULE, review, [], ?TIMEOUT),
             [Warning || Warning <- [review()], Warning =/= <<>>];
         false ->
             []
     end.
 
--spec renew() -> ok.
+-spec renew() -> ok | {error, rabbit_hot_backup_protocol:error()}.
 %% `setup` prints the current command.
 renew() ->
-    _ = prim_file:delete(file()),
-    ok = application:unset_env(rabbitmq_hot_backup, recovery_warning),
-    _ = review(),
-    ok.
+    case prim_file:delete(file()) of
+        {error, Reason} when Reason =/= enoent ->
+            {error, rabbit_hot_backup_protocol:error(failed, "cannot delete ~ts: ~ts",
+                                                     [file(), file:format_error(Reason)])};
+        _ ->
+            ok = application:unset_env(rabbitmq_hot_backup, recovery_warning),
+            failure_in(request("review-recovery", #{record => file()}))
+    end.
 
--spec leave_note(Location :: binary(), Destination :: binary()) -> ok.
+-spec leave_note(Location :: binary(), Destination :: binary()) ->
+          ok | {error, rabbit_hot_backup_protocol:error()}.
 %% For `setup`, while the node still has the credentials of the location.
 leave_note(Location, Destination) ->
-    _ = request("move-note", #{location => Location, destination => Destination}),
-    ok.
+    failure_in(request("move-note", #{location => Location, destination => Destination})).
+
+-spec failure_in(Result :: term()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
+%% A timeout is none: the old location may be gone, and the periodic review repeats this one.
+failure_in({error, Error}) -> {error, Error};
+failure_in(_) -> ok.
 
 -spec request(Command :: string(), map()) -> Result :: term().
 request(Command, Fields) ->

@@ -122,7 +122,7 @@ token(Others, Survey) ->
 -spec on_members(Function :: atom(), [term()]) -> {ok, list()} | error().
 %% A member without the plugin applies no retention.
 on_members(Function, Arguments) ->
-    collect([case rpc:call(Node, ?MODULE, Function, Arguments, ?ANSWER) of
+    collect([case rabbit_hot_backup_release:call(Node, ?MODULE, Function, Arguments, ?ANSWER) of
                  {badrpc, {'EXIT', {undef, _}}} -> {ok, []};
                  {badrpc, _} -> {error, not_responding(atom_to_binary(Node))};
                  Result -> Result

@@ -220,7 +220,9 @@ open(Arguments, How, Variables) ->
     Settings = [{args, [unicode:characters_to_binary(Argument) || Argument <- Arguments]},
                 use_stdio, hide, {cd, "/"},
                 {env, [{"RABBITMQ_ERLANG_COOKIE", atom_to_list(erlang:get_cookie())},
-                       {"HOT_BACKUP_PORT_NODE", atom_to_list(node())}
+                       {"HOT_BACKUP_PORT_NODE", atom_to_list(node())},
+                       {"HOT_BACKUP_PLUGIN_VERSION",
+                        binary_to_list(rabbit_hot_backup_release:version())}
                        | Variables ++ rabbit_hot_backup_compat:variables()]}],
     case rabbit_hot_backup_shared_port:open(Executable, Settings, How) of
         {ok, Relay, Port, Process} -> watched(Relay, Port, Process);

@@ -11,7 +11,7 @@
 -export([frame/1, unframe/1]).
 
 %% Versions.
--export([versions/0, agree/1]).
+-export([check_release/2]).
 
 %% Errors.
 -export([error/2, error/3, error/4, known_error/1, format_error/1]).
@@ -21,7 +21,7 @@
 -export_type([version/0, id/0, stream_id/0, sequence/0, message/0, incoming/0, details/0,
               error_code/0, error/0]).
 
--type version() :: non_neg_integer().
+-type version() :: [non_neg_integer()].
 -type id() :: non_neg_integer().
 -type stream_id() :: non_neg_integer().
 -type sequence() :: non_neg_integer().
@@ -31,7 +31,7 @@
 %% is read: the receiver ignores what it does not know.
 
 -type message() ::
-        {hello, [version()], details()}
+        {hello, version(), details()}
       | {request, id(), Milliseconds :: non_neg_integer(), Operation :: atom(), details()}
       | {reply, id(), ok, details()}
       | {reply, id(), error, error()}
@@ -42,7 +42,7 @@
 %% What the plugin sends.
 
 -type incoming() ::
-        {hello, [version()], details()}
+        {hello, version(), details()}
       | {request, id(), Milliseconds :: non_neg_integer(),
          Operation :: atom() | {unknown, binary()}, details()}
       | {reply, id(), ok, details()}
@@ -175,30 +175,21 @@ unframe(Rest, Messages) ->
 %% ------------------------------------------------------------------
 %% Versions
 
--spec versions() -> [version()].
-%% Every version that this plugin knows, highest first.
-versions() ->
-    [1].
-
--spec agree([version()]) -> {ok, version()} | {error, error()}.
-%% The highest version that both sides know.
-agree(Theirs) ->
-    Ours = versions(),
-    case [Version || Version <- Ours, lists:member(Version, Theirs)] of
-        [Highest | _] -> {ok, Highest};
-        [] ->
-            Older = case Theirs =:= [] orelse lists:max(Theirs) < hd(Ours) of
-                        true -> "Upgrade the program rabbitmq-hot-backup.";
-                        false -> "Upgrade the plugin rabbitmq_hot_backup."
-                    end,
-            {error, error(mismatch, "protocol version mismatch: the backup process supports ~ts, "
-                                    "the plugin ~ts",
-                          [versions_text(Theirs), versions_text(Ours)], Older)}
+-spec check_release(version(), ProgramInfo :: details()) -> ok | {error, error()}.
+%% The plugin speaks only to the program of its own release.
+check_release(Version, Info) ->
+    case rabbit_hot_backup_release:numbers() of
+        Version ->
+            ok;
+        _ ->
+            {error, error(mismatch, "the program has version ~ts, but the plugin version ~ts",
+                          [program_version(Info), rabbit_hot_backup_release:version()],
+                          "Finish the upgrade: see \"Upgrade the plugin\" in the manual.")}
     end.
 
--spec versions_text([version()]) -> iodata().
-versions_text([]) -> "none";
-versions_text(Versions) -> lists:join(", ", [integer_to_list(Version) || Version <- Versions]).
+-spec program_version(ProgramInfo :: details()) -> binary().
+program_version(#{version := <<Version/binary>>}) -> Version;
+program_version(_) -> <<"unknown">>.
 
 %% ------------------------------------------------------------------
 %% Errors

@@ -68,7 +68,7 @@ unverified(Backup) ->
 verdict_of(Name, Backup) ->
     case connected(Name) of
         [Node] ->
-            case rpc:call(Node, ?MODULE, verdict, [Backup], ?PATIENCE) of
+            case rabbit_hot_backup_release:call(Node, ?MODULE, verdict, [Backup], ?PATIENCE) of
                 Verdict when is_atom(Verdict) -> Verdict;
                 {badrpc, _} -> later
             end;
@@ -95,7 +95,8 @@ of_part(Backup, Whose, Function, Arguments) ->
 -spec ask(node(), Function :: atom(), [term()]) ->
           term() | {error, rabbit_hot_backup_protocol:error()}.
 ask(Node, Function, Arguments) ->
-    case rpc:call(Node, rabbit_hot_backup_catalogue, Function, Arguments, ?PATIENCE) of
+    case rabbit_hot_backup_release:call(Node, rabbit_hot_backup_catalogue, Function, Arguments,
+                                        ?PATIENCE) of
         {badrpc, _} ->
             {error, rabbit_hot_backup_protocol:error(
                       failed, "~ts, which stores that part of the backup, is not responding", [Node],

@@ -61,14 +61,15 @@ member(Name, {error, Error}) -> #{node => Name, error => Error}.
 ask(Names, Function, Arguments, Timeout) ->
     Nodes = [Node || Node <- [node() | nodes()], lists:member(atom_to_binary(Node), Names)],
     Outcomes = lists:zip([atom_to_binary(Node) || Node <- Nodes],
-                         erpc:multicall(Nodes, ?MODULE, Function, Arguments, Timeout)),
+                         rabbit_hot_backup_release:multicall(Nodes, ?MODULE, Function, Arguments,
+                                                             Timeout)),
     [result(proplists:get_value(Name, Outcomes, {error, {erpc, noconnection}})) || Name <- Names].
 
 -spec result(term()) -> result().
 result({ok, Result}) -> Result;
 result({error, {erpc, noconnection}}) -> failed("the node is down or unreachable");
 result({error, {erpc, timeout}}) -> failed("the node does not answer");
-result({error, {exception, undef, _}}) -> failed("its plugin is disabled, or too old to serve it");
+result({error, {exception, undef, _}}) -> failed("its plugin is disabled, or has another version");
 result({exit, {exception, {noproc, _}}}) -> failed("its plugin is not running");
 result({_, Reason}) -> failed(rabbit_hot_backup_reason:describe(Reason)).
 

@@ -44,7 +44,7 @@ remember_copies(Path, Id) ->
     write(First ++ [{Path, Id, none} | Rest]).
 
 -spec write([{binary(), id(), master_key()}]) -> ok | {error, rabbit_hot_backup_protocol:error()}.
-%% The master key is a term of its own, which earlier versions skip.
+%% The master key is a term of its own.
 write(Entries) ->
     Known = lists:sublist(Entries, ?KEPT),
     Terms = [{Place, Uuid} || {Place, Uuid, _} <- Known]

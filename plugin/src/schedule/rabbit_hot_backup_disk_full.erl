@@ -5,9 +5,5 @@
 -export([is_cause_of/1]).
 
 -spec is_cause_of(rabbit_hot_backup_protocol:error()) -> boolean().
-is_cause_of(#{cause := Cause}) ->
-    Cause =:= <<"no_space">>;
-%% A cluster member with version 1.1.0 or earlier reports no cause.
-is_cause_of(#{message := Message}) ->
-    binary:match(Message, [<<"No space left on device">>, <<"quota exceeded">>,
-                           <<"not enough space">>, <<"min_free_space">>]) =/= nomatch.
+is_cause_of(Error) ->
+    maps:get(cause, Error, none) =:= <<"no_space">>.

@@ -29,8 +29,8 @@ drill() ->
 %% A node that lacks its settings comes last, so that the others' backups go on.
 first(Others) ->
     Own = #{node => node(), obstacle => rabbit_hot_backup_settings:backup_obstacle()},
-    case lists:min([{maps:get(obstacle, Each, none) =/= none, Node}
-                    || #{node := Node} = Each <- [Own | Others]]) of
+    case lists:min([{Obstacle =/= none, Node}
+                    || #{node := Node, obstacle := Obstacle} <- [Own | Others]]) of
         {_, First} when First =:= node() -> ours;
         {_, First} -> {left_to, First}
     end.

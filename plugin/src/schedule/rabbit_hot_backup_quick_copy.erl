@@ -79,7 +79,8 @@ may_skip(Backup, Parent, #{<<"unchanged">> := IsUnchanged, <<"elsewhere">> := Ot
     Peers = lists:map(fun binary_to_atom/1, Others),
     Own =/= changed andalso
         lists:all(fun(Answer) -> Answer =:= {ok, Own} end,
-                  erpc:multicall(Peers, ?MODULE, await_comparison, [Backup], 2 * ?PEER_TIMEOUT)).
+                  rabbit_hot_backup_release:multicall(Peers, ?MODULE, await_comparison, [Backup],
+                                                      2 * ?PEER_TIMEOUT)).
 
 -spec period(Backup :: binary()) -> integer().
 period(Backup) ->

@@ -7,17 +7,16 @@
 
 %% In milliseconds.
 -define(POLL, 200).
--define(PEER_TIMEOUT, 10000).
 
 -spec await(OfSteps :: rabbit_hot_backup_rounds:result(), OtherMembers :: [node()],
             Schedule :: module()) -> [failure()].
 %% Returns all failures of the round. By then, the verdict on this node reflects the round.
-%% `Schedule` answers on the other members, with await_part/1 or is_busy/0.
+%% `Schedule` answers on the other members, with await_part/1.
 await(#{failures := [], backup := Backup}, Members, Schedule) ->
-    Requests = [{Node, erpc:send_request(Node, Schedule, await_part, [Backup])}
+    Requests = [{Node, rabbit_hot_backup_release:send_request(Node, Schedule, await_part, [Backup])}
                 || Node <- Members],
     OfCopy = await_copy(),
-    OfMembers = lists:flatmap(fun(Request) -> await_member(Request, Schedule) end, Requests),
+    OfMembers = lists:flatmap(fun await_member/1, Requests),
     ok = rabbit_hot_backup_monitor:sync(),
     ok = rabbit_hot_backup_acceptance:round_ended(),
     OfCopy ++ OfMembers;
@@ -26,9 +25,9 @@ await(#{failures := Failures}, _, _) ->
     Failures.
 
 -spec repeat_copies(Backup :: binary(), [node()], Schedule :: module()) -> [failure()].
-%% `Schedule` answers on these nodes, with copy_again/1. Up to 1.2.0, a member lacks that function.
+%% `Schedule` answers on these nodes, with copy_again/1.
 repeat_copies(Backup, Nodes, Schedule) ->
-    Answers = erpc:multicall(Nodes, Schedule, copy_again, [Backup]),
+    Answers = rabbit_hot_backup_release:multicall(Nodes, Schedule, copy_again, [Backup], infinity),
     lists:flatmap(fun({_, {ok, Failures}}) -> Failures;
                      ({Node, _}) -> [no_result(Node)]
                   end, lists:zip(Nodes, Answers)).
@@ -55,26 +54,12 @@ await_job(Backup) ->
             ok
     end.
 
--spec await_member({node(), erpc:request_id()}, Schedule :: module()) -> [failure()].
-await_member({Node, Request}, Schedule) ->
+-spec await_member({node(), erpc:request_id()}) -> [failure()].
+await_member({Node, Request}) ->
     try
         erpc:receive_response(Request)
     catch
-        error:{exception, undef, _} -> await_older_member(Node, Schedule);
         _:_ -> [no_result(Node)]
-    end.
-
--spec await_older_member(node(), Schedule :: module()) -> [].
-%% Up to 1.2.0, a member has no results, and notifies of a failed copy itself. With a frequent
-%% schedule it may never be idle.
-await_older_member(Node, Schedule) ->
-    IsBusy = rpc:call(Node, Schedule, is_busy, [], ?PEER_TIMEOUT) =:= true,
-    case IsBusy andalso not rabbit_hot_backup_settings:is_frequent() of
-        true ->
-            timer:sleep(?POLL),
-            await_older_member(Node, Schedule);
-        false ->
-            []
     end.
 
 -spec no_result(node()) -> failure().

@@ -4,7 +4,7 @@
 
 -export([start_link/2]).
 
-%% Called by the coordinator of a cluster backup, which may run an older version of the plugin.
+%% Called by the coordinator of a cluster backup.
 -export([make_room/0]).
 -import(rabbit_hot_backup_time, [now_ms/0]).
 
@@ -111,8 +111,11 @@ perform(make_room_on_all, _) ->
     %% Any node may be the one that lacks space. One at a time, because they may share a repository.
     Others = [Node || rabbit_hot_backup_settings:schedule_scope() =:= cluster,
                       Node <- rabbit_hot_backup_compat:running(), Node =/= node()],
-    lists:member(true, [make_room() | [rpc:call(Node, ?MODULE, make_room, [], ?MAKE_ROOM_TIMEOUT)
-                                       || Node <- Others]]);
+    MakeRoom = fun(Node) ->
+                       rabbit_hot_backup_release:call(Node, ?MODULE, make_room, [],
+                                                      ?MAKE_ROOM_TIMEOUT)
+               end,
+    lists:member(true, [make_room() | lists:map(MakeRoom, Others)]);
 perform(find_verified, _) ->
     rabbit_hot_backup_catalogue:last_verified();
 perform({verify, Backup, Timeout}, _) ->

@@ -22,11 +22,11 @@
 
 -behaviour(gen_server).
 
--export([start_link/0, status/0, run_now/0]).
-%% Called by the coordinator of a round, which may run another version of the plugin.
+-export([start_link/0, status/0, run_now/0, is_busy/0]).
+%% Called by the coordinator of a round.
 -export([await_part/1, copy_again/1]).
 %% Called by the program.
--export([start_round/0, round_result/1, is_busy/0]).
+-export([start_round/0, round_result/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 -import(rabbit_hot_backup_time, [now_ms/0]).
 

@@ -66,7 +66,7 @@
 
 %% Each side gives the other this long for its hello.
 -define(GREETING, 10000).
-%% With no common version the engine may read our hello before the connection is closed.
+%% An engine of another release may read our hello before the connection is closed.
 -define(PARTING, 2000).
 %% A program that is idle is asked this often whether it lives, and may take that long to answer.
 -define(PING_EVERY, 10000).
@@ -83,7 +83,7 @@
 
 -type phase() ::
         greeting
-      | {greeted, #run{}, [rabbit_hot_backup_protocol:version()],
+      | {greeted, #run{}, rabbit_hot_backup_protocol:version(),
          rabbit_hot_backup_protocol:details()}
       | open
       | {parting, rabbit_hot_backup_protocol:error()}.
@@ -303,9 +303,9 @@ unread() ->
     length([carried || {carried, _} <- Messages]).
 
 -spec message(rabbit_hot_backup_protocol:incoming(), #state{}) -> #state{}.
-message({hello, Versions, Info}, #state{phase = greeting, operations = Operations} = State) ->
+message({hello, Version, Info}, #state{phase = greeting, operations = Operations} = State) ->
     {Pid, Monitor} = spawn_monitor(fun() -> exit({info, Operations:info()}) end),
-    State#state{phase = {greeted, #run{pid = Pid, monitor = Monitor}, Versions, Info}};
+    State#state{phase = {greeted, #run{pid = Pid, monitor = Monitor}, Version, Info}};
 message(_, #state{phase = {parting, _}} = State) ->
     State;
 message(Message, #state{phase = Phase}) when Phase =/= open; element(1, Message) =:= hello ->
@@ -328,10 +328,10 @@ message({notice, _, _}, State) ->
     alive(State).
 
 -spec greet({info, rabbit_hot_backup_protocol:details()} | term(), #state{}) -> #state{}.
-greet({info, Ours}, #state{phase = {greeted, _, Versions, Theirs}} = State) ->
-    Greeted = send({hello, rabbit_hot_backup_protocol:versions(), Ours}, State),
-    case rabbit_hot_backup_protocol:agree(Versions) of
-        {ok, _} ->
+greet({info, Ours}, #state{phase = {greeted, _, Version, Theirs}} = State) ->
+    Greeted = send({hello, rabbit_hot_backup_release:numbers(), Ours}, State),
+    case rabbit_hot_backup_protocol:check_release(Version, Theirs) of
+        ok ->
             tell_manager({session_up, self(), Theirs}, State),
             heard(Greeted#state{phase = open});
         {error, Error} ->

@@ -7,7 +7,7 @@
 %% reset. Of two approvals the one with the higher version counts.
 %%
 %% The values that were replaced at run time are remembered as hashes, to recognize an outdated
-%% export. They are a second term in the file, which versions up to 1.2.0 ignore.
+%% export. They are a second term in the file.
 -module(rabbit_hot_backup_approval).
 
 -export([start/0, applies/0, current/0, next/1, of_peers/0, peers/0]).
@@ -80,8 +80,8 @@ load_superseded() ->
 -spec merge_superseded() -> ok.
 %% Adds those of the other nodes.
 merge_superseded() ->
-    {Answers, _} = rpc:multicall(peers(), ?MODULE, superseded, [], ?ANSWER),
-    add_superseded(lists:append([Hashes || Hashes <- Answers, is_list(Hashes)])).
+    Answers = rabbit_hot_backup_release:answers(peers(), ?MODULE, superseded, [], ?ANSWER),
+    add_superseded(lists:append(Answers)).
 
 -spec add_superseded([non_neg_integer()]) -> ok.
 add_superseded(Hashes) ->
@@ -114,8 +114,8 @@ peers() ->
 
 -spec of_peers() -> [approval()].
 of_peers() ->
-    {Answers, _} = rpc:multicall(peers(), ?MODULE, current, [], ?ANSWER),
-    [Approval || {Version, _} = Approval <- Answers, is_integer(Version)].
+    Answers = rabbit_hot_backup_release:answers(peers(), ?MODULE, current, [], ?ANSWER),
+    [Approval || Approval <- Answers, Approval =/= none].
 
 -spec load() -> [approval()].
 %% Loads the approval from the file, if it is readable and belongs to this metadata store.

@@ -11,7 +11,7 @@
 %% written after the last boot of this version, so it is the newer one.
 -module(rabbit_hot_backup_data_files).
 
--export([boot/0, directory/0, path/1, valid_paths/2, adopt/1]).
+-export([boot/0, directory/0, path/1, valid_paths/2]).
 
 -export_type([name/0]).
 
@@ -104,19 +104,16 @@ delete_wal_link() ->
 %% ------------------------------------------------------------------
 %% The old location
 
--spec adopt(name()) -> IsAdopted :: boolean().
+-spec adopt(name()) -> ok.
 %% Moves a file from the old location, if there is one.
 adopt(Name) ->
     Old = path(old_location(), Name),
     case is_missing(Old) orelse move(Name, Old, path(Name)) of
-        true ->
-            false;
-        ok ->
-            true;
         {error, Reason} ->
             rabbit_hot_backup_compat:log(warning, "cannot move ~ts to ~ts: ~ts",
-                                         [Old, directory(), file:format_error(Reason)]),
-            false
+                                         [Old, directory(), file:format_error(Reason)]);
+        _ ->
+            ok
     end.
 
 -spec move(name(), From :: binary(), To :: binary()) -> ok | {error, term()}.

@@ -60,7 +60,7 @@ watch(true) ->
 -spec on_all(Function :: atom(), Arguments :: [term()]) -> {ok, [term()]} | {error, error()}.
 on_all(Function, Arguments) ->
     Nodes = rabbit_hot_backup_compat:members(),
-    Answers = erpc:multicall(Nodes, ?MODULE, Function, Arguments, ?ANSWER),
+    Answers = rabbit_hot_backup_release:multicall(Nodes, ?MODULE, Function, Arguments, ?ANSWER),
     case [{Node, Answer}
           || {Node, Answer} <- lists:zip(Nodes, Answers), element(1, Answer) =/= ok] of
         [] ->

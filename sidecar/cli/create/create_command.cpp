@@ -5,6 +5,7 @@
 #include "sidecar/base/quantity.hpp"
 #include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/broker/node_access.hpp"
+#include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/create/create_cluster_command.hpp"
 #include "sidecar/cli/create/create_from_directory.hpp"
@@ -109,8 +110,8 @@ void bind_create(CLI::App& command, CreateArguments& arguments) {
 // The node's own, where none was given. In any other, too, the backup is encrypted where those of
 // the node are.
 std::string repository_for(const CreateArguments& arguments, const erlang::NodeOptions& node) {
-    const auto answer = ask_for_repository(node);
-    const auto chosen = answer ? *answer : choose_configured_repository();
+    NodeInquiry inquiry(node);
+    const auto chosen = ask_for_repository(inquiry);
     use_key_of(chosen);
     return arguments.repository.given ? absolute_directory(arguments.repository.path).string()
                                       : chosen.path;
@@ -122,15 +123,16 @@ void check_given_key(const CreateArguments& arguments, const erlang::NodeOptions
     if (!names_key(arguments.repository.keys)) {
         return;
     }
-    const auto configured = ask_for_repository(node);
-    if (!configured || configured->key_file.empty()) {
+    NodeInquiry inquiry(node);
+    const auto configured = ask_for_repository(inquiry);
+    if (configured.key_file.empty()) {
         throw Error(ErrorCode::failed,
                     "a key was given, but " + printable(arguments.node.name) +
                         " writes this backup itself and has no key",
                     "Set hot_backup.encryption.key_file on every node.");
     }
     try {
-        open_repository(arguments.repository.given ? arguments.repository.path : configured->path);
+        open_repository(arguments.repository.given ? arguments.repository.path : configured.path);
     } catch (const Error& error) {
         if (error.code() != ErrorCode::not_found) {
             throw;

@@ -9,7 +9,7 @@
 namespace hot_backup {
 namespace {
 
-std::optional<NodeRetention> request_retention(const NodeArguments& node) {
+NodeRetention request_retention(const NodeArguments& node) {
     auto access = local_node_access(node.credentials, node.name);
     // Elsewhere, the same path and the same local time may mean something else.
     if (!access) {
@@ -17,7 +17,12 @@ std::optional<NodeRetention> request_retention(const NodeArguments& node) {
                     "Run `prune --configured` on its host. Nothing was deleted.");
     }
     access->timeout = erlang::NodeOptions().timeout;
-    return NodeInquiry(*access).retention();
+    try {
+        return NodeInquiry(*access).retention();
+    } catch (const PluginAbsent& absence) {
+        throw Error(absence, absence.what(),
+                    "Specify the rules instead, such as --keep-daily 7. Nothing was deleted.");
+    }
 }
 
 }  // namespace
@@ -30,12 +35,7 @@ void ConfiguredRetention::adopt_local_time() const {
 ConfiguredRetention ask_for_retention(const PruneArguments& given) {
     const auto& node = given.node.name;
     const auto answer = request_retention(given.node);
-    if (!answer) {
-        throw Error(ErrorCode::unreachable,
-                    "the plugin on " + node + " is not running, or is older than 1.1.0",
-                    "Specify the rules instead, such as --keep-daily 7. Nothing was deleted.");
-    }
-    auto arguments = parse_prune_options(answer->options);
+    auto arguments = parse_prune_options(answer.options);
     if (!is_same_location(arguments.repository.path, given.repository.path)) {
         throw Error(ErrorCode::usage,
                     "the retention of " + node + " applies only to " + arguments.repository.path,
@@ -44,7 +44,7 @@ ConfiguredRetention ask_for_retention(const PruneArguments& given) {
     arguments.retry_lock = given.retry_lock;
     arguments.dry_run = given.dry_run;
     arguments.yes = given.yes;
-    return {arguments, answer->tz};
+    return {arguments, answer.tz};
 }
 
 }  // namespace hot_backup

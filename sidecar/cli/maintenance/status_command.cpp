@@ -123,12 +123,12 @@ OrderedJson report_repository_status(const Repository& repository, const Assesse
     return json;
 }
 
-Json protection_without_plugin(NodeInquiry& node, const std::string& reason) {
+Json protection_without_plugin(NodeInquiry& node, const Error& absence) {
     ProtectionReport report;
     report.verdict.add(
         "plugin",
-        {CheckResult::failed, reason,
-         node.runs_rabbitmq() ? "Run `rabbitmq-plugins enable rabbitmq_hot_backup`."
+        {CheckResult::failed, absence.what(),
+         node.runs_rabbitmq() ? absence.hint()
                               : "Wait for RabbitMQ to boot, or run `rabbitmqctl start_app`."});
     return protection_json(report);
 }
@@ -141,10 +141,11 @@ OrderedJson report_node_status(const StatusArguments& arguments, StatusReport& r
     };
     try {
         NodeInquiry node(node_access(arguments.node.credentials, arguments.node.name));
-        if (!node.runs_plugin()) {
-            const auto reason = "the plugin is not running on " + node.name();
-            const auto protection = protection_without_plugin(node, reason);
-            auto json = unavailable(reason);
+        try {
+            node.require_plugin();
+        } catch (const PluginAbsent& absence) {
+            const auto protection = protection_without_plugin(node, absence);
+            auto json = unavailable(absence.what());
             report.verdict(protection);
             json["protection"] = protection;
             return json;

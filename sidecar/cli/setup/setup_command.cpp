@@ -131,14 +131,11 @@ OrderedJson run_reported_round(NodeControl& node, const NodeControl::Waiting& wa
     output.line("running a scheduled round on " + printable(node.name()) + " ...");
     output.finish();
     const auto round = node.run_round(waiting);
-    if (round.id.empty()) {
-        return nullptr;
-    }
     return {{"id", round.id}, {"backup", round.backup}};
 }
 
 ExitCode end_with_verdict(NodeControl& node, OrderedJson summary, Output& output) {
-    const auto report = node.verdict();
+    const auto report = node.protection();
     print_protection(report, output);
     summary["protection"] = report;
     output.summary(std::move(summary));
@@ -266,7 +263,7 @@ void prove_setup(const SetupArguments& arguments, NodeControl& node, OrderedJson
         }
     };
     summary["round"] = run_reported_round(node, waiting, output);
-    if (const auto backup = node.verdict().at("last_backup"); backup.is_object()) {
+    if (const auto backup = node.protection().at("last_backup"); backup.is_object()) {
         output.line("running a restore drill ...");
         output.finish();
         phase = "restore drill";
@@ -311,10 +308,10 @@ ExitCode setup_command(const SetupArguments& arguments, Output& output) {
     }
     apply_setup(plan, node, arguments.user);
     auto recovery = recovery_after(plan, node);
-    recovery.replaces_earlier = !node.review_recovery().empty();
-    node.renew_recovery();
-    summary["recovery"] = recovery_json(recovery);
     try {
+        recovery.replaces_earlier = !node.review_recovery().empty();
+        node.renew_recovery();
+        summary["recovery"] = recovery_json(recovery);
         prove_setup(arguments, node, std::move(summary), output);
     } catch (const Error&) {
         // The schedule already uses the key.
