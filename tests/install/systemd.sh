@@ -52,15 +52,39 @@ install_and_back_up() {  # PACKAGE
     quietly on_machine 'rabbitmqctl hot_backup'
 }
 
+keep_publishing() {
+    quietly api queues/%2f/traffic --request PUT --data '{"durable": true}'
+    until [ -e "$STATE/upgraded" ]; do
+        api exchanges/%2f/amq.default/publish --data '{"routing_key": "traffic", "payload": "t",
+            "payload_encoding": "string", "properties": {"delivery_mode": 2}}' | grep -q '"routed":true'
+    done
+}
+
+# The package alone restarts the plugin. Until then, only the undo log has the last order.
 upgrade_from_release() {
     previous=$(previous_release)
     cp "$previous"/*.deb "$machine/srv/previous.deb"
     install_and_back_up /srv/previous.deb
+    quietly on_machine 'rabbitmqctl set_hot_backup undo_log true; rabbitmqctl hot_backup'
     old_plugin=$(plugin_checksum)
+    add_order
+    purge_orders
+    keep_publishing &
+    publisher=$!
+
+    # A backup that fails leaves the previous version as it is.
+    on_machine 'chmod 0 /var/backups/rabbitmq'
+    must_fail 'nothing was installed' on_machine 'apt install --yes ./build/dist/*.deb'
+    on_machine 'chmod 700 /var/backups/rabbitmq'
+    [ "$(plugin_checksum)" = "$old_plugin" ] || fail "a failed upgrade restarts the plugin"
+
     quietly on_machine 'apt install --yes ./build/dist/*.deb'
-    run_section docs/upgrade.md 'Upgrade the plugin' on_machine
-    new_plugin=$(plugin_checksum)
-    [ "$new_plugin" != "$old_plugin" ] || fail "the old plugin still runs"
+    [ "$(plugin_checksum)" != "$old_plugin" ] || fail "the old plugin still runs"
+    expect_no_restart
+    touch "$STATE/upgraded"
+    wait "$publisher" || fail "the upgrade disturbs a publisher"
+    quietly hot_backup undo orders
+    expect_orders
 }
 
 # Setup asks whether its retention may apply to the backups that exist.

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Upgrades a running cluster from a released version to the build in build/release. The argument is its commit, by default
-# the last release's; also e7f2012c (1.2.0), ee350c0 (1.1.0) or be909c6 (1.0.0). HOT_BACKUP_TEST_RABBITMQ selects the RabbitMQ.
+# the last release's. HOT_BACKUP_TEST_RABBITMQ selects the RabbitMQ.
 # Exit status 77: the test was skipped, because both have the same version.
 set -eu
 

@@ -13,7 +13,7 @@ rules() ->
      {"gen_event:add_", ["parameter_compat"]},
      {"rabbit_registry:register|start_child\\(ra_", ["log_compat"]},
      {"erlang:trace", ["queue_watch"]},
-     {"(\\be?rpc:[a-z_]+|(?<!release:)spawn[a-z_]*)\\([A-Z(a-z][^,]*, "
+     {"(\\be?rpc:[a-z_]+|(?<!release:)spawn[a-z_]*)\\((?!fun)[^,]*, "
       "(\\?MODULE|Module|Schedule|rabbit_hot_backup[a-z_]*), [A-Za-z]|multi_call", ["release"]},
      %% All but the first two call the plugin's own servers. The second asks a supervisor for its
      %% children.

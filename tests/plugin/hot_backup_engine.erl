@@ -16,7 +16,7 @@
 -spec start(file:filename(), [step()]) -> Session :: pid().
 start(Directory, Steps) ->
     ok = file:write_file(filename:join(Directory, "steps"), term_to_binary(Steps)),
-    Words = ["exec erl -noinput -pa ", filename:dirname(code:which(?MODULE)), " -eval \""
+    Words = ["exec erl -noinput -pa ", hot_backup_harness:code_path(), " -eval \""
              "hot_backup_engine:main(\\\"", Directory, "\\\").\""],
     Program = filename:join(Directory, "engine"),
     ok = file:write_file(Program, ["#!/bin/sh\n", Words, "\n"]),

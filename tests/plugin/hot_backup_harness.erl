@@ -5,7 +5,7 @@
 -export([main/1, skip/2]).
 -export([start_plugin/1, stop_plugin/1, set/1]).
 -export([start_mnesia/0, stop_mnesia/1, checkpoints/0]).
--export([temp_dir/0, remove/1, program/2, frame/1, captures/1, ports/0, hello/0]).
+-export([temp_dir/0, remove/1, program/2, frame/1, captures/1, ports/0, hello/0, code_path/0]).
 -export([eventually/1, eventually/2, drained/0]).
 -export([attach/0, session/1, expect/1, ask/2, ask/3]).
 -export([stand_in/1, unload/1]).
@@ -136,6 +136,12 @@ around_number([One, _] = Frames) ->
 
 discard(<<>>) -> [];
 discard(Bytes) -> ["head -c ", integer_to_list(byte_size(Bytes)), " > /dev/null; "].
+
+%% What follows -pa for a VM that plays the program: hello/0 needs the plugin's version.
+code_path() ->
+    Files = [code:which(?MODULE), code:which(rabbit_hot_backup_release),
+             code:where_is_file("rabbitmq_hot_backup.app")],
+    lists:join(" ", lists:map(fun filename:dirname/1, Files)).
 
 hello() ->
     ok = set(#{}),

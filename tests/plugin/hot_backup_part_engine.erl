@@ -20,7 +20,7 @@
 %% The program, with its files in the directory.
 -spec program(file:filename()) -> file:filename().
 program(Directory) ->
-    Words = ["exec erl -noinput +S 1:1 -pa ", filename:dirname(code:which(?MODULE)), " -eval \""
+    Words = ["exec erl -noinput +S 1:1 -pa ", hot_backup_harness:code_path(), " -eval \""
              "hot_backup_part_engine:main(\\\"", Directory, "\\\").\""],
     Program = filename:join(Directory, "engine"),
     ok = file:write_file(Program, ["#!/bin/sh\n", Words, "\n"]),

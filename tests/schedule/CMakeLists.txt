@@ -36,6 +36,6 @@ add_schedule_test(metrics metrics_test.cpp exposition.cpp)
 add_watched_test(schedule.alerts integration 120 sh ${CMAKE_CURRENT_SOURCE_DIR}/alerts.sh)
 # tests/matrix/upgrade.sh runs it, after it has built a released version.
 add_executable(schedule.upgrade upgrade_test.cpp)
-target_link_libraries(schedule.upgrade PRIVATE hot_backup_flags test_main schedule_support)
+target_link_libraries(schedule.upgrade PRIVATE hot_backup_flags test_main schedule_support test_tools)
 add_dependencies(schedule.upgrade rabbitmq-hot-backup hot_backup_plugin)
 add_hot_backup_test(schedule.sharing LABEL integration TIMEOUT 900 SOURCES sharing_test.cpp LIBRARIES schedule_support)

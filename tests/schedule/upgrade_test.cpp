@@ -1,5 +1,5 @@
-// The upgrade of a running cluster and its standby, node by node, with the schedule on.
-// tests/matrix/upgrade.sh runs it, and names the two installations.
+// The upgrade of a running cluster and its standby, node by node, with the schedule on and under
+// traffic. tests/matrix/upgrade.sh runs it, and names the two installations.
 #include "sidecar/base/timestamp.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cli.hpp"
@@ -8,6 +8,7 @@
 #include "tests/harness/second_act.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/schedule/runs.hpp"
+#include "tests/tools/traffic.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -38,17 +39,8 @@ std::string old_plugin() {
         .filename();
 }
 
-bool is_from_1_2() {
-    return old_plugin().ends_with("1.2.0");
-}
-
-bool is_from_before_format_5() {
-    return old_plugin().ends_with("1.0.0") || old_plugin().ends_with("1.1.0");
-}
-
 bool has_message_log() {
-    return !old_plugin().ends_with("1.0.0") &&
-           tested_version() >= hot_backup::RabbitmqVersion{3, 13, 0};
+    return tested_version() >= hot_backup::RabbitmqVersion{3, 13, 0};
 }
 
 // Three nodes, each with its own installation and one queue. The first runs the schedule.
@@ -85,7 +77,7 @@ public:
     Broker& node(std::size_t number) { return nodes_.at(number); }
     fs::path copies() const { return files_ / "copies"; }
 
-    // As an unpacked archive does, this leaves the directory of the old plugin.
+    // This leaves the directory of the old plugin.
     void install(std::size_t number, const char* variable) {
         fs::remove_all(programs(number));
         fs::copy(installation(variable) / "lib", files_ / std::to_string(number),
@@ -123,18 +115,49 @@ public:
         return lines;
     }
 
+    // The previous release cannot back up while the leader of Khepri is on an upgraded node.
+    void lead_store_from(std::size_t number) {
+        wait_for("the leader of the metadata store", [&] {
+            return node(number)
+                .eval(
+                    "rabbit_hot_backup_compat:metadata_store() =:= mnesia orelse begin"
+                    " Store = rabbit_hot_backup_khepri:server(),"
+                    " ra:transfer_leadership(Store, Store) =:= already_leader end.")
+                .is_atom("true");
+        });
+    }
+
+    // While the versions differ, the two members that agree continue without the third.
+    void expect_backup_without(std::size_t absent, const std::string& stage) {
+        INFO(stage);
+        publish(stage);
+        const std::size_t coordinator = absent == 0 ? 1 : 0;
+        const auto backup = await_backup(coordinator, node_count - 1);
+        CHECK_THAT(backup.at("parts").dump(), !Catch::Contains(node(absent).node()));
+        const auto printed = run({"messages", backup.at("backup"), "--queue", "quorum", "--json",
+                                  "--with", node(coordinator + 1).repository()},
+                                 node(coordinator).repository());
+        INFO(printed.error_output);
+        CHECK(bodies_in(printed) == ledger_);
+
+        for (std::size_t number = 0; number < node_count; ++number) {
+            CHECK_THAT(verdict_on(number), !Catch::Contains(R"("verdict":"protected")"));
+        }
+    }
+
+    // Of that node's own plugin and program.
+    std::string verdict_on(std::size_t number) {
+        const auto json =
+            node(number).eval("rabbit_json:encode(rabbit_hot_backup_protection:report()).", 2min);
+        return json.as<erlang::Binary>()->bytes;
+    }
+
     // Publishes more messages, and waits for a scheduled backup of all nodes that has exactly the
     // messages published so far. The backup is then protected. Returns its ID.
     std::string expect_backup(const std::string& stage) {
         INFO(stage);
-        AmqpClient client(node(0).amqp_port());
-        for (int number = 0; number < 20; ++number) {
-            ledger_.push_back(stage + " " + std::to_string(number));
-            for (const auto& queue : queue_types()) {
-                client.publish("", queue, ledger_.back());
-            }
-        }
-        auto id = await_backup();
+        publish(stage);
+        std::string id = await_backup().at("backup");
         for (std::size_t number = 0; number < node_count; ++number) {
             const auto& member = node(number);
             wait_for("the protection of " + id, 2min, [&] {
@@ -142,14 +165,7 @@ public:
             });
         }
         for (const auto& queue : queue_types()) {
-            const auto printed = read({"messages", id, "--queue", queue, "--json"});
-            std::vector<std::string> bodies;
-            for (const auto& line : printed.lines) {
-                if (line.contains("body")) {
-                    bodies.push_back(line["body"]);
-                }
-            }
-            CHECK(bodies == ledger_);
+            CHECK(bodies_in(read({"messages", id, "--queue", queue, "--json"})) == ledger_);
         }
         if (has_message_log()) {
             expect_replay(stage);
@@ -198,6 +214,26 @@ public:
     }
 
 private:
+    static std::vector<std::string> bodies_in(const CliResult& printed) {
+        std::vector<std::string> bodies;
+        for (const auto& line : printed.lines) {
+            if (line.contains("body")) {
+                bodies.push_back(line["body"]);
+            }
+        }
+        return bodies;
+    }
+
+    void publish(const std::string& stage) {
+        AmqpClient client(node(0).amqp_port());
+        for (int number = 0; number < 20; ++number) {
+            ledger_.push_back(stage + " " + std::to_string(number));
+            for (const auto& queue : queue_types()) {
+                client.publish("", queue, ledger_.back());
+            }
+        }
+    }
+
     void add_node(const std::string& setting, const fs::path& repository) {
         const auto number = nodes_.size();
         install(number, "HOT_BACKUP_TEST_FROM");
@@ -244,21 +280,25 @@ private:
     }
 
     // The first run to end may have begun earlier, so this waits for the second.
-    std::string await_backup() {
+    nlohmann::json await_backup(std::size_t coordinator = 0, std::size_t parts = node_count) {
         const auto last_run = [&] {
-            return erlang::to_string(node(0).eval(
-                "#{backup := #{last := Last}} = rabbit_hot_backup_schedule:status(), Last."));
+            return erlang::to_string(
+                node(coordinator)
+                    .eval("#{backup := Line} = rabbit_hot_backup_schedule:status(), maps:get(last, "
+                          "Line, none)."));
         };
         for (int runs = 0; runs < 2; ++runs) {
             const auto before = last_run();
             wait_for("a scheduled run", 5min, [&] { return last_run() != before; });
         }
-        INFO(schedule_tests::last_failure(node(0)) << logs());
+        INFO(schedule_tests::last_failure(node(coordinator)) << logs());
         REQUIRE_THAT(last_run(), Catch::Contains("done"));
-        const auto listed = backups(node(0).repository());
+        auto listed = backups(node(coordinator).repository());
+        // With Mnesia, a member of the other version backs itself up.
+        std::erase_if(listed, [](const auto& backup) { return backup["parts"].size() == 1; });
         REQUIRE_FALSE(listed.empty());
-        REQUIRE(listed.back()["parts"].size() == node_count);
-        return listed.back()["backup"];
+        REQUIRE(listed.back()["parts"].size() == parts);
+        return listed.back();
     }
 
     TempDir files_;
@@ -267,29 +307,12 @@ private:
     std::vector<std::string> ledger_;
 };
 
-// A copy of 1.3.0 can log this while its node stops. Later versions lack that function.
-bool is_stopped_copy_of_1_3(const std::string& report) {
-    return report.find("exception exit: terminating") != std::string::npos &&
-           report.find("rabbit_hot_backup_copies:glance/2") != std::string::npos;
-}
-
-// Up to 1.3.0, a plugin can log this if it stops while it starts a program. Later versions
-// acknowledge that start to a pid, which is never an invalid destination.
-bool is_interrupted_start_of_1_3(const std::string& report) {
-    return report.find("invalid destination") != std::string::npos &&
-           report.find("proc_lib:init_ack/2") != std::string::npos &&
-           report.find("rabbit_hot_backup_shared_port:init/4") != std::string::npos;
-}
-
-// Also omits stream replicas that failed to start, as they do when a node is stopped.
+// Omits stream replicas that failed to start, as they do when a node is stopped.
 std::string crash_reports(const std::string& log) {
     std::string reports;
     for (auto at = log.find("crasher:"); at != std::string::npos;
          at = log.find("crasher:", at + 1)) {
         const auto report = log.substr(at, log.find("ancestors:", at) - at);
-        if (is_stopped_copy_of_1_3(report) || is_interrupted_start_of_1_3(report)) {
-            continue;
-        }
         if (report.find("initial call: osiris_replica:init/1") == std::string::npos ||
             (report.find("gen_server:init_it") == std::string::npos &&
              report.find("{badrpc,") == std::string::npos)) {
@@ -305,25 +328,22 @@ TEST_CASE("a cluster is backed up throughout its upgrade from a released version
     const bool shares_repository = GENERATE(false, true);
     CAPTURE(shares_repository);
     Site site(shares_repository);
+    site.lead_store_from(0);
+    tools::Traffic traffic(site.node(1).amqp_port(), {.queues = 2, .messages_per_second = 100});
     std::vector<std::string> stages{site.expect_backup("all nodes run the old version")};
 
-    site.install(1, "HOT_BACKUP_TEST_INTO");
-    site.restart_plugin(1);
-    site.remove_old_plugin(1);
-    stages.push_back(site.expect_backup("an old node conducts a new one"));
+    site.install(2, "HOT_BACKUP_TEST_INTO");
+    site.restart_plugin(2);
+    site.remove_old_plugin(2);
+    site.expect_backup_without(2, "two nodes run the old version");
 
-    // A package replaces the files while the old plugin runs.
-    site.install(0, "HOT_BACKUP_TEST_INTO");
-    site.remove_old_plugin(0);
-    stages.push_back(site.expect_backup("an old plugin runs the new program"));
-    site.restart_plugin(0);
-    stages.push_back(site.expect_backup("a new node conducts an old one"));
-    if (is_from_1_2()) {
-        const auto setup =
-            site.node(0).shell("rabbitmq-hot-backup setup --notify-url http://127.0.0.1:1/", 2min);
-        CHECK(setup.exit_code == 2);
-        CHECK_THAT(setup.error_output, Catch::Contains("runs plugin 1.2.0"));
-    }
+    // A package replaces the files while the old plugin runs, and then restarts it.
+    site.install(1, "HOT_BACKUP_TEST_INTO");
+    site.remove_old_plugin(1);
+    CHECK_THAT(site.verdict_on(1), Catch::Contains("the program of another version"));
+    site.restart_plugin(1);
+    site.expect_backup_without(0, "two nodes run the new version");
+    CHECK_THAT(site.verdict_on(1), Catch::Contains(site.node(0).node() + " counts as absent"));
 
     if (site.has_standby()) {
         site.install(node_count, "HOT_BACKUP_TEST_INTO");
@@ -331,21 +351,15 @@ TEST_CASE("a cluster is backed up throughout its upgrade from a released version
     }
 
     // A container is restarted.
-    site.node(2).stop();
-    site.install(2, "HOT_BACKUP_TEST_INTO");
-    site.remove_old_plugin(2);
-    site.node(2).start();
+    site.node(0).stop();
+    site.install(0, "HOT_BACKUP_TEST_INTO");
+    site.remove_old_plugin(0);
+    site.node(0).start();
     stages.push_back(site.expect_backup("all nodes are upgraded"));
-    CHECK(site.run({"show", stages.back(), "--json"}, site.node(0).repository())
-              .line("summary")["coverage"]
-              .is_object());
+    traffic.stop();
+    CHECK(traffic.failure().empty());
+    CHECK(traffic.consumed() > 0);
 
-    if (shares_repository) {
-        CHECK(site.run({"upgrade-repository", "--retry-lock", "60", "--json"},
-                       site.node(0).repository())
-                  .line("summary")["upgraded"] == is_from_before_format_5());
-        stages.push_back(site.expect_backup("the repository is upgraded"));
-    }
     if (site.has_standby()) {
         site.expect_promotion();
     }
@@ -372,7 +386,7 @@ TEST_CASE("a cluster is backed up throughout its upgrade from a released version
 
     set_hot_backup(site.node(0), "schedule", "none");
     CHECK(site.run({"verify", stages.back()}, site.copies()).exit_code == 0);
-    site.read({"verify", stages.at(shares_repository ? 1 : 3), "--boot"});
+    site.read({"verify", stages.at(shares_repository ? 0 : 1), "--boot"});
     const auto crashes = crash_reports(site.logs());
     INFO(crashes);
     CHECK(crashes.empty());
