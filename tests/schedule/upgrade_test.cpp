@@ -121,7 +121,7 @@ public:
             return node(number)
                 .eval(
                     "rabbit_hot_backup_compat:metadata_store() =:= mnesia orelse begin"
-                    " Store = rabbit_hot_backup_khepri:server(),"
+                    " Store = {rabbit_khepri:get_store_id(), node()},"
                     " ra:transfer_leadership(Store, Store) =:= already_leader end.")
                 .is_atom("true");
         });
