@@ -7,6 +7,7 @@ find_package(OpenSSL 3.0 REQUIRED)
 find_library(DEFLATE_LIBRARY deflate REQUIRED)
 find_library(LZ4_LIBRARY lz4 REQUIRED)
 find_library(PCRE2_LIBRARY pcre2-8 REQUIRED)
+find_library(PUGIXML_LIBRARY pugixml REQUIRED)
 find_path(RABBITMQ_C_INCLUDE NAMES rabbitmq-c/amqp.h amqp.h REQUIRED)
 find_library(RABBITMQ_C_LIBRARY rabbitmq REQUIRED)
 find_library(SNAPPY_LIBRARY snappy REQUIRED)
@@ -67,14 +68,14 @@ configure_file(base/version.hpp.in ${PROJECT_BINARY_DIR}/generated/sidecar/base/
 target_include_directories(hot_backup_base PUBLIC ${PROJECT_BINARY_DIR}/generated)
 
 target_link_libraries(hot_backup_base PRIVATE ${PCRE2_LIBRARY} ${UTF8PROC_LIBRARY} Boost::filesystem OpenSSL::SSL)
-target_link_libraries(hot_backup_object_storage PRIVATE OpenSSL::SSL)
+target_link_libraries(hot_backup_object_storage PRIVATE ${PUGIXML_LIBRARY} OpenSSL::SSL)
 target_link_libraries(hot_backup_rabbitmq PRIVATE ${DEFLATE_LIBRARY} ${LZ4_LIBRARY} ${SNAPPY_LIBRARY} ${ZLIB_LIBRARY} ${ZSTD_LIBRARY})
 target_link_libraries(hot_backup_repository PRIVATE ${ZSTD_LIBRARY})
 target_link_libraries(hot_backup_transfer PRIVATE ${RABBITMQ_C_LIBRARY} OpenSSL::SSL)
 target_link_libraries(hot_backup_cli PRIVATE CLI11::CLI11)
 target_include_directories(hot_backup_transfer SYSTEM PRIVATE ${RABBITMQ_C_INCLUDE})
 
-# All of Asio and Beast is in this file: it takes longer than all the others.
+# Beast and most of Asio are in this file: it takes longer than all the others.
 set_source_files_properties(storage/http/http_client.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # xxh3_functions(NAME OPTION...): XXH3 for the processors that the options are for.

@@ -125,8 +125,8 @@ if [ "${1:-}" = missing ]; then
     only_print=yes
     shift
 fi
-libraries="erlang-dev libboost-dev libboost-filesystem-dev libcli11-dev libdeflate-dev liblz4-dev libpcre2-dev librabbitmq-dev
-    libsnappy-dev libssl-dev libutf8proc-dev libxxhash-dev libzstd-dev nlohmann-json3-dev zlib1g-dev"
+libraries="erlang-dev libboost-dev libboost-filesystem-dev libcli11-dev libdeflate-dev liblz4-dev libpcre2-dev libpugixml-dev
+    librabbitmq-dev libsnappy-dev libssl-dev libutf8proc-dev libxxhash-dev libzstd-dev nlohmann-json3-dev zlib1g-dev"
 packages="g++ cmake ninja-build $libraries"
 for_release="ca-certificates rpm"
 # With ccache from the start, the tests reuse the quick start's build.

@@ -154,11 +154,14 @@ TEST_CASE("the profile of AWS is read") {
 
 TEST_CASE("NO_PROXY knows networks and ports") {
     const Variables set{{"HTTPS_PROXY", "proxy.test"},
-                        {"NO_PROXY", "10.16.0.0/12,fd00::/8,2001:db8::1,one.test:9000,1.2.3.4/x"}};
+                        {"NO_PROXY",
+                         "10.16.0.0/12,fd00::/8,2001:db8::1,one.test:9000,1.2.3.4/x,"
+                         "1.2.3.4/33,1.2.3.4/,fe80::/129,192.168.1.9/24"}};
     const auto is_direct = [](const std::string& host) {
         return !proxy_for(*parse_http_url("https://" + host));
     };
-    for (const char* host : {"10.31.255.1", "[fd12::1]", "[2001:db8:0::1]:9", "one.test:9000"}) {
+    for (const char* host :
+         {"10.31.255.1", "[fd12::1]", "[2001:db8:0::1]:9", "one.test:9000", "192.168.1.200"}) {
         INFO(host);
         CHECK(is_direct(host));
     }

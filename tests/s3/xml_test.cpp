@@ -55,10 +55,17 @@ TEST_CASE("answers in XML are read") {
     CHECK(root.children[3]["Size"] == "6");
 }
 
+TEST_CASE("a key in XML keeps every byte") {
+    using namespace std::string_literals;
+    for (const auto& key : {" "s, " a\r\n\tb "s, "a\0b"s, "<&amp;>"s, "\xFF"s}) {
+        CHECK(parse_xml("\xEF\xBB\xBF<a>" + xml_escape(key) + "</a>\n").text == key);
+    }
+}
+
 TEST_CASE("what is no XML is refused") {
-    for (const char* text :
-         {"", "text", "<a>", "<a></b>", "<a>&unknown;</a>", "<a>&#x110000;</a>", "<a>&#;</a>", "<a",
-          "<a b='>", "<>x</>", "<a/><b/>", "<!-- never ends"}) {
+    for (const char* text : {"", "text", "<a>", "<a></b>", "<a>&unknown;</a>", "<a>&#x110000;</a>",
+                             "<a>&#;</a>", "<a", "<a b='>", "<>x</>", "<a/><b/>", "<!-- never ends",
+                             "<a/>text", "text<a/>", "<a>b & c</a>", "<a><b>cut</b>"}) {
         INFO(text);
         CHECK(is_refused(text));
     }

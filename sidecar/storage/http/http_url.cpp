@@ -4,7 +4,11 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/storage/store_settings.hpp"
 
-#include <arpa/inet.h>
+#include <utility>  // which Asio 1.74 forgets
+
+#include <boost/asio/ip/address.hpp>
+#include <boost/asio/ip/network_v4.hpp>
+#include <boost/asio/ip/network_v6.hpp>
 
 #include <algorithm>
 #include <array>
@@ -49,40 +53,26 @@ bool read_authority(std::string_view text, HttpUrl& url) {
     return port.empty() || (port.starts_with(':') && read_port(port.substr(1), url.port));
 }
 
-// The 4 or 16 bytes of an IP address; empty if the text is not one.
-std::string ip_address_bytes(const std::string& text) {
-    std::array<char, 16> bytes{};
-    if (::inet_pton(AF_INET, text.c_str(), bytes.data()) == 1) {
-        return {bytes.data(), 4};
-    }
-    if (::inet_pton(AF_INET6, text.c_str(), bytes.data()) == 1) {
-        return {bytes.data(), bytes.size()};
-    }
-    return {};
-}
-
 // `network`: ADDRESS/BITS, or one address.
 bool is_in_network(const std::string& host, std::string_view network) {
-    const auto slash = network.find('/');
-    const std::string address = ip_address_bytes(host);
-    const std::string base = ip_address_bytes(std::string(network.substr(0, slash)));
-    std::size_t bits = base.size() * 8;
-    if (slash != network.npos) {
-        const char* end = network.data() + network.size();
-        const auto read = std::from_chars(network.data() + slash + 1, end, bits);
-        if (read.ec != std::errc() || read.ptr != end) {
-            return false;
-        }
-    }
-    if (address.empty() || address.size() != base.size() || bits > base.size() * 8) {
+    namespace ip = boost::asio::ip;
+    boost::system::error_code error;
+    const auto address = ip::make_address(host, error);
+    if (error) {
         return false;
     }
-    for (std::size_t bit = 0; bit < bits; ++bit) {
-        if (((address[bit / 8] ^ base[bit / 8]) & (0x80 >> bit % 8)) != 0) {
-            return false;
-        }
+    const std::string text(network);
+    if (text.find('/') == text.npos) {
+        return ip::make_address(text, error) == address && !error;
     }
-    return true;
+    if (address.is_v4()) {
+        const auto range = ip::make_network_v4(text, error);
+        return !error &&
+               ip::network_v4(address.to_v4(), range.prefix_length()).network() == range.network();
+    }
+    const auto range = ip::make_network_v6(text, error);
+    return !error &&
+           ip::network_v6(address.to_v6(), range.prefix_length()).network() == range.network();
 }
 
 // Whether a NO_PROXY entry matches the server: by wildcard, network, host name or parent domain,
@@ -161,7 +151,9 @@ std::optional<HttpUrl> parse_http_url(std::string_view text) {
 }
 
 bool is_ip_address(const std::string& host) {
-    return !ip_address_bytes(host).empty();
+    boost::system::error_code error;
+    boost::asio::ip::make_address(host, error);
+    return !error;
 }
 
 bool is_loopback(const std::string& host) {

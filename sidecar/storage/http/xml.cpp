@@ -3,6 +3,8 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/base/text.hpp"
 
+#include <pugixml.hpp>
+
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -12,10 +14,8 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::string_view blanks = " \t\r\n";
-
-[[noreturn]] void refuse_xml(const char* what) {
-    throw Error(ErrorCode::damaged, std::string("the response is not valid XML: ") + what);
+[[noreturn]] void refuse_xml(const std::string& what) {
+    throw Error(ErrorCode::damaged, "the response is not valid XML: " + what);
 }
 
 // Expands an entity or character reference. `name` is the text between & and ;.
@@ -43,130 +43,39 @@ void append_reference(std::string& text, std::string_view name) {
     append_utf8(text, code);
 }
 
-class XmlParser {
-public:
-    explicit XmlParser(std::string_view document) : rest_(document) {}
-
-    XmlElement document() {
-        take("\xEF\xBB\xBF");  // the byte order mark, which Azure sends
-        skip_markup();
-        if (!take("<")) {
-            refuse_xml("it does not begin with an element");
+// pugixml would keep an invalid reference as text, and end the text at &#0;. Either changes a key.
+void append_unescaped(std::string& text, std::string_view escaped) {
+    for (auto at = escaped.find('&'); at != escaped.npos; at = escaped.find('&')) {
+        const auto end = escaped.find(';', at);
+        if (end == escaped.npos) {
+            refuse_xml("a reference has no semicolon");
         }
-        XmlElement root = element(0);
-        skip_markup();
-        if (!rest_.empty()) {
-            refuse_xml("it has trailing content");
-        }
-        return root;
+        text += escaped.substr(0, at);
+        append_reference(text, escaped.substr(at + 1, end - at - 1));
+        escaped.remove_prefix(end + 1);
     }
+    text += escaped;
+}
 
-private:
-    bool take(std::string_view expected) {
-        if (!rest_.starts_with(expected)) {
-            return false;
-        }
-        rest_.remove_prefix(expected.size());
-        return true;
+XmlElement element_of(const pugi::xml_node& node, unsigned depth) {
+    static constexpr unsigned most_depth = 32;
+    if (depth > most_depth) {
+        refuse_xml("it is nested too deeply");
     }
-
-    // What comes before `end`, which is taken, too.
-    std::string_view take_until(std::string_view end) {
-        const auto at = rest_.find(end);
-        if (at == rest_.npos) {
-            refuse_xml("it is truncated");
-        }
-        const auto before = rest_.substr(0, at);
-        rest_.remove_prefix(at + end.size());
-        return before;
-    }
-
-    // Instructions, comments and the document type. Whether there was one.
-    bool skip_instruction() {
-        if (take("<?")) {
-            take_until("?>");
-        } else if (take("<!--")) {
-            take_until("-->");
-        } else if (take("<!DOCTYPE")) {
-            take_until(">");
+    const std::string_view full_name = node.name();
+    XmlElement element;
+    element.name = full_name.substr(full_name.rfind(':') + 1);
+    for (const pugi::xml_node& child : node) {
+        if (child.type() == pugi::node_element) {
+            element.children.push_back(element_of(child, depth + 1));
+        } else if (child.type() == pugi::node_cdata) {
+            element.text += child.value();
         } else {
-            return false;
-        }
-        return true;
-    }
-
-    // All that may stand outside of the root.
-    void skip_markup() {
-        do {
-            rest_.remove_prefix(std::min(rest_.find_first_not_of(blanks), rest_.size()));
-        } while (skip_instruction());
-    }
-
-    // Behind its <.
-    XmlElement element(unsigned depth) {
-        static constexpr unsigned most_depth = 32;
-        if (depth == most_depth) {
-            refuse_xml("it is nested too deeply");
-        }
-        std::string_view tag = start_tag();
-        const bool is_empty = tag.ends_with('/');
-        tag.remove_suffix(is_empty ? 1 : 0);
-        const std::string_view full_name = tag.substr(0, tag.find_first_of(blanks));
-        if (full_name.empty()) {
-            refuse_xml("an element has no name");
-        }
-        XmlElement found;
-        found.name = full_name.substr(full_name.find(':') + 1);
-        if (!is_empty) {
-            content(found, full_name, depth);
-        }
-        return found;
-    }
-
-    // Up to its >, which may also stand in the value of an attribute.
-    std::string_view start_tag() {
-        char quote = '\0';
-        for (std::size_t at = 0; at < rest_.size(); ++at) {
-            const char letter = rest_[at];
-            if (quote != '\0') {
-                quote = letter == quote ? '\0' : quote;
-            } else if (letter == '"' || letter == '\'') {
-                quote = letter;
-            } else if (letter == '>') {
-                const auto tag = rest_.substr(0, at);
-                rest_.remove_prefix(at + 1);
-                return tag;
-            }
-        }
-        refuse_xml("it ends within an element");
-    }
-
-    void content(XmlElement& parent, std::string_view full_name, unsigned depth) {
-        for (;;) {
-            parent.text += rest_.substr(0, rest_.find_first_of("<&"));
-            rest_.remove_prefix(std::min(rest_.find_first_of("<&"), rest_.size()));
-            if (take("&")) {
-                append_reference(parent.text, take_until(";"));
-            } else if (take("<![CDATA[")) {
-                parent.text += take_until("]]>");
-            } else if (take("</")) {
-                std::string_view name = take_until(">");
-                name = name.substr(0, name.find_first_of(blanks));
-                if (name != full_name) {
-                    refuse_xml("a closing tag has no opening tag");
-                }
-                return;
-            } else if (!skip_instruction()) {
-                if (!take("<")) {
-                    refuse_xml("it ends within an element");
-                }
-                parent.children.push_back(element(depth + 1));
-            }
+            append_unescaped(element.text, child.value());
         }
     }
-
-    std::string_view rest_;
-};
+    return element;
+}
 
 }  // namespace
 
@@ -183,7 +92,19 @@ const std::string& XmlElement::operator[](std::string_view child) const {
 }
 
 XmlElement parse_xml(std::string_view document) {
-    return XmlParser(document).document();
+    // In a fragment, pugixml keeps the text around the root, which it would otherwise ignore.
+    constexpr unsigned options = pugi::parse_cdata | pugi::parse_ws_pcdata | pugi::parse_fragment;
+    pugi::xml_document tree;
+    const auto parsed =
+        tree.load_buffer(document.data(), document.size(), options, pugi::encoding_utf8);
+    if (!parsed) {
+        refuse_xml(to_ascii_lower(parsed.description()));
+    }
+    XmlElement whole = element_of(tree, 0);
+    if (whole.children.size() != 1 || !trimmed(whole.text, " \t\r\n").empty()) {
+        refuse_xml("it is not a single element");
+    }
+    return std::move(whole.children.front());
 }
 
 std::string xml_escape(std::string_view text) {
@@ -201,6 +122,9 @@ std::string xml_escape(std::string_view text) {
                 break;
             case '\r':  // which a reader of XML would take for the end of a line
                 escaped += "&#13;";
+                break;
+            case '\0':  // and this for the end of the document
+                escaped += "&#0;";
                 break;
             default:
                 escaped += letter;
