@@ -1,5 +1,6 @@
 // Encrypted repositories: who gets in and who does not, what can be read of them without a key, and
 // that no accident locks everybody out.
+#include "sidecar/base/unicode.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/archive.hpp"
 #include "sidecar/repository/copy/copy.hpp"
@@ -255,6 +256,17 @@ TEST_CASE("a password opens in every encoding and normal form, however it was st
     CHECK(is_short_password(mark + "12345678901"));
     CHECK(is_short_password(nfd + nfd));
     CHECK_FALSE(is_short_password("123456789012"));
+}
+
+TEST_CASE("variants of a password are tried only on keys from before 1.0.0") {
+    const std::string decomposed = "cafe\xCC\x81 au lait";
+    const auto unnormalized_ring = [&](std::uint64_t n) {
+        const PasswordRecipe recipe{random_bytes(16), {n, 2, 1}};
+        return KeyRing(OpeningKey{stretch_password(decomposed, recipe.salt, recipe.cost), recipe});
+    };
+    CHECK(unnormalized_ring(65536).open_with_password(decomposed));
+    CHECK_FALSE(unnormalized_ring(ScryptCost().n).open_with_password(decomposed));
+    CHECK(KeyRing(new_password_key(decomposed)).open_with_password(to_utf16_file(decomposed)));
 }
 
 TEST_CASE("a master key that somebody without a key has slipped in is refused") {

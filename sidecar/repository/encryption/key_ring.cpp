@@ -68,6 +68,12 @@ PasswordRecipe recipe_of(const Fields& fields) {
     return recipe;
 }
 
+// Releases before 1.0.0 stretched a password as it was given, with N = 2^16. All later ones
+// normalize it, and use a higher N.
+bool predates_normalization(const PasswordRecipe& recipe) {
+    return recipe.cost.n <= std::uint64_t{1} << 16;
+}
+
 RingKey ring_key_of(const Fields& fields) {
     RingKey key;
     key.name = fields.text("key");
@@ -175,9 +181,10 @@ std::optional<KeyRing::Opened> KeyRing::open(const Secret& secret) const {
 }
 
 std::optional<KeyRing::Opened> KeyRing::open_with_password(std::string_view password) const {
+    const std::string canonical = canonical_password(password);
     for (const std::string& variant : password_variants(password)) {
         for (const RingKey& key : keys_) {
-            if (!key.password) {
+            if (!key.password || (variant != canonical && !predates_normalization(*key.password))) {
                 continue;
             }
             const KeyPairOfKey pair(

@@ -17,8 +17,8 @@ inline constexpr std::size_t minimum_password_length = 12;
 std::string password_line(std::string_view input);
 // The input for deriving a new key: the same for every encoding and normal form of a password.
 std::string canonical_password(std::string_view input);
-// Each byte string that an existing key may be derived from, the likeliest first. Earlier versions
-// stretched the first line as it was, with its byte order mark.
+// The canonical password, then each other byte string that a release before 1.0.0 may have
+// stretched: it took the first line as it was, with its byte order mark.
 std::vector<std::string> password_variants(std::string_view input);
 
 bool is_short_password(std::string_view input);
