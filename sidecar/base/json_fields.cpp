@@ -97,7 +97,7 @@ Json Fields::json() const {
 Fields parse_object(std::string_view line) {
     auto value = JsonValue::parse(line);
     if (!value || !value->is_object()) {
-        throw BadField("a line is not a JSON object");
+        throw BadField("a line is not a JSON object, or has too many values");
     }
     return Fields(std::move(*value));
 }

@@ -48,15 +48,24 @@ public:
         std::size_t next = 0;  // the first value that is not within this one
     };
 
-    explicit Line(std::string_view line) : line_(line), rest_(line_) {
-        values_.reserve(line.size() / 16);
+    static constexpr unsigned deepest = 64;
+
+    // Values below `kept_depth` are only validated.
+    Line(std::string_view line, unsigned kept_depth)
+        : line_(line), rest_(line_), kept_depth_(kept_depth) {
+        values_.reserve(std::min(line.size() / 16, free_values));
     }
 
     bool read() { return read_value({}, 0) && !skip_blanks(); }
     const Value& operator[](std::size_t index) const { return values_[index]; }
 
 private:
-    static constexpr unsigned deepest = 64;
+    static constexpr std::size_t free_values = 500'000;
+    static constexpr std::size_t least_value_size = 8;
+
+    bool is_too_wide() const {
+        return values_.size() > free_values + (line_.size() - rest_.size()) / least_value_size;
+    }
 
     // Skips whitespace, and returns whether any input remains.
     bool skip_blanks() {
@@ -74,18 +83,21 @@ private:
     }
 
     bool read_value(std::string_view key, unsigned depth) {
-        if (depth > deepest || !skip_blanks()) {
+        if (depth > deepest || is_too_wide() || !skip_blanks()) {
             return false;
         }
         const std::size_t index = values_.size();
         values_.emplace_back();
         const char* begin = rest_.data();
         std::string_view text;
-        const bool is_good = take('"')   ? read_text(text)
+        const bool is_good = take('"')   ? read_text(text, depth)
                              : take('{') ? read_items('}', depth)
                              : take('[') ? read_items(']', depth)
                                          : read_word();
         values_[index] = {key, {begin, rest_.data()}, text, values_.size()};
+        if (depth > kept_depth_) {
+            values_.pop_back();
+        }
         return is_good;
     }
 
@@ -95,7 +107,7 @@ private:
         }
         do {
             std::string_view key;
-            if (end == '}' && !(take('"') && read_text(key) && take(':'))) {
+            if (end == '}' && !(take('"') && read_text(key, depth + 1) && take(':'))) {
                 return false;
             }
             if (!read_value(key, depth + 1)) {
@@ -106,7 +118,7 @@ private:
     }
 
     // Reads a string, starting after its opening quote.
-    bool read_text(std::string_view& text) {
+    bool read_text(std::string_view& text, unsigned depth) {
         std::size_t size = is_plain_ ? rest_.find('"') : 0;
         while (size < rest_.size() && rest_[size] != '"') {
             size += rest_[size] == '\\' ? 2U : 1U;
@@ -116,13 +128,13 @@ private:
         }
         text = rest_.substr(0, size);
         rest_.remove_prefix(size + 1);
-        return is_plain_ || is_plain(text) || decode(text);
+        return is_plain_ || is_plain(text) || decode(text, depth);
     }
 
-    bool decode(std::string_view& text) {
+    bool decode(std::string_view& text, unsigned depth) {
         const Json json =
             Json::parse(std::string_view(text.data() - 1, text.size() + 2), nullptr, false);
-        if (json.is_string()) {
+        if (json.is_string() && depth <= kept_depth_) {
             text = decoded_.emplace_front(json.get<std::string>());
         }
         return json.is_string();
@@ -143,12 +155,18 @@ private:
     const std::string line_;
     const bool is_plain_ = is_plain(line_);
     std::string_view rest_;
+    const unsigned kept_depth_;
     std::vector<Value> values_;
     std::forward_list<std::string> decoded_;
 };
 
 std::optional<JsonValue> JsonValue::parse(std::string_view line) {
-    auto parsed = std::make_shared<Line>(line);
+    auto parsed = std::make_shared<Line>(line, Line::deepest);
+    return parsed->read() ? std::optional(JsonValue(std::move(parsed), 0)) : std::nullopt;
+}
+
+std::optional<JsonValue> JsonValue::parse_shallow(std::string_view line) {
+    auto parsed = std::make_shared<Line>(line, 1U);
     return parsed->read() ? std::optional(JsonValue(std::move(parsed), 0)) : std::nullopt;
 }
 

@@ -16,8 +16,13 @@ namespace hot_backup {
 // A JSON value, which keeps its line alive. Getters return nothing for a value of another type.
 class JsonValue {
 public:
-    // Returns nothing for invalid JSON, or for more than 64 levels of nesting.
+    // Returns nothing for invalid JSON, for more than 64 levels of nesting, and as soon as it has
+    // read more than 500,000 values plus one for every 8 bytes. Only lists of packs and extents get
+    // that long in a repository, and they have at least 10 bytes for each value.
     static std::optional<JsonValue> parse(std::string_view line);
+    // The same, but the members appear empty except for their source(), so they may be of any
+    // width.
+    static std::optional<JsonValue> parse_shallow(std::string_view line);
 
     // The value's raw JSON text.
     std::string_view source() const;

@@ -44,4 +44,18 @@ TEST_CASE("endless nesting and zero bytes are refused") {
     CHECK_FALSE(JsonValue::parse(std::string_view("\"\0\"", 3)));
 }
 
+TEST_CASE("a wide line is refused, unless it is read without depth") {
+    std::string line = R"({"wide":[)";
+    for (int count = 0; count < 1'000'000; ++count) {
+        line += "[],";
+    }
+    line += R"("\n"],"last":"\t"})";
+    CHECK_FALSE(JsonValue::parse(line));
+    const auto shallow = JsonValue::parse_shallow(line).value();
+    CHECK(shallow.member("wide")->source().size() == 3'000'006);
+    CHECK(shallow.member("wide")->items().empty());
+    CHECK(shallow.member("last")->text() == "\t");
+    CHECK_FALSE(JsonValue::parse_shallow(R"({"a":[["\x"]]})"));
+}
+
 }  // namespace json_value_cases

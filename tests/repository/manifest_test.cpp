@@ -274,6 +274,22 @@ TEST_CASE("a manifest of a newer version is refused with a hint to upgrade") {
     CHECK(has(error.hint(), "Upgrade rabbitmq-hot-backup"));
 }
 
+TEST_CASE("a wide line is refused") {
+    check_damaged("too many values", [](Lines& lines) {
+        lines.of_summary("later") = OrderedJson::array_t(1'000'000, 0);
+    });
+}
+
+TEST_CASE("the densest list that a manifest can have is read at any length") {
+    // Beyond the values that are free, each pack must earn its own.
+    const std::vector<PackUse> uses(200'000, PackUse{pack, 1});
+    MemoryFileSystem disk;
+    write_manifest(*disk.create("/m"), id, sample_summary(), {}, uses);
+    CHECK(read_uses(disk, "/m", id).size() == uses.size());
+    constexpr std::size_t values_of_pack = 3;
+    CHECK(to_line(OrderedJson::array({pack, 1})).size() >= 10 * values_of_pack - 1);
+}
+
 TEST_CASE("a sealed text that is no manifest is refused") {
     check_damaged("it is a \"rabbitmq-hot-backup repository\"",
                   [](Lines& l) { l.format["format"] = "rabbitmq-hot-backup repository"; });

@@ -323,12 +323,12 @@ std::vector<PackUse> read_uses(FileSystem& file_system, const Path& path,
     return ManifestReader(file_system, path, backup_id).uses();
 }
 
-std::string ManifestReader::next_line(const char* what) {
+std::string_view ManifestReader::next_line(const char* what) {
     const auto line = text_.next_line();
     if (!line) {
         throw BadField(std::string("it has no ") + what);
     }
-    return std::string(*line);
+    return *line;
 }
 
 void ManifestReader::read_lists() {

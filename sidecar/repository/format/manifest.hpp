@@ -231,7 +231,7 @@ public:
 
 private:
     // Throws BadField when there is none.
-    std::string next_line(const char* what);
+    std::string_view next_line(const char* what);
     void read_lists();
     FileListsReader open_lists(std::vector<FileList> lists) const;
     std::optional<ListedFile> read_file();
