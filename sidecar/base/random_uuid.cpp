@@ -1,25 +1,12 @@
 #include "sidecar/base/random_uuid.hpp"
 
-#include <cstddef>
-#include <random>
-#include <string_view>
+#include <boost/uuid/random_generator.hpp>
+#include <boost/uuid/uuid_io.hpp>
 
 namespace hot_backup {
 
 std::string random_uuid() {
-    constexpr std::string_view digits = "0123456789abcdef";
-    // Version 4, variant 1.
-    std::string uuid = "xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx";
-    std::random_device random;
-    std::uniform_int_distribution<std::size_t> any_digit(0, 15);
-    for (char& c : uuid) {
-        if (c == 'x') {
-            c = digits[any_digit(random)];
-        } else if (c == 'y') {
-            c = digits[8 + any_digit(random) % 4];
-        }
-    }
-    return uuid;
+    return boost::uuids::to_string(boost::uuids::random_generator()());
 }
 
 }  // namespace hot_backup

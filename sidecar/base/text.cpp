@@ -2,16 +2,19 @@
 
 #include "sidecar/base/byte_scan.hpp"
 
+#include <openssl/evp.h>
+#include <utf8proc.h>
+
 #include <algorithm>
 #include <array>
 #include <cstdint>
 #include <cstdio>
+#include <stdexcept>
+#include <utility>
 
 namespace hot_backup {
 namespace {
 
-constexpr std::string_view base64_alphabet =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 constexpr std::size_t base64_line = 76;
 constexpr std::string_view hex_digits = "0123456789abcdef";
 constexpr std::string_view upper_hex_digits = "0123456789ABCDEF";
@@ -33,36 +36,22 @@ std::uint32_t code_unit_at(std::string_view bytes, std::size_t n) noexcept {
     return static_cast<unsigned char>(bytes[n]);
 }
 
-// The length of the multibyte sequence at the start of `bytes` (never empty), or 0 when it is
-// malformed.
-std::size_t sequence_length(std::string_view bytes) noexcept {
-    const auto lead = code_unit_at(bytes, 0);
-    // The second byte's range is what rules out overlong forms, surrogates and code points beyond
-    // U+10FFFF.
-    std::size_t length = 0;
-    std::uint32_t low = 0x80;
-    std::uint32_t high = 0xBF;
-    if (lead >= 0xC2 && lead <= 0xDF) {
-        length = 2;
-    } else if (lead >= 0xE0 && lead <= 0xEF) {
-        length = 3;
-        low = lead == 0xE0 ? 0xA0 : low;
-        high = lead == 0xED ? 0x9F : high;
-    } else if (lead >= 0xF0 && lead <= 0xF4) {
-        length = 4;
-        low = lead == 0xF0 ? 0x90 : low;
-        high = lead == 0xF4 ? 0x8F : high;
+const unsigned char* unsigned_bytes(std::string_view bytes) noexcept {
+    return reinterpret_cast<const unsigned char*>(bytes.data());
+}
+
+// The length of the character at the start of `bytes` (never empty), or 0 when it is malformed.
+std::size_t sequence_length(std::string_view bytes, utf8proc_int32_t& code_point) noexcept {
+    const auto length = utf8proc_iterate(unsigned_bytes(bytes), std::ssize(bytes), &code_point);
+    return length < 0 ? 0 : static_cast<std::size_t>(length);
+}
+
+// OpenSSL counts in int, which has room for the largest message.
+int base64_size(std::string_view text) {
+    if (!std::in_range<int>(text.size())) {
+        throw std::length_error("too much data for base64");
     }
-    if (length == 0 || bytes.size() < length || code_unit_at(bytes, 1) < low ||
-        code_unit_at(bytes, 1) > high) {
-        return 0;
-    }
-    for (std::size_t n = 2; n < length; ++n) {
-        if (!is_utf8_continuation(bytes[n])) {
-            return 0;
-        }
-    }
-    return length;
+    return static_cast<int>(text.size());
 }
 
 }  // namespace
@@ -71,8 +60,9 @@ std::size_t valid_utf8_prefix(std::string_view bytes) noexcept {
     std::size_t valid = 0;
     while (valid < bytes.size()) {
         const auto rest = bytes.substr(valid);
+        utf8proc_int32_t ignored = 0;
         const auto length =
-            code_unit_at(rest, 0) < 0x80 ? ascii_prefix(rest) : sequence_length(rest);
+            code_unit_at(rest, 0) < 0x80 ? ascii_prefix(rest) : sequence_length(rest, ignored);
         if (length == 0) {
             break;
         }
@@ -90,23 +80,22 @@ std::size_t count_code_points(std::string_view text) noexcept {
            static_cast<std::size_t>(std::ranges::count_if(text, is_utf8_continuation));
 }
 
-void append_utf8(std::string& text, std::uint32_t code_point) {
-    const auto byte = [&](std::uint32_t value) { text += static_cast<char>(value); };
-    if (code_point < 0x80) {
-        byte(code_point);
-    } else if (code_point < 0x800) {
-        byte(0xC0U | code_point >> 6);
-        byte(0x80U | (code_point & 0x3FU));
-    } else if (code_point < 0x10000) {
-        byte(0xE0U | code_point >> 12);
-        byte(0x80U | (code_point >> 6 & 0x3FU));
-        byte(0x80U | (code_point & 0x3FU));
-    } else {
-        byte(0xF0U | code_point >> 18);
-        byte(0x80U | (code_point >> 12 & 0x3FU));
-        byte(0x80U | (code_point >> 6 & 0x3FU));
-        byte(0x80U | (code_point & 0x3FU));
+std::u32string code_points(std::string_view bytes) {
+    std::u32string points;
+    while (!bytes.empty()) {
+        utf8proc_int32_t point = 0;
+        const auto length = sequence_length(bytes, point);
+        points += length == 0 ? code_unit_at(bytes, 0) : static_cast<char32_t>(point);
+        bytes.remove_prefix(std::max<std::size_t>(length, 1));
     }
+    return points;
+}
+
+void append_utf8(std::string& text, std::uint32_t code_point) {
+    std::array<utf8proc_uint8_t, 4> units{};
+    const auto length =
+        utf8proc_encode_char(static_cast<utf8proc_int32_t>(code_point), units.data());
+    text.append(reinterpret_cast<const char*>(units.data()), static_cast<std::size_t>(length));
 }
 
 std::string replace_invalid_utf8(std::string_view bytes) {
@@ -150,46 +139,30 @@ bool decode_hex(std::string_view text, std::span<char> bytes) noexcept {
 }
 
 std::string to_base64(std::string_view bytes) {
-    std::string text((bytes.size() + 2) / 3 * 4, '=');
-    char* next = text.data();
-    for (std::size_t n = 0; n < bytes.size(); n += 3) {
-        const auto left = bytes.size() - n;
-        const std::uint32_t group = code_unit_at(bytes, n) << 16U |
-                                    (left > 1 ? code_unit_at(bytes, n + 1) << 8U : 0U) |
-                                    (left > 2 ? code_unit_at(bytes, n + 2) : 0U);
-        *next++ = base64_alphabet[group >> 18U];
-        *next++ = base64_alphabet[group >> 12U & 63U];
-        *next++ = left > 1 ? base64_alphabet[group >> 6U & 63U] : '=';
-        *next++ = left > 2 ? base64_alphabet[group & 63U] : '=';
-    }
+    std::string text((bytes.size() + 2) / 3 * 4, '\0');
+    // It also writes the string's terminating zero.
+    EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()), unsigned_bytes(bytes),
+                    base64_size(bytes));
     return text;
 }
 
 std::optional<std::string> from_base64(std::string_view text) {
-    if (text.size() % 4 != 0) {
+    // OpenSSL accepts padding anywhere, and decodes it as zeros.
+    const auto padding = text.substr(std::min(text.find('='), text.size()));
+    if (text.size() % 4 != 0 || !std::string_view("==").starts_with(padding)) {
         return std::nullopt;
     }
-    const auto padding = text.size() - std::min(text.find_last_not_of('=') + 1, text.size());
-    if (padding > 2) {
+    if (text.empty()) {
+        return std::string();
+    }
+    std::string bytes(text.size() / 4 * 3, '\0');
+    const int size = EVP_DecodeBlock(reinterpret_cast<unsigned char*>(bytes.data()),
+                                     unsigned_bytes(text), base64_size(text));
+    // It is smaller if OpenSSL has skipped white space at either end.
+    if (size != std::ssize(bytes)) {
         return std::nullopt;
     }
-    std::string bytes;
-    bytes.reserve(text.size() / 4 * 3);
-    std::uint32_t group = 0;
-    for (std::size_t n = 0; n < text.size(); ++n) {
-        const bool is_padding = n >= text.size() - padding;
-        const auto value = is_padding ? 0 : base64_alphabet.find(text[n]);
-        if (value == std::string_view::npos) {
-            return std::nullopt;
-        }
-        group = group << 6U | static_cast<std::uint32_t>(value);
-        if (n % 4 == 3) {
-            for (const auto shift : {16U, 8U, 0U}) {
-                bytes += static_cast<char>(group >> shift & 0xFFU);
-            }
-        }
-    }
-    bytes.resize(bytes.size() - padding);
+    bytes.resize(bytes.size() - padding.size());
     return bytes;
 }
 

@@ -20,6 +20,9 @@ constexpr bool is_utf8_continuation(char byte) noexcept {
 }
 // The number of code points in well-formed UTF-8.
 std::size_t count_code_points(std::string_view text) noexcept;
+// A byte that is no part of well-formed UTF-8 counts as the code point of its value.
+std::u32string code_points(std::string_view bytes);
+// Appends nothing for a value above U+10FFFF.
 void append_utf8(std::string& text, std::uint32_t code_point);
 
 inline constexpr std::string_view replacement_character = "\xEF\xBF\xBD";  // U+FFFD

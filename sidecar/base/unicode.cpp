@@ -3,82 +3,102 @@
 #include "sidecar/base/text.hpp"
 
 #include <utf8proc.h>
+#include <boost/locale/encoding_utf.hpp>
 
+#include <array>
 #include <cstdint>
 #include <cstdlib>
+#include <iterator>
 #include <memory>
 #include <new>
+#include <utility>
 
 namespace hot_backup {
 namespace {
-
-constexpr std::uint32_t high_surrogates = 0xD800;
-constexpr std::uint32_t low_surrogates = 0xDC00;
-constexpr std::uint32_t surrogate_bits = 0x3FF;
-constexpr std::uint32_t supplementary_planes = 0x10000;
 
 const utf8proc_uint8_t* code_units(std::string_view text) {
     return reinterpret_cast<const utf8proc_uint8_t*>(text.data());
 }
 
+// Converts whole characters, and removes them from `bytes`. False at a malformed one.
+bool convert_utf16(std::string_view& bytes, bool big_endian, std::string& text) {
+    namespace utf = boost::locale::utf;
+    std::u16string units(bytes.size() / 2, u'\0');
+    for (std::size_t n = 0; n < units.size(); ++n) {
+        const auto first = static_cast<std::uint8_t>(bytes[2 * n]);
+        const auto second = static_cast<std::uint8_t>(bytes[2 * n + 1]);
+        units[n] = static_cast<char16_t>(big_endian ? first << 8 | second : second << 8 | first);
+    }
+    for (auto next = units.cbegin();;) {
+        const auto begin = next;
+        const auto point = utf::utf_traits<char16_t>::decode(next, units.cend());
+        if (point == utf::incomplete || point == utf::illegal) {
+            bytes.remove_prefix(2 * static_cast<std::size_t>(begin - units.cbegin()));
+            return point == utf::incomplete;
+        }
+        utf::utf_traits<char>::encode(point, std::back_inserter(text));
+    }
+}
+
 }  // namespace
 
 std::optional<std::string> utf16_to_utf8(std::string_view bytes, bool big_endian) {
-    const auto next_unit = [&] {
-        const std::uint32_t high = static_cast<std::uint8_t>(bytes[big_endian ? 0 : 1]);
-        const std::uint32_t low = static_cast<std::uint8_t>(bytes[big_endian ? 1 : 0]);
-        bytes.remove_prefix(2);
-        return high << 8U | low;
-    };
     std::string text;
-    while (bytes.size() >= 2) {
-        std::uint32_t point = next_unit();
-        if ((point & ~surrogate_bits) == high_surrogates) {
-            const std::uint32_t second = bytes.size() >= 2 ? next_unit() : 0;
-            if ((second & ~surrogate_bits) != low_surrogates) {
-                return std::nullopt;
-            }
-            point = supplementary_planes +
-                    ((point & surrogate_bits) << 10U | (second & surrogate_bits));
-        } else if ((point & ~surrogate_bits) == low_surrogates) {
-            return std::nullopt;
-        }
-        append_utf8(text, point);
+    if (!convert_utf16(bytes, big_endian, text) || !bytes.empty()) {
+        return std::nullopt;
     }
-    return bytes.empty() ? std::optional(text) : std::nullopt;
+    return text;
+}
+
+std::string_view TextDecoder::decode(std::string_view bytes, bool is_last) {
+    if (encoding_ == Encoding::utf8) {
+        return bytes;
+    }
+    text_.clear();
+    waiting_ += bytes;
+    if (encoding_ == Encoding::unknown) {
+        read_byte_order_mark(is_last);
+    }
+    if (encoding_ == Encoding::utf8) {
+        text_.swap(waiting_);
+    } else if (encoding_ != Encoding::unknown && !has_failed_) {
+        std::string_view rest = waiting_;
+        const bool is_well_formed = convert_utf16(rest, encoding_ == Encoding::utf16be, text_);
+        has_failed_ = !is_well_formed || (is_last && !rest.empty());
+        waiting_.erase(0, waiting_.size() - rest.size());
+    }
+    return text_;
+}
+
+// The encoding stays unknown while the bytes may still become a mark.
+void TextDecoder::read_byte_order_mark(bool is_last) {
+    constexpr std::array marks{std::pair(utf8_byte_order_mark, Encoding::utf8),
+                               std::pair(utf16le_byte_order_mark, Encoding::utf16le),
+                               std::pair(utf16be_byte_order_mark, Encoding::utf16be)};
+    for (const auto& [mark, encoding] : marks) {
+        if (waiting_.starts_with(mark)) {
+            waiting_.erase(0, mark.size());
+            encoding_ = encoding;
+            return;
+        }
+        if (mark.starts_with(waiting_) && !is_last) {
+            return;
+        }
+    }
+    encoding_ = Encoding::utf8;
 }
 
 std::string decode_text_file(std::string_view bytes) {
-    if (bytes.starts_with(utf8_byte_order_mark)) {
-        return std::string(bytes.substr(utf8_byte_order_mark.size()));
-    }
-    const bool big_endian = bytes.starts_with(utf16be_byte_order_mark);
-    if (big_endian || bytes.starts_with(utf16le_byte_order_mark)) {
-        return utf16_to_utf8(bytes.substr(2), big_endian).value_or(std::string(bytes));
-    }
-    return std::string(bytes);
+    TextDecoder decoder;
+    const auto text = decoder.decode(bytes, true);
+    return std::string(decoder.has_failed() ? bytes : text);
 }
 
 std::string to_utf16_file(std::string_view text) {
     std::string bytes(utf16le_byte_order_mark);
-    const auto append_unit = [&](std::uint32_t unit) {
+    for (const char16_t unit : boost::locale::conv::utf_to_utf<char16_t>(std::string(text))) {
         bytes += static_cast<char>(unit & 0xFFU);
         bytes += static_cast<char>(unit >> 8U);
-    };
-    while (!text.empty()) {
-        utf8proc_int32_t decoded = 0;
-        const auto length = utf8proc_iterate(code_units(text), std::ssize(text), &decoded);
-        if (length <= 0) {
-            break;
-        }
-        text.remove_prefix(static_cast<std::size_t>(length));
-        const auto point = static_cast<std::uint32_t>(decoded);
-        if (point < supplementary_planes) {
-            append_unit(point);
-        } else {
-            append_unit(high_surrogates | (point - supplementary_planes) >> 10U);
-            append_unit(low_surrogates | (point & surrogate_bits));
-        }
     }
     return bytes;
 }

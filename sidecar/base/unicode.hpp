@@ -1,4 +1,4 @@
-// Unicode: byte order marks, UTF-16, normalization and width. The wrapper of utf8proc.
+// Unicode: byte order marks, UTF-16, normalization and width.
 #pragma once
 
 #include <optional>
@@ -14,8 +14,28 @@ inline constexpr std::string_view utf16be_byte_order_mark = "\xFE\xFF";
 // Returns nothing if `bytes` is not well-formed UTF-16.
 std::optional<std::string> utf16_to_utf8(std::string_view bytes, bool big_endian);
 
-// The text of a file, without a leading byte order mark. Well-formed UTF-16 that begins with one
-// is converted to UTF-8; any other bytes stay as they are.
+// The rule for every text file that users write: it is UTF-8, or UTF-16 with a byte order mark. The
+// decoder drops the mark and converts UTF-16 to UTF-8. It does not validate UTF-8.
+class TextDecoder {
+public:
+    // The text of the file's next bytes, valid until the next call and as long as `bytes`. A
+    // character that is incomplete waits for the next call.
+    std::string_view decode(std::string_view bytes, bool is_last);
+    // Whether the text has ended early, at malformed UTF-16.
+    bool has_failed() const noexcept { return has_failed_; }
+
+private:
+    enum class Encoding { unknown, utf8, utf16le, utf16be };
+
+    void read_byte_order_mark(bool is_last);
+
+    Encoding encoding_ = Encoding::unknown;
+    std::string waiting_;
+    std::string text_;
+    bool has_failed_ = false;
+};
+
+// The same for a whole file. Malformed UTF-16 stays as it is: a password may be any bytes.
 std::string decode_text_file(std::string_view bytes);
 // Encodes valid UTF-8 text as Windows PowerShell does: in UTF-16LE, with a byte order mark.
 std::string to_utf16_file(std::string_view text);

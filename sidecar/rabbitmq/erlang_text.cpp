@@ -26,22 +26,6 @@ bool is_atom_character(char c) {
            c == '@' || (c & 0x80) != 0;
 }
 
-// The characters of UTF-8; a byte that is none counts for itself.
-std::vector<std::uint32_t> characters_of(const std::string& text) {
-    std::vector<std::uint32_t> characters;
-    for (std::size_t n = 0; n < text.size();) {
-        const auto first = static_cast<std::uint8_t>(text[n]);
-        const std::size_t length = first >= 0xF0 ? 4 : first >= 0xE0 ? 3 : first >= 0xC0 ? 2 : 1;
-        std::uint32_t character = length == 1 ? first : first & (0xFFU >> (length + 1));
-        for (std::size_t more = 1; more < length && n + more < text.size(); ++more) {
-            character = character << 6 | (static_cast<std::uint8_t>(text[n + more]) & 0x3FU);
-        }
-        characters.push_back(character);
-        n += length;
-    }
-    return characters;
-}
-
 class Scanner {
 public:
     explicit Scanner(std::string_view text) : text_(text) {}
@@ -207,7 +191,7 @@ std::string in_ascii(std::string_view text) {
 }
 
 std::string to_erlang_text(const std::string& string) {
-    const auto characters = characters_of(string);
+    const auto characters = code_points(string);
     const bool plain = std::ranges::all_of(
         characters, [](std::uint32_t character) { return character >= 0x20 && character < 0x7F; });
     std::string text;
@@ -217,7 +201,7 @@ std::string to_erlang_text(const std::string& string) {
         }
         return '"' + text + '"';
     }
-    for (const auto character : characters) {
+    for (const std::uint32_t character : characters) {
         text += (text.empty() ? "" : ",") + std::to_string(character);
     }
     return "[" + text + "]";

@@ -1,6 +1,8 @@
 // azure:// against stand-ins: its settings, its identities, and answers of the real service that
 // Azurite does not give.
+#include "sidecar/base/unicode.hpp"
 #include "sidecar/storage/azure/azure_store.hpp"
+#include "sidecar/storage/http/token_service.hpp"
 #include "tests/clouds/support.hpp"
 #include "tests/harness/temp_dir.hpp"
 
@@ -52,6 +54,28 @@ std::string refusal_of(const std::string& address) {
 }
 
 }  // namespace
+
+TEST_CASE("a key file is read as Windows saves it, or the error names the cause") {
+    const harness::TempDir files;
+    const Variables set{{"AZURE_STORAGE_ACCOUNT", "firm"},
+                        {"HOT_BACKUP_AZURE_KEY_FILE", files / "key"}};
+    const auto key_in = [&](const std::string& content) {
+        harness::write_file(files / "key", content);
+        return azure_place_from_environment("azure://backups").credentials.shared_key();
+    };
+    const std::string line = "a2V5cw==\r\n";
+    CHECK(key_in(line) == "keys");
+    CHECK(key_in(std::string(utf8_byte_order_mark) + line) == "keys");
+    CHECK(key_in(to_utf16_file(line)) == "keys");
+    CHECK_THROWS_WITH(key_in(to_utf16_file(line).substr(2)), Contains("not UTF-8"));
+    CHECK_THROWS_WITH(key_in(std::string(70'000, 'A')), Contains("larger than 65.5 kB"));
+}
+
+TEST_CASE("a huge answer of a token service is not parsed") {
+    const std::string answer = R"({"access_token":"t"})";
+    CHECK(parse_token_answer(answer));
+    CHECK_FALSE(parse_token_answer(answer + std::string(256 << 10, ' ')));
+}
 
 TEST_CASE("an Azure place comes from its address and the environment") {
     {

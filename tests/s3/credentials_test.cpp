@@ -104,7 +104,9 @@ TEST_CASE("a key that was written anew is found when the old one has ended") {
 
 TEST_CASE("a pod gets its key for its web identity") {
     const harness::TempDir files;
-    harness::write_file(files / "token", "a.b/c\n");
+    harness::write_file(files / "token",
+                        "\xEF\xBB\xBF"
+                        "a.b/c\r\n");
     int status = 200;
     const StandIn service([&](const StandInRequest&) {
         return StandInAnswer{
@@ -123,13 +125,13 @@ TEST_CASE("a pod gets its key for its web identity") {
     CHECK(Credentials(brief(), "r").key() == AccessKey{"id", "s", "t"});
     const StandInRequest request = service.requests().at(0);
     CHECK(request.method == "POST");
-    CHECK_THAT(request.body, Contains("WebIdentityToken=a.b%2Fc") &&
+    CHECK_THAT(request.body, Contains("WebIdentityToken=a.b%2Fc") && !Contains("%0D") &&
                                  Contains("RoleArn=arn%3Aaws%3Aiam%3A%3A1%3Arole%2Fbackup"));
     status = 403;
     CHECK_THROWS_WITH(Credentials(brief(), "r").key(),
                       Contains("returned no credentials (403)") && !Contains("a.b"));
     harness::write_file(files / "token", "");
-    CHECK_THROWS_WITH(Credentials(brief(), "r").key(), Contains("no token"));
+    CHECK_THROWS_WITH(Credentials(brief(), "r").key(), Contains("/token: it is empty"));
 }
 
 TEST_CASE("a container gets its key for its token, and a new one before it ends") {

@@ -161,7 +161,7 @@ TEST_CASE("filter: IDs select and skip") {
 TEST_CASE("filter: an ID file is read correctly or rejected") {
     for (const auto& content : Strings{"x\ny z", "\xEF\xBB\xBFx\r\n\r\n y z\t\r\n", "x\ry z\r",
                                        "\"x\"\ny z\xC2\xA0\n", to_utf16_file("x\r\ny z\r\n")}) {
-        CHECK(parse_id_file(content, "ids") == Strings{"x", "y z"});
+        CHECK(parse_id_file(decode_text_file(content), "ids") == Strings{"x", "y z"});
     }
     for (const char* line : {"x,1", "x\t1", "[\"x\"]", "\"x", "Z\xFCrich"}) {
         CHECK_THROWS_WITH(parse_id_file("ok\r\n"s + line, "ids"),

@@ -1,6 +1,7 @@
 // libFuzzer: the filter never fails on a message, and an ID file yields IDs or an Error.
 // Input: the size of the properties in one byte, the properties, and the body or ID file.
 #include "sidecar/base/text.hpp"
+#include "sidecar/base/unicode.hpp"
 #include "sidecar/transfer/messages/content_filter.hpp"
 #include "sidecar/transfer/messages/json_escapes.hpp"
 
@@ -24,7 +25,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         std::abort();
     }
     try {
-        parse_id_file(message.body, "ids");
+        parse_id_file(decode_text_file(message.body), "ids");
     } catch (const Error& error) {
         if (error.code() != ErrorCode::usage) {
             std::abort();

@@ -28,7 +28,8 @@ struct Split {
 
 inline Split split(std::string_view text, std::size_t block_size) {
     Split result;
-    hot_backup::JsonSplitter splitter(in_blocks(text, block_size), text.size());
+    // UTF-16 may grow by half.
+    hot_backup::JsonSplitter splitter(in_blocks(text, block_size), 2 * text.size());
     try {
         while (auto object = splitter.next()) {
             result.objects.push_back(std::move(*object));

@@ -2,6 +2,7 @@
 
 #include "sidecar/base/descriptor.hpp"
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/unicode.hpp"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -34,13 +35,16 @@ bool append_next_byte(int descriptor, const Path& name, std::string& bytes) {
     }
 }
 
-// In UTF-16 the byte 0x0A may be half of any character.
-bool has_complete_line(std::string_view bytes) {
-    using namespace std::string_view_literals;
-    const bool whole_units = bytes.size() % 2 == 0;
-    return bytes.starts_with("\xFF\xFE")   ? whole_units && bytes.ends_with("\n\0"sv)
-           : bytes.starts_with("\xFE\xFF") ? whole_units && bytes.ends_with("\0\n"sv)
-                                           : bytes.ends_with('\n');
+// Undecoded, with its line break. In UTF-16 the byte 0x0A may be half of any character.
+std::string read_first_line(int descriptor, const Path& name) {
+    std::string line;
+    TextDecoder decoder;
+    while (line.size() < max_secret_size && append_next_byte(descriptor, name, line)) {
+        if (decoder.decode({&line.back(), 1}, false).ends_with('\n')) {
+            break;
+        }
+    }
+    return line;
 }
 
 bool is_regular_descriptor(int descriptor) {
@@ -119,10 +123,7 @@ std::string read_key_text(const Path& path) {
 std::string read_password_file(const Path& path) {
     std::string line;
     try {
-        const Descriptor input = open_secret(path);
-        while (line.size() < max_secret_size && !has_complete_line(line) &&
-               append_next_byte(input.number(), path, line)) {
-        }
+        line = read_first_line(open_secret(path).number(), path);
     } catch (const SystemError& error) {
         throw unreadable_secret("password file", error);
     }

@@ -64,8 +64,9 @@ void trust_certificates(asio::ssl::context& context, const HttpOptions& options)
         context.load_verify_file(*file, error);
     }
     if (error) {
-        throw HttpFailure("cannot read certificates from " + *file, false,
-                          "The file must contain certificates in PEM format.");
+        throw HttpFailure(
+            "cannot read certificates from " + *file, false,
+            "The file must contain certificates in PEM format, saved as ASCII or UTF-8.");
     }
 }
 

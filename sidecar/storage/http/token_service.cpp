@@ -2,13 +2,11 @@
 
 #include "sidecar/base/json.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/base/text_file.hpp"
 #include "sidecar/storage/http/retries.hpp"
 #include "sidecar/storage/http/store_answer.hpp"
 
 #include <algorithm>
-#include <cerrno>
-#include <fstream>
-#include <system_error>
 
 namespace hot_backup {
 namespace {
@@ -27,7 +25,7 @@ std::string json_field(const Json& object, const char* name) {
 // The service's error message, unless it repeats the secret or a part of it.
 std::string stated_reason(const HttpAnswer& answer, const std::string& secret) {
     static constexpr std::size_t telling_length = 12;
-    const Json body = Json::parse(answer.body, nullptr, false);
+    const Json body = parse_small_json(answer.body);
     std::string reason = std::to_string(answer.status);
     for (const char* name : {"error", "error_description"}) {
         const std::string text = as_part(json_field(body, name));
@@ -68,7 +66,7 @@ IssuedToken token_in(const HttpAnswer& answer, const std::string& service,
 std::optional<IssuedToken> parse_token_answer(std::string_view body) {
     static constexpr std::uint64_t unstated_lifetime = 600;
     static constexpr std::uint64_t longest_lifetime = 86'400;
-    const Json answer = Json::parse(body, nullptr, false);
+    const Json answer = parse_small_json(body);
     std::string token = json_field(answer, "access_token");
     if (token.empty() ||
         !std::ranges::all_of(token, [](char letter) { return letter > ' ' && letter < '\x7f'; })) {
@@ -111,28 +109,23 @@ HttpUrl confidential_url(const std::string& address, const std::string& setting)
     return *url;
 }
 
-std::string read_credentials_file(const std::string& path) {
+std::string read_credentials_file(const std::string& path) try {
     static constexpr std::size_t largest = 64 << 10;
-    std::string content(largest, '\0');
-    errno = 0;
-    std::ifstream file(path, std::ios::binary);
-    file.read(content.data(), largest);
-    content.resize(static_cast<std::size_t>(file.gcount()));
-    const int error = errno;
-    std::string_view text = content;
-    if (text.starts_with("\xEF\xBB\xBF")) {
-        text.remove_prefix(3);
-    }
-    text = trimmed(text, " \t\r\n");
+    std::string text(trimmed(read_text_file(path, largest), " \t\r\n"));
     if (text.empty()) {
-        // Somebody may have put the secret in the place of its file's name.
-        throw Error(ErrorCode::failed,
-                    "cannot read credentials from " +
-                        (path.starts_with('/') ? path : "a file with a relative path") + ": " +
-                        (error == 0 ? "it is empty" : std::generic_category().message(error)),
-                    "Specify a file that the user who runs the backup can read.");
+        throw UnreadableText("it is empty");
     }
-    return std::string(text);
+    if (!is_utf8(text) || text.find('\0') != std::string::npos) {
+        throw UnreadableText("it is not UTF-8 text");
+    }
+    return text;
+} catch (const UnreadableText& reason) {
+    // Somebody may have put the secret in the place of its file's name.
+    throw Error(ErrorCode::failed,
+                "cannot read credentials from " +
+                    (path.starts_with('/') ? path : "a file with a relative path") + ": " +
+                    reason.what(),
+                "Specify a text file that the user who runs the backup can read.");
 }
 
 }  // namespace hot_backup

@@ -31,7 +31,7 @@ IssuedToken token_in(const HttpAnswer& answer, const std::string& service,
 // `setting`, unless it is https or on this machine.
 HttpUrl confidential_url(const std::string& address, const std::string& setting);
 
-// Returns the content without surrounding whitespace. Throws Error if it is unreadable or empty.
+// Returns the text without surrounding whitespace. Throws Error if it is unreadable or empty.
 std::string read_credentials_file(const std::string& path);
 
 }  // namespace hot_backup

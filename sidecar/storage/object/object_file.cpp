@@ -181,7 +181,7 @@ bool LockedObject::is_held() const {
 }
 
 std::size_t ClaimedLock::read_at(std::uint64_t offset, std::span<char> buffer) {
-    // Older versions name the holder in the file.
+    // The holder of a lease is named in the file.
     return rival().empty() ? LockedObject::read_at(offset, buffer)
                            : copy_part(rival(), offset, buffer);
 }

@@ -2,13 +2,13 @@
 
 #include "sidecar/base/crypto.hpp"
 #include "sidecar/base/environment.hpp"
-#include "sidecar/base/file_text.hpp"
 #include "sidecar/base/json.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/base/timestamp.hpp"
 #include "sidecar/storage/http/metadata_service.hpp"
 #include "sidecar/storage/http/retries.hpp"
 #include "sidecar/storage/http/store_answer.hpp"
+#include "sidecar/storage/http/token_service.hpp"
 #include "sidecar/storage/s3/aws_endpoints.hpp"
 #include "sidecar/storage/s3/credential_process.hpp"
 
@@ -22,13 +22,8 @@ namespace {
 
 // Reads a token from a file, for use in a header or a form.
 std::string read_token(const std::string& name) {
-    std::string token = text_of_file(name);
-    token.erase(std::find(token.begin(), token.end(), '\n'), token.end());
-    if (token.empty()) {
-        throw Error(ErrorCode::failed, "there is no token in " + name,
-                    "The token is required to obtain credentials for the object storage.");
-    }
-    return token;
+    const std::string text = read_credentials_file(name);
+    return text.substr(0, text.find_first_of("\r\n"));
 }
 
 // For a rejected request, only the code and message are shown: the rest may contain a secret.
@@ -86,7 +81,7 @@ IssuedKey issued_key(AccessKey key, const std::string& end, const std::string& s
 
 IssuedKey key_in_json(const std::string& text, const std::string& service,
                       const char* token_field = "Token") {
-    const Json answer = Json::parse(text, nullptr, false);
+    const Json answer = parse_small_json(text);
     const auto field = [&answer](const char* name) {
         const bool is_there =
             answer.is_object() && answer.contains(name) && answer[name].is_string();

@@ -2,14 +2,12 @@
 
 #include "sidecar/base/json_value.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/base/text_file.hpp"
 #include "sidecar/base/unicode.hpp"
 #include "sidecar/transfer/messages/field_json.hpp"
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
-#include <fstream>
-#include <system_error>
 
 namespace hot_backup {
 namespace {
@@ -72,26 +70,15 @@ std::size_t IdList::matched() const {
     return static_cast<std::size_t>(std::count(matched_->begin(), matched_->end(), true));
 }
 
-std::vector<std::string> read_id_file(const std::string& path) {
+std::vector<std::string> read_id_file(const std::string& path) try {
     constexpr std::size_t max_bytes = 500'000'000;
-    // It may be a pipe, which has no size.
-    std::ifstream file(path, std::ios::binary);
-    std::string content;
-    for (std::array<char, 65536> buffer{}; file && content.size() <= max_bytes;) {
-        file.read(buffer.data(), std::ssize(buffer));
-        content.append(buffer.data(), static_cast<std::size_t>(file.gcount()));
-    }
-    if (!file.eof()) {
-        const auto reason = file ? "it is larger than " + format_bytes(max_bytes)
-                                 : std::generic_category().message(errno);
-        throw Error(ErrorCode::usage, "cannot read the ID file " + path + ": " + reason,
-                    "Name a text file with one ID per line.");
-    }
-    return parse_id_file(content, path);
+    return parse_id_file(read_text_file(path, max_bytes), path);
+} catch (const UnreadableText& reason) {
+    throw Error(ErrorCode::usage, "cannot read the ID file " + path + ": " + reason.what(),
+                "Name a text file with one ID per line.");
 }
 
-std::vector<std::string> parse_id_file(std::string_view content, const std::string& path) {
-    const auto text = decode_text_file(content);
+std::vector<std::string> parse_id_file(std::string_view text, const std::string& path) {
     std::vector<std::string> ids;
     std::string_view rest = text;
     for (std::size_t number = 1; !rest.empty(); ++number) {

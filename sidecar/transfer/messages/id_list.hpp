@@ -28,8 +28,8 @@ private:
 // One ID per line, bare or as a JSON string. Error usage: the file is unreadable, or a line looks
 // like anything else, such as a row of a table. A misread ID would silently match no message.
 std::vector<std::string> read_id_file(const std::string& path);
-// The same for the content of the file at `path`.
-std::vector<std::string> parse_id_file(std::string_view content, const std::string& path);
+// The same for the decoded text of the file at `path`.
+std::vector<std::string> parse_id_file(std::string_view text, const std::string& path);
 
 // For pasted IDs: adds each one without its surrounding blanks, as a file would give it.
 std::vector<std::string> with_trimmed_ids(std::vector<std::string> ids);

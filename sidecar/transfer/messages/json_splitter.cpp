@@ -1,7 +1,6 @@
 #include "sidecar/transfer/messages/json_splitter.hpp"
 
 #include "sidecar/base/error.hpp"
-#include "sidecar/base/unicode.hpp"
 
 #include <algorithm>
 
@@ -18,6 +17,12 @@ bool is_json_space(char byte) {
 [[noreturn]] void throw_truncated(const std::string& what) {
     throw Error(ErrorCode::failed, "the input ends inside a JSON " + what,
                 "It is probably truncated. Export the messages again.");
+}
+
+// JSON has no zero bytes, but UTF-16 without a byte order mark has.
+[[noreturn]] void throw_not_utf8() {
+    throw Error(ErrorCode::failed, "the input is not UTF-8: it has a zero byte",
+                "Save it as UTF-8.");
 }
 
 }  // namespace
@@ -45,6 +50,8 @@ std::optional<std::string> JsonSplitter::next() {
             ++depth;
         } else if (byte == '}' || byte == ']') {
             --depth;
+        } else if (byte == '\0') {
+            throw_not_utf8();
         } else if (byte == '\n') {
             ++line_;
             is_own_line_ = false;
@@ -56,11 +63,16 @@ std::optional<std::string> JsonSplitter::next() {
 }
 
 bool JsonSplitter::fill() {
-    if (rest_.empty() && !ended_) {
-        rest_ = source_();
-        ended_ = rest_.empty();
+    while (rest_.empty() && !ended_ && !decoder_.has_failed()) {
+        const auto bytes = source_();
+        ended_ = bytes.empty();
+        rest_ = decoder_.decode(bytes, ended_);
     }
-    return !ended_;
+    if (rest_.empty() && decoder_.has_failed()) {
+        throw Error(ErrorCode::failed, "the input is not UTF-8 or well-formed UTF-16",
+                    "It is probably truncated or corrupt. Export the messages again.");
+    }
+    return !rest_.empty();
 }
 
 char JsonSplitter::take() {
@@ -95,9 +107,8 @@ bool JsonSplitter::seek_object() {
             expect_ = Expect::value;
         } else if (byte == utf8_byte_order_mark.front() && !in_array) {
             skip_byte_order_mark();
-        } else if (byte == '\xFF' || byte == '\xFE') {
-            throw Error(ErrorCode::failed, "the input is not UTF-8",
-                        "If it is UTF-16, convert it with `iconv -f UTF-16 -t UTF-8`.");
+        } else if (byte == '\0') {
+            throw_not_utf8();
         } else {
             throw Error(ErrorCode::failed,
                         expect_ == Expect::comma ? "invalid JSON: expected a comma or ]"
@@ -107,6 +118,7 @@ bool JsonSplitter::seek_object() {
     }
 }
 
+// Concatenated files have marks between their objects.
 void JsonSplitter::skip_byte_order_mark() {
     for (const char expected : utf8_byte_order_mark.substr(1)) {
         if (!fill() || take() != expected) {

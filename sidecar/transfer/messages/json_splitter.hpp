@@ -4,6 +4,8 @@
 // It only finds boundaries. The caller parses each object.
 #pragma once
 
+#include "sidecar/base/unicode.hpp"
+
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -43,6 +45,7 @@ private:
 
     Source source_;
     std::size_t longest_;
+    TextDecoder decoder_;
     std::string_view rest_;
     bool ended_ = false;
     Expect expect_ = Expect::value;
