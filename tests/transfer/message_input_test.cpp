@@ -1,6 +1,7 @@
 // The formats that `import` reads.
 #include "sidecar/transfer/messages/message_input.hpp"
 
+#include "sidecar/base/unicode.hpp"
 #include "sidecar/transfer/messages/properties_json.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/transfer/split_json.hpp"
@@ -79,6 +80,69 @@ TEST_CASE("lines, arrays and pretty-printed objects are read") {
     }
 }
 
+TEST_CASE("input is read in UTF-16, and from concatenated files") {
+    const std::string line = "{\"body\":\"é\xF0\x9F\x90\x87\"}\r\n";
+    const std::string marked = std::string(utf8_byte_order_mark) + line;
+    for (const auto& file : {marked, to_utf16_file(line)}) {
+        CHECK(read_json(file + file).bodies == Texts(2, "é\xF0\x9F\x90\x87"));
+        CHECK(split_json::is_consistent(file + file + '\xD8', 1));
+    }
+}
+
+std::string repeated(const std::string& item, std::size_t count) {
+    std::string text = item;
+    for (; count > 1; --count) {
+        text += ',' + item;
+    }
+    return text;
+}
+
+TEST_CASE("wide properties are rejected before the parser reaches their end") {
+    constexpr PropertyLimit limit{131'072};
+    // A syntax error follows, which must not be reached.
+    for (const char* item : {"[]", "{}", "0"}) {
+        const std::string wide = R"({"a":[)" + repeated(item, 300'000) + ",?";
+        CHECK_THROWS_WITH(read_message(R"({"payload":"x","properties":{"headers":)" + wide, "q",
+                                       nullptr, nullptr, limit),
+                          Contains("frame_max of 131072"));
+        CHECK_THROWS_WITH(read_rabtap_files(R"({"Headers":)" + wide, "", "q", limit),
+                          Contains("frame_max"));
+        CHECK_THROWS_WITH(read_dumped_message("", R"({"headers":)" + wide, "q", limit),
+                          Contains("frame_max"));
+    }
+    const std::string fields = "{" + repeated(R"("$a":0)", 300'000) + ",?";
+    CHECK_THROWS_WITH(parse_message(fields, limit), Contains("frame_max"));
+    CHECK_THROWS_WITH(parse_message(fields, {.omits_all = true}), Contains("too many fields"));
+}
+
+TEST_CASE("other wide fields take no room in the tree") {
+    const std::string wide = "[" + repeated("[0]", 600'000) + "]";
+    const std::string body = R"({"$values":)" + wide + R"(,"$type":"list"})";
+    const std::string line = R"({"properties":{"headers":{"a":1}},"body":)" + body + "}";
+    CHECK(read_message(line, "q", nullptr, nullptr, {4096})->body == body);
+    CHECK(to_line(parse_message(line, {.omits_all = true})) ==
+          R"({"properties":{},"body":{"$values":[],"$type":"list"}})");
+    const std::string unknown = R"({"body":"","items":)" + wide + "}";
+    CHECK(parse_message(unknown, {}).at("items").size() == 16);
+    CHECK_THROWS_WITH(read_message(unknown, "q", nullptr), Contains(R"(unknown field "items")"));
+}
+
+TEST_CASE("the widest headers that fit a frame are imported as they were exported") {
+    constexpr std::size_t count = 20'000;
+    for (const std::string& headers :
+         {R"({"a":[)" + repeated("null", count) + "]}",
+          R"({"a":[)" + repeated(R"({"$int8":1})", count) + "]}",
+          R"({"a":[)" + repeated(R"({"":null})", count) + "]}",
+          R"({"$table":[)" + repeated(R"(["",null])", count) + "]}",
+          R"({"$table":[)" + repeated(R"([{"$base64":"/w=="},null])", count) + "]}"}) {
+        const Message message{"", "q", properties_bytes({{"headers", OrderedJson::parse(headers)}}),
+                              ""};
+        const auto read = read_message(message_line(1, message, nullptr), "q", nullptr, nullptr,
+                                       {message.properties.size()});
+        CHECK(read->properties == message.properties);
+    }
+}
+
 TEST_CASE("input that is cut off anywhere is an error") {
     const std::string text = R"([{"body":"a\\"}, {"body":{"b":[1]}} ])";
     for (std::size_t size = 1; size < text.size(); ++size) {
@@ -99,7 +163,10 @@ TEST_CASE("malformed input is reported at its place") {
     CHECK_THAT(error_of(good + "{\"body\":\"a\n" + good),
                Contains("line 2: invalid JSON: a string"));
     CHECK_THAT(error_of("{\"body\":a}"), Contains("invalid JSON at byte 9"));
-    CHECK_THAT(error_of("\xFF\xFE{\0"s), Contains("not UTF-8"));
+    CHECK_THAT(error_of(to_utf16_file(good) + "x"), Contains("line 2: the input is not UTF-8"));
+    CHECK_THAT(error_of(to_utf16_file(good).substr(2)), Contains("not UTF-8"));
+    CHECK(error_of("{\"body\":\"\xFC\"}") ==
+          "line 1: invalid JSON: byte 10 of the object is not UTF-8");
     CHECK_THAT(error_of(R"({"error":"not_found","reason":"no queue"})"), Contains("no queue"));
 }
 
@@ -211,7 +278,9 @@ TEST_CASE("bodies of rabbitmq-dump-queue are read in numerical order") {
 TEST_CASE("headers and properties of rabbitmq-dump-queue are read") {
     const Dump dump;
     dump.write("msg-0000", "a");
-    dump.describe("msg-0000", R"({"headers":null,"properties":{"delivery_mode":0,"priority":0}})");
+    dump.describe(
+        "msg-0000",
+        to_utf16_file(R"({"headers":null,"properties":{"delivery_mode":0,"priority":0}})"));
     dump.write("msg-0001", "b");
     CHECK_THROWS_WITH(dump.read(), Contains("no file msg-0001-headers+properties.json"));
     dump.describe("msg-0001", R"({"headers":{"x-death":[{"count":2,"time":"2026-11-22T07:32:41Z"}]},

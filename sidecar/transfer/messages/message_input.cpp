@@ -1,5 +1,6 @@
 #include "sidecar/transfer/messages/message_input.hpp"
 
+#include "sidecar/base/unicode.hpp"
 #include "sidecar/transfer/messages/message_json.hpp"
 
 #include <algorithm>
@@ -24,10 +25,8 @@ public:
     }
 
     std::optional<Message> read(const std::string& queue, InputChanges* changes) override {
-        return read_message(object_, queue, bodies_ ? &*bodies_ : nullptr, changes, frame_max_);
+        return read_message(object_, queue, bodies_ ? &*bodies_ : nullptr, changes, limit());
     }
-
-    void limit_properties(std::uint64_t frame_max) override { frame_max_ = frame_max; }
 
     std::string place(std::uint64_t number) const override {
         const auto line = "line " + std::to_string(splitter_.line());
@@ -39,7 +38,6 @@ private:
     JsonSplitter splitter_;
     std::optional<BodyDirectory> bodies_;
     std::string object_;
-    std::uint64_t frame_max_ = 0;
 };
 
 // A directory in which the files of each message share the beginning of their names.
@@ -65,6 +63,7 @@ protected:
     void set_stems(std::vector<std::string> stems) { stems_ = std::move(stems); }
     // A file of the current message.
     std::string read_file(const char* suffix) { return files_.read(stem_ + suffix); }
+    std::string read_json(const char* suffix) { return decode_text_file(read_file(suffix)); }
 
 private:
     BodyDirectory files_;
@@ -114,8 +113,8 @@ public:
 
     std::optional<Message> read(const std::string& queue, InputChanges*) override {
         return read_dumped_message(
-            read_file(""), has_metadata_ ? std::optional(read_file(dump_suffix)) : std::nullopt,
-            queue);
+            read_file(""), has_metadata_ ? std::optional(read_json(dump_suffix)) : std::nullopt,
+            queue, limit());
     }
 
 private:
@@ -150,8 +149,9 @@ public:
     }
 
     std::optional<Message> read(const std::string& queue, InputChanges*) override {
-        return read_rabtap_files(read_file(".json"),
-                                 is_raw_ ? std::optional(read_file(".dat")) : std::nullopt, queue);
+        return read_rabtap_files(read_json(".json"),
+                                 is_raw_ ? std::optional(read_file(".dat")) : std::nullopt, queue,
+                                 limit());
     }
 
 private:

@@ -26,9 +26,15 @@ public:
     // `number`: its number among the messages.
     virtual std::string place(std::uint64_t number) const = 0;
     // Lets read() reject huge headers without parsing all of them.
-    virtual void limit_properties(std::uint64_t /*frame_max*/) {}
+    void limit_properties(PropertyLimit limit) noexcept { limit_ = limit; }
     // The progress, if the input knows its message count.
     virtual WorkDone work_done() const { return {}; }
+
+protected:
+    PropertyLimit limit() const noexcept { return limit_; }
+
+private:
+    PropertyLimit limit_;
 };
 
 // JSON objects, or arrays of them. `bodies`: the directory of {"$file": NAME}.

@@ -24,42 +24,6 @@ namespace {
 constexpr std::size_t longest_body = std::size_t{512} << 20U;
 constexpr std::size_t longest_json_text = 2 * longest_body;
 
-OrderedJson parse_message(const std::string& text, std::uint64_t frame_max = 0) {
-    // Reading or printing JSON of unlimited depth could overflow the stack.
-    constexpr int deepest_line = 250;
-    bool in_properties = false;
-    std::uint64_t weight = 0;  // less than twice the encoded size of the properties
-    const auto check = [&](int depth, OrderedJson::parse_event_t event, const OrderedJson& parsed) {
-        using Event = OrderedJson::parse_event_t;
-        if (event == Event::key) {
-            const auto& key = parsed.get_ref<const std::string&>();
-            in_properties = depth == 1 ? key == "properties" : in_properties;
-            weight += in_properties && !key.starts_with('$') ? key.size() : 0;
-        } else if (in_properties && event != Event::object_end && event != Event::array_end) {
-            ++weight;
-        }
-        if (frame_max > 0 && weight > 2 * frame_max) {
-            throw_properties_too_large(frame_max);
-        }
-        if (depth > deepest_line) {
-            throw_invalid_message("the message is nested too deeply");
-        }
-        return true;
-    };
-    try {
-        auto json = OrderedJson::parse(text, check);
-        if (!json.is_object()) {
-            throw_invalid_message("expected a JSON object");
-        }
-        return json;
-    } catch (const OrderedJson::parse_error& error) {
-        throw_invalid_message("invalid JSON at byte " + std::to_string(error.byte) +
-                              " of the object");
-    } catch (const OrderedJson::out_of_range&) {
-        throw_invalid_message("invalid JSON: a number is too large");
-    }
-}
-
 // Throws if the program that printed the input has reported its failure there.
 void check_not_an_error(const OrderedJson& json) {
     const auto type = json.find("message_type");
@@ -85,7 +49,7 @@ void check_fields(const OrderedJson& json, const std::vector<std::string>& expec
 
 // The field as it is written in `text`, without white space: parsing would round long numbers.
 std::string compact_field(const std::string& text, const char* name) {
-    const auto object = JsonValue::parse(text);
+    const auto object = JsonValue::parse_shallow(text);
     const auto field = object ? object->member(name) : std::nullopt;
     if (!field) {
         throw_invalid_message("it is nested too deeply: write it as a string");
@@ -323,8 +287,8 @@ std::string message_line(std::uint64_t number, const Message& message,
 
 std::optional<Message> read_message(const std::string& text, const std::string& queue,
                                     const BodyDirectory* bodies, InputChanges* changes,
-                                    std::uint64_t frame_max) {
-    auto json = parse_message(text, frame_max);
+                                    PropertyLimit limit) {
+    auto json = parse_message(text, limit);
     check_not_an_error(json);
     if (const auto type = json.find("message_type"); type != json.end() && *type != "message") {
         return std::nullopt;
@@ -356,24 +320,18 @@ std::optional<Message> read_message(const std::string& text, const std::string& 
     return message;
 }
 
-void throw_properties_too_large(std::uint64_t frame_max) {
-    throw Error(ErrorCode::failed,
-                "the properties and headers exceed the broker's frame_max of " +
-                    std::to_string(frame_max) + " bytes",
-                "Move the data into the body, or raise frame_max.");
-}
-
 Message read_dumped_message(std::string body, const std::optional<std::string>& metadata,
-                            const std::string& queue) {
+                            const std::string& queue, PropertyLimit limit) {
     auto message = envelope_of(
-        metadata ? from_dump_metadata(parse_message(*metadata)) : OrderedJson::object(), queue);
+        metadata ? from_dump_metadata(parse_message(*metadata, limit)) : OrderedJson::object(),
+        queue);
     message.body = within_limit(std::move(body));
     return message;
 }
 
 Message read_rabtap_files(const std::string& metadata, std::optional<std::string> body,
-                          const std::string& queue) {
-    auto message = rabtap_message(parse_message(metadata), queue);
+                          const std::string& queue, PropertyLimit limit) {
+    auto message = rabtap_message(parse_message(metadata, limit), queue);
     if (body) {
         message.body = within_limit(std::move(*body));
     }

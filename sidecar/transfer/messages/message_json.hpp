@@ -4,6 +4,7 @@
 #include "sidecar/base/json.hpp"
 #include "sidecar/rabbitmq/message/message.hpp"
 #include "sidecar/transfer/messages/body_directory.hpp"
+#include "sidecar/transfer/messages/message_tree.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -23,20 +24,17 @@ struct InputChanges {
 // Reads one JSON object, in our format, the management API's or rabtap's. The defaults are the
 // default exchange, `queue` as the routing key, and, without "properties", persistence. Returns
 // nothing for the other lines of `messages --json`. An edited message loses its stored form. Error
-// failed: the message is invalid or truncated, or the object reports an error. With `frame_max`,
-// parsing stops early at properties that are far larger.
+// failed: the message is invalid or truncated, or the object reports an error.
 std::optional<Message> read_message(const std::string& text, const std::string& queue,
                                     const BodyDirectory* bodies, InputChanges* changes = nullptr,
-                                    std::uint64_t frame_max = 0);
+                                    PropertyLimit limit = {});
 
 // The same for a message of rabbitmq-dump-queue. `metadata`: the text of its JSON file, if any.
 Message read_dumped_message(std::string body, const std::optional<std::string>& metadata,
-                            const std::string& queue);
+                            const std::string& queue, PropertyLimit limit = {});
 
 // The same for rabtap, whose raw format has the body in a separate file.
 Message read_rabtap_files(const std::string& metadata, std::optional<std::string> body,
-                          const std::string& queue);
-
-[[noreturn]] void throw_properties_too_large(std::uint64_t frame_max);
+                          const std::string& queue, PropertyLimit limit = {});
 
 }  // namespace hot_backup

@@ -84,7 +84,9 @@ void scan_bodies(const ImportRequest& request, const std::function<void()>& poll
                  const std::function<bool(std::string)>& visit) {
     std::optional<PolledInput> file;
     try {
-        for (const auto input = open_import_input(request, file, poll); input->advance(); poll()) {
+        const auto input = open_import_input(request, file, poll);
+        input->limit_properties({.omits_all = true});
+        for (; input->advance(); poll()) {
             if (const auto message = input->read(request.queue, nullptr);
                 message && !visit(checksum(message->body).hex())) {
                 break;
@@ -178,7 +180,7 @@ public:
     ImportResult run() {
         log_import(*target_, wanted_.file, queue_);
         listener_.started(*target_, queue_);
-        input_->limit_properties(delivery_.transport().size_limits().frame_max);
+        input_->limit_properties({delivery_.transport().size_limits().frame_max});
         confirmed_ = delivery_.transport().position();
         confirmed_place_ = "message " + std::to_string(wanted_.from + confirmed_ - 1);
         ImportResult result{.queue = queue_, .earlier = confirmed_};
