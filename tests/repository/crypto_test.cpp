@@ -5,6 +5,8 @@
 #include "tests/repository/sample.hpp"
 
 #include <catch2/catch.hpp>
+
+#include <algorithm>
 #include <random>
 
 namespace crypto_cases {
@@ -45,6 +47,9 @@ TEST_CASE("a key is typed in again as it was printed, or nearly so") {
         return key_from_text(typed).bytes() == key.bytes();
     };
     CHECK(same(text));
+    std::string with_returns = "# a comment\n" + text;
+    std::ranges::replace(with_returns, '\n', '\r');
+    CHECK(same(with_returns));
     std::string typed = "\xEF\xBB\xBF# from the safe\r\n\r\n";
     for (const char letter : text) {
         typed += letter == '\n'  ? std::string("  \r\n")

@@ -388,6 +388,11 @@ TEST_CASE("import over AMQP says up to which line the queue has the messages") {
     AmqpClient(scene.target().amqp_port(), "lines").declare_queue("q");
     const std::string small = "{\"body\":\"small\"}\n";
     CHECK(Scene::run(words, 0, small + small).line("summary")["messages"] == 2);
+    std::string wide = R"({"body":"x","properties":{"headers":{"a":[)";
+    while (wide.size() < 600'000) {
+        wide += "1,";
+    }
+    CHECK_THAT(error_of(Scene::run(words, 1, wide + "never parsed]}}}")), Contains("frame_max"));
     const auto large = "{\"body\":\"" + std::string(size_limit + 1, 'x') + "\"}\n";
     CHECK_THAT(error_of(Scene::run(words, 1, small + large + small)),
                Contains("line 2: the broker refused it") &&

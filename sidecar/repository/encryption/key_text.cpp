@@ -105,7 +105,7 @@ Secret key_from_text(std::string_view file) {
     std::string key;
     std::size_t lines = 0;
     while (!text.empty()) {
-        const auto line = text.substr(0, text.find('\n'));
+        const auto line = text.substr(0, text.find_first_of("\r\n"));
         text.remove_prefix(std::min(line.size() + 1, text.size()));
         if (line.starts_with('#') || line.find_first_not_of(" \t\r") == std::string_view::npos) {
             continue;

@@ -186,9 +186,12 @@ const void* AmqpConnection::call(amqp_method_number_t method, void* request) {
     return reply_;
 }
 
+std::size_t AmqpConnection::frame_max() const {
+    return static_cast<std::size_t>(amqp_get_frame_max(state_.get()));
+}
+
 bool AmqpConnection::fits(std::string_view properties) const {
-    return properties.size() + header_overhead <=
-           static_cast<std::size_t>(amqp_get_frame_max(state_.get()));
+    return properties.size() + header_overhead <= frame_max();
 }
 
 void AmqpConnection::publish(std::string_view routing_key, std::string_view properties,
@@ -209,8 +212,7 @@ void AmqpConnection::publish(std::string_view routing_key, std::string_view prop
     busy_ = true;
     send(method, header_overhead + exchange.size() + routing_key.size());
     send(header, header_overhead + properties.size());
-    const auto most = std::min(
-        safe_write, static_cast<std::size_t>(amqp_get_frame_max(state_.get())) - header_overhead);
+    const auto most = std::min(safe_write, frame_max() - header_overhead);
     for (std::size_t at = 0; at < body.size() && !refusal_; at += most) {
         auto part = frame_of_type(AMQP_FRAME_BODY);
         part.payload.body_fragment = amqp_bytes_of(body.substr(at, most));

@@ -83,6 +83,7 @@ public:
     // refusal().
     const void* call(amqp_method_number_t method, void* request);
 
+    std::size_t frame_max() const;
     // Whether one frame holds these properties, as the protocol demands.
     bool fits(std::string_view properties) const;
     // Does nothing once the channel is closed.

@@ -31,6 +31,7 @@ public:
                  QueueName queue, std::uint64_t position, DeliveryCallbacks callbacks);
 
     std::string keep_routing_keys() override;
+    std::uint64_t frame_max() const override { return connection_->frame_max(); }
     void add(Message message) override;
     void flush() override;
     void await_confirms() override;

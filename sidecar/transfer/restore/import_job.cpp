@@ -180,7 +180,7 @@ public:
     ImportResult run() {
         log_import(*target_, wanted_.file, queue_);
         listener_.started(*target_, queue_);
-        input_->limit_properties({delivery_.transport().size_limits().frame_max});
+        input_->limit_properties({delivery_.transport().frame_max()});
         confirmed_ = delivery_.transport().position();
         confirmed_place_ = "message " + std::to_string(wanted_.from + confirmed_ - 1);
         ImportResult result{.queue = queue_, .earlier = confirmed_};

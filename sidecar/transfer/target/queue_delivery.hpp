@@ -61,6 +61,8 @@ public:
     std::uint64_t ahead() const noexcept { return ahead_; }
     // The limits that this delivery bypasses.
     const MessageSizeLimits& size_limits() const noexcept { return size_limits_; }
+    // The limit for properties, whether this delivery bypasses or enforces it. 0: none.
+    virtual std::uint64_t frame_max() const { return size_limits_.frame_max; }
     // The number of messages delivered as AMQP 0-9-1 because the target declined their stored form.
     std::uint64_t converted() const noexcept { return converted_; }
     // The number of messages in which a header or the user_id had to be renamed.
