@@ -169,8 +169,8 @@ public:
     virtual Space space(const Path& path) = 0;
     // Leaves an existing directory as it is.
     virtual void make_directory(const Path& path) = 0;
-    // Gives the space of these bytes back: they read as zeros from then on, and the file stays as
-    // long as it is. False where the file system does not know how.
+    // Gives the space of these bytes back, and keeps the file's length. They read as zeros, unless
+    // their range had no whole block to free. False where the file system does not know how.
     virtual bool punch_holes(const Path& path, const std::vector<ByteRange>& ranges) = 0;
     // Does nothing when there is none.
     virtual void remove(const Path& path) = 0;

@@ -39,6 +39,15 @@ std::uint64_t allocated(const struct stat& status) {
     return static_cast<std::uint64_t>(status.st_blocks) * 512;
 }
 
+// Whether the range contains a whole block that is not a hole yet.
+bool has_block_to_free(const Descriptor& file, const ByteRange& range) {
+    constexpr std::uint64_t block = 4096;
+    const std::uint64_t begin = (range.offset + block - 1) / block * block;
+    const std::uint64_t end = (range.offset + range.size) / block * block;
+    const off_t data = ::lseek(file.number(), static_cast<off_t>(begin), SEEK_DATA);
+    return data < 0 ? errno != ENXIO : static_cast<std::uint64_t>(data) < end;
+}
+
 FileStatus to_status(const struct stat& status) {
     FileStatus result;
     result.type = S_ISREG(status.st_mode)   ? FileStatus::Type::file
@@ -317,6 +326,9 @@ public:
     bool punch_holes(const Path& path, const std::vector<ByteRange>& ranges) override {
         const Descriptor descriptor(open_descriptor(path, O_WRONLY | O_NOFOLLOW, "open"));
         for (const ByteRange& range : ranges) {
+            if (!has_block_to_free(descriptor, range)) {
+                continue;
+            }
             const int result = retry([&] {
                 return ::fallocate(descriptor.number(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
                                    static_cast<off_t>(range.offset),

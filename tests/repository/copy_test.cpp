@@ -160,6 +160,46 @@ TEST_CASE("copies stay whole, whichever are copied, deleted or made on either si
     CHECK(several_histories < rounds);
 }
 
+TEST_CASE("a deletion frees its data, although another history needs as much of the same pack",
+          "[plain]") {
+    MemoryFileSystem disk;
+    const Repository source = Repository::open_or_create(disk, "/s");
+    const Repository target = Repository::open_or_create(disk, "/t");
+    target.raise_version(Lock(disk, "/t", "upgrade"), sharing_repository_version);
+    const Files files{{"data/left", sample_bytes(20'000, 1)},
+                      {"data/right", sample_bytes(20'000, 2)}};
+    const auto base = [&] {
+        const Lock lock(disk, "/s", "create");
+        BackupWriter writer(source, lock, sample_time(), {.compression = Compression::none});
+        for (const auto& [path, content] : files) {
+            auto file = writer.add_file(path, "metadata");
+            file.append(content);
+            file.close();
+        }
+        writer.publish(sample_summary());
+        return writer.id();
+    }();
+    const auto keep_only = [&](const Repository& repository, const std::string& path, int hour) {
+        const Lock lock(disk, repository.directory(), "create");
+        BackupWriter writer(repository, lock, sample_time() + std::chrono::hours(hour));
+        writer.add_entry(repository.find_file(base, path));
+        writer.publish(sample_summary());
+        return writer.id();
+    };
+    copy(source, target, {base});
+    const auto left = keep_only(source, "data/left", 1);
+    const auto right = keep_only(target, "data/right", 2);
+    copy(source, target, {left});
+    const auto pack =
+        target.pack_path(target.find_file(left, "data/left").extents.at(0).pack.text());
+
+    remove(target, base);
+    CHECK(has(disk.content(pack), files.at("data/left")));
+    remove(target, left);
+    CHECK_FALSE(has(disk.content(pack), files.at("data/left")));
+    require_as_they_were(target, {{right, {{"data/right", files.at("data/right")}}}});
+}
+
 TEST_CASE("the next copy brings what has changed, and nothing that was there") {
     std::mt19937 random(1);
     MemoryFileSystem disk;

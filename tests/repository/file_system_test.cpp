@@ -237,4 +237,21 @@ TEST_CASE("a path lies within a directory by whole names") {
     CHECK_FALSE(is_within("a", "/"));
 }
 
+TEST_CASE("punching the same holes again does not modify the file") {
+    const harness::TempDir place;
+    const Path path = place / "pack";
+    auto& disk = posix_file_system();
+    const auto content = sample_bytes(100'000);
+    harness::write_file(path, content);
+    const std::vector<ByteRange> gaps{{128, 50}, {1000, 30'000}, {60'000, 40'000}};
+    REQUIRE(disk.punch_holes(path, gaps));
+    CHECK(disk.status(path)->holes >= 50'000);
+    CHECK(harness::read_file(path).substr(31'000, 29'000) == content.substr(31'000, 29'000));
+
+    std::filesystem::last_write_time(path, std::chrono::file_clock::now() - std::chrono::hours(1));
+    const auto modified = std::filesystem::last_write_time(path);
+    REQUIRE(disk.punch_holes(path, gaps));
+    CHECK((std::filesystem::last_write_time(path) == modified));
+}
+
 }  // namespace file_system_cases

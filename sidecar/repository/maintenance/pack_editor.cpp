@@ -145,18 +145,17 @@ std::optional<std::uint64_t> PackEditor::remove_if_unused(const std::string& pac
 
 std::uint64_t PackEditor::free_unused(const std::map<std::string, std::uint64_t>& released,
                                       Housekeeping& housekeeping) {
-    // With several histories, as many bytes may be other ones.
-    const bool one_history = repository_.version() != mixed_repository_version;
     std::vector<std::string> packs;
     for (const auto& [pack, used] : released) {
         const auto status = live().has_owner(pack)
                                 ? std::nullopt
                                 : repository_.file_system().status(repository_.pack_path(pack));
+        // A backup that needs as many bytes may need other ones, so only the extents tell whether
+        // there is a hole to punch.
         if (status && !status->archived &&
-            (can_change_in_place(*status)
-                 ? !one_history || live().bytes_of(pack, used) < used
-                 : is_worth_repacking(repository_, *status,
-                                      live().bytes_of(pack, status->size * 10 / 13), 1))) {
+            (can_change_in_place(*status) ||
+             is_worth_repacking(repository_, *status, live().bytes_of(pack, status->size * 10 / 13),
+                                1))) {
             packs.push_back(pack);
         }
     }
