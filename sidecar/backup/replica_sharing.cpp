@@ -44,7 +44,7 @@ ReplicaSharing::ReplicaSharing(Broker& broker, const PartOrder& order, const Rep
       lock_(lock),
       requested_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
     std::optional<SharedExtents::Peers> peers;
-    if (meet(repository, writer) && requested_) {
+    if (meet(repository) && requested_) {
         peers = {[this](Keys keys) { return claim(std::move(keys)); },
                  [&, full] {
                      return full ? ExtentIndex()
@@ -58,7 +58,7 @@ ReplicaSharing::ReplicaSharing(Broker& broker, const PartOrder& order, const Rep
 }
 
 // Returns whether it can share with another part.
-bool ReplicaSharing::meet(const Repository& repository, const BackupWriter& writer) {
+bool ReplicaSharing::meet(const Repository& repository) {
     const auto here = repository.id() + ' ';
     const auto greeting = here + broker_.identity().node;
     post(greeting);
@@ -67,12 +67,7 @@ bool ReplicaSharing::meet(const Repository& repository, const BackupWriter& writ
             peers_.push_back(other.substr(here.size()));
         }
     }
-    // A missing node may run an older version.
-    if (!peers_.empty() && writer.collected().manifests.empty() && order_.missing.empty()) {
-        repository.raise_version(lock_, sharing_repository_version);
-        return true;
-    }
-    return !peers_.empty() && repository.version_when_opened() == sharing_repository_version;
+    return !peers_.empty();
 }
 
 erlang::Map ReplicaSharing::ask_board(Broker::Pairs arguments) {

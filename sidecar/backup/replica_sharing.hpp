@@ -36,7 +36,7 @@ private:
     erlang::Map ask_board(Broker::Pairs arguments);
     void post(const std::string& text);
     std::string await_post();
-    bool meet(const Repository& repository, const BackupWriter& writer);
+    bool meet(const Repository& repository);
     std::uint64_t storage();
     Keys claim(Keys keys);
     Keys claim_now(const Keys& keys);

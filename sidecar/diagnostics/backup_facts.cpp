@@ -2,10 +2,8 @@
 
 #include "sidecar/backup/coverage_notices.hpp"
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/base/shell_word.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/diagnostics/check_message_log.hpp"
-#include "sidecar/repository/maintenance/sharing.hpp"
 
 #include <ranges>
 
@@ -31,10 +29,10 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(OtherIdentityFact, identity, newest_backup)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(PartFacts, absent, last_complete, newest)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupFacts, last_good, last_checked, failure, other_identities,
                                    other_timelines, has_foreign_backup, drill, logged_period,
-                                   format, messages, is_shared, log_pattern, logged_queues,
-                                   manual_copy, corrupt, oldest, usual_interval, inspection,
-                                   is_counted, covered_messages, omitted_messages, parts,
-                                   transient_messages, unavailable_queues, damage)
+                                   messages, is_shared, log_pattern, logged_queues, manual_copy,
+                                   corrupt, oldest, usual_interval, inspection, is_counted,
+                                   covered_messages, omitted_messages, parts, transient_messages,
+                                   unavailable_queues, damage)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(MemberFacts, backups, drill, is_logging, accepted_warnings,
                                    own_copy, copied, off_site, volume, is_exposed, overrules_peers,
                                    recovery_warning, appended, undo_coverage)
@@ -104,13 +102,6 @@ void add_manifest_facts(const Repository& repository, const BackupOrigin& newest
             }
             facts.is_shared =
                 std::ranges::count(manifest.parts, repository.id(), &ClusterPart::repository) > 1;
-            if (repository.version_when_opened() < sharing_repository_version &&
-                is_ready_for_sharing(repository)) {
-                facts.format = {
-                    CheckResult::ok, "each replica is stored separately",
-                    "To store them once, run `rabbitmq-hot-backup upgrade-repository -r " +
-                        shell_word(repository.directory().string()) + "`."};
-            }
         } else {
             add_message_facts(repository.read_manifest(newest.id).summary(), facts);
         }

@@ -43,8 +43,6 @@ struct BackupFacts {
     std::int64_t usual_interval = 0;  // between recent backups, in seconds; 0: they are irregular
     CheckResult logged_period = CheckResult::needs("a message log");
 
-    CheckResult format = CheckResult::needs("a cluster");
-
     // Of `last_good`.
     CheckResult messages = CheckResult::needs("a backup");
     BackupInspection inspection;

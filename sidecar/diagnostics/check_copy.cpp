@@ -47,7 +47,6 @@ CheckResult check_copy(const std::string& destination, const JudgedRepository& c
         }
         result.add(finding);
     }
-    result.add(copy.format);
     return result;
 }
 

@@ -412,7 +412,6 @@ CheckResult ProtectionRules::cluster() const {
                                   (is_configured && !settings_.value("copy_to").empty());
     CheckResult result;
     result.add(check_member_setup(setup));
-    result.add(backups->format);
     return result;
 }
 

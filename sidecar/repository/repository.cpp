@@ -20,6 +20,8 @@ namespace hot_backup {
 namespace {
 
 constexpr std::string_view repository_format = "rabbitmq-hot-backup repository";
+// Before this version, no repository was encrypted. In this one, all were.
+constexpr unsigned first_encrypted_version = 4;
 
 Path description_path(const Path& directory) {
     return directory / "repository.json";
@@ -67,29 +69,26 @@ Error missing_error(const Path& directory, const char* what) {
 }
 
 struct Description {
-    unsigned version = 0;
     bool encrypted = false;
     RepositoryBirth birth;
-    std::string master_id = {};  // of the last rotation
+    std::string master_id = {};             // of the last rotation
+    unsigned version = repository_version;  // as it was read
 };
 
 Description parse_description(ChecksummedTextReader reader) {
     try {
         const Fields fields =
-            parse_object(read_format_line(reader, repository_format, sharing_repository_version));
-        const auto stated = fields.number("version");
-        const bool has_contents = stated == encrypted_repository_version;
-        const bool encrypted =
-            has_contents || (stated == sharing_repository_version && fields.has("encryption"));
+            parse_object(read_format_line(reader, repository_format, repository_version));
+        const auto version = static_cast<unsigned>(fields.number("version"));
+        const bool encrypted = version == first_encrypted_version ||
+                               (version > first_encrypted_version && fields.has("encryption"));
         if (encrypted && fields.text("encryption") != encryption_name) {
             throw BadField("\"encryption\" has an unknown value");
         }
-        const auto version =
-            has_contents ? fields.number("contents", mixed_repository_version) : stated;
-        return {static_cast<unsigned>(version),
-                encrypted,
+        return {encrypted,
                 {fields.text("id"), fields.time("created")},
-                fields.has("master_key") ? fields.text("master_key") : ""};
+                fields.has("master_key") ? fields.text("master_key") : "",
+                version};
     } catch (const BadField& bad) {
         throw reader.damaged(bad.what());
     }
@@ -117,8 +116,8 @@ std::optional<Description> fetch_description(FileSystem& file_system, const Path
 void write_description(FileSystem& file_system, const Path& directory,
                        const Description& description) {
     const auto file = file_system.new_file(description_path(directory));
-    file->append(repository_description(description.birth, description.version,
-                                        description.encrypted, description.master_id));
+    file->append(
+        repository_description(description.birth, description.encrypted, description.master_id));
     // repository.json says that the rest is there, so the rest must not be lost without it.
     file->commit([&] { file_system.sync_directory(directory); });
 }
@@ -140,7 +139,7 @@ void furnish(FileSystem& file_system, const Path& directory, const RepositoryBir
         make("keys");
         KeyRing(*key).write(file_system, directory / "keys");
     }
-    write_description(file_system, directory, {usual_repository_version, key.has_value(), birth});
+    write_description(file_system, directory, {key.has_value(), birth});
 }
 
 // Another process may be making it just now: nodes that share a directory begin their first backup
@@ -166,18 +165,14 @@ void furnish_once(FileSystem& file_system, const Path& directory, const Reposito
 
 }  // namespace
 
-std::string repository_description(const RepositoryBirth& birth, unsigned version, bool encrypted,
+std::string repository_description(const RepositoryBirth& birth, bool encrypted,
                                    const std::string& master_id) {
-    const bool has_contents = encrypted && version < encrypted_repository_version;
     OrderedJson json{{"format", repository_format},
-                     {"version", has_contents ? encrypted_repository_version : version},
+                     {"version", repository_version},
                      {"id", birth.id},
                      {"created", to_text(birth.created)}};
     if (encrypted) {
         json["encryption"] = encryption_name;
-    }
-    if (has_contents) {
-        json["contents"] = version;
     }
     if (!master_id.empty()) {
         json["master_key"] = master_id;
@@ -302,8 +297,7 @@ bool Repository::recreate_description(FileSystem& file_system, const Path& direc
     if (const auto ids = repository.list_manifests(); !ids.empty()) {
         repository.read_manifest(ids.back());
     }
-    // This version allows everything that an earlier one does.
-    write_description(file_system, path, {sharing_repository_version, is_encrypted, birth()});
+    write_description(file_system, path, {is_encrypted, birth()});
     return true;
 }
 
@@ -311,16 +305,15 @@ unsigned Repository::version() const {
     return read_description(*file_system_, directory_).version;
 }
 
-void Repository::raise_version(const Lock& lock, unsigned version) const {
-    if (version_ >= version || this->version() >= version) {
-        return;
+bool Repository::upgrade(const Lock& lock) const {
+    if (version_ == repository_version || version() == repository_version) {
+        return false;
     }
     lock.exclusively([&] {
         lock.throw_unless_held();
-        Description description = read_description(*file_system_, directory_);
-        description.version = std::max(description.version, version);
-        write_description(*file_system_, directory_, description);
+        write_description(*file_system_, directory_, read_description(*file_system_, directory_));
     });
+    return true;
 }
 
 std::string Repository::recorded_master_id() const {

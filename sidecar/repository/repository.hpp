@@ -46,21 +46,12 @@ struct RepositoryBirth {
     Timestamp created = now();
 };
 
-// Version 1: of the first releases. No backup names anything of another one, and manifests have the
-// lines of their files themselves. Version 3: the backups of a node have more than one history
-// (docs/internals/format.md, "Copies"): who removes something has to ask all of them.
-inline constexpr unsigned usual_repository_version = 2;
-inline constexpr unsigned mixed_repository_version = 3;
-// What repository.json of an encrypted repository says in the place of these, which it has then
-// beside it.
-inline constexpr unsigned encrypted_repository_version = 4;
-// Encrypted or not: a backup may name extents that another node has stored.
-inline constexpr unsigned sharing_repository_version = 5;
+// The format that is written. All earlier ones are read: docs/internals/format.md, "Versions".
+inline constexpr unsigned repository_version = 5;
 
 // The content of its repository.json.
-std::string repository_description(const RepositoryBirth& birth,
-                                   unsigned version = usual_repository_version,
-                                   bool encrypted = false, const std::string& master_id = {});
+std::string repository_description(const RepositoryBirth& birth, bool encrypted = false,
+                                   const std::string& master_id = {});
 
 // The IDs of parts, oldest first, by the ID of their cluster backup.
 using PartsByCluster = std::map<std::string, std::vector<std::string>>;
@@ -166,13 +157,12 @@ public:
     void publish_cluster(const Lock& lock, std::string_view cluster_id,
                          std::string_view text) const;
 
-    // Lets programs that know only an earlier format see that they need a later version. For who
-    // publishes something that they could not read.
-    void raise_version(const Lock& lock, unsigned version = usual_repository_version) const;
+    // Migrates an earlier format to repository_version, and returns whether it did. A writer calls
+    // it before it adds a backup. Only repository.json changes, because each format allows all that
+    // the earlier ones do. Costs no request if the format was current when it was opened.
+    bool upgrade(const Lock& lock) const;
     // As it is now.
     unsigned version() const;
-    // Costs no request. A version is never lowered.
-    unsigned version_when_opened() const noexcept { return version_; }
     // The master key of the last rotation (newest_master_id()), as repository.json has it now;
     // empty if none is recorded. It is kept outside keys/, so that an older ring is noticed.
     std::string recorded_master_id() const;
@@ -195,7 +185,7 @@ private:
     FileSystem* file_system_;
     Path directory_;
     std::string id_;
-    unsigned version_ = 0;
+    unsigned version_ = 0;  // when it was opened
     std::shared_ptr<const MasterKeys> master_keys_;
     std::shared_ptr<FileSystem> encryption_;  // file_system_ is this one, where it is encrypted
 };

@@ -369,7 +369,7 @@ TEST_CASE("a directory of something else and a newer repository are left alone")
     const auto newer = files / "newer";
     make_backup(newer);
     auto content = read_file(newer / "repository.json");
-    const auto version = content.find("\"version\":2");
+    const auto version = content.find("\"version\":5");
     REQUIRE(version != std::string::npos);
     content.replace(version, 11, "\"version\":9");
     content.resize(content.find('\n') + 1);

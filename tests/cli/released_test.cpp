@@ -259,7 +259,7 @@ TEST_CASE("a released backup is built upon, and may go then") {
         writer.publish(summary);
         id = writer.id();
     }
-    CHECK(read_file(released.path() / "repository.json").find("\"version\":2") !=
+    CHECK(read_file(released.path() / "repository.json").find("\"version\":5") !=
           std::string::npos);
     CHECK(listed(released) == std::set{node_backup, cluster_backup, id});
     released.run({"delete", cluster_backup});

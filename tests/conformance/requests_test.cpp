@@ -150,7 +150,7 @@ TEST_CASE("a node's round takes at most 40 requests, and a look at its backups n
     CHECK(scene.cheapest_round("one deletion").all <= 60);
 }
 
-TEST_CASE("a cluster's round takes at most 120 requests, and an older node can join it") {
+TEST_CASE("a cluster's round takes at most 120 requests") {
     Scene scene(3);
     scene.keep(100);
     scene.round("first round");

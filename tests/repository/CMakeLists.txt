@@ -8,7 +8,7 @@ target_link_libraries(repository_test_support PUBLIC hot_backup_repository)
 optimize(repository_test_support)
 
 foreach(name IN ITEMS
-        archive basics cluster cluster_manifest codec crypto damage disk_full earlier encryption fault file_system format lease lock manifest message_log annotations repository retention store)
+        archive basics cluster cluster_manifest codec crypto damage disk_full earlier encryption fault file_system format lease lock manifest message_log annotations repository retention store upgrade)
     add_hot_backup_test(repository.${name}
         LABEL unit
         SOURCES ${name}_test.cpp
@@ -23,7 +23,7 @@ foreach(name IN ITEMS chain copy encrypted_file memory power_cut)
 endforeach()
 
 # The same promises of encrypted repositories. What is tagged as plain looks at bytes on the disk, or is finer than a block.
-foreach(name IN ITEMS chain cluster copy earlier annotations power_cut)
+foreach(name IN ITEMS chain cluster copy earlier annotations power_cut upgrade)
     unset(optimized)
     if(name STREQUAL power_cut)
         set(optimized OPTIMIZED)

@@ -241,7 +241,6 @@ TEST_CASE("what is stored and never named takes no space") {
 
 TEST_CASE("a deletion takes nothing from a backup that cannot be read just now") {
     const bool holes = GENERATE(true, false);
-    const unsigned version = GENERATE(usual_repository_version, mixed_repository_version);
     std::mt19937 random(5);
     MemoryFileSystem disk;
     if (!holes) {
@@ -257,7 +256,6 @@ TEST_CASE("a deletion takes nothing from a backup that cannot be read just now")
     }
     node.back_up(repository, sample_time(), false);
     const Lock lock(disk, "/r", "delete");
-    repository.raise_version(lock, version);
     disk.content(repository.manifest_path(second))[300] ^= 1;
     delete_backup(repository, lock, repository.list().front());
     disk.content(repository.manifest_path(second))[300] ^= 1;

@@ -96,7 +96,6 @@ Contents back_up_changes(ChangingNode& node, const Repository& repository, unsig
 
 TEST_CASE("copies stay whole, whichever are copied, deleted or made on either side") {
     std::uint64_t copied = 0;
-    unsigned several_histories = 0;
     for (unsigned seed = first_seed; seed < first_seed + rounds; ++seed) {
         CAPTURE(seed);
         std::mt19937 random(seed);
@@ -152,12 +151,8 @@ TEST_CASE("copies stay whole, whichever are copied, deleted or made on either si
             require_as_they_were(target, there);
         }
         require_as_they_were(source, here);
-        CHECK(source.version() == usual_repository_version);
-        several_histories += target.version() > usual_repository_version ? 1U : 0U;
     }
     CHECK(copied > 10 * rounds);
-    CHECK(several_histories > 0);
-    CHECK(several_histories < rounds);
 }
 
 TEST_CASE("a deletion frees its data, although another history needs as much of the same pack",
@@ -165,7 +160,6 @@ TEST_CASE("a deletion frees its data, although another history needs as much of 
     MemoryFileSystem disk;
     const Repository source = Repository::open_or_create(disk, "/s");
     const Repository target = Repository::open_or_create(disk, "/t");
-    target.raise_version(Lock(disk, "/t", "upgrade"), sharing_repository_version);
     const Files files{{"data/left", sample_bytes(20'000, 1)},
                       {"data/right", sample_bytes(20'000, 2)}};
     const auto base = [&] {

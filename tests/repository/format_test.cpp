@@ -115,7 +115,7 @@ TEST_CASE("a repository is written to the byte") {
     MemoryFileSystem disk;
     write_small(disk);
     const std::string description =
-        R"({"format":"rabbitmq-hot-backup repository","version":2,)"
+        R"({"format":"rabbitmq-hot-backup repository","version":5,)"
         R"("id":"7bf1d3b0-6b1a-4d58-9c6c-2f6f0a1b2c3d","created":"2026-11-22T07:32:41.512000Z"})"
         "\n";
     const Path manifest = "/r/manifests/20261122T073241.512Z.manifest";

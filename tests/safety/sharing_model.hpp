@@ -22,12 +22,6 @@ public:
         for (int count = is_shared_ ? 2 : 4; count > 0; --count) {
             stores_.emplace_back(storage, encrypted, server ? server() : StoreOpener());
         }
-        if (is_shared_) {
-            const auto& repository = home(0).site.open();
-            repository.raise_version(
-                Lock(repository.file_system(), repository.directory(), "upgrade"),
-                sharing_repository_version);
-        }
     }
 
     void play(int steps) {

@@ -6,6 +6,7 @@
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
+#include "tests/repository/old_description.hpp"
 #include "tests/schedule/runs.hpp"
 
 #include <catch2/catch.hpp>
@@ -166,22 +167,15 @@ TEST_CASE(
 }
 
 TEST_CASE(
-    "an existing repository shares after its upgrade, and one node's setting keeps separate "
+    "a backup upgrades an older repository and shares, and one node's setting keeps separate "
     "copies") {
     const auto repository = scene().files / "existing";
     schedule_tests::set(scene().cluster.at(2), "share_replicas", "false");
     CHECK(scene().create(repository) > 3 * scene().once());
-    CHECK(run_cli({"upgrade-repository", "--repository", repository}).exit_code == 1);
+    repository_test::write_old_description(hot_backup::open_repository(repository));
     schedule_tests::set(scene().cluster.at(2), "share_replicas", "true");
-    CHECK(scene().create(repository, {"--full"}) > 3 * scene().once());
-    CHECK(hot_backup::open_repository(repository).version() == 2);
-    CHECK_THAT(
-        run_cli({"check", "--node", scene().cluster.at(0).node(), "--repository", repository},
-                scene().cluster.at(0).client_options())
-            .output,
-        Catch::Contains("upgrade-repository"));
-    succeed({"upgrade-repository"}, repository);
     CHECK(scene().create(repository, {"--full"}) < 1.4 * scene().once());
+    CHECK(hot_backup::open_repository(repository).version() == 5);
     scene().check(repository);
 }
 
@@ -196,7 +190,7 @@ TEST_CASE("the nodes' own repositories are complete, and their common copy store
     for (std::size_t node = 0; node < 3; ++node) {
         const auto own = scene().cluster.at(node).repository();
         CHECK(stored_in(own) > scene().once());
-        CHECK(hot_backup::open_repository(own).version() == 2);
+        CHECK(hot_backup::open_repository(own).version() == 5);
         succeed({"verify", "--all"}, own);
     }
 

@@ -6,6 +6,7 @@
 #include "tests/repository/changing_node.hpp"
 #include "tests/repository/cluster_sample.hpp"
 #include "tests/repository/memory_file_system.hpp"
+#include "tests/repository/old_description.hpp"
 #include "tests/storage/memory_store.hpp"
 
 #include <catch2/catch.hpp>
@@ -66,7 +67,8 @@ TEST_CASE("what is locked with a backup is all that it needs") {
         for (const auto& old : std::exchange(unlocked, {})) {
             delete_backup(repository, writing, old);
         }
-        repository.raise_version(writing, mixed_repository_version);
+        write_old_description(repository);
+        REQUIRE(Repository::open(files, root).upgrade(writing));
         for (const auto& [each, expected] : locked) {
             REQUIRE((read_after_attack(*contents, each, locked_until(repository, each).value()) ==
                      expected));

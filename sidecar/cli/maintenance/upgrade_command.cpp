@@ -5,7 +5,6 @@
 #include "sidecar/cli/parser.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/format/names.hpp"
-#include "sidecar/repository/maintenance/sharing.hpp"
 #include "sidecar/repository/open.hpp"
 
 namespace hot_backup {
@@ -14,13 +13,11 @@ namespace {
 struct UpgradeArguments {
     RepositoryArguments repository;
     std::chrono::seconds retry_lock{0};
-    bool force = false;
 };
 
 void bind_upgrade(CLI::App& command, UpgradeArguments& arguments) {
     add_repository(command, arguments.repository);
-    command.add_flag("--force", arguments.force,
-                     "Upgrade without proof that all nodes support the format.");
+    command.add_flag("--force", "Has no effect: an upgrade is never refused.");
     add_retry_lock(command, arguments.retry_lock);
 }
 
@@ -45,31 +42,16 @@ ExitCode upgrade_command(const UpgradeArguments& arguments, Output& output) {
         output.paragraph(
             "Recreated repository.json, with format 5. Run `verify --all` to find out whether "
             "other files are missing.");
-        output.summary(
-            {{"version", sharing_repository_version}, {"upgraded", true}, {"recreated", true}});
+        output.summary({{"version", repository_version}, {"upgraded", true}, {"recreated", true}});
         return exit_done;
     }
     const auto repository = open_repository(location);
-    const auto before = repository.version();
-    if (before == sharing_repository_version) {
-        output.line("the repository already has format 5");
-    } else if (!arguments.force && !is_ready_for_sharing(repository)) {
-        throw Error(ErrorCode::failed,
-                    "the newest cluster backup in " + repository.directory().string() +
-                        " does not show that several nodes use it, and that all support format 5",
-                    "Upgrade the plugin on all nodes and standbys, create or copy a cluster "
-                    "backup, and try again. A repository of one node needs no upgrade.");
-    } else {
-        repository.raise_version(
-            *lock_for_writing(repository, "upgrade-repository", arguments.retry_lock, output),
-            sharing_repository_version);
-        output.paragraph(
-            "The repository now has format 5, which version 1.1.0 cannot open. New replicated data "
-            "is stored once. Existing data follows within 30 days, or with `rabbitmqctl hot_backup "
-            "--full`.");
-    }
-    output.summary({{"version", sharing_repository_version},
-                    {"upgraded", before != sharing_repository_version}});
+    const bool upgraded = repository.version() != repository_version &&
+                          repository.upgrade(*lock_for_writing(repository, "upgrade-repository",
+                                                               arguments.retry_lock, output));
+    output.line(upgraded ? "the repository now has format 5"
+                         : "the repository already has format 5");
+    output.summary({{"version", repository_version}, {"upgraded", upgraded}});
     return exit_done;
 }
 
@@ -78,7 +60,7 @@ ExitCode upgrade_command(const UpgradeArguments& arguments, Output& output) {
 void define_upgrade(Commands& commands) {
     commands.add<UpgradeArguments>({
         .name = "upgrade-repository",
-        .description = "Store replicated data once, or recreate a lost repository.json.",
+        .description = "Recreate a lost repository.json, or upgrade an older one.",
         .examples = "  sudo rabbitmq-hot-backup upgrade-repository\n",
         .bind = bind_upgrade,
         .run = upgrade_command,

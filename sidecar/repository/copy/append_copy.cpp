@@ -165,12 +165,6 @@ private:
     const Lock& lock_;
 };
 
-// It would need a newer format than the target has.
-bool needs_sharing(const Repository& source, const Repository& target) {
-    return source.version_when_opened() == sharing_repository_version &&
-           target.version_when_opened() != sharing_repository_version;
-}
-
 }  // namespace
 
 std::vector<std::string> backups_after(const Repository& source, const std::string& after,
@@ -198,8 +192,7 @@ bool is_routine_backup(const Repository& repository, const std::string& id) try 
 }
 
 bool append_copy(const Repository& source, const Repository& target, const AppendRequest& request) {
-    if (!source.has_backup(request.parent) ||
-        (source.has_cluster(request.parent) && needs_sharing(source, target))) {
+    if (!source.has_backup(request.parent)) {
         return false;
     }
     auto parent = read_source_backup(source, request.parent);
@@ -214,6 +207,7 @@ bool append_copy(const Repository& source, const Repository& target, const Appen
     if (parent.manifests.empty() || !appender.has_exact_copy(parent)) {
         return false;
     }
+    target.upgrade(*lock);
     for (const auto& id : request.ids) {
         auto backup = read_source_backup(source, id);
         if (backup.manifests.empty() || !appender.append(parent, backup)) {

@@ -62,13 +62,7 @@ Archive::Archive(const Repository& repository, const std::string& backup_id)
     add_manifests();
     add_keys();
     // Last, as in a repository: what was unpacked of half an archive is none.
-    add_text("repository.json",
-             repository_description({},
-                                    !has_lists_ ? 1
-                                    : repository_.version() == sharing_repository_version
-                                        ? sharing_repository_version
-                                        : usual_repository_version,
-                                    repository_.master_keys() != nullptr));
+    add_text("repository.json", repository_description({}, repository_.master_keys() != nullptr));
 }
 
 void Archive::choose_manifests() {
@@ -102,7 +96,6 @@ void Archive::read_manifest(const std::string& manifest_id) {
         packs_[pack.name].bytes = pack.bytes;
         pieces_.try_emplace(pack.name);
     }
-    has_lists_ = has_lists_ || !manifest.lists().empty();
     add_pieces(manifest, pieces_);
     for (const auto& [name, pieces] : pieces_) {
         packs_.try_emplace(name);
@@ -119,9 +112,7 @@ void Archive::measure_packs() {
                                                            std::to_string(pack.bytes));
         }
         pack.bytes = size;
-        if (has_lists_) {
-            cut_down(pack, pieces_.at(name));
-        }
+        cut_down(pack, pieces_.at(name));
     }
 }
 
@@ -139,7 +130,6 @@ std::uint64_t Archive::original_size(const std::string& pack_name) const {
     throw damaged(repository_.pack_path(pack_name), "it is missing");
 }
 
-// A program that knows no such packs knows no lists either.
 void Archive::cut_down(Pack& pack, const std::vector<Piece>& pieces) {
     std::vector<ByteRange> ranges;
     for (const Piece& piece : pieces) {
@@ -293,28 +283,17 @@ void Archive::write_pack(const std::string& pack_name, const Pack& pack, const S
         throw damaged(path, "its length has changed");
     }
     std::uint64_t done = pack_header_size;
-    // Of a pack that goes along as it is, another backup may need what this one does not.
-    const auto write_unnamed_until = [&](std::uint64_t end) {
-        while (!pack.table && done < end) {
-            const auto bytes = reader.read_unchecked(
-                done, std::min<std::uint64_t>(end - done, archive_buffer_size));
-            sink(bytes);
-            done += bytes.size();
-        }
-        done = std::max(done, end);
-    };
     sink(pack.table ? pack_header(pack_name, pack.table->ranges().size()) + pack.table->text()
                     : pack_header(pack_name));
     const PackName name(pack_name);
     for (const Piece& piece : pieces_.at(pack_name)) {
-        write_unnamed_until(piece.offset);
+        done = std::max(done, piece.offset);
         const auto bytes = reader.read({name, piece.offset, piece.size, piece.digest, nullptr});
         if (piece.end() > done) {
             sink(bytes.substr(done - piece.offset));
             done = piece.end();
         }
     }
-    write_unnamed_until(original_size);
 }
 
 void Archive::write_sealed(const Path& path, std::uint64_t size, const Sink& sink) const {

@@ -69,7 +69,6 @@ private:
     std::vector<std::string> manifests_;  // of nodes
     std::string cluster_id_;              // whose manifest goes along; empty: none
     Timestamp mtime_;
-    bool has_lists_ = false;
     PiecesByPack pieces_;
     std::map<std::string, Pack> packs_;
     std::vector<Member> members_;

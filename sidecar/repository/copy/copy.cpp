@@ -84,10 +84,8 @@ void forget(std::vector<Piece>& pieces) {
     }
 }
 
-// Marks the pieces that `other` also references. Returns whether `other` references additional
-// extents in packs that are not newer than manifest `id`.
-bool mark_named(ManifestReader& other, std::string_view id, PiecesByPack& packs) {
-    bool names_more = false;
+// Marks the pieces that `other` also references.
+void mark_named(ManifestReader& other, PiecesByPack& packs) {
     PackName name;
     std::vector<Piece>* pieces = nullptr;
     read_extents(other, [&](const Extent& extent) {
@@ -101,12 +99,9 @@ bool mark_named(ManifestReader& other, std::string_view id, PiecesByPack& packs)
             if (piece != pieces->end() && piece->offset == extent.offset &&
                 piece->digest == extent.stored_digest()) {
                 piece->done = true;
-                return;
             }
         }
-        names_more = names_more || backup_of_pack(name.text()) <= id;
     });
-    return names_more;
 }
 
 }  // namespace
@@ -343,19 +338,17 @@ std::uint64_t BackupCopy::add(const std::string& backup_id) {
             // What is checked has to be what is copied.
             bypass_cache(source_.file_system(), source_.manifest_path(id));
             auto manifest = from_source([&] { return source_.read_manifest(id); });
-            raise_version_for(manifest);
             if (relocates_ && cluster && manifests.size() == 1 && manifest.summary().shared_bytes) {
                 relocated = relocate(*cluster, id);
             }
             auto needed = relocated ? relocated->pieces() : read_pieces(manifest);
-            if (!mark_what_is_there(id, manifest.summary().node, needed)) {
-                target_.raise_version(lock_, mixed_repository_version);
-            }
+            mark_what_is_there(id, manifest.summary().node, needed);
             for (const auto& [name, pieces] : needed) {
                 std::ranges::copy(pieces, std::back_inserter(packs[name]));
             }
         }
         sort_pieces(packs);
+        target_.upgrade(lock_);
         const auto bytes = copy_packs(manifests, std::move(packs));
         publish(backup_id, manifests, text, std::move(relocated));
         return bytes;
@@ -422,7 +415,6 @@ std::vector<std::string> BackupCopy::choose_parts(const std::string& cluster_id,
             // A relocated manifest has another length.
             const bool replaces =
                 target_.has_cluster(cluster_id) &&
-                target_.version() == sharing_repository_version &&
                 (has_damaged_manifest(target_, part.backup) || target_.has_part(part));
             manifests.push_back(replaces ? part.backup : choose_manifest(part.backup).front());
         }
@@ -431,25 +423,12 @@ std::vector<std::string> BackupCopy::choose_parts(const std::string& cluster_id,
     return manifests;
 }
 
-void BackupCopy::raise_version_for(ManifestReader& manifest) const {
-    const auto uses = from_source(
-        [&] { return manifest.lists().empty() ? std::vector<PackUse>() : manifest.uses(); });
-    const bool is_shared = std::ranges::any_of(uses, is_shared_pack, &PackUse::pack) &&
-                           source_.version() == sharing_repository_version;
-    if (is_shared || (known_.empty() && manifest.summary().shared_bytes)) {
-        target_.raise_version(lock_, sharing_repository_version);
-    } else if (!uses.empty()) {
-        target_.raise_version(lock_);
-    }
-}
-
 std::optional<RelocatedPart> BackupCopy::relocate(const ClusterManifest& cluster,
                                                   const std::string& part_id) {
     const auto is_copied_by_another = [&](const ClusterPart& part) {
         return known_.contains(part.node) && !source_.has_part(part);
     };
-    if (std::ranges::none_of(cluster.parts, is_copied_by_another) ||
-        target_.version() != sharing_repository_version) {
+    if (std::ranges::none_of(cluster.parts, is_copied_by_another)) {
         return std::nullopt;
     }
     auto part = from_source([&] {
@@ -520,24 +499,22 @@ std::uint64_t BackupCopy::copy_packs(const std::vector<std::string>& manifests,
     return total;
 }
 
-// Returns whether the node's backups still form one history: every backup between an extent's
-// creator and one that references it also references it. That holds for any subset of backups that
-// were built on each other. Histories diverge if the node created backups in both repositories, or
-// created them after a copied backup was deleted here.
-bool BackupCopy::mark_what_is_there(const std::string& manifest_id, const std::string& node,
+// Marks the pieces that the node's nearest readable backups in the target name, the one before the
+// manifest and the one after it.
+void BackupCopy::mark_what_is_there(const std::string& manifest_id, const std::string& node,
                                     PiecesByPack& packs) {
     const auto known = known_.find(node);
     if (known == known_.end()) {
-        return true;
+        return;
     }
-    bool one_history = true;
     const auto& ids = known->second;
     const auto after = ids.upper_bound(manifest_id);
     // One that cannot be read is of no use, and in nobody's way: nothing is removed beside it.
-    const auto mark = [&](const std::string& id) -> std::optional<bool> {
+    const auto mark = [&](const std::string& id) {
         try {
             auto manifest = target_.read_manifest(id);
-            return mark_named(manifest, manifest_id, packs);
+            mark_named(manifest, packs);
+            return true;
         } catch (const Error& error) {
             if (!is_damage(error)) {
                 throw;
@@ -546,28 +523,19 @@ bool BackupCopy::mark_what_is_there(const std::string& manifest_id, const std::s
                 forget(pieces);
             }
             repair_unrecorded(packs_behind_damage(target_, id, true));
-            return std::nullopt;
+            return false;
         }
     };
     for (auto before = after; before != ids.begin();) {
-        --before;
-        if (!mark(*before)) {
-            continue;
-        }
-        for (const auto& [name, pieces] : packs) {
-            if (backup_of_pack(name) <= *before && !std::ranges::all_of(pieces, &Piece::done)) {
-                one_history = false;
-            }
-        }
-        break;
-    }
-    for (auto next = after; next != ids.end(); ++next) {
-        if (const auto names_more = mark(*next)) {
-            one_history = one_history && !*names_more;
+        if (mark(*--before)) {
             break;
         }
     }
-    return one_history;
+    for (auto next = after; next != ids.end(); ++next) {
+        if (mark(*next)) {
+            break;
+        }
+    }
 }
 
 std::unique_ptr<NewFile> BackupCopy::stage(const ManifestReader& manifest) const {

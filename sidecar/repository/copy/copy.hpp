@@ -86,12 +86,11 @@ private:
     std::vector<std::string> choose_manifest(const std::string& manifest_id) const;
     std::vector<std::string> choose_parts(const std::string& cluster_id,
                                           const ClusterManifest& cluster) const;
-    void raise_version_for(ManifestReader& manifest) const;
     std::optional<RelocatedPart> relocate(const ClusterManifest& cluster,
                                           const std::string& part_id);
     PiecesByPack read_pieces(ManifestReader& manifest) const;
     std::uint64_t copy_packs(const std::vector<std::string>& manifests, PiecesByPack packs);
-    bool mark_what_is_there(const std::string& manifest_id, const std::string& node,
+    void mark_what_is_there(const std::string& manifest_id, const std::string& node,
                             PiecesByPack& packs);
     bool repair_unrecorded(const std::set<std::string>& packs);
     void repair_from_source(const std::string& pack);

@@ -23,8 +23,7 @@ namespace {
 struct TrustedCheck {
     std::string backup_id;  // empty: there is none
     Timestamp begun;
-    // With sharing, a later backup may name more of these packs than that one did.
-    std::optional<PiecesByPack> named = {};
+    PiecesByPack named;  // by that backup; a later one may name more of the same packs
 };
 
 PiecesByPack pieces_named_by(const Repository& repository, const std::string& id) try {
@@ -45,14 +44,10 @@ PiecesByPack pieces_named_by(const Repository& repository, const std::string& id
     return {};
 }
 
-// Of the node's last verified backup before this one, if it was found intact since then. That
-// backup names all that this one has of its packs and earlier ones (docs/internals/format.md,
-// invariant 4).
+// Of the node's last verified backup before this one, if it was found intact since then.
 TrustedCheck intact_before(const Repository& repository, const std::string& backup_id,
                            Timestamp since, std::vector<std::string>& ids) {
-    const auto version = repository.version();
-    if (version == mixed_repository_version ||
-        was_found_damaged(repository, repository.cluster_of(backup_id).value_or(backup_id))) {
+    if (was_found_damaged(repository, repository.cluster_of(backup_id).value_or(backup_id))) {
         return {};
     }
     const auto node = repository.node_of(backup_id);
@@ -74,10 +69,7 @@ TrustedCheck intact_before(const Repository& repository, const std::string& back
             if (begun < since) {
                 return {};
             }
-            return {id, begun,
-                    version == sharing_repository_version
-                        ? std::optional(pieces_named_by(repository, id))
-                        : std::nullopt};
+            return {id, begun, pieces_named_by(repository, id)};
         }
     }
     return {};
@@ -288,9 +280,8 @@ private:
     bool is_trusted(const Extent& extent) {
         // The begin of a check is recorded only roughly, and no turn may fall between two checks.
         constexpr std::chrono::milliseconds slack{10};
-        return backup_of_pack(extent.pack.text()) <= trusted_.backup_id &&
-               (!trusted_.named || (trusted_.named->contains(extent.pack) &&
-                                    contains(trusted_.named->at(extent.pack), piece_of(extent)))) &&
+        const auto named = trusted_.named.find(extent.pack);
+        return named != trusted_.named.end() && contains(named->second, piece_of(extent)) &&
                !(period_ && has_turn(extent, *period_, trusted_.begun - slack, begun_)) &&
                usable_.is_usable(extent.pack, extent.offset + extent.stored_size());
     }
@@ -389,7 +380,7 @@ private:
 
     const Repository& repository_;
     const VerifyCallbacks& callbacks_;
-    const TrustedCheck trusted_;  // packs up to its ID are not read
+    const TrustedCheck trusted_;  // the extents that it names are not read
     const std::optional<std::chrono::milliseconds> period_;
     const Timestamp begun_ = now();
     WholeExtents* just_read_;

@@ -396,7 +396,7 @@ void BackupWriter::publish_manifest(const Summary& summary,
     file->commit([&] {
         after_sync();
         auto manifest = read_back(file->content());
-        repository_.raise_version(lock_);
+        repository_.upgrade(lock_);
         retain_backup(repository_, *file, manifest, earlier_ ? earlier_->id() : "", [&] {
             after_sync();
             lock_.throw_unless_held();
