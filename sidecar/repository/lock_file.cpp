@@ -9,8 +9,6 @@ namespace {
 
 // A lock has about 200 bytes; more is not a lock.
 constexpr std::size_t max_content = 4096;
-// Version 1.0.0 does not renew its locks, so they must outlast any command.
-constexpr std::chrono::hours unrenewed_lock_duration{24};
 
 std::string read_content(OpenFile& file) {
     std::string content(max_content, '\0');
@@ -88,24 +86,13 @@ Error nameless_error(const Path& repository, const Path& file) {
             "If no other process writes to it, remove " + file.string() + '.'};
 }
 
-bool declares_lease(const std::string& content) {
-    try {
-        return parse_object(content).boolean("lease");
-    } catch (const BadField&) {
-        return false;
-    }
-}
-
 // `flocked`: another process has the flock. It is suspended, or a file server keeps the flock of a
 // machine that crashed.
-bool has_lock_expired(const Path& path, const std::string& content, bool flocked) {
-    const bool is_lease = declares_lease(content);
-    if (is_in_store(path) || (flocked && !is_lease)) {
+bool has_lock_expired(const Path& path, bool flocked) {
+    if (is_in_store(path)) {
         return false;
     }
-    const auto is_old = [&] {
-        return time_since_written(path) >= (is_lease ? lease_duration : unrenewed_lock_duration);
-    };
+    const auto is_old = [&] { return time_since_written(path) >= lease_duration; };
     if (flocked && is_old()) {
         // The flock may also belong to a writer that is replacing the file right now.
         std::this_thread::sleep_for(std::chrono::milliseconds(250));
@@ -141,7 +128,9 @@ LockInspection inspect_lock(FileSystem& file_system, OpenFile& file, const Path&
     if (!flocked && holder && is_gone(holder->process, self)) {
         return {LockState::unowned};
     }
-    if (has_lock_expired(path, content, flocked)) {
+    // A holder whose disk is full can neither write nor renew its lock.
+    const bool is_held_by_flock_alone = flocked && !holder;
+    if (!is_held_by_flock_alone && has_lock_expired(path, flocked)) {
         return {LockState::expired, holder};
     }
     if (!flocked && !holder) {
@@ -171,8 +160,7 @@ Error locked_error(const Path& repository, const Path& file,
     const ProcessIdentity& process = holder->process;
     std::string hint = "Wait until it finishes, then try again.";
     if (is_in_store(repository) || !is_same_id(process.boot_id, self.boot_id)) {
-        hint += " If it was interrupted, its lock expires after ten minutes";
-        hint += is_in_store(repository) ? "." : " (that of version 1.0.0 after a day).";
+        hint += " If it was interrupted, its lock expires after ten minutes.";
     }
     if (!is_in_store(repository) && process.host != self.host) {
         hint += " If host " + process.host + " is known to be down, remove " + file.string() + '.';
@@ -233,7 +221,7 @@ bool LockFile::try_to_take(const LockHolder& self) {
         throw HeldByOther(locked_error(repository_, path_, holder, self.process), holder);
     }
     if (state == LockState::expired) {
-        // Not overwritten: version 1.0.0 notices the loss only if the file is a different one.
+        // Not overwritten: its holder may still have the flock.
         revoke_lock(file_system_, *file_, path_);
     } else if (state == LockState::unowned) {
         take(self);

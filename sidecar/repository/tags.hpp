@@ -1,7 +1,7 @@
 // Tags: labels that the operator puts on backups to find them again.
 //
-// They are an annotation, `ID.tags` (docs/internals/format.md), so older versions ignore them. They
-// affect retention only through `prune --keep-tag`, and `undo_tag`.
+// They are an annotation, `ID.tags` (docs/internals/format.md). They affect retention only through
+// `prune --keep-tag`, and `undo_tag`.
 #pragma once
 
 #include "sidecar/repository/repository.hpp"

@@ -262,6 +262,20 @@ TEST_CASE("a deletion takes nothing from a backup that cannot be read just now")
     CHECK((read_backup(repository, second) == expected));
 }
 
+TEST_CASE("the unreadable manifest of another node does not make a backup a full one") {
+    std::mt19937 random(5);
+    MemoryFileSystem disk;
+    const Repository repository = Repository::open_or_create(disk, "/r");
+    ChangingNode node("rabbit@a", random);
+    const auto first = node.back_up(repository, sample_time(), false);
+    const auto other = ChangingNode("rabbit@b", random).back_up(repository, sample_time(), false);
+    disk.content(repository.manifest_path(other))[0] ^= 1;
+    const auto second = node.back_up(repository, sample_time(), false);
+    CHECK((repository.find_file(second, "data/100").extents ==
+           repository.find_file(first, "data/100").extents));
+    CHECK((read_backup(repository, second) == node.files()));
+}
+
 TEST_CASE("what deletions will free is known before, and is not what others share") {
     std::mt19937 random(GENERATE(1U, 2U, 3U));
     MemoryFileSystem disk;

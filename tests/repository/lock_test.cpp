@@ -459,14 +459,10 @@ TEST_CASE("patience for the lock has an end, and can be interrupted") {
           ErrorCode::locked);
 }
 
-TEST_CASE("the lock of another machine expires, that of version 1.0.0 later") {
-    const bool is_lease = GENERATE(true, false);
-    const std::chrono::minutes duration = is_lease ? 10min : 24h;
+TEST_CASE("the lock of another machine expires") {
+    constexpr auto duration = 10min;
     Place place;
     place.leave({"elsewhere", 7, 1, other_boot, ""});
-    if (is_lease) {
-        harness::write_file(place.lock(), place.content().insert(1, "\"lease\":true,"));
-    }
     const auto holders_file = place.disk.open(place.lock());
     place.set_age(duration - 1min);
     CHECK(place.locked());
@@ -476,9 +472,9 @@ TEST_CASE("the lock of another machine expires, that of version 1.0.0 later") {
     CHECK_FALSE(place.disk.is_called(place.lock(), *holders_file));
 }
 
-TEST_CASE("a running writer of version 1.0.0 keeps its lock at any age") {
+TEST_CASE("a running writer whose disk was too full for its lock keeps it at any age") {
     Place place;
-    place.leave({"elsewhere", 7, 1, other_boot, ""});
+    harness::write_file(place.lock(), "");
     const auto file = place.disk.open(place.lock(), OpenMode::lock);
     REQUIRE(file->try_lock());
     place.set_age(1000h);

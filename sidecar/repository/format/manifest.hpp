@@ -142,8 +142,7 @@ struct Summary : BackupSummary {
     bool operator==(const Summary&) const = default;
 };
 
-// The undo log's files have the message log's kind, which every version since 1.1.0 leaves out of a
-// restore.
+// The undo log's files have the message log's kind, which a restore leaves out.
 inline constexpr std::string_view undo_table_path = "message_log/undo-table";
 
 // All but a part that leaves the metadata to another one.

@@ -20,11 +20,7 @@ std::optional<std::string> newest_of_node(const Repository& repository,
                                           const std::vector<std::string>& manifests,
                                           std::string_view node) {
     for (auto id = manifests.rbegin(); id != manifests.rend(); ++id) {
-        const auto found = repository.node_of(*id);
-        if (found.empty()) {
-            break;
-        }
-        if (found == node) {
+        if (repository.node_of(*id) == node) {
             return *id;
         }
     }

@@ -1,7 +1,4 @@
 // Parent files: the files of the node's previous backup, which a new one need not store again.
-//
-// A backup takes extents only from the newest backup of its node that is in the repository when it
-// begins. Older versions rely on that when they free space.
 #pragma once
 
 #include "sidecar/repository/repository.hpp"
@@ -15,8 +12,7 @@
 
 namespace hot_backup {
 
-// The node's newest backup or part among all `manifests`. Nothing if there is none, or if a
-// possibly newer one is unreadable: using an older parent would break the rule above.
+// The node's newest backup or part among the `manifests` that name their node readably.
 std::optional<std::string> newest_of_node(const Repository& repository,
                                           const std::vector<std::string>& manifests,
                                           std::string_view node);
