@@ -17,7 +17,7 @@ struct UpgradeArguments {
 
 void bind_upgrade(CLI::App& command, UpgradeArguments& arguments) {
     add_repository(command, arguments.repository);
-    command.add_flag("--force", "Has no effect: an upgrade is never refused.");
+    command.add_flag("--force")->description("Has no effect: an upgrade is never refused.");
     add_retry_lock(command, arguments.retry_lock);
 }
 
