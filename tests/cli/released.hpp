@@ -65,6 +65,10 @@ private:
     std::string repository_;
 };
 
+// The key of format-4.tar.xz, which has no key file.
+inline const std::string format_4_key =
+    "K9A8-Y50Y-9PXC-5S4H\nAJNW-ZQZH-X1QN-ZC6Z\nBFQD-XP4X-8NF3-H232\n9DHA-JS5M-2KKM-462X\n";
+
 // One repository of b058567.tar.xz or be909c6.tar.xz (1.0.0). Each backup has the queues `classic`,
 // `quorum` and `stream`.
 //

@@ -7,6 +7,9 @@
 //   data        the stopped node, which released_node_test.cpp boots
 //
 // released_1_3_test.cpp reads the other additions of this version, in habits.tar.xz.
+//
+// 82e2428.tar.xz is of three nodes that were killed while the continuous schedule ran. `copy` has
+// their encrypted copies, and `member` is the repository of one of them.
 #include "sidecar/repository/file_reader.hpp"
 #include "sidecar/repository/maintenance/prune.hpp"
 #include "sidecar/repository/maintenance/undo_window.hpp"
@@ -104,6 +107,34 @@ TEST_CASE_METHOD(Sample, "a restore shows the note that version 1.4.0 left in an
     INFO(restored.output << restored.error_output);
     CHECK(restored.exit_code == 0);
     CHECK(restored.line("moved").at("destination") == "/tmp/sample/repository");
+}
+
+TEST_CASE("the continuous backups of commit 82e2428 are listed, verified and read") {
+    const cli_test::Released sample("82e2428", "repository-82e2428");
+    for (const std::string name : {"copy", "member"}) {
+        CAPTURE(name);
+        const auto summaries = [&](std::vector<std::string> arguments) {
+            arguments.insert(arguments.end(), {"--json", "--repository", sample.path() / name,
+                                               "--key-file", sample.path() / "test.key"});
+            auto result = harness::run_cli(arguments);
+            INFO(result.output << result.error_output);
+            CHECK(result.exit_code == 0);
+            std::erase_if(result.lines, [](const nlohmann::json& line) {
+                return line.at("message_type") != "summary";
+            });
+            return result.lines;
+        };
+        const auto listed = summaries({"list"});
+        REQUIRE(listed.size() == 7);
+        CHECK(listed.front().at("backup") == "20270105T142821.572Z");
+        CHECK(listed.back().at("backup") == "20270105T142920.045Z");
+        CHECK(summaries({"verify", "--all"}).size() == 7);
+    }
+    for (const std::string queue : {"classic", "quorum", "stream"}) {
+        CAPTURE(queue);
+        CHECK((sample.type("messages latest -r copy --key-file test.key --queue " + queue) ==
+               harness::read_file(sample.path() / "expected" / (queue + ".jsonl"))));
+    }
 }
 
 }  // namespace released_1_4_cases

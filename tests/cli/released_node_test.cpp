@@ -1,5 +1,6 @@
-// The files that nodes of released versions kept, read by this build's plugin: 075ae25.tar.xz and
-// 1.4.0.tar.xz, which released_1_3_test.cpp and released_1_4_test.cpp describe.
+// The files that nodes of released versions kept, read by this build's plugin: 075ae25.tar.xz,
+// 1.4.0.tar.xz and 82e2428.tar.xz, which released_1_3_test.cpp and released_1_4_test.cpp describe.
+#include "sidecar/base/shell_word.hpp"
 #include "tests/cli/released.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/broker.hpp"
@@ -133,6 +134,36 @@ TEST_CASE("a node reads the data files and the recovery record that version 1.4.
     node.check_approved_settings();
     node.check_recovery_record();
     node.check_spooled_purge();
+}
+
+TEST_CASE("the recovery command that version 1.4.0 printed restores its cluster's messages") {
+    if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
+        harness::skip("the sample's messages are restored into RabbitMQ 3.13 or later");
+    }
+    const cli_test::Released sample("82e2428", "repository-82e2428");
+    const harness::Broker broker;
+    const auto restored = broker.shell("cd " + hot_backup::shell_word(sample.path()) + " && " +
+                                           harness::read_file(sample.path() / "expected/command"),
+                                       harness::default_deadline);
+    INFO(restored.output << restored.error_output << broker.end_of_log());
+    REQUIRE(restored.exit_code == 0);
+    for (const std::string queue : {"classic", "quorum", "stream"}) {
+        CAPTURE(queue);
+        harness::AmqpClient client(broker.amqp_port());
+        harness::ConsumeOptions from_start;
+        if (queue == "stream") {
+            from_start.arguments = {{"x-stream-offset", {std::string("first")}}};
+        }
+        client.consume(queue, 100, from_start);
+        std::ifstream expected(sample.path() / "expected" / (queue + ".jsonl"));
+        int count = 0;
+        for (std::string line; std::getline(expected, line); ++count) {
+            const auto delivery = client.next_delivery(harness::default_deadline);
+            REQUIRE(delivery);
+            CHECK(delivery->body == json::parse(line).at("body").get<std::string>());
+        }
+        CHECK(count == 50);
+    }
 }
 
 }  // namespace released_node_cases

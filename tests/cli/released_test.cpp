@@ -300,10 +300,8 @@ TEST_CASE("copied backups of more than one history are whole, whichever of them 
 
 TEST_CASE("encrypted backups are opened by their key file and by their password") {
     const Released repository("format-4");
-    const std::string text =
-        "K9A8-Y50Y-9PXC-5S4H\nAJNW-ZQZH-X1QN-ZC6Z\nBFQD-XP4X-8NF3-H232\n9DHA-JS5M-2KKM-462X\n";
-    for (const auto& [option, key] :
-         {std::pair{"--key-file", text}, {"--password-file", std::string("correct horse\n")}}) {
+    for (const auto& [option, key] : {std::pair{"--key-file", format_4_key},
+                                      {"--password-file", std::string("correct horse\n")}}) {
         CAPTURE(option);
         harness::write_file(repository / "key", key);
         CHECK(repository.run({"verify", "--all", option, repository / "key"}).lines.size() >= 3);
