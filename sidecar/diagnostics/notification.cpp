@@ -3,6 +3,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/sleep.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/base/unicode.hpp"
 #include "sidecar/broker/conf_file.hpp"
 #include "sidecar/storage/http/http_client.hpp"
 
@@ -31,7 +32,8 @@ std::string read_notification_url(const std::string& setting) {
     if (!setting.starts_with('/')) {
         return setting;
     }
-    return std::string(trimmed(read_optional_file(setting).value_or(""), " \t\r\n"));
+    const auto text = decode_text_file(read_optional_file(setting).value_or(""));
+    return std::string(trimmed(text, " \t\r\n"));
 }
 
 // A self-hosted Healthchecks may have any path before /ping/UUID.
