@@ -31,6 +31,7 @@ add_library(erlang_port STATIC
     external_term.cpp
     frame.cpp
     hosts.cpp
+    libei_setup.cpp
     node_channel.cpp
     node_connection.cpp
     plugin_error.cpp
@@ -40,6 +41,22 @@ add_library(erlang_port STATIC
     term.cpp
     term_text.cpp
     term_view.cpp
+    tls_context.cpp
     tls_tunnel.cpp)
 find_package(OpenSSL REQUIRED)
 target_link_libraries(erlang_port PUBLIC hot_backup_base PRIVATE ei OpenSSL::SSL Threads::Threads)
+
+# replace_functions(SOURCE NAME...): in every program with this library, all calls of NAME go to __wrap_NAME in SOURCE, also those
+# within static libraries. The linker must keep them, because it reads the C library after ours.
+function(replace_functions source)
+    target_sources(erlang_port PRIVATE ${source})
+    set_source_files_properties(${source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+    foreach(name ${ARGN})
+        target_link_options(erlang_port INTERFACE LINKER:--wrap=${name},--undefined=__wrap_${name})
+    endforeach()
+endfunction()
+
+replace_functions(host_id.cpp gethostid)
+if(HOT_BACKUP_STATIC)
+    replace_functions(no_modules.cpp dlopen __libc_dlopen_mode OPENSSL_init_crypto)
+endif()

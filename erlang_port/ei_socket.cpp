@@ -44,8 +44,14 @@ int is_connected(void*, void*, int, unsigned) {
     return 0;
 }
 
+int prepare_write(void* context, unsigned timeout) {
+    auto& socket = handshake_socket(context);
+    socket.answered_challenge = !socket.first_bytes.empty();
+    return wait_for(context, POLLOUT, timeout);
+}
+
 int write_pieces(void* context, const void* pieces, int count, ssize_t* length, unsigned timeout) {
-    const int error = wait_for(context, POLLOUT, timeout);
+    const int error = prepare_write(context, timeout);
     return error != 0
                ? error
                : told(::writev(descriptor(context), static_cast<const iovec*>(pieces), count),
@@ -53,7 +59,7 @@ int write_pieces(void* context, const void* pieces, int count, ssize_t* length, 
 }
 
 int write_bytes(void* context, const char* bytes, ssize_t* length, unsigned timeout) {
-    const int error = wait_for(context, POLLOUT, timeout);
+    const int error = prepare_write(context, timeout);
     const auto size = static_cast<std::size_t>(*length);
     return error != 0 ? error : told(::write(descriptor(context), bytes, size), length);
 }

@@ -3,8 +3,7 @@
 //
 // The numbers are those of the ERTS User's Guide, "External Term Format".
 //
-// The codec does not call ei_init(). That only prepares connections, with a table whose size grows
-// with the limit of open files.
+// The codec does not call ei_init(), which only prepares connections (libei_setup.hpp).
 #pragma once
 
 #include <ei.h>

@@ -1,13 +1,14 @@
 #include "erlang_port/hosts.hpp"
 
 #include "sidecar/base/error.hpp"
-#include "sidecar/base/name_services.hpp"
 #include "sidecar/base/text.hpp"
 
 #include <netdb.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <climits>
 #include <memory>
 
 namespace erlang {
@@ -28,7 +29,6 @@ Addresses first_of_each_family(const Addresses& addresses, bool prefer_ipv6) {
 
 // Returns the status of getaddrinfo().
 int append_system_addresses(const std::string& host, Addresses& addresses) {
-    hot_backup::use_own_name_services();
     addrinfo hints{};
     hints.ai_socktype = SOCK_STREAM;
     addrinfo* found = nullptr;
@@ -56,14 +56,34 @@ Addresses resolve_host(const std::string& host, const HostLookup& lookup) {
     if (addresses.empty()) {
         throw hot_backup::Error(hot_backup::ErrorCode::unreachable,
                                 "cannot resolve host " + host + ": " + ::gai_strerror(status),
-                                "Check the host in the node name, after the @ sign. If an inetrc "
-                                "file defines it, set ERL_INETRC.");
+                                "Check the host in the node name, after the @ sign. It must be in "
+                                "/etc/hosts, in the DNS, or in the file that ERL_INETRC names.");
     }
     return first_of_each_family(addresses, lookup.prefer_ipv6);
 }
 
 Addresses loopback_addresses(const HostLookup& lookup) {
     return first_of_each_family({"127.0.0.1", "::1"}, lookup.prefer_ipv6);
+}
+
+std::string this_host() {
+    std::array<char, HOST_NAME_MAX + 1> name{};
+    ::gethostname(name.data(), name.size() - 1);
+    return name.data();
+}
+
+std::string short_host_name(const std::string& host) {
+    return host.substr(0, host.find('.'));
+}
+
+bool is_own_host(const std::string& host) {
+    const auto name = hot_backup::to_ascii_lower(host);
+    const auto own = hot_backup::to_ascii_lower(this_host());
+    return name == "localhost" || name == own || name == short_host_name(own);
+}
+
+Addresses epmd_addresses(const std::string& host, const HostLookup& lookup) {
+    return is_own_host(host) ? loopback_addresses(lookup) : resolve_host(host, lookup);
 }
 
 }  // namespace erlang

@@ -23,4 +23,19 @@ Addresses resolve_host(const std::string& host, const HostLookup& lookup = {});
 
 Addresses loopback_addresses(const HostLookup& lookup = {});
 
+// The kernel's name of this machine.
+std::string this_host();
+
+// The part before the first dot.
+std::string short_host_name(const std::string& host);
+
+// Whether `host` is localhost or this machine's name, with or without its domain. The same short
+// name in another domain is another machine.
+bool is_own_host(const std::string& host);
+
+// Where the epmd of `host` listens. That of this machine always listens on loopback, so its name is
+// not resolved: the name server may be down, or only a name service module may know the name.
+// Throws as resolve_host().
+Addresses epmd_addresses(const std::string& host, const HostLookup& lookup);
+
 }  // namespace erlang

@@ -2,6 +2,7 @@
 
 #include "erlang_port/ei_socket.hpp"
 #include "erlang_port/external_term.hpp"
+#include "erlang_port/libei_setup.hpp"
 #include "erlang_port/shared_port.hpp"
 #include "sidecar/base/error.hpp"
 
@@ -11,7 +12,6 @@
 #include <array>
 #include <atomic>
 #include <cerrno>
-#include <climits>
 #include <cstring>
 #include <random>
 
@@ -42,16 +42,6 @@ constexpr std::chrono::milliseconds interrupt_interval(100);
 // A control message in front of a message takes some bytes more.
 constexpr std::size_t frame_cap = max_message + 64UL * 1024;
 
-std::string this_host() {
-    std::array<char, HOST_NAME_MAX + 1> name{};
-    ::gethostname(name.data(), name.size() - 1);
-    return name.data();
-}
-
-std::string short_name(const std::string& host) {
-    return host.substr(0, host.find('.'));
-}
-
 struct OwnName {
     std::string alive;
     std::string host;
@@ -65,20 +55,11 @@ OwnName own_name(bool long_names) {
     const auto number = std::to_string(::getpid() % 10'000) + "_" + std::to_string(++connections);
     auto host = this_host();
     if (!long_names) {
-        host = short_name(host);
+        host = short_host_name(host);
     } else if (host.find('.') == std::string::npos) {
         host += ".localdomain";
     }
     return {"hot_backup_" + number, host.substr(0, EI_MAXHOSTNAMELEN)};
-}
-
-Endpoint endpoint_of(const NodeOptions& options, const std::string& alive, const std::string& host,
-                     Clock::time_point deadline) {
-    if (options.loopback_port) {
-        return {loopback_addresses(options.lookup), *options.loopback_port};
-    }
-    const auto addresses = resolve_host(host, options.lookup);
-    return {addresses, epmd_port_of(alive, host, addresses, deadline, options.interrupt)};
 }
 
 Term own_pid(ei_cnode& self) {
@@ -102,8 +83,34 @@ Term own_pid(ei_cnode& self) {
                 "is reachable.");
 }
 
+// The time for each step begins after the name server has answered.
+TcpSocket connect_to_node(const NodeOptions& options, const std::string& alive,
+                          const std::string& host) {
+    TcpSocket socket;
+    const auto deadline = [&] { return Clock::now() + options.timeout; };
+    const auto connect = [&](const Endpoint& endpoint) {
+        return socket.connect(endpoint, {deadline(), options.interrupt});
+    };
+    int error = 0;
+    if (options.loopback_port) {
+        error = connect({loopback_addresses(options.lookup), *options.loopback_port});
+    } else {
+        const auto addresses = epmd_addresses(host, options.lookup);
+        const auto port = epmd_port_of(alive, host, addresses, deadline(), options.interrupt);
+        error = connect({addresses, port});
+        // inet_dist_use_interface may keep a node of this machine from loopback.
+        if (error != 0 && is_own_host(host)) {
+            error = connect({resolve_host(host, options.lookup), port});
+        }
+    }
+    if (error != 0) {
+        fail_connect(alive + "@" + host, error);
+    }
+    return socket;
+}
+
 [[noreturn]] void fail_handshake(const std::string& node, const HandshakeSocket& socket,
-                                 int error) {
+                                 const std::optional<TlsTunnel>& tunnel, int error) {
     const auto rejected = "the node " + node + " rejected the connection: ";
     if (socket.received_tls_alert()) {
         throw Error(ErrorCode::unreachable, rejected + "it requires TLS",
@@ -113,24 +120,31 @@ Term own_pid(ei_cnode& self) {
     if (error == ETIMEDOUT) {
         fail_connect(node, error);
     }
+    if (tunnel) {
+        tunnel->throw_if_rejected();
+    }
+    if (!socket.answered_challenge) {
+        throw Error(ErrorCode::unreachable, rejected + "it did not ask for the cookie",
+                    "The broker's log has the reason. The node may be stopping, allow only "
+                    "certain nodes, or have a connection of the same name: then try again.");
+    }
     throw Error(
         ErrorCode::unreachable, rejected + "the Erlang cookie is probably wrong",
         "Use the cookie of the broker's user (usually /var/lib/rabbitmq/.erlang.cookie). If the "
-        "cookie is correct, check the broker's log. If a node with the same name is already "
-        "connected, try again.",
+        "cookie is correct, check the broker's log.",
         ErrorCause::cookie);
 }
 
 // Returns our pid.
 Term perform_handshake(const std::string& node, const NodeOptions& options, const OwnName& own,
-                       int fd, Clock::time_point deadline) {
-    static const int initialised = ei_init();
+                       int fd, const std::optional<TlsTunnel>& tunnel) {
+    static const bool started = start_libei();
     // The creation tells our pids from those of an earlier connection of the same name.
     const auto creation = std::random_device{}() | 1U;
     ei_cnode self{};
     const auto full_name = own.alive + "@" + own.host;
-    HandshakeSocket socket{.fd = fd, .in_tls = options.tls.has_value()};
-    if (initialised != 0 || options.cookie.size() > EI_MAX_COOKIE_SIZE ||
+    HandshakeSocket socket{.fd = fd, .in_tls = tunnel.has_value()};
+    if (!started || options.cookie.size() > EI_MAX_COOKIE_SIZE ||
         ei_connect_xinit_ussi(&self, own.host.c_str(), own.alive.c_str(), full_name.c_str(),
                               nullptr, options.cookie.c_str(), creation, &connected_socket(),
                               sizeof(ei_socket_callbacks), &socket) < 0) {
@@ -141,11 +155,11 @@ Term perform_handshake(const std::string& node, const NodeOptions& options, cons
             "Check the host name, the cookie and the open file limit (`ulimit -n`).",
             options.cookie.size() > EI_MAX_COOKIE_SIZE ? ErrorCause::cookie : ErrorCause::none);
     }
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - Clock::now()).count();
     in_addr unused{};
     const bool accepted =
-        ei_xconnect_host_port_tmo(&self, &unused, 0,
-                                  static_cast<unsigned>(std::max<long>(left, 1))) >= 0;
+        ei_xconnect_host_port_tmo(
+            &self, &unused, 0, static_cast<unsigned>(std::max<long>(options.timeout.count(), 1))) >=
+        0;
     const int error = erl_errno;
     if (accepted) {
         ei_close_connection(fd);  // only makes libei forget the socket
@@ -154,7 +168,7 @@ Term perform_handshake(const std::string& node, const NodeOptions& options, cons
         options.interrupt();
     }
     if (!accepted) {
-        fail_handshake(node, socket, error);
+        fail_handshake(node, socket, tunnel, error);
     }
     return own_pid(self);
 }
@@ -165,20 +179,24 @@ NodeConnection::NodeConnection(const NodeOptions& options) : interrupt_(options.
     const auto at = options.node.find('@');
     const auto alive = options.node.substr(0, at);
     const auto host = at == std::string::npos
-                          ? (options.long_names ? this_host() : short_name(this_host()))
+                          ? (options.long_names ? this_host() : short_host_name(this_host()))
                           : options.node.substr(at + 1);
     if (alive.empty() || host.empty() || alive.size() > EI_MAXALIVELEN) {
         throw Error(ErrorCode::usage, "invalid node name \"" + options.node + "\"",
                     "Expected NAME@HOST, such as rabbit@broker-1.");
     }
     node_ = alive + "@" + host;
-    const auto deadline = Clock::now() + options.timeout;
-    if (options.through_port && connect_through_port(deadline)) {
+    if (options.through_port && connect_through_port(Clock::now() + options.timeout)) {
         return;
     }
-    const int fd = connect(options, host, endpoint_of(options, alive, host, deadline), deadline);
+    socket_ = connect_to_node(options, alive, host);
+    if (options.tls) {
+        tunnel_.emplace(*options.tls, host, std::move(socket_),
+                        Patience{Clock::now() + options.timeout, options.interrupt});
+    }
+    const int fd = tunnel_ ? tunnel_->plain_end() : socket_.fd();
     const auto own = own_name(options.long_names || host.find('.') != std::string::npos);
-    self_ = perform_handshake(node_, options, own, fd, deadline);
+    self_ = perform_handshake(node_, options, own, fd, tunnel_);
     frames_.emplace(fd, fd, "the node " + node_, frame_cap);
 }
 
@@ -198,18 +216,6 @@ bool NodeConnection::connect_through_port(Clock::time_point deadline) {
         fail_connect(node_, EPIPE);
     }
     return port_ != nullptr;
-}
-
-int NodeConnection::connect(const NodeOptions& options, const std::string& host,
-                            const Endpoint& endpoint, Clock::time_point deadline) {
-    const Patience patience{deadline, options.interrupt};
-    if (options.tls) {
-        return tunnel_.emplace(*options.tls, host, endpoint, patience).plain_end();
-    }
-    if (const int error = socket_.connect(endpoint, patience); error != 0) {
-        fail_connect(node_, error);
-    }
-    return socket_.fd();
 }
 
 void NodeConnection::send(const Term& to, const Term& message, Clock::time_point deadline) {

@@ -71,9 +71,6 @@ public:
 
 private:
     bool connect_through_port(Clock::time_point deadline);
-    // Returns the descriptor that carries the distribution protocol.
-    int connect(const NodeOptions& options, const std::string& host, const Endpoint& endpoint,
-                Clock::time_point deadline);
     std::optional<Channel::Received> read_frame(std::string_view frame);
     Channel::Received receive_from_node(Clock::time_point deadline);
     void keep(Term message);

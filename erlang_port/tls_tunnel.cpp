@@ -1,6 +1,6 @@
 #include "erlang_port/tls_tunnel.hpp"
 
-#include "sidecar/base/crypto.hpp"
+#include "erlang_port/tls_context.hpp"
 #include "sidecar/base/error.hpp"
 
 #include <openssl/err.h>
@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include <array>
+#include <atomic>
 #include <cerrno>
 #include <cstring>
 #include <string_view>
@@ -21,87 +22,37 @@ namespace {
 using hot_backup::Error;
 using hot_backup::ErrorCode;
 
-using Context = std::unique_ptr<SSL_CTX, decltype(&::SSL_CTX_free)>;
-
 constexpr int last_words = 2000;  // milliseconds
-
-constexpr const char* file_hint =
-    "Pass the node's -ssl_dist_optfile with --tls, and check that this user can read the files "
-    "that it refers to.";
-
-// Why the last call of OpenSSL failed.
-std::string reason() {
-    const auto code = ::ERR_peek_last_error();
-    const char* text = ::ERR_reason_error_string(code);
-    const int number = errno;
-    ::ERR_clear_error();
-    return text != nullptr ? text
-           : number != 0   ? std::strerror(number)
-                           : "the connection was closed";
-}
-
-void check_file(bool good, const std::string& file) {
-    if (!good) {
-        throw Error(ErrorCode::failed, "cannot use " + file + " for TLS: " + reason(), file_hint);
-    }
-}
-
-int tell_password(char* buffer, int size, int, void* password) {
-    const std::string_view text(static_cast<const char*>(password));
-    const auto length = std::min(text.size(), static_cast<std::size_t>(size));
-    std::memcpy(buffer, text.data(), length);
-    return static_cast<int>(length);
-}
-
-Context make_context(const TlsOptions& options) {
-    hot_backup::start_openssl();
-    Context context(::SSL_CTX_new(::TLS_client_method()), ::SSL_CTX_free);
-    if (!context) {
-        throw Error(ErrorCode::failed, "cannot use TLS: " + reason());
-    }
-    ::SSL_CTX_set_mode(context.get(),
-                       SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-    if (!options.authorities.empty()) {
-        ::SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
-        check_file(::SSL_CTX_load_verify_locations(context.get(), options.authorities.c_str(),
-                                                   nullptr) == 1,
-                   options.authorities);
-    }
-    if (!options.certificate.empty()) {
-        std::string password = options.password;
-        ::SSL_CTX_set_default_passwd_cb(context.get(), tell_password);
-        ::SSL_CTX_set_default_passwd_cb_userdata(context.get(), password.data());
-        check_file(
-            ::SSL_CTX_use_certificate_chain_file(context.get(), options.certificate.c_str()) == 1,
-            options.certificate);
-        const auto& key = options.key.empty() ? options.certificate : options.key;
-        check_file(::SSL_CTX_use_PrivateKey_file(context.get(), key.c_str(), SSL_FILETYPE_PEM) == 1,
-                   key);
-        ::SSL_CTX_set_default_passwd_cb_userdata(context.get(), nullptr);
-    }
-    return context;
-}
 
 }  // namespace
 
 // One thread at a time uses the TLS session: the one that connects, then the relay's own.
 class TlsTunnel::Relay {
 public:
-    Relay(const TlsOptions& options, const std::string& host, const Endpoint& endpoint,
+    Relay(const TlsOptions& options, const std::string& host, TcpSocket node,
           const Patience& patience)
-        : context_(make_context(options)), session_(::SSL_new(context_.get()), ::SSL_free) {
-        if (const int error = node_.connect(endpoint, patience); error != 0) {
-            fail(host, std::strerror(error));
-        }
+        : host_(host),
+          certificate_(options.identities.empty() ? "" : options.identities.front().certificate),
+          context_(make_tls_context(options)),
+          node_(std::move(node)),
+          session_(::SSL_new(context_.get()), ::SSL_free) {
         ::SSL_set_fd(session_.get(), node_.fd());
-        // What the macro SSL_set_tlsext_host_name() does. The name is copied.
-        ::SSL_ctrl(session_.get(), SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
-                   const_cast<char*>(host.c_str()));
-        ::SSL_set1_host(session_.get(), host.c_str());
-        shake_hands(host, patience);
+        ::SSL_set_cert_cb(session_.get(), note_certificate_request, this);
+        auto name = options.server_name.value_or(host);
+        if (!name.empty()) {
+            // What the macro SSL_set_tlsext_host_name() does. The name is copied.
+            ::SSL_ctrl(session_.get(), SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
+                       name.data());
+        }
+        shake_hands(patience);
+        const bool checks_name = options.verifies && !name.empty();
+        if (checks_name &&
+            !is_issued_for(name, ::SSL_get0_peer_certificate(session_.get()), options)) {
+            fail_verification("it is not issued for " + name);
+        }
         std::array<int, 2> ends{};
         if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0) {
-            fail(host, std::strerror(errno));
+            fail(std::strerror(errno));
         }
         plain_end_ = ends[0];
         far_end_ = ends[1];
@@ -119,6 +70,13 @@ public:
     Relay& operator=(const Relay&) = delete;
 
     int plain_end() const noexcept { return plain_end_; }
+
+    void throw_if_rejected() const {
+        const auto error = early_error_.load();
+        if (error != no_early_error && was_asked_for_certificate_ && is_tls_1_3_) {
+            fail_authentication(tls_error_text(error));
+        }
+    }
 
 private:
     // The buffer for one direction.
@@ -140,32 +98,64 @@ private:
         std::size_t end_ = 0;
     };
 
-    [[noreturn]] static void fail(const std::string& host, const std::string& cause) {
-        throw Error(ErrorCode::unreachable,
-                    "TLS handshake with the node on " + host + " failed: " + cause,
-                    "Check that the node uses TLS (`-proto_dist inet_tls`), and that the "
-                    "certificates in its -ssl_dist_optfile or -ssl_dist_opt flags are also valid "
-                    "for clients.");
+    static int note_certificate_request(SSL*, void* relay) {
+        static_cast<Relay*>(relay)->was_asked_for_certificate_ = true;
+        return 1;
     }
 
-    void shake_hands(const std::string& host, const Patience& patience) {
+    [[noreturn]] void fail(const std::string& cause,
+                           const char* hint =
+                               "Check that the node uses TLS (`-proto_dist inet_tls`). The "
+                               "broker's log has its reason.") const {
+        throw Error(ErrorCode::unreachable,
+                    "TLS handshake with the node on " + host_ + " failed: " + cause, hint);
+    }
+
+    [[noreturn]] void fail_verification(const std::string& cause) const {
+        fail("its certificate was rejected: " + cause,
+             "Check cacertfile and server_name_indication in the client's TLS options. The "
+             "certificate is verified unless they have verify_none, and a verify_fun is not run. "
+             "--tls FILE selects other options.");
+    }
+
+    [[noreturn]] void fail_authentication(const std::string& cause) const {
+        fail(certificate_.empty()
+                 ? "it requires a client certificate, and the client's TLS options name none"
+                 : "it rejected the client certificate " + certificate_ + ": " + cause,
+             "The client's TLS options need the certfile and keyfile of a certificate that the "
+             "node's cacertfile accepts for clients.");
+    }
+
+    [[noreturn]] void explain_failed_handshake() const {
+        const auto cause = take_tls_error();
+        const auto verdict = ::SSL_get_verify_result(session_.get());
+        // OpenSSL has a verdict even if it is told to ignore it.
+        if (::SSL_get_verify_mode(session_.get()) != SSL_VERIFY_NONE && verdict != X509_V_OK) {
+            fail_verification(::X509_verify_cert_error_string(verdict));
+        }
+        if (was_asked_for_certificate_) {
+            fail_authentication(cause);
+        }
+        fail(cause);
+    }
+
+    void shake_hands(const Patience& patience) {
         for (;;) {
-            errno = 0;
+            ::ERR_clear_error();
             const int result = ::SSL_connect(session_.get());
             if (result == 1) {
+                is_tls_1_3_ = ::SSL_version(session_.get()) == TLS1_3_VERSION;
                 return;
             }
             const int wanted = ::SSL_get_error(session_.get(), result);
             if (wanted != SSL_ERROR_WANT_READ && wanted != SSL_ERROR_WANT_WRITE) {
-                const auto verified = ::SSL_get_verify_result(session_.get());
-                fail(host, verified == X509_V_OK ? reason()
-                                                 : std::string("its certificate was rejected: ") +
-                                                       ::X509_verify_cert_error_string(verified));
+                explain_failed_handshake();
             }
             const int error =
                 node_.wait(wanted == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT, patience);
-            if (error != 0) {
-                fail(host, std::strerror(error));
+            // After a reset, the node's alert may still be there to read.
+            if (error != 0 && error != ECONNRESET && error != EPIPE) {
+                fail(std::strerror(error));
             }
         }
     }
@@ -231,6 +221,7 @@ private:
         std::size_t size = 0;
         const int result =
             ::SSL_read_ex(session_.get(), to_us_.buffer().data(), to_us_.buffer().size(), &size);
+        has_received_ = has_received_ || result == 1;
         return secure(result, moved, to_us_waits_, [&] { to_us_.filled(size); });
     }
 
@@ -243,10 +234,13 @@ private:
             return true;
         }
         const int wanted = ::SSL_get_error(session_.get(), result);
-        ::ERR_clear_error();
         waits = wanted == SSL_ERROR_WANT_READ    ? POLLIN
                 : wanted == SSL_ERROR_WANT_WRITE ? POLLOUT
                                                  : 0;
+        if (waits == 0 && !has_received_) {
+            early_error_ = ::ERR_peek_error();
+        }
+        ::ERR_clear_error();
         return waits != 0;
     }
 
@@ -263,7 +257,16 @@ private:
         return !closed || to_node_.empty() || ::poll(polled.data(), 1, last_words) > 0;
     }
 
-    Context context_;
+    static constexpr unsigned long no_early_error = ~0UL;
+
+    std::string host_;
+    std::string certificate_;
+    std::atomic<bool> was_asked_for_certificate_ = false;
+    bool is_tls_1_3_ = false;
+    bool has_received_ = false;
+    // OpenSSL's code, if the connection failed before the node had sent any data.
+    std::atomic<unsigned long> early_error_ = no_early_error;
+    TlsContext context_;
     TcpSocket node_;
     std::unique_ptr<SSL, decltype(&::SSL_free)> session_;
     int plain_end_ = -1;
@@ -275,14 +278,18 @@ private:
     std::thread thread_;
 };
 
-TlsTunnel::TlsTunnel(const TlsOptions& options, const std::string& host, const Endpoint& endpoint,
+TlsTunnel::TlsTunnel(const TlsOptions& options, const std::string& host, TcpSocket node,
                      const Patience& patience)
-    : relay_(std::make_unique<Relay>(options, host, endpoint, patience)) {}
+    : relay_(std::make_unique<Relay>(options, host, std::move(node), patience)) {}
 
 TlsTunnel::~TlsTunnel() = default;
 
 int TlsTunnel::plain_end() const noexcept {
     return relay_->plain_end();
+}
+
+void TlsTunnel::throw_if_rejected() const {
+    relay_->throw_if_rejected();
 }
 
 }  // namespace erlang

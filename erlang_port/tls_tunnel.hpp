@@ -5,25 +5,18 @@
 #pragma once
 
 #include "erlang_port/tcp.hpp"
+#include "erlang_port/tls_options.hpp"
 
 #include <memory>
 #include <string>
 
 namespace erlang {
 
-// The client options of a node's -ssl_dist_optfile. Files are in PEM format; empty means none.
-struct TlsOptions {
-    std::string certificate;  // the client certificate
-    std::string key;          // its private key; empty: in the certificate's file
-    std::string password;     // decrypts the key
-    std::string authorities;  // CAs for the node's certificate; empty: no verification
-};
-
 class TlsTunnel {
 public:
-    // The node's certificate must be issued for `host`. Throws Error: unreachable if the TLS
-    // connection fails or that certificate is rejected; failed if a file in `options` is unusable.
-    TlsTunnel(const TlsOptions& options, const std::string& host, const Endpoint& endpoint,
+    // `node` is connected to a node on `host`. Throws Error: unreachable if the handshake fails or
+    // either certificate is rejected; failed if a file in `options` is unusable.
+    TlsTunnel(const TlsOptions& options, const std::string& host, TcpSocket node,
               const Patience& patience);
     // Flushes pending data to the node, with a short timeout.
     ~TlsTunnel();
@@ -32,6 +25,10 @@ public:
 
     // The unencrypted local socket, which is closed with the tunnel.
     int plain_end() const noexcept;
+
+    // With TLS 1.3, a node rejects our certificate only after the handshake, and the tunnel then
+    // closes. Throws Error (unreachable) if that has happened.
+    void throw_if_rejected() const;
 
 private:
     class Relay;

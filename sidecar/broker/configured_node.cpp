@@ -1,7 +1,6 @@
 #include "sidecar/broker/configured_node.hpp"
 
 #include "sidecar/base/environment.hpp"
-#include "sidecar/base/name_services.hpp"
 #include "sidecar/base/pattern.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/configured_repository.hpp"
@@ -30,7 +29,6 @@ std::string with_domain(const std::string& host) {
     if (host.find('.') != std::string::npos) {
         return host;
     }
-    use_own_name_services();
     addrinfo hints{};
     hints.ai_flags = AI_CANONNAME;
     addrinfo* found = nullptr;

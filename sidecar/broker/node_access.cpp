@@ -11,57 +11,15 @@
 #include "sidecar/broker/cookie_candidates.hpp"
 #include "sidecar/broker/distribution_settings.hpp"
 #include "sidecar/broker/inetrc.hpp"
-#include "sidecar/rabbitmq/erlang_text.hpp"
+#include "sidecar/broker/tls_settings.hpp"
 
 #include <algorithm>
-#include <map>
-
-#include <unistd.h>
 
 namespace hot_backup {
 namespace {
 
-// Keyed as for -ssl_dist_opt, such as client_certfile.
-using TlsFlags = std::map<std::string, std::string>;
-
 // A command is not to hang because a node does.
 constexpr std::chrono::milliseconds local_node_timeout{2000};
-
-// The text has {client, [{certfile, "..."}, ...]}, and the same for `server`.
-void add_tls_file(std::string_view erlang_text, TlsFlags& flags) {
-    const auto parts = parts_of_erlang_text(erlang_text);
-    std::string_view side;
-    for (std::size_t n = 0; n + 3 < parts.size(); ++n) {
-        if (parts[n].text != "{" || parts[n + 2].text != ",") {
-            continue;
-        }
-        const auto key = parts[n + 1].text;
-        if (key == "client" || key == "server") {
-            side = key;
-        } else {
-            const auto& value = parts[n + 3];
-            flags[std::string(side) + '_' + std::string(key)] =
-                value.string.value_or(std::string(value.text));
-        }
-    }
-}
-
-erlang::TlsOptions client_tls_options(TlsFlags flags) {
-    const auto is_readable = [&](const char* key) {
-        return flags[key].empty() || ::access(flags[key].c_str(), R_OK) == 0;
-    };
-    // Many name the node's certificate only for the server's side. Its files need not be readable
-    // if the node does not ask for a certificate.
-    const bool use_servers = !flags.contains("client_certfile") &&
-                             (flags["server_verify"] == "verify_peer" ||
-                              (is_readable("server_certfile") && is_readable("server_keyfile")));
-    const std::string side = use_servers ? "server_" : "client_";
-    return {
-        .certificate = flags[side + "certfile"],
-        .key = flags[side + "keyfile"],
-        .password = flags[side + "password"],
-        .authorities = flags["client_verify"] == "verify_peer" ? flags["client_cacertfile"] : ""};
-}
 
 // Everything but the cookie.
 erlang::NodeOptions distribution_options(const NodeCredentials& credentials,
@@ -124,25 +82,28 @@ bool listens_on_loopback(std::uint16_t port, const erlang::NodeOptions& access) 
 }  // namespace
 
 std::optional<erlang::TlsOptions> tls_options(const NodeCredentials& credentials) {
-    auto settings = credentials.tls_file
-                        ? DistributionSettings{.tls = !credentials.tls_file->empty(),
-                                               .tls_file = *credentials.tls_file}
-                        : distribution_settings(environment_script());
+    const auto settings = credentials.tls_file
+                              ? DistributionSettings{.tls = !credentials.tls_file->empty(),
+                                                     .tls_file = *credentials.tls_file}
+                              : distribution_settings(environment_script());
     if (!settings.tls) {
         return std::nullopt;
     }
-    if (const auto& file = settings.tls_file; !file.empty()) {
-        const auto text = text_of_file(file);
-        if (text.empty() || (credentials.tls_file && text.find("certfile") == std::string::npos)) {
-            throw Error(
-                credentials.tls_file ? ErrorCode::usage : ErrorCode::unreachable,
-                file + (text.empty() ? " cannot be read" : " names no certificate"),
-                "The nodes use TLS distribution. Pass their -ssl_dist_optfile with --tls FILE, "
-                "and run the command as a user who can read it: root or rabbitmq.");
-        }
-        add_tls_file(text, settings.tls_flags);
+    const auto& file = settings.tls_file;
+    const auto code = credentials.tls_file ? ErrorCode::usage : ErrorCode::unreachable;
+    const auto text = text_of_file(file);
+    if (!file.empty() && text.empty()) {
+        throw Error(code, file + " cannot be read",
+                    "The nodes use TLS distribution. Pass their -ssl_dist_optfile with --tls FILE, "
+                    "and run the command as a user who can read it: root or rabbitmq.");
     }
-    return client_tls_options(std::move(settings.tls_flags));
+    try {
+        return client_tls_options(text, settings.tls_flags);
+    } catch (const Error& error) {
+        const auto source = file.empty() ? "-ssl_dist_opt" : file;
+        throw Error(code, "cannot use the TLS options of " + source + ": " + error.what(),
+                    error.hint());
+    }
 }
 
 erlang::HostLookup host_lookup() {

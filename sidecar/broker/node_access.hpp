@@ -16,7 +16,8 @@ struct NodeCredentials {
 };
 
 // The TLS settings from --tls, or from the Erlang flags of rabbitmqctl (distribution_settings.hpp).
-// Nothing if the nodes do not use TLS. Error usage: the file of --tls is invalid.
+// Nothing if the nodes do not use TLS. Error usage: the file of --tls is invalid; unreachable: the
+// configured options are.
 std::optional<erlang::TlsOptions> tls_options(const NodeCredentials& credentials);
 
 // How rabbitmqctl resolves host names here.

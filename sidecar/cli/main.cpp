@@ -2,10 +2,12 @@
 #include "erlang_port/shared_port.hpp"
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/name_services.hpp"
 #include "sidecar/base/spare_cores.hpp"
 #include "sidecar/broker/configured_node.hpp"
 #include "sidecar/cli/command_line.hpp"
 #include "sidecar/cli/output/advice.hpp"
+#include "sidecar/repository/open.hpp"
 
 #include <unistd.h>
 #include <algorithm>
@@ -89,6 +91,7 @@ ExitCode run_command_line(int argc, const char* const* argv) {
 }  // namespace hot_backup
 
 int main(int argc, char** argv) {
+    hot_backup::use_own_name_services();
     static std::array<char, std::size_t{64} << 10> output_buffer;
     std::setvbuf(stdout, output_buffer.data(), ::isatty(STDOUT_FILENO) != 0 ? _IOLBF : _IOFBF,
                  output_buffer.size());

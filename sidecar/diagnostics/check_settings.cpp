@@ -2,7 +2,6 @@
 
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/file_text.hpp"
-#include "sidecar/base/name_services.hpp"
 #include "sidecar/base/sleep.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/conf_file.hpp"
@@ -95,7 +94,6 @@ struct PluginOwnership {
 
 ChildUser with_primary_group(uid_t user) {
     constexpr gid_t no_group = 65534;
-    use_own_name_services();
     const passwd* account = ::getpwuid(user);
     return {user, account != nullptr ? account->pw_gid : no_group};
 }

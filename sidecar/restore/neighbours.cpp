@@ -184,7 +184,7 @@ Neighbour ask(const std::string& node, const NeighbourQuestion& question) {
                                      erlang::Clock::now() + neighbour_timeout, question.interrupt);
     };
     try {
-        addresses = erlang::resolve_host(host, question.lookup);
+        addresses = erlang::epmd_addresses(host, question.lookup);
         if (is_listed()) {
             auto neighbour = ask_itself(node, question);
             if (neighbour.state != State::unknown) {

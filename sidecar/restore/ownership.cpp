@@ -1,6 +1,5 @@
 #include "sidecar/restore/ownership.hpp"
 
-#include "sidecar/base/name_services.hpp"
 #include "sidecar/storage/file_server.hpp"
 
 #include <fcntl.h>
@@ -41,7 +40,6 @@ Ownership::Ownership(const std::optional<std::string>& owner, const Target& targ
     changes_ = true;
     const auto colon = owner->find(':');
     const std::string user = owner->substr(0, colon);
-    use_own_name_services();
     const passwd* known = ::getpwnam(user.c_str());
     if (known != nullptr) {
         user_ = known->pw_uid;

@@ -1,7 +1,6 @@
 #include "sidecar/restore/start_steps.hpp"
 
 #include "erlang_port/tcp.hpp"
-#include "sidecar/base/name_services.hpp"
 #include "sidecar/base/program_path.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/broker/conf_file.hpp"
@@ -116,7 +115,6 @@ bool is_mapped(uid_t user) {
 
 // RabbitMQ's packages run it as a user of its own, whoever starts it.
 void give_to_service(const RestoredNode& node, std::vector<std::string>& steps) {
-    use_own_name_services();
     const passwd* user = ::getpwnam(service_user);
     struct stat status {};
     if (user == nullptr || !node.moved_aside.empty() ||
@@ -158,7 +156,6 @@ std::vector<std::pair<std::string, std::string>> environment_of(const RestoredNo
 }
 
 std::optional<std::string> service_owner(const Path& target) {
-    use_own_name_services();
     const Path directory = std::filesystem::absolute(target).lexically_normal();
     const passwd* user = ::getpwnam(service_user);
     struct stat status {};

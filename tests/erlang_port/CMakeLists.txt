@@ -24,6 +24,7 @@ add_erlang_port_test(connection scripted_channel.cpp)
 add_erlang_port_test(messages scripted_channel.cpp)
 add_erlang_port_test(node_channel test_node.cpp)
 add_erlang_port_test(tls test_node.cpp)
+add_erlang_port_test(libei_setup test_node.cpp)
 
 # The module that node_channel attaches to.
 set(fake_plugin_source ${CMAKE_CURRENT_SOURCE_DIR}/fake_plugin/rabbit_hot_backup_session.erl)

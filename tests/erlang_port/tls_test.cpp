@@ -32,9 +32,7 @@ public:
     std::string file(const std::string& name) const { return files_ / name; }
 
     TlsOptions options() const {
-        return {.certificate = file("node.pem"),
-                .key = file("node.key"),
-                .password = "tested",
+        return {.identities = {{file("node.pem"), file("node.key"), "tested"}},
                 .authorities = file("ca.pem")};
     }
 
@@ -104,8 +102,19 @@ TEST_CASE("what stands in the way of TLS is said") {
     }
     SECTION("a wrong password") {
         options.tls = certificates().options();
-        options.tls->password = "guessed";
-        CHECK_THAT(error_of(options), Catch::Contains("cannot use " + options.tls->key));
+        options.tls->identities.front().password = "guessed";
+        CHECK_THAT(error_of(options), Catch::Contains("node.key for TLS: the password is wrong"));
+    }
+    SECTION("a wrong cookie") {
+        options.tls = certificates().options();
+        options.cookie = "guessed";
+        CHECK_THAT(error_of(options), Catch::Contains("the Erlang cookie is probably wrong"));
+    }
+    SECTION("a node that allows only others") {
+        Node closed({.fake_plugin = false});
+        options = closed.connect();
+        NodeConnection(options).call("net_kernel", "allow", {list({atom("other@host")})}, 60s);
+        CHECK_THAT(error_of(options), Catch::Contains("it did not ask for the cookie"));
     }
     SECTION("a node without TLS") {
         Node plain({.fake_plugin = false});

@@ -162,7 +162,7 @@ TEST_CASE("the command line backs up a node that talks TLS, and brings a queue b
                                   "--cookie-file", node.cookie_file(), "--tls", node.cookie_file()},
                                  node.client_options());
     CHECK(refused.exit_code == 2);
-    CHECK_THAT(refused.error_output, Catch::Contains("names no certificate"));
+    CHECK_THAT(refused.error_output, Catch::Contains("it is not a list of options"));
 }
 
 }  // namespace cluster_tls_cases

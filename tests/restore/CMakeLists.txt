@@ -27,7 +27,7 @@ add_hot_backup_test(restore.restore
     LIBRARIES restore_test_support message_store_double)
 add_dependencies(restore_unit rabbitmq-hot-backup)
 
-add_hot_backup_test(restore.neighbours LABEL unit SOURCES distribution_test.cpp neighbours_test.cpp LIBRARIES hot_backup_backup)
+add_hot_backup_test(restore.neighbours LABEL unit SOURCES distribution_test.cpp neighbours_test.cpp tls_settings_test.cpp LIBRARIES hot_backup_backup)
 
 add_hot_backup_test(restore.recovery_plan LABEL unit SOURCES fenced_backups_test.cpp recovery_plan_test.cpp LIBRARIES hot_backup_transfer)
 

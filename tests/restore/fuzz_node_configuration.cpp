@@ -3,6 +3,7 @@
 #include "sidecar/base/error.hpp"
 #include "sidecar/broker/distribution_settings.hpp"
 #include "sidecar/broker/inetrc.hpp"
+#include "sidecar/broker/tls_settings.hpp"
 #include "sidecar/restore/startup_paths.hpp"
 
 #include <cstdint>
@@ -14,6 +15,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (text.find('/') == std::string::npos) {
         distribution_settings(text);
         parse_inetrc(text);
+    }
+    try {
+        client_tls_options(text, {{"client_crl_cache", text}, {"client_depth", text}});
+    } catch (const Error&) {
+        // The other parsers still get the text.
     }
     try {
         configured_storage(text, text, text);

@@ -68,6 +68,9 @@ configuration_files() ->
      "QUORUM_DIR=/q; SERVER_START_ARGS=\"-config /a -ra wal_data_dir '/w'\"",
      "{host, {16#fd00,0,0,0,0,0,0,1}, [\"a\"]}.\n{lookup, [file]}. % x",
      "[{ra, [{wal_data_dir, \"/w\"}, {certfile, <<\"/c\">>}]}].",
+     "[{client, [{certs_keys, [#{certfile => <<\"/c\"/utf8>>}]}, {versions, ['tlsv1.3']},\n"
+     "  {depth, 2}, {verify_fun, {fun(_, _, S) -> {valid, S} end, []}}, {cacertfile, ~\"/a\"},\n"
+     "  {crl_check, peer}, {crl_cache, {ssl_crl_hash_dir, {internal, [{dir, \"/d\"}]}}}]}].",
      "raft.data_dir = /q\ndefault_pass = $(<secret)\nssl_options.keyfile = /k\n"].
 
 external_terms() ->

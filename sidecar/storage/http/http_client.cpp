@@ -1,7 +1,6 @@
 #include "sidecar/storage/http/http_client.hpp"
 
 #include "sidecar/base/crypto.hpp"
-#include "sidecar/base/name_services.hpp"
 #include "sidecar/base/system_ca_file.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/storage/store_settings.hpp"
@@ -173,7 +172,6 @@ private:
     }
 
     void resolve_and_connect(const HttpUrl& next) {
-        use_own_name_services();
         error_code error;
         // It cannot be interrupted; resolv.conf limits its time.
         const auto found =

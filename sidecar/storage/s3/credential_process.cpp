@@ -2,7 +2,6 @@
 
 #include "sidecar/base/descriptor.hpp"
 #include "sidecar/base/error.hpp"
-#include "sidecar/base/name_services.hpp"
 #include "sidecar/base/subprocess.hpp"
 #include "sidecar/base/text.hpp"
 
@@ -67,7 +66,6 @@ std::string objection_to(const ProfileFile& file) {
 
 // With none of root's environment, which may hold secrets. Nothing if there is no such user.
 std::optional<ProcessUser> process_user(uid_t uid) {
-    use_own_name_services();
     passwd entry{};
     passwd* found = nullptr;
     std::array<char, 4096> buffer{};

@@ -1,7 +1,6 @@
 #include "sidecar/transfer/amqp/amqp_socket.hpp"
 
 #include "sidecar/base/error.hpp"
-#include "sidecar/base/name_services.hpp"
 #include "sidecar/base/system_ca_file.hpp"
 
 #include <openssl/ssl.h>
@@ -58,7 +57,6 @@ void require_certificate_of(const std::string& host, amqp_socket_t* socket, SSL_
 
 void open_amqp_socket(amqp_connection_state_t state, const AmqpEndpoint& endpoint,
                       const timeval& timeout) {
-    use_own_name_services();
     auto* socket = endpoint.tls ? amqp_ssl_socket_new(state) : amqp_tcp_socket_new(state);
     if (socket == nullptr) {
         throw std::bad_alloc();
