@@ -58,6 +58,9 @@ add_layer(transfer transfer/messages transfer/definitions transfer/target transf
 add_layer(cli cli/output cli/parsing cli cli/completion cli/create cli/inspect cli/restore
     cli/transfer cli/undo cli/standby cli/maintenance cli/setup)
 
+# Apart from the rest, so that a test with a main() of its own can list the commands.
+set_source_files_properties(cli/main.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
 # The linker keeps the first copy of an inline function, so the units that are optimized for speed come first.
 set(objects base storage rabbitmq repository capture salvage object_storage backup transfer cli)
 list(TRANSFORM objects REPLACE ".+" "$<TARGET_OBJECTS:hot_backup_\\0>")
