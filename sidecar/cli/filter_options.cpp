@@ -34,11 +34,6 @@ std::vector<CLI::Option*> add_message_filter(CLI::App& command, MessageChoice& c
         command.add_flag("--regex", choice.regex, "TEXT is a regular expression (PCRE2)."),
         command.add_flag("--ignore-case", choice.ignore_case,
                          "Ignore case in TEXT, --header, --property and --routing-key."),
-        command
-            .add_flag("--raw-match", choice.raw_match,
-                      "Look for TEXT only in the undecoded body and in string properties and "
-                      "headers, as version 1.0.0 did.")
-            ->excludes("--regex", "--ignore-case"),
         repeatable_filter(
             command.add_option(
                 "--header", choice.headers,

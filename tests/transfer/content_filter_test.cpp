@@ -41,20 +41,14 @@ TEST_CASE("filter: a text does not match the queue's name in the default exchang
     CHECK(selects({.routing_key = "order.eu"}, message));
 }
 
-TEST_CASE("filter: a raw match is that of version 1.0.0, and any other has a caveat") {
+TEST_CASE("filter: a text matches the decoded body, the routing key, properties and headers") {
     const auto message =
         sample(R"({"a":"caf\u00e9"})", R"({"type":"bill","headers":{"n":771,"l":["red"]}})");
-    for (const auto& [text, is_raw] : std::map<std::string, bool>{{"caf", true},
-                                                                  {"bill", true},
-                                                                  {"red", true},
-                                                                  {"café", false},
-                                                                  {"order.eu", false},
-                                                                  {"771", false}}) {
+    for (const auto& text : Strings{"caf", "bill", "red", "café", "order.eu", "771"}) {
         CAPTURE(text);
-        CHECK(selects({.text = text}, message));
-        CHECK(selects({.text = text, .raw_match = true}, message) == is_raw);
-        CHECK(ContentFilter({.text = text}).compare_with_raw_match(message).caveat.empty() ==
-              is_raw);
+        const auto verdict = ContentFilter({.text = text}).test(message);
+        CHECK(verdict.matches);
+        CHECK(verdict.caveat.empty());
     }
 }
 

@@ -18,7 +18,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
          {MessageChoice{.text = "7"}, {.text = "É", .ignore_case = true}, {.headers = {"a=7"}}}) {
         if (const ContentFilter filter(choice); filter.test(message).matches) {
             filter.excerpt(message);
-            filter.compare_with_raw_match(message);
         }
     }
     if (is_utf8(message.body) && !is_utf8(resolve_json_escapes(message.body).value_or(""))) {

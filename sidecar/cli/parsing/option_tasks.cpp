@@ -18,7 +18,7 @@ constexpr std::array<OptionTask, 11> option_tasks{{
      "at since until as-of event tag source identity timeline with consumed entered-only "
      "skip-retries allow-minority"},
     {"filtering",
-     "missing message from count grep filter regex ignore-case raw-match header property "
+     "missing message from count grep filter regex ignore-case header property "
      "routing-key only-ids skip-ids match-by sort reverse offset limit"},
     {"delivering messages",
      "into as to-vhost via-exchange to-origin if-empty allow-eviction keep-deadlines "

@@ -31,7 +31,6 @@ std::optional<Message> ChosenMessages::next() {
             ++number_;
             if ((numbers_.empty() || numbers_[range_].first <= number_) &&
                 caveats_.record(filter_.test(*message), number_)) {
-                caveats_.record(filter_.compare_with_raw_match(*message), number_);
                 return message;
             }
         }

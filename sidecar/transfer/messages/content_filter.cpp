@@ -10,7 +10,6 @@
 #include "sidecar/transfer/messages/properties_json.hpp"
 
 #include <algorithm>
-#include <cstring>
 #include <functional>
 #include <type_traits>
 
@@ -116,27 +115,6 @@ std::optional<MatchExcerpt> find_in_decoded_body(const TextMatcher& matcher,
     return find_through_escapes(matcher, body.bytes());
 }
 
-// A key that begins with $ names a type.
-bool has_string_with(const OrderedJson& json, const std::string& text) {
-    if (!json.is_structured()) {
-        return json.is_string() &&
-               json.get_ref<const std::string&>().find(text) != std::string::npos;
-    }
-    return std::any_of(json.items().begin(), json.items().end(), [&](const auto& item) {
-        return (json.is_object() && !item.key().starts_with('$') &&
-                item.key().find(text) != std::string::npos) ||
-               has_string_with(item.value(), text);
-    });
-}
-
-bool is_raw_match(const Message& message, const std::string& text) {
-    return ::memmem(message.body.data(), message.body.size(), text.data(), text.size()) !=
-               nullptr ||
-           (message.properties.find(text) != std::string::npos &&
-            std::ranges::any_of(properties_json(message.properties),
-                                [&](const auto& value) { return has_string_with(value, text); }));
-}
-
 // Such conditions are valid, because a header may have any name: `a = b`, `a!=b` and `a=True`.
 FilterVerdict header_miss(const std::vector<std::string>& conditions, const Message& message) {
     for (const auto& condition : conditions) {
@@ -224,17 +202,6 @@ MatchExcerpt ContentFilter::excerpt(const Message& message) const {
             text_ ? find_in_fields(message).value_or("") : ""};
 }
 
-FilterVerdict ContentFilter::compare_with_raw_match(const Message& message) const try {
-    if (!text_ || choice_.regex || choice_.ignore_case || is_raw_match(message, choice_.text)) {
-        return {true};
-    }
-    return {true,
-            "matched only in the routing key or after decoding. Version 1.0.0 did not select such "
-            "messages, nor does --raw-match"};
-} catch (const Error&) {
-    return {true};  // that version failed on these properties
-}
-
 bool ContentFilter::has_fields(const Message& message) const {
     if (headers_.empty() && properties_.empty()) {
         return true;
@@ -272,9 +239,6 @@ FilterVerdict ContentFilter::test_id(const Message& message) const {
 }
 
 FilterVerdict ContentFilter::test_text(const Message& message) const {
-    if (choice_.raw_match) {
-        return {is_raw_match(message, choice_.text)};
-    }
     const DecodedBody body(message);
     if (find_in_decoded_body(*text_, body) || find_in_fields(message)) {
         return {true};

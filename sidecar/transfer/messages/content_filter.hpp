@@ -30,8 +30,6 @@ public:
     FilterVerdict test(const Message& message) const;
     // Returns an excerpt of a message, which must match the filter.
     MatchExcerpt excerpt(const Message& message) const;
-    // For a message that matches: a caveat if version 1.0.0 would not have selected it.
-    FilterVerdict compare_with_raw_match(const Message& message) const;
 
 private:
     struct HeaderCondition {

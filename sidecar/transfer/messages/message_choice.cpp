@@ -25,7 +25,7 @@ std::optional<NumberRange> parse_range(std::string_view text) {
                                             : std::nullopt;
 }
 
-// Encodes the options that version 1.0.0 lacked. Empty if none is set.
+// Empty if no option is set. Journals store a digest of this, so the encoding must not change.
 std::string encode_filter_options(const MessageChoice& choice) {
     std::string bytes;
     const auto add = [&](char tag, const std::vector<std::string>& values) {
@@ -34,7 +34,6 @@ std::string encode_filter_options(const MessageChoice& choice) {
         }
     };
     bytes += choice.regex ? "r" : "";
-    bytes += choice.raw_match ? "w" : "";
     bytes += choice.ignore_case ? "i" : "";
     bytes += choice.routing_key ? sized_field('k', *choice.routing_key) : "";
     bytes += choice.match_by ? sized_field('m', choice.match_by->text()) : "";

@@ -34,7 +34,6 @@ struct MessageChoice {
     // equal.
     std::optional<MessageKey> match_by = {};
     std::vector<std::string> only_digests = {};  // of selection_digest(); empty: any
-    bool raw_match = false;                      // `text` is matched as by version 1.0.0
 
     bool filters_content() const noexcept {
         return !text.empty() || !headers.empty() || !properties.empty() || routing_key ||
