@@ -33,10 +33,6 @@ StandbyView look_at_standby(Broker& standby) {
 }
 
 std::optional<StandbyView> find_active_standby(Broker& broker) {
-    // Such a plugin does not say whether it is active, and may lack the operation.
-    if (!broker.identity().state) {
-        return std::nullopt;
-    }
     const auto result = broker.call("standby_look", make_map({}), standby_answer_time);
     return result.find("alarms") == nullptr ? std::nullopt : std::optional(standby_view_of(result));
 }
@@ -45,10 +41,8 @@ StandbyActivity activity_on_standby(Broker& standby) {
     const auto result = standby.call("standby_activity", make_map({}), standby_answer_time);
     const MapFields fields("answer to standby_activity", result);
     StandbyActivity activity{fields.text("activity"), fields.text("boots")};
-    if (fields.find("queues") != nullptr) {
-        for (const auto& queue : fields.maps("queues")) {
-            activity.queues.push_back({queue.text("vhost"), queue.text("name")});
-        }
+    for (const auto& queue : fields.maps("queues")) {
+        activity.queues.push_back({queue.text("vhost"), queue.text("name")});
     }
     return activity;
 }

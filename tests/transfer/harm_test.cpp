@@ -169,7 +169,7 @@ TEST_CASE("harm: a copy keeps its messages, and a retry queue may pass them on")
     const auto copied = scene.restore("delay", {"--as", "copy (1)"});
     CHECK_THAT(copied.output,
                Contains("x-dead-letter-exchange") && Contains("overrides policy retry"));
-    CHECK_THAT(copied.output, Contains("--keep-dead-lettering keeps them, as version 1.0.0 did"));
+    CHECK_THAT(copied.output, Contains("--keep-dead-lettering keeps them"));
     CHECK(copied.line("short_lived").is_null());
     CHECK(scene.length("copy (1)") == 3);
     scene.restore("delay", {"--as", "copy.quorum", "--queue-type", "quorum"});
@@ -220,6 +220,22 @@ TEST_CASE("harm: the recipe for lost definitions keeps messages and passwords") 
     CHECK_NOTHROW(broker.eval(R"(
         {ok, _} = rabbit_access_control:check_user_pass_login(<<"harm">>, <<"new">>),
         rabbit_auth_backend_internal:delete_user(<<"harm">>, <<>>).)"));
+}
+
+TEST_CASE("harm: a restore that cannot leave a receipt for undo delivers nothing") {
+    const Scene scene;
+    scene.declare("orders", "classic");
+    scene.publish("orders", 3);
+    scene.back_up();
+    const auto receipts = scene.broker.data_directory().string() + "-backup_receipts";
+    std::filesystem::remove(receipts);
+    std::filesystem::create_directory(receipts);
+    const auto refused = scene.restore("orders", {}, 1);
+    std::filesystem::remove(receipts);
+    CHECK_THAT(refused.output, Contains("cannot access " + receipts));
+    CHECK(scene.length("orders") == 3);
+    scene.restore("orders", {});
+    CHECK(scene.length("orders") == 6);
 }
 
 TEST_CASE("harm: excluded queues are skipped, and --messages-only declares nothing") {

@@ -56,14 +56,12 @@ private:
 
 // The numbers of the backup's messages that are missing.
 Places subtract(std::vector<Message> backup, std::vector<Message> live,
-                PresentCounts* present = nullptr,
-                const std::optional<IdentityRules>& rules = IdentityRules{.queues = {"q"}}) {
-    const auto sent = decode_identity_rules(encode_identity_rules(rules.value_or(IdentityRules{})));
+                PresentCounts* present = nullptr, const IdentityRules& rules = {.queues = {"q"}}) {
+    const auto sent = decode_identity_rules(encode_identity_rules(rules));
     std::deque<Fingerprint> fingerprints;
     for (auto& message : live) {
         std::string bytes;
-        (rules ? Fingerprint::of(stable_identity_of(message, sent)) : fingerprint_of(message))
-            .append_to(bytes);
+        Fingerprint::of(stable_identity_of(message, sent)).append_to(bytes);
         fingerprints.push_back(Fingerprint::decode(bytes));
     }
     Listed source(backup);
@@ -170,13 +168,6 @@ TEST_CASE("a comparison by content recognizes a message that was restored over A
     auto direct = restored;
     direct.received = 1;
     CHECK(subtract({direct}, {restored}) == Places{1});
-}
-
-TEST_CASE("a node of version 1.0.0 is compared by exact fingerprints") {
-    PresentCounts present;
-    CHECK(subtract({plain("a", 1), plain("b", 1)}, {dead_letter({"q"}), plain("b", 1)}, &present,
-                   std::nullopt) == Places{1});
-    CHECK(present.outdated_node);
 }
 
 TEST_CASE("an application's IDs are compared as text, and counted") {

@@ -169,7 +169,7 @@ TEST_CASE("an earlier purge does not hide the messages that a client took") {
     const auto answer = type(node(), "undo " + kind, kind == "quorum" ? 0 : 1);
     CAPTURE(answer);
     const auto command = suggestion(answer);
-    // No policy has changed, so undo has restored the purge, as version 1.2.0 did.
+    // No policy has changed, so undo has restored the purge.
     take(client, kind, 20);
     const auto repeated = type(node(), "undo --no-backup " + kind, kind == "quorum" ? 0 : 1);
     CHECK(suggestion(repeated) == command);

@@ -225,7 +225,6 @@ plan(definition_rules, _, _) ->
     {now, {ok, #{policy_keys => rabbit_hot_backup_compat:policy_keys(),
                  refused_arguments => rabbit_hot_backup_declaration:refused_arguments(),
                  exchange_types => rabbit_hot_backup_declaration:exchange_types(),
-                 non_durable_exchanges => true,
                  quorum_arguments => rabbit_hot_backup_declaration:quorum_arguments()}, #{}}};
 plan(declare, #{definitions := Definitions}, _) when is_list(Definitions) ->
     case lists:all(fun rabbit_hot_backup_declaration:is_definition/1, Definitions) of
@@ -244,9 +243,10 @@ plan(lock_queue, #{vhost := VHost, queue := Queue}, #{session := Session})
   when is_binary(VHost), is_binary(Queue) ->
     {later, fun() -> answer_of(rabbit_hot_backup_queue_lock:acquire({VHost, Queue}, Session)) end};
 plan(fingerprint_stream, #{stream := Stream, vhost := VHost, queue := Queue,
-                           source_queue := Source, source_version := Version} = Request, _)
+                           source_queue := Source, source_version := Version,
+                           identity_rules := Rules} = Request, _)
   when is_integer(Stream), Stream >= 0, is_binary(VHost), is_binary(Queue), is_binary(Source),
-       is_binary(Version) ->
+       is_binary(Version), is_binary(Rules) ->
     Known = maps:with([vhost, queue, source_queue, source_version, identity_rules], Request),
     {stream, Stream, fun(HandOver) -> rabbit_hot_backup_live_queue:run(Known, HandOver) end};
 plan(hash_ring, #{vhost := VHost, exchange := Exchange, order := Order}, _)

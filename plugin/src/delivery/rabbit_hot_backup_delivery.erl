@@ -89,8 +89,9 @@ start_link(Key, Session, Memory) ->
 -spec open(key(), Session :: pid(), position()) ->
           {ok, #{type := binary(), identity := binary(), position := position(),
                  known := boolean(), deleted := boolean(), uncertain := non_neg_integer(),
-                 forms := [binary()], takes_received := true, ahead := non_neg_integer(),
-                 frame_max | max_message_size | max_length | max_length_bytes => integer(),
+                 forms := [binary()], ahead := non_neg_integer(),
+                 frame_max := integer(), max_message_size := integer(),
+                 max_length | max_length_bytes => integer(),
                  marks := rabbit_hot_backup_osiris:marks()}}
         | {error, rabbit_hot_backup_protocol:error()}.
 %% The position counts if no earlier engine has begun this delivery. If one has (`known`) the answer
@@ -126,14 +127,14 @@ begin_with(#{confirmed := Confirmed, uncertain := Uncertain} = Memory, Earlier, 
     case rabbit_hot_backup_child_sup:start_child(?SUPERVISOR, Child) of
         {ok, Pid} ->
             Known = maps:merge(Earlier, call(Pid, queue)),
-            {ok, Known#{position => Confirmed, uncertain => Uncertain, takes_received => true,
+            {ok, Known#{position => Confirmed, uncertain => Uncertain,
                         ahead => map_size(map_get(beyond, Memory)), marks => map_get(marks, Memory)}};
         {error, Error} ->
             {error, Error}
     end.
 
 -spec status(key()) -> {ok, map()} | {error, rabbit_hot_backup_protocol:error()}.
-%% Where open/3 would resume. Changes nothing.
+%% Where open/3 would resume, unless the delivery is still `running`. Changes nothing.
 status({_, VHost, Queue} = Key) ->
     Status = case rabbit_hot_backup_delivery_compat:open(VHost, Queue) of
                  {ok, Target} ->
@@ -146,6 +147,7 @@ status({_, VHost, Queue} = Key) ->
         [{ok, deleted}] -> {ok, Status#{deleted := true}};
         [{ok, #{confirmed := Confirmed, beyond := Beyond}}] ->
             {ok, Status#{position => Confirmed, ahead => map_size(Beyond)}};
+        [{error, #{code := busy}}] -> {ok, Status#{running => true}};
         [{error, Error}] -> {error, Error}
     end.
 

@@ -118,12 +118,18 @@ forms(#target{forms = Forms} = Target) ->
 -spec limits(target()) -> #{frame_max | max_message_size | max_length | max_length_bytes => integer()}.
 %% The sizes that the node accepts from a client, and the length at which a classic queue rejects.
 limits(#target{queue = Queue} = Target) ->
-    Sizes = maps:from_list([{Key, Value} || Key <- [frame_max, max_message_size],
-                                            {ok, Value} <- [application:get_env(rabbit, Key)],
-                                            is_integer(Value)]),
+    Sizes = #{frame_max => size_limit(frame_max), max_message_size => size_limit(max_message_size)},
     case type(Target) of
         <<"classic">> -> maps:merge(Sizes, rabbit_hot_backup_queue_compat:capacity(Queue));
         _ -> Sizes
+    end.
+
+-spec size_limit(frame_max | max_message_size) -> integer().
+%% 0 stands for no limit.
+size_limit(Key) ->
+    case application:get_env(rabbit, Key) of
+        {ok, Bytes} when is_integer(Bytes) -> Bytes;
+        _ -> 0
     end.
 
 -spec converted(target()) -> non_neg_integer().

@@ -12,7 +12,7 @@
 -export_type([request/0]).
 
 -type request() :: #{vhost := binary(), queue := binary(), source_queue := binary(),
-                     source_version := binary(), identity_rules => binary()}.
+                     source_version := binary(), identity_rules := binary()}.
 
 -type item() :: #{fingerprints := binary()} | #{restart := true}
               | #{error := rabbit_hot_backup_protocol:error()}.

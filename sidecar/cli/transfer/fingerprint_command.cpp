@@ -45,13 +45,11 @@ bool fingerprint_next_queue(ScanCache& scans, Output& output) {
     const auto version = RabbitmqVersion::of(request.at("source_version").get<std::string>());
 
     std::optional<IdentityRules> rules;
-    std::string preamble;
-    if (const auto text = request.value("identity_rules", std::string()); !text.empty()) {
+    if (const auto text = request.at("identity_rules").get<std::string>(); !text.empty()) {
         rules = decode_identity_rules(text);
-        rules_applied_marker.append_to(preamble);
     }
 
-    auto batch = preamble;
+    std::string batch;
     const auto print_batch = [&] {
         output.message({{"message_type", "fingerprints"}, {"data", to_base64(batch)}});
         batch.clear();
@@ -67,7 +65,7 @@ bool fingerprint_next_queue(ScanCache& scans, Output& output) {
             }
         },
         [&] {
-            batch = preamble;
+            batch.clear();
             output.message({{"message_type", "restart"}});
         });
     print_batch();

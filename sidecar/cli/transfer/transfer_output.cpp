@@ -259,11 +259,6 @@ void print_matched_by_content(const QueueName& queue, const PresentCounts& prese
                        " of them matched regardless of exchange and routing key, which a restore "
                        "over AMQP replaces");
     }
-    if (present.outdated_node) {
-        output.warning("the plugin that reads " + printable(describe(queue)) +
-                       " is too old to recognize retried or annotated messages, so they count as "
-                       "missing. Upgrade it on all nodes");
-    }
     for (const auto& text : present.doubts.warnings(describe(queue))) {
         output.warning(printable(text));
     }

@@ -453,9 +453,6 @@ private:
         if (exists(exchange) || ours == backup_.end()) {
             return {};
         }
-        if (is_non_durable(backup_, exchange) && !rules_.takes_non_durable_exchanges) {
-            return "it is not durable, which needs a newer plugin on that node";
-        }
         const auto type = text_of(ours->second.text, "type");
         return rules_.exchange_types.contains(type) ? "" : reason_against_type(type);
     }

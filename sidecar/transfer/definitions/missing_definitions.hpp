@@ -65,10 +65,9 @@ struct DefinitionRules {
     std::set<std::string> policy_keys;
     std::set<std::string> refused_arguments;
     std::set<std::string> exchange_types;
-    std::set<std::string> quorum_arguments;   // that a quorum queue may have
-    bool only_amqp = false;                   // it can neither declare policies nor list bindings
-    bool has_default_queue_type = true;       // for each vhost
-    bool takes_non_durable_exchanges = true;  // plugins up to 1.3.0 cannot declare them
+    std::set<std::string> quorum_arguments;  // that a quorum queue may have
+    bool only_amqp = false;                  // it can neither declare policies nor list bindings
+    bool has_default_queue_type = true;      // for each vhost
     std::optional<RabbitmqVersion> version = {};
 
     bool refuses_argument(const std::string& name, bool is_quorum) const {

@@ -63,13 +63,10 @@ Fingerprint fingerprint_of(Message& message) {
 
 std::string encode_identity_rules(const IdentityRules& rules) {
     auto bytes = to_big_endian(rules.keeps_annotations ? 1U : 0U, 1);
+    append_big_endian(bytes, rules.ignores_expiration ? 1U : 0U, 1);
     append_long_string(bytes, rules.key ? rules.key->text() : "");
     for (const auto& queue : rules.queues) {
         append_long_string(bytes, queue);
-    }
-    // Version 1.1.0 reads this as the name of a queue, and no queue has it.
-    if (rules.ignores_expiration) {
-        append_long_string(bytes, "");
     }
     return to_base64(bytes);
 }
@@ -78,13 +75,13 @@ IdentityRules decode_identity_rules(std::string_view text) {
     const auto bytes = from_base64(text).value();
     FieldReader reader(bytes);
     IdentityRules rules{.keeps_annotations = reader.number(1) != 0};
+    rules.ignores_expiration = reader.number(1) != 0;
     if (const auto key = reader.long_string(); !key.empty()) {
         rules.key = MessageKey::parse(key);
     }
     while (!reader.at_end()) {
         rules.queues.emplace_back(reader.long_string());
     }
-    rules.ignores_expiration = std::erase(rules.queues, "") > 0;
     return rules;
 }
 

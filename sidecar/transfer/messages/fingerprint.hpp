@@ -35,15 +35,12 @@ struct Fingerprint {
     static Fingerprint decode(std::string_view bytes);
 };
 
-// The exact fingerprint, which a retry changes. It must stay as version 1.0.0 computes it.
+// The exact fingerprint, which a retry changes. A standby compares by it.
 // Leaves the message as it was; it only borrows its parts, to save a copy.
 Fingerprint fingerprint_of(Message& message);
 
 // The rules as they are sent to the program on a queue's node, in base64.
 std::string encode_identity_rules(const IdentityRules& rules);
 IdentityRules decode_identity_rules(std::string_view text);
-// The program on the queue's node sends this marker first if it has applied the rules. Version
-// 1.0.0 ignores them, and its plugin relays nothing but fingerprints.
-inline constexpr Fingerprint rules_applied_marker{0, 0, 0, 1};
 
 }  // namespace hot_backup

@@ -13,12 +13,11 @@ MissingMessages::MissingMessages(MessageSource& source, LiveMessages live,
       live_(std::move(live.fingerprints), poll_),
       rules_(std::move(live.rules)),
       direct_route_(route_digest("", live.queue)),
-      restore_exchange_(restore_exchange_of(live.queue)),
-      present_{.outdated_node = !rules_} {}
+      restore_exchange_(restore_exchange_of(live.queue)) {}
 
 std::optional<Message> MissingMessages::next() {
     constexpr std::uint64_t messages_between_polls = 1000;
-    const bool counts_ids = rules_ && rules_->key;
+    const bool counts_ids = rules_.key.has_value();
     while (auto message = source_.next()) {
         if ((present_.messages == live_.size() && !counts_ids) || !claim(*message)) {
             return message;
@@ -31,30 +30,20 @@ std::optional<Message> MissingMessages::next() {
 }
 
 bool MissingMessages::claim(Message& message) {
-    if (!rules_) {
-        return claim_closest(fingerprint_of(message));
-    }
-    auto identity = stable_identity_of(message, *rules_);
+    auto identity = stable_identity_of(message, rules_);
     if (identity.body) {
         return claim_by_id(Fingerprint::of(identity));
     }
-    present_.doubts.without_id += rules_->key ? 1U : 0U;
+    present_.doubts.without_id += rules_.key ? 1U : 0U;
     if (claim_closest(Fingerprint::of(identity))) {
-        return true;
-    }
-    // A node with version 1.1.0 does not ignore the expiration.
-    if (rules_->ignores_expiration &&
-        claim_closest(Fingerprint::of(stable_identity_of(
-            message,
-            {.queues = rules_->queues, .keeps_annotations = rules_->keeps_annotations})))) {
         return true;
     }
     // A restore without the stored form turns annotations into headers.
     if (message.stored && message.stored->encoding == StoredForm::Encoding::term &&
         claim_closest(Fingerprint::of(
-            stable_identity_of(message, {.queues = rules_->queues,
+            stable_identity_of(message, {.queues = rules_.queues,
                                          .keeps_annotations = true,
-                                         .ignores_expiration = rules_->ignores_expiration})))) {
+                                         .ignores_expiration = rules_.ignores_expiration})))) {
         return true;
     }
     // A restore over AMQP replaces the route and the time of arrival. If the route was the same,

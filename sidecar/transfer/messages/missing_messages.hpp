@@ -11,7 +11,7 @@ namespace hot_backup {
 struct LiveMessages {
     std::string queue;
     std::deque<Fingerprint> fingerprints;
-    std::optional<IdentityRules> rules;  // none: version 1.0.0 has computed exact fingerprints
+    IdentityRules rules;
 };
 
 // Counts of the messages that were skipped because the live queue has them.
@@ -20,7 +20,6 @@ struct PresentCounts {
     std::uint64_t by_content = 0;  // part of `messages`: one side has no arrival time
     std::uint64_t rerouted = 0;    // part of `by_content`: the live route is from an AMQP restore
     KeyDoubts doubts = {};
-    bool outdated_node = false;  // it cannot recognize retried messages
 };
 
 // Memory: 28 bytes for each live message.
@@ -41,7 +40,7 @@ private:
     MessageSource& source_;
     std::function<void()> poll_;
     ClaimSet<Fingerprint> live_;
-    std::optional<IdentityRules> rules_;
+    IdentityRules rules_;
     std::uint64_t direct_route_;  // of a message that was restored over AMQP
     std::string restore_exchange_;
     PresentCounts present_;

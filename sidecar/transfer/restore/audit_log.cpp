@@ -74,15 +74,7 @@ void send_audit_entry(TransferTarget& target, const char* action,
     for (const auto& [key, text] : texts) {
         arguments.emplace_back(key, erlang::binary(replace_invalid_utf8(text)));
     }
-    try {
-        target.plugin()->call("audit", make_map(std::move(arguments)), std::chrono::seconds(30));
-    } catch (const Error& error) {
-        // Older plugins reject the operation with differing texts. A lost connection also fails
-        // the next request.
-        if (error.code() != ErrorCode::failed) {
-            throw;
-        }
-    }
+    target.plugin()->call("audit", make_map(std::move(arguments)), std::chrono::seconds(30));
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
 // Audit log: has the target node log who restores or imports what, before anything is changed.
 //
-// Nothing is logged over AMQP, or by a plugin that does not know the operation.
+// Nothing is logged over AMQP.
 #pragma once
 
 #include "sidecar/transfer/restore/restore_request.hpp"

@@ -71,13 +71,11 @@ std::vector<Eviction> find_policy_evictions(const DefinitionSet& live, const Que
     return evictions;
 }
 
-// The broker knows best which policies apply now. Older plugins omit a stream's size limit.
+// The broker knows best which policies apply now.
 void adopt_reported_limits(DropLimits& limits, const DropLimits& reported) {
     limits.max_length = reported.max_length;
     limits.message_ttl = reported.message_ttl;
-    if (reported.max_length_bytes || !reported.retention) {
-        limits.max_length_bytes = reported.max_length_bytes;
-    }
+    limits.max_length_bytes = reported.max_length_bytes;
 }
 
 // The queues, and the exchanges that route somewhere, after the declarations.
@@ -238,7 +236,7 @@ std::optional<Eviction> predict_eviction(const PlannedQueue& queue, const QueueL
     }
     auto live = queue.there.value_or(Occupancy{});
     live.limits = queue.settings.limits;
-    // AMQP reports no sizes, and older plugins none for streams.
+    // AMQP reports no sizes, and the plugin none for a stream that has no size limit yet.
     if (live.bytes == 0 && (queue.limits_assumed || live.is_stream)) {
         live.bytes = live.messages * (load.bytes / load.messages);
     }

@@ -31,7 +31,7 @@ struct Receipt {
 
 class Receipts {
 public:
-    // Reads those of all running nodes. Error failed: the plugin is too old, or cannot read them.
+    // Reads those of all running nodes. Error failed: the plugin cannot read them.
     explicit Receipts(Broker& broker);
     // Lines that are not receipts are skipped: a crash may have cut one off.
     explicit Receipts(const std::vector<std::string>& files);

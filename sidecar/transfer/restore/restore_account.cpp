@@ -109,7 +109,7 @@ void RestoreAccount::end_deliveries() {
 }
 
 // A line has one receipt for each queue, so further events of a queue count as further jobs.
-void RestoreAccount::write_receipts(bool is_final) try {
+void RestoreAccount::write_receipts(bool is_final) {
     std::vector<std::map<QueueName, Receipt>> jobs;
     for (const auto& [queue, receipts] : receipts_) {
         jobs.resize(std::max(jobs.size(), receipts.size()));
@@ -127,10 +127,6 @@ void RestoreAccount::write_receipts(bool is_final) try {
     }
     if (target_.plugin() != nullptr && !lines.empty()) {
         add_receipt_line(*target_.plugin(), lines);
-    }
-} catch (const Error& error) {
-    if (request_.undo || error.code() != ErrorCode::failed) {
-        throw;
     }
 }
 

@@ -57,8 +57,7 @@ public:
         if (plan_.difference.isolates_copy) {
             warn_(
                 "the copy gets no dead lettering, TTL or length limits, so an application that "
-                "declares it with them is refused. --keep-dead-lettering keeps them, as version "
-                "1.0.0 did");
+                "declares it with them is refused. --keep-dead-lettering keeps them");
         }
         warn_of_missing_definitions();
         warn_of_other_restores(request_, journal_location(), plan_, warn_);

@@ -1,7 +1,6 @@
 // Queue argument: how `--queue` names one queue, although vhosts and names may both have slashes.
 //
-// VHOST[/]NAME marks the slash that separates them. Older versions read that as a shell pattern for
-// VHOST/NAME, so the plugin can pass it to them too.
+// VHOST[/]NAME marks the slash that separates them.
 #pragma once
 
 #include "sidecar/rabbitmq/queue/queue_name.hpp"

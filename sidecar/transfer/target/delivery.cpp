@@ -30,8 +30,6 @@ constexpr auto answer_time = 60s;
 constexpr auto stall = 5min;
 // How often the target is asked whether it takes messages again.
 constexpr auto alarm_poll = 500ms;
-// RabbitMQ's default, for an older plugin that does not report the setting.
-constexpr std::uint64_t default_frame_max = 131072;
 
 }  // namespace
 
@@ -51,13 +49,9 @@ Delivery::Delivery(Broker& target, std::string transfer, QueueName queue, std::u
     first_ = next_ = confirmed_ = fields.count("position");
     remembered_ = fields.atom("known") == "true";
     uncertain_ = fields.count("uncertain");
-    if (fields.find("forms") != nullptr) {
-        forms_ = fields.texts("forms");
-    }
-    takes_received_ = fields.find("takes_received") != nullptr;
-    ahead_ = fields.optional_count("ahead").value_or(0);
-    size_limits_ = {fields.optional_count("frame_max").value_or(default_frame_max),
-                    fields.optional_count("max_message_size").value_or(0)};
+    forms_ = fields.texts("forms");
+    ahead_ = fields.count("ahead");
+    size_limits_ = {fields.count("frame_max"), fields.count("max_message_size")};
     const auto max_length = fields.optional_count("max_length");
     const auto max_bytes = fields.optional_count("max_length_bytes");
     if (max_length || max_bytes) {
@@ -72,12 +66,15 @@ bool Delivery::accepts(std::string_view form) const {
 
 void Delivery::note_marks(const erlang::Map& reply) const {
     const auto* found = reply.find("marks");
-    if (const auto* marks = found ? found->as<erlang::Map>() : nullptr;
-        marks && callbacks_.marked) {
-        for (const auto& [key, offset] : marks->pairs) {
-            if (!key.as_unsigned() || !offset.as_unsigned()) {
-                MapFields::throw_unexpected("answer to deliver", "marks");
-            }
+    const auto* marks = found ? found->as<erlang::Map>() : nullptr;
+    if (marks == nullptr) {
+        MapFields::throw_unexpected("answer to deliver", "marks");
+    }
+    for (const auto& [key, offset] : marks->pairs) {
+        if (!key.as_unsigned() || !offset.as_unsigned()) {
+            MapFields::throw_unexpected("answer to deliver", "marks");
+        }
+        if (callbacks_.marked) {
             callbacks_.marked(*key.as_unsigned(), *offset.as_unsigned());
         }
     }
@@ -139,7 +136,7 @@ bool Delivery::reserve(const Message& message) {
 void Delivery::add(Message message) {
     const bool fits = reserve(message);
     auto form = choose_form(message);
-    if (message.received && takes_received_) {
+    if (message.received) {
         // An initializer list would copy the properties.
         std::vector<Term> stamped{erlang::integer(*message.received)};
         stamped.push_back(std::move(form));
@@ -247,7 +244,7 @@ Delivery::Progress Delivery::deliver(const Term& messages) {
             progress.alarms.push_back(name->bytes);
         }
     }
-    const auto refused = fields.optional_count("converted").value_or(0);
+    const auto refused = fields.count("converted");
     converted_ += refused - std::exchange(refused_, refused);
     note_marks(result);
     note(fields.count("confirmed"));
@@ -304,22 +301,18 @@ void Delivery::end() {
 
 std::optional<DeliveryStatus> read_delivery_status(Broker& target, const std::string& transfer,
                                                    const QueueName& queue) {
-    try {
-        const auto result = target.call("deliver_status",
-                                        make_map({{"transfer", erlang::binary(transfer)},
-                                                  {"vhost", erlang::binary(queue.vhost)},
-                                                  {"queue", erlang::binary(queue.name)}}),
-                                        answer_time);
-        const MapFields fields("answer to deliver_status", result);
-        return DeliveryStatus{fields.text("identity"), fields.atom("deleted") == "true",
-                              fields.optional_count("position"),
-                              fields.optional_count("ahead").value_or(0)};
-    } catch (const Error& error) {
-        if (error.code() == ErrorCode::interrupted || error.code() == ErrorCode::unreachable) {
-            throw;
-        }
+    const auto result = target.call("deliver_status",
+                                    make_map({{"transfer", erlang::binary(transfer)},
+                                              {"vhost", erlang::binary(queue.vhost)},
+                                              {"queue", erlang::binary(queue.name)}}),
+                                    answer_time);
+    const MapFields fields("answer to deliver_status", result);
+    if (fields.find("running") != nullptr) {
         return std::nullopt;
     }
+    return DeliveryStatus{fields.text("identity"), fields.atom("deleted") == "true",
+                          fields.optional_count("position"),
+                          fields.optional_count("ahead").value_or(0)};
 }
 
 void deliver_once(Broker& target, const QueueName& queue, const AlarmListener& blocked,

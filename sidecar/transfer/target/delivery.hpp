@@ -68,7 +68,6 @@ private:
     QueueName queue_;
     DeliveryCallbacks callbacks_;
     std::vector<std::string> forms_;  // the stored forms that the target takes
-    bool takes_received_ = false;     // an older plugin does not
     std::uint64_t refused_ = 0;       // of the converted ones, by the target's count
     std::uint64_t next_ = 0;          // the position of the batch's first message
     std::uint64_t confirmed_ = 0;     // the queue has all before this
@@ -88,7 +87,7 @@ struct DeliveryStatus {
     std::uint64_t ahead = 0;
 };
 
-// Changes nothing. Returns nothing if the plugin is too old, or the delivery is still running.
+// Changes nothing. Returns nothing if the delivery is still running.
 std::optional<DeliveryStatus> read_delivery_status(Broker& target, const std::string& transfer,
                                                    const QueueName& queue);
 

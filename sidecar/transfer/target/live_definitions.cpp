@@ -30,23 +30,22 @@ erlang::Map names(const std::vector<QueueName>& queues, std::size_t begin) {
     return make_map({{"queues", erlang::list(std::move(names))}});
 }
 
-// An older plugin reports only messages and consumers.
 std::optional<Occupancy> occupancy_of(const MapFields& queue) {
-    const auto messages = queue.optional_count("messages");
-    if (!messages) {
+    const bool has_answered = queue.find("state") == nullptr;
+    if (!has_answered) {
         return {};
     }
-    Occupancy found{*messages, queue.count("consumers"), queue.optional_count("bytes").value_or(0)};
-    if (queue.find("limits") != nullptr) {
-        const auto limits = queue.object("limits");
-        found.is_stream = AnyQueueType::from_name(queue.text("type")) == QueueType::stream;
-        found.limits = {limits.optional_count("max_length"),
-                        limits.optional_count("max_length_bytes"),
-                        limits.optional_count("message_ttl"),
-                        found.is_stream && limits.atom("retention") == "true",
-                        limits.find("dead_letters") != nullptr};
-    }
-    return found;
+    const bool is_stream = AnyQueueType::from_name(queue.text("type")) == QueueType::stream;
+    const auto limits = queue.object("limits");
+    // A stream without a size limit reports no bytes.
+    return Occupancy{
+        queue.count("messages"),
+        queue.count("consumers"),
+        is_stream ? queue.optional_count("bytes").value_or(0) : queue.count("bytes"),
+        is_stream,
+        {limits.optional_count("max_length"), limits.optional_count("max_length_bytes"),
+         limits.optional_count("message_ttl"), is_stream && limits.atom("retention") == "true",
+         limits.find("dead_letters") != nullptr}};
 }
 
 }  // namespace

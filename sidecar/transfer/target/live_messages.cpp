@@ -90,21 +90,9 @@ LiveMessages read_live_messages(Broker& target, const QueueMove& queue, const An
 
 LiveMessages read_live_messages(Broker& target, const QueueMove& queue, const AnyQueueType& type,
                                 const std::string& backup_version, const IdentityRules& rules) {
-    auto all =
-        request_fingerprints(target, queue, type, backup_version, encode_identity_rules(rules));
-    if (all.empty()) {
-        return {queue.to.name, {}, rules};
-    }
-    if (all.front() == rules_applied_marker) {
-        all.pop_front();
-        return {queue.to.name, std::move(all), rules};
-    }
-    if (rules.key) {
-        throw Error(ErrorCode::failed,
-                    "the plugin that reads " + describe(queue.to) + " is too old for --match-by",
-                    "Upgrade the plugin on all nodes, or leave out --match-by.");
-    }
-    return {queue.to.name, std::move(all), std::nullopt};
+    return {queue.to.name,
+            request_fingerprints(target, queue, type, backup_version, encode_identity_rules(rules)),
+            rules};
 }
 
 }  // namespace hot_backup

@@ -25,8 +25,7 @@ std::deque<Fingerprint> read_fingerprints(Broker& target, const QueueMove& queue
                                           const AnyQueueType& type,
                                           const std::string& backup_version);
 
-// The same for --missing, by stable identity if the queue's node supports that. `booted`: the
-// backup is read from a booted broker. Error failed: also if the node does not support `key`.
+// The same for --missing, by stable identity. `booted`: the backup is read from a booted broker.
 LiveMessages read_live_messages(Broker& target, const QueueMove& queue, const AnyQueueType& type,
                                 const std::string& backup_version,
                                 const std::optional<MessageKey>& key, bool booted,

@@ -39,7 +39,6 @@ DefinitionRules PluginTarget::definition_rules() {
             names("quorum_arguments"),
             false,
             version >= RabbitmqVersion{3, 12, 0},
-            fields.find("non_durable_exchanges") != nullptr,
             version};
 }
 
