@@ -15,7 +15,7 @@ if(CMAKE_BINARY_DIR STREQUAL "${PROJECT_SOURCE_DIR}/build/release")
     set(isolate sh ${CMAKE_CURRENT_SOURCE_DIR}/platform/isolate.sh)
     add_watched_test(install.documents integration 1500
         env HOT_BACKUP_TEST_ROOTS=systemd ${isolate} sh ${CMAKE_CURRENT_SOURCE_DIR}/documents.sh)
-    # In the soak, the first suite that upgrades builds 1.2.0.
+    # In the soak, the first suite that upgrades builds the last release.
     add_watched_test(install.container integration 3000
         ${isolate} sh ${CMAKE_CURRENT_SOURCE_DIR}/compose.sh)
     add_watched_test(install.systemd integration 3000

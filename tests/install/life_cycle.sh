@@ -85,9 +85,9 @@ survive_full_disk() {
     expect_working_node
 }
 
-# Prints the directory with the files of 1.2.0, from which the soak upgrades. Building them takes
-# several minutes, so other runs follow the steps of an upgrade with this build alone.
-previous_release() { sh "$PROJECT/tests/matrix/released.sh" --dist e7f2012c; }
+# Prints the directory with the last release's files, from which the soak upgrades. Building them
+# takes several minutes, so other runs follow the steps of an upgrade with this build alone.
+previous_release() { sh "$PROJECT/tests/matrix/released.sh" --dist; }
 
 # The version alone does not tell a release from the commits that follow it.
 plugin_checksum() {

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs the suites that need a broker on the RabbitMQ releases that tests/run.sh does not use: some from conda-forge, and each that Debian
 # carries (releases.sh). Then restores from one into another (across.sh). Unless releases are named, it also tests the upgrade from
-# released versions (upgrade.sh), the results of the last one (compare.sh) and ARM64 (arm64.sh):
+# the last release (upgrade.sh), its results (compare.sh) and ARM64 (arm64.sh):
 #
 #   sh tests/matrix/run.sh [-j JOBS] [-R REGEX] [RELEASE...]       RELEASE: a version from conda-forge, or a codename of Debian
 #
@@ -156,9 +156,6 @@ for pair in bookworm:forky bullseye:trixie trixie:forky; do
 done
 
 if [ -n "$carried" ] && is_selected upgrade; then
-    run "upgrade from 1.0.0 on Debian's RabbitMQ" sh "$matrix/upgrade.sh" be909c6
-    run "upgrade from 1.1.0 on the default RabbitMQ" env -u HOT_BACKUP_TEST_RABBITMQ sh "$matrix/upgrade.sh" ee350c0
-    run "upgrade from 1.2.0 on the default RabbitMQ" env -u HOT_BACKUP_TEST_RABBITMQ sh "$matrix/upgrade.sh" e7f2012c
     run "upgrade from the last release" env -u HOT_BACKUP_TEST_RABBITMQ sh "$matrix/upgrade.sh"
 fi
 

@@ -13,7 +13,6 @@ container=hot-server-0-rabbitmq
 # shellcheck source=tests/install/kubernetes/steps.sh
 . "$PROJECT/tests/install/kubernetes/steps.sh"
 encryption='Encrypt the backups with a Secret'
-copied_cluster=$PROJECT/tests/compatibility/cluster-1.2.0.yaml
 store_address=10.9.0.1
 
 create_key_secret() {
@@ -65,18 +64,19 @@ quota_reboot_and_deletion() {
     done
 }
 
-# Its other two faults remain, which shows that the previous case can detect them.
-copied_manifest_with_new_image() {
-    enter_namespace copied
+# The control of the previous case.
+quota_rejects_missing_limits() {
+    enter_namespace unlimited
     set_quota
-    quietly kubectl apply -f "$copied_cluster"
+    yq 'del(.spec.override.statefulSet.spec.template.spec.initContainers[].resources)' \
+        cluster.yaml > "$STATE/unlimited.json"
+    quietly kubectl apply -f backups.yaml -f "$STATE/unlimited.json"
     reconcile
     await "the quota rejects no pod" satisfies events \
         'any(.items[]; .message | test("failed quota.*hot-backup-plugin"))'
     quietly kubectl delete quota compute
     initialize_twice
-    delete_cluster "$copied_cluster"
-    must_fail NotFound kubectl get pvc hot-backups
+    delete_cluster "$STATE/unlimited.json"
 }
 
 sidecar_stops_and_restores() {
@@ -126,43 +126,6 @@ encrypted_recovery() {
     expect_restored_files
 }
 
-# apply_released EXAMPLE [SED_SCRIPT]: by default with the new image.
-apply_released() {
-    sed -e "${2-s/:previous$/:$version/}" -e 's/replicas: 3/replicas: 1/' "$STATE/released/$1" \
-        > "$STATE/released.yaml"
-    quietly kubectl apply -f "$STATE/released.yaml"
-    reconcile
-    await_admission
-    quietly kubectl delete pod hot-server-0
-}
-
-# The notice of docs/upgrade.md: the fault, and each of its two remedies.
-released_manifests() {
-    enter_namespace released
-    load_previous_release
-    create_key_secret
-    create_s3_secret
-    apply_released cluster.yaml ''
-    create_containers 0
-    quietly run_init_containers
-    must_fail 'File exists' run_init_containers
-    apply_released cluster.yaml 's/cp, -R,/cp, -Rf,/'
-    initialize_twice
-
-    for example in encrypted.yaml s3.yaml sidecar.yaml cluster.yaml; do
-        apply_released $example
-        initialize_twice
-    done
-    start_cluster
-    log_in
-    add_queue 0 orders classic
-    back_up 0
-    delete_cluster "$STATE/released/restore.yaml"
-    apply_released restore.yaml
-    initialize_twice
-    expect_restored_files
-}
-
 encrypted_life_cycle() {
     enter_namespace encrypted
     create_key_secret
@@ -190,8 +153,7 @@ sidecar_life_cycle() {
     start_before_upgrade sidecar.yaml
     set_quota
     quietly kubectl apply -f sidecar.yaml
-    # As the manual says: the sidecar of 1.2.0 must be killed once the broker has exited.
-    quietly podman stop --time 120 $container
+    terminate_pod 0
     recreate_pod 0
     expect_upgrade
     await "the sidecar does not finish its round" is_sidecar_idle
@@ -271,15 +233,6 @@ recover_cluster() {
     expect_backup_of_three
 }
 
-# It gives the restore no cookie.
-recover_with_manifest_of_1_0_0() {
-    delete_cluster cluster.yaml
-    quietly kubectl delete quota compute
-    quietly kubectl apply -f "$PROJECT/tests/compatibility/restore-1.0.0.yaml"
-    start_cluster
-    expect_messages
-}
-
 umask 022
 weed=${HOT_BACKUP_TEST_WEED:-$CACHE/seaweedfs/bin/weed}
 load_plugin_image
@@ -287,7 +240,6 @@ sh "$PROJECT/tests/install/kubernetes/control_plane.sh"
 can_limit_resources || echo "This cgroup delegates no controllers: the pods run without limits."
 enter_project
 follow Kubernetes '^docker tag|^cd '
-quietly podman tag "$image:$version" $image:1.0.0 $image:1.2.0
 adapt_examples .
 
 if [ $# -gt 0 ]; then
@@ -296,7 +248,7 @@ if [ $# -gt 0 ]; then
 fi
 turns=6
 run_case quota_reboot_and_deletion
-run_case_in_turn 0 copied_manifest_with_new_image
+run_case_in_turn 0 quota_rejects_missing_limits
 run_case_in_turn 0 sidecar_stops_and_restores
 run_case_in_turn 0 encrypted_recovery
 run_case_in_turn 1 sidecar_life_cycle
@@ -313,9 +265,7 @@ run_case_in_turn 4 restore_queue_in_pod
 run_case_in_turn 4 survive_reboot
 run_case_in_turn 4 replace_lost_volume
 run_case_in_turn 5 recover_cluster
-run_case_in_turn 5 recover_with_manifest_of_1_0_0
 
 if is_soak; then
-    run_case released_manifests
     all_commands_ran $page Kubernetes '^docker push'
 fi

@@ -61,7 +61,7 @@ newest_backup() { in_pod "$1" $program list --latest 1 --json | jq 'select(.back
 
 has_verified_backup() { request 0 GET hot-backup/health/checks/last-verified/within/1/days; }
 
-# Unpacks the examples of 1.2.0 in $STATE/released, where they name that release's image.
+# Unpacks the last release's examples in $STATE/released, where they name its image.
 load_previous_release() {
     [ ! -e "$STATE/released" ] || return 0
     previous=$(previous_release)
@@ -77,11 +77,11 @@ load_previous_release() {
 # adapt_examples DIRECTORY: only cluster.yaml keeps three nodes.
 adapt_examples() { sed -i 's/replicas: 3/replicas: 1/' "$1/encrypted.yaml" "$1/s3.yaml"; }
 
-# start_before_upgrade EXAMPLE: that of 1.2.0 in the soak, and otherwise the current one.
+# start_before_upgrade EXAMPLE: the last release's in the soak, and otherwise the current one.
 start_before_upgrade() {
     if is_soak; then
         load_previous_release
-        quietly kubectl apply -f "$STATE/released/$1"
+        quietly kubectl apply -f backups.yaml -f "$STATE/released/$1"
     else
         quietly kubectl apply -f backups.yaml -f "$1"
     fi
