@@ -220,17 +220,28 @@ TEST_CASE_METHOD(Frequent, "a copy that another program has deleted is not built
 }
 
 // docs/backup.md, "Delete backups".
-TEST_CASE_METHOD(Frequent, "a backup that is deleted, and then its copy, is not copied again") {
+TEST_CASE_METHOD(Frequent, "a deleted copy is not copied again, and its backup can be deleted") {
     const auto manifest = *copied().rbegin();
-    for (const auto& location : {node.repository(), copies}) {
+    const auto delete_from = [&](const fs::path& location) {
         const auto deleted =
             run_cli({"delete", manifest.stem(), "--retry-lock", "1min", "--repository", location});
         CAPTURE(location, deleted.output, deleted.error_output);
         REQUIRE(deleted.exit_code == 0);
-    }
+    };
+    // The newest backup is always copied, and only an upkeep records the appended ones.
     publish_and_copy(node, "first", 1);
     REQUIRE(run_now(node) == "done");
+    await_idle_copier(node);
+
+    delete_from(copies);
+    publish_and_copy(node, "first", 1);
+    REQUIRE(run_now(node) == "done");
+    await_idle_copier(node);
+    REQUIRE(fs::exists(node.repository() / "manifests" / manifest.filename()));
     CHECK_FALSE(fs::exists(manifest));
+
+    delete_from(node.repository());
+    publish_and_copy(node, "first", 1);
     CHECK(is_newest_intact());
 }
 
