@@ -1,5 +1,5 @@
 #!/bin/sh
-# Sums up runs of ctest, and names every suite that failed and every case that was skipped.
+# Sums up runs of ctest, and names every suite that failed and every case, or part of one, that was skipped.
 # usage: sh tests/summary.sh [--strict] LOG...      LOG: a copy of Testing/Temporary/LastTest.log
 #
 # A case is left out if it was skipped in NAME and did not run in NAME.debian either, or the other way round. With --strict that is
@@ -38,8 +38,8 @@ function list(heading, left_out,    n, count) {
     results[suites] = "skipped"
     if (last_with_reason != suites) skipped("all cases", "no reason given")
 }
-match($0, /\[case (passed|failed)\] /) { ran[key(substr($0, RSTART + RLENGTH))] }
-match($0, /\[case skipped\] /) {
+match($0, /\[(case passed|case failed|part ran)\] /) { ran[key(substr($0, RSTART + RLENGTH))] }
+match($0, /\[(case|part) skipped\] /) {
     split(substr($0, RSTART + RLENGTH), fields, "\t")
     skipped(fields[1], fields[2])
 }

@@ -3,6 +3,7 @@
 #include "tests/exactness/examination.hpp"
 #include "tests/exactness/scripted_pipeline.hpp"
 #include "tests/harness/administration.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 
 #include <catch2/catch.hpp>
@@ -128,7 +129,7 @@ TEST_CASE("the image of a broker that is stopped as a whole has only what it had
     std::cout << "without a flush: " << as_backup.count(Fault::lost) << " lost, "
               << as_backup.count(Fault::back) << " back" << std::endl;
     // Older queues also write by themselves, so that little or nothing may be buffered.
-    if (harness::tested_version() >= hot_backup::RabbitmqVersion{3, 13, 0}) {
+    if (harness::can_check_from({3, 13, 0}, "buffered writes")) {
         CHECK(as_backup.count(Fault::lost) > 0);
         CHECK(as_backup.count(Fault::back) > 0);
     }

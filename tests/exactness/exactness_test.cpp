@@ -5,6 +5,7 @@
 #include "tests/exactness/examination.hpp"
 #include "tests/exactness/listing.hpp"
 #include "tests/harness/cli.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/soak.hpp"
 #include "tests/integration/broker_definitions.hpp"
 #include "tests/integration/stall_watch.hpp"
@@ -163,7 +164,7 @@ TEST_CASE("backups under load hold what the queues held, and nothing else") {
         CHECK(listing.expected > 0);
         CHECK(examination.raft.entries_in_wal > 0);
         CHECK(examination.raft.entries_in_segments > 100);
-        if (harness::has_streams()) {
+        if (harness::can_check_streams()) {
             CHECK(examination.streams.segments > 1);
             CHECK(examination.streams.records > 100);
         }

@@ -6,6 +6,7 @@
 #include <catch2/catch.hpp>
 
 #include <iostream>
+#include <map>
 #include <optional>
 
 namespace harness {
@@ -22,6 +23,8 @@ struct CaseCounts {
 
 CaseCounts counts;
 std::optional<std::string> skip_reason;
+// The current case's optional parts, each with the reason why it was skipped, if it was.
+std::map<std::string, std::optional<std::string>> parts;
 
 class CaseResults : public Catch::TestEventListenerBase {
 public:
@@ -48,6 +51,11 @@ public:
             ++counts.passed;
             std::cout << "[case passed] " << name << std::endl;
         }
+        for (const auto& [part, reason] : parts) {
+            std::cout << (reason ? "[part skipped] " : "[part ran] ") << name << ": " << part
+                      << (reason ? '\t' + *reason : "") << std::endl;
+        }
+        parts.clear();
         skip_reason.reset();
         Catch::TestEventListenerBase::testCaseEnded(stats);
     }
@@ -61,6 +69,11 @@ void skip(const std::string& reason) {
     skip_reason = reason;
     // Catch2 2 cannot skip. This exception ends a case without recording a failure.
     throw Catch::TestFailureException();
+}
+
+bool can_check(const std::string& part, bool is_possible, const std::string& reason) {
+    parts[part] = is_possible ? std::nullopt : std::optional(reason);
+    return is_possible;
 }
 
 }  // namespace harness

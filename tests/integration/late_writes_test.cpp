@@ -2,6 +2,7 @@
 #include "sidecar/base/timestamp.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/paths.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
@@ -172,7 +173,7 @@ TEST_CASE("a backup under steady light traffic has every kind of deferred write"
         CHECK_FALSE(of_shutdown.contains(file.path().filename()));
     }
     const Node booted({.hot_backup = false, .data = files / "base", .node = broker.node()});
-    if (has_streams()) {
+    if (can_check_streams()) {
         wait_for_streams(booted.broker);
     }
     const Result inspected = booted.clients("inspect").wait(3min);

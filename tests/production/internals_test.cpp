@@ -1,6 +1,7 @@
 // No code or message of ours crashes a broker process, whatever a node runs.
 #include "tests/harness/administration.hpp"
 #include "tests/harness/cluster.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/integration/queue_memory.hpp"
 
 namespace internals_cases {
@@ -55,7 +56,7 @@ TEST_CASE("an unknown release loses the features whose internals have changed, a
     client.declare_queue("orders");
     keep_awake(broker, "orders");
     client.publish("", "orders", "confirmed");
-    if (tested_version() >= hot_backup::RabbitmqVersion{3, 13, 0}) {
+    if (harness::can_check_from({3, 13, 0}, "unchanged internals")) {
         integration::pretend_release(broker, "9.0.0");
         CHECK_THAT(create_backup(broker, broker.repository()).output, !Contains("turned off"));
     }

@@ -1,6 +1,7 @@
 // Without a fault, the log has every message and no gap, however the message came and went.
 #include "tests/harness/http_client.hpp"
 #include "tests/harness/paths.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/soak.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/replay/logged_queue.hpp"
@@ -132,7 +133,7 @@ TEST_CASE("the messages of every protocol and route are replayed", on_cluster_in
             {{"x-overflow", {"reject-publish"}}, {"x-dead-letter-strategy", {"at-least-once"}}});
         site().roll_over();
         pass_by_shovel(queue, "amqp091");
-        if (harness::tested_version() >= hot_backup::RabbitmqVersion{4, 2, 0}) {
+        if (harness::can_check_from({4, 2, 0}, "a local shovel")) {
             pass_by_shovel(queue, "local");
         }
         site().roll_over();

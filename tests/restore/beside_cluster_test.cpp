@@ -1,6 +1,7 @@
 // Some nodes of a cluster are restored while others of it run, or run again.
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cluster.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
 #include "tests/tools/document.hpp"
@@ -123,7 +124,7 @@ TEST_CASE("one node is not restored beside its cluster, and an empty one takes i
     const auto run_on = [&](Broker& broker, const Arguments& commands) {
         for (const auto& command : commands) {
             INFO(command);
-            if (command.find("add_replica") != std::string::npos && !has_streams()) {
+            if (command.find("add_replica") != std::string::npos && !can_check_streams()) {
                 continue;
             }
             Result result;

@@ -2,6 +2,7 @@
 #include "sidecar/restore/restore.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/repository/sample.hpp"
 #include "tests/restore/node_backup.hpp"
 
@@ -337,7 +338,7 @@ TEST_CASE("who owns the files") {
     CHECK(has(error.what(), "no such user"));
     CHECK(error_of([&] { backup.restore(id, {.owner = "0:no such group"}); }).code() ==
           ErrorCode::usage);
-    if (::geteuid() != 0) {
+    if (!harness::can_check("another owner", ::geteuid() == 0, "it needs root")) {
         CHECK(has(error_of([&] { backup.restore(id, {.owner = "root"}); }).what(), "only root"));
         backup.restore(id, {.owner = std::to_string(::geteuid())});
         return;

@@ -29,3 +29,11 @@ TEST_CASE("needs Debian") {
     }
     SUCCEED();
 }
+
+TEST_CASE("has two parts") {
+    SUCCEED();
+    const bool is_debian = hot_backup::environment_value("HOT_BACKUP_TEST_RABBITMQ") == "debian";
+    if (harness::can_check("the second", is_debian, "another broker")) {
+        SUCCEED();
+    }
+}

@@ -9,7 +9,7 @@ trap 'rm -rf "$work"' EXIT
 unset HOT_BACKUP_TEST_RABBITMQ HOT_BACKUP_TEST_TURN HOT_BACKUP_TEST_TURNS HOT_BACKUP_TEST_LAST_START
 
 log=$work/build/Testing/Temporary/LastTest.log
-printf '%s default 1 0 0\n' skipped partly failed late empty twice twice.debian node silent lacking turning > "$work/suites.txt"
+printf '%s default 1 0 0\n' skipped partly failed late empty twice twice.debian halves halves.debian node silent lacking turning > "$work/suites.txt"
 cat > "$work/CMakeLists.txt" << END
 cmake_minimum_required(VERSION 3.18)
 project(sample LANGUAGES NONE)
@@ -23,7 +23,8 @@ add_watched_test(failed unit 60 "$sample" skips,fails)
 add_watched_test(late unit 60 "$sample" "fails before it skips")
 add_watched_test(empty unit 60 "$sample" "passes,asserts nothing")
 add_watched_test(twice unit 60 "$sample" "needs Debian")
-also_on_debian(twice)
+add_watched_test(halves unit 60 "$sample" "has two parts")
+also_on_debian(twice halves)
 add_watched_test(node unit 60 echo "ok 1 - a page # SKIP no browser")
 add_watched_test(silent unit 60 sh -c "exit 77")
 add_watched_test(lacking unit 60 false)
@@ -50,6 +51,8 @@ expect partly 0 1 '  partly: skips (a reason)' '1 passed, 0 failed, 0 skipped'
 expect 'failed|late|empty' 1 1 'Failed:' '  late' '0 passed, 3 failed, 0 skipped'
 expect twice 0 0 'Skipped, but run on another broker:' '  twice: needs Debian (another broker)' 'Skipped cases: 1, of which 0 ran nowhere'
 expect 'twice$' 0 1 'Skipped cases: 1, of which 1 ran nowhere'
+expect halves 0 0 '  halves: has two parts: the second (another broker)' 'Skipped cases: 1, of which 0 ran nowhere'
+expect 'halves$' 0 1 'Left out:' '1 passed, 0 failed, 0 skipped'
 expect node 0 1 '  node: a page (no browser)'
 expect silent 0 1 '  silent: all cases (no reason given)'
 expect lacking 0 1 '  lacking: all cases (no browser)' '0 passed, 0 failed, 1 skipped'

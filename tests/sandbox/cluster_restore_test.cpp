@@ -1,5 +1,6 @@
 // `restore --into` from a cluster's backup: every message of every node once, wherever it goes.
 #include "tests/harness/cluster.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/sandbox/named_cluster.hpp"
 #include "tests/transfer/two_brokers.hpp"
@@ -134,7 +135,7 @@ TEST_CASE("a restore into another cluster that is cut off goes on, and brings no
         REQUIRE(result.exit_code == 0);
         return result.line("summary").at("messages");
     };
-    if (has_quorum_reader()) {
+    if (can_check_quorum_reader()) {
         // Consumers remove nothing from the streams.
         CHECK(restore_missing() == 2 * NamedCluster::nodes * cluster_messages);
         CHECK(restore_missing() == 0);

@@ -1,4 +1,5 @@
 // Restore drills of a whole cluster that goes on meanwhile: `verify --boot` of its backup.
+#include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/repository/needed_byte.hpp"
 #include "tests/sandbox/named_cluster.hpp"
@@ -96,10 +97,10 @@ void check_whole(const CliResult& result) {
     CHECK(counts.at("queues") == 2 * nodes + streams);
     CHECK(counts.at("queues_checked") == 2 * nodes + streams);
     CHECK(counts.at("messages") == 2 * nodes * each);
-    CHECK(counts.at("streams") == streams);
+    CHECK(counts.at("streams") == (can_check_streams() ? nodes : 0));
     CHECK(counts.at("queues_without_count") == 0);
     CHECK(counts.at("queues_out_of_reach") == 0);
-    if (has_quorum_reader()) {
+    if (can_check_quorum_reader()) {
         CHECK(counts.at("queues_compared") == 2 * nodes + streams);
     }
     CHECK(summary.at("missing").empty());

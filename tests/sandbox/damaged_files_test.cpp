@@ -7,6 +7,7 @@
 // HOT_BACKUP_STRIDE=N takes every Nth.
 #include "tests/harness/administration.hpp"
 #include "tests/harness/rotation.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/soak.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/sandbox/support.hpp"
@@ -473,7 +474,7 @@ std::vector<Case> cases_to_boot() {
         largest_case(R"(truncated .*\.rdq)"),
         largest_case(
             R"(changed .*/coordination/.*/snapshot\.dat|zeroed .*/rabbit_durable_queue\.DCD)")};
-    if (has_streams()) {
+    if (can_check_streams()) {
         chosen.push_back(largest_case(R"(changed .*/stream/.*\.segment)"));
     }
     // A prime, so that a turn has different kinds of damage.

@@ -1,5 +1,6 @@
 // Restore drills of a node that goes on meanwhile: `verify --boot`.
 #include "tests/harness/amqp_client.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
 #include "tests/sandbox/sockets.hpp"
@@ -167,7 +168,7 @@ TEST_CASE("a backup of every kind of queue boots and differs in nothing, while i
         messages += count;
     }
     CHECK(counts.at("messages") == messages);
-    if (has_quorum_reader()) {
+    if (can_check_quorum_reader()) {
         CHECK(counts.at("queues_compared") == 11 + streams);
         CHECK(counts.at("messages_compared") == messages + node.load.stream_records);
     }

@@ -1,5 +1,6 @@
 // What a restore drill finds in backups that are not what they say.
 #include "tests/harness/administration.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/sandbox/support.hpp"
 
 #include <catch2/catch.hpp>
@@ -99,7 +100,7 @@ TEST_CASE("a queue's lost files, lost quorum logs and a truncated stream are fou
         CHECK(difference.at("found") == "missing");
     }
 
-    if (has_streams()) {
+    if (can_check_streams()) {
         CHECK(found[3].at("name") == "stream");
         CHECK(found[3].at("aspect") == "last_offset");
         CHECK(found[3].at("expected") < node.load.stream_records - 1);

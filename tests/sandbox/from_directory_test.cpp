@@ -389,7 +389,7 @@ TEST_CASE("a queue that was declared in a node's last seconds is never left out 
         return create_from(broker.data_directory(), files / "repository", scratch.path());
     };
 
-    if (has_streams()) {
+    if (can_check_streams()) {
         const auto created = create_as_before("stream");
         INFO(created.output << created.error_output);
         REQUIRE(created.exit_code == 0);
@@ -447,7 +447,7 @@ TEST_CASE("one member of a quorum queue's or a stream's three is enough") {
     INFO(drilled.output << drilled.error_output);
     CHECK(drilled.exit_code == 0);
 
-    if (has_streams()) {
+    if (can_check_streams()) {
         REQUIRE(create_from(files / node, files / "repository", scratch.path(), {"--salvage"})
                     .exit_code == 0);
         const auto read = run_cli(

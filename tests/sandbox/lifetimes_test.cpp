@@ -3,6 +3,7 @@
 #include "sidecar/base/timestamp.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/amqp_client.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/sandbox/support.hpp"
 
@@ -115,7 +116,7 @@ TEST_CASE("a sandbox keeps the messages that consumers held, whatever the limits
         fill(client, "full." + type, limit);
         load.messages["full." + type] = 2 * limit;
     }
-    if (tested_version() >= hot_backup::RabbitmqVersion{3, 10, 0}) {
+    if (can_check_from({3, 10, 0}, "delivery limits and dead letters")) {
         const harness::AmqpField quorum{"x-queue-type", {std::string("quorum")}};
         const auto returned = hold("last.delivery", {quorum, {"x-delivery-limit", {1}}});
         consumers.back().nack(returned, true, true);

@@ -4,6 +4,7 @@
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/plugin_settings.hpp"
 #include "tests/harness/s3_server.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/schedule/other_disk.hpp"
 #include "tests/schedule/runs.hpp"
@@ -110,7 +111,7 @@ struct NewBroker {
         CHECK_THAT(plan["warnings"].dump(), Catch::Contains("inside the data directory"));
         CHECK(plan["encrypted"] == false);
         CHECK_THAT(plan["notes"].dump(), Catch::Contains("NOT encrypted"));
-        if (has_undo_log()) {
+        if (can_check_from({3, 13, 0}, "the message log")) {
             AmqpClient(broker.amqp_port()).declare_queue("kept");
             const auto warnings = [&](const std::string& pattern) {
                 return summary_of(broker,

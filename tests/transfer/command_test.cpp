@@ -129,7 +129,7 @@ TEST_CASE("lost queues come back from a backup, and a killed restore goes on") {
     REQUIRE(planned.exit_code == 0);
     CHECK(planned.line("summary")["queues"] == types.size());
     CHECK(planned.line("summary")["declared"] == 0);
-    if (harness::has_streams()) {
+    if (harness::can_check_streams()) {
         const auto& stream = planned.lines.at(planned.lines.size() - 2 - types.size());
         CHECK(stream["expected_messages"] == many);
         CHECK(stream["estimated"] == false);

@@ -5,6 +5,7 @@
 #include "sidecar/transfer/target/delivery.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/rotation.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/transfer/two_brokers.hpp"
@@ -307,7 +308,7 @@ TEST_CASE("so does one that had all, and one whose delivery the target has forgo
 
 TEST_CASE("a queue that rejects is one clear error, and nothing is lost or doubled") {
     // Before RabbitMQ 3.9 a quorum queue at its maximum length drops messages, whatever it is told.
-    const bool can_reject = harness::tested_version() >= hot_backup::RabbitmqVersion{3, 9, 0};
+    const bool can_reject = harness::can_check_from({3, 9, 0}, "a full quorum queue");
     for (const auto& type : can_reject ? std::vector<std::string>{"classic", "quorum"}
                                        : std::vector<std::string>{"classic"}) {
         CAPTURE(type);
@@ -430,6 +431,8 @@ TEST_CASE("a delivery that another session does is not taken over") {
     };
     arguments("deliver_begin", first);
     CHECK_THROWS_WITH(arguments("deliver_begin", second), Catch::Contains("another session"));
+    CHECK_FALSE(hot_backup::read_delivery_status(second, "t", {"/", "owned"}).has_value());
+    CHECK(hot_backup::read_delivery_status(second, "other", {"/", "owned"}).has_value());
 }
 
 }  // namespace

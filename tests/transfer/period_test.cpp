@@ -221,7 +221,7 @@ TEST_CASE("search and restore --since give what any backup of a period had, each
                       concatenated({orders(170, 180), first, orders(110, 160)}));
     const Texts gap{"--since", gap_begin, "--until", gap_end, "--as", "gap"};
     scene.run(scene.restoring("quorum", gap), 10);
-    if (harness::has_streams()) {
+    if (harness::can_check_streams()) {
         scene.check_restore("stream", gap, orders(160, 170));
         scene.check_restore("stream", {"--since", since, "--until", until, "--as", "replayed"},
                             concatenated({first, orders(110, 180)}));
@@ -298,7 +298,7 @@ TEST_CASE("a period costs what its backups store, outlasts retention, and can be
         CHECK(all.line("summary")["bytes"] < of_one + rounds * 2 * 1'200'000);
         CHECK(all.line("match")["number"] == backlog - rounds * each_round);
     }
-    if (harness::has_streams()) {
+    if (harness::can_check_streams()) {
         const auto found = matches(scene.search({"order", "--queue", "//backlog.stream"}));
         REQUIRE(found.size() == rounds * each_round);
         CHECK(found.front()["last_backup"] != scene.backups.back());

@@ -1,6 +1,7 @@
 // `restore --via-exchange` and `restore --to-origin`, as an operator runs them.
 #include "tests/harness/cli.hpp"
 #include "tests/harness/rabbitmq.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/transfer/two_brokers.hpp"
@@ -152,7 +153,7 @@ TEST_CASE("--to-origin returns each dead letter to its queue, and to no other") 
 
     CHECK_THAT(scene.restore(1, "origin.dead", {"--to-origin"}).output,
                Catch::Contains("message 3: it has no x-death header"));
-    if (harness::has_quorum_reader()) {
+    if (harness::can_check_quorum_reader()) {
         scene.restore(0, "origin.dead", {"--to-origin", "--missing", "--message", "1-2"});
     }
     for (const auto& type : types) {

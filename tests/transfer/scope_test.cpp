@@ -1,6 +1,7 @@
 // A vhost comes back whole. The witness is the live broker's own listing.
 #include "tests/harness/rabbitmq.hpp"
 #include "tests/harness/seed.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/soak.hpp"
 #include "tests/transfer/vhost_scene.hpp"
 
@@ -142,7 +143,7 @@ TEST_CASE_METHOD(VhostScene, "a client declares a converted queue as before") {
     delete_vhost();
     CHECK_THAT(restore({"--everything", "--queue-type", "quorum"}), Contains("global QoS"));
     client().declare_queue("orders", of_type("quorum"));
-    if (broker.version() >= hot_backup::RabbitmqVersion{3, 12, 0}) {
+    if (harness::can_check_from({3, 12, 0}, "the default queue type")) {
         client().declare_queue("orders");
     }
 }

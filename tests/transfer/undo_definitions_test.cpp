@@ -204,7 +204,7 @@ TEST_CASE("each kind of changed definition is undone by its event") {
     const auto expected = exported();
     const auto since = back_up();
     put_settings("changed", 5);
-    if (is_after_3_8()) {
+    if (harness::can_check_from({3, 9, 0}, "user limits")) {
         api("PUT", "user-limits/changed/max-connections", R"({"value":0})");
     }
     api("PUT", "users/changed", R"({"password":"secret2","tags":""})");
