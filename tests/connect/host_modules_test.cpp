@@ -127,7 +127,7 @@ const std::vector<Row> rows{
     {"delete latest"},
     {"key generate --key-file @/key"},
     {"unlock"},
-    {"upgrade-repository", 1},
+    {"upgrade-repository", 0},
 
     {"complete-names backups"},
     {"relay --repository @/copy"},
