@@ -110,7 +110,9 @@ PeriodArguments catch_up_for_reading(const RepositoryArguments& repository,
         }
     } catch (const Error& error) {
         throw_if_interrupted();
-        if (node.given) {
+        const bool is_absent_node = error.code() == ErrorCode::unreachable;
+        const bool is_reported_by_reader = error.code() == ErrorCode::not_found;
+        if (node.given || !(is_absent_node || is_reported_by_reader)) {
             warn_of_failed_catch_up(error, output);
             auto until_now = period;
             until_now.until = period.until.value_or(now());
@@ -131,8 +133,12 @@ PeriodArguments catch_up_for_restore(const RestoreArguments& arguments,
     try {
         backlog = find_log_backlog(node_access(target.credentials, target.node().name),
                                    arguments.repository.path, period, arguments.backup.source);
-    } catch (const Error&) {
-        throw_if_interrupted();  // the restore itself reports a node or repository that is unusable
+    } catch (const Error& error) {
+        throw_if_interrupted();
+        // The restore itself reports a node or repository that is unusable, but no failed call.
+        if (error.code() == ErrorCode::failed) {
+            throw;
+        }
     }
     if (!backlog || find_interrupted_period(request, backlog->repository,
                                             connect_to_target(target)->identity().cluster,

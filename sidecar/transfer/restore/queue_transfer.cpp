@@ -143,7 +143,7 @@ std::unique_ptr<StreamDelivery> QueueTransfer::begin_stream() {
             queue_.move.from, entry, source_.kind() == QueueSource::Kind::period);
     }
     outcome_.stream = StreamDelivery::without_chunks(
-        entry.from_files ? "the target's RabbitMQ or plugin is too old for its chunks"
+        entry.from_files ? "the target's RabbitMQ is too old for its chunks"
                          : "it was read from a booted broker");
     return nullptr;
 }
