@@ -181,6 +181,9 @@ CheckResult ProtectionRules::copies(const CopyReader& read) {
     if (destination.empty() && !skip_jobs() && backups && !is_elsewhere()) {
         return manual_copies(read);
     }
+    if (destination.empty() && is_configured && node && !plugin_) {
+        return CheckResult::needs("the plugin");  // only it knows the runtime settings
+    }
     if (destination.empty() || !is_configured) {
         return {CheckResult::skipped, "hot_backup.copy_to is not set for this repository"};
     }

@@ -67,7 +67,8 @@ TEST_CASE("a member of another release counts as absent, even if it leads the me
     client.declare_queue("orders");
     client.publish("", "orders", "first");
 
-    CHECK_THAT(run_on(node, "rabbitmq-hot-backup create", 1), Contains(mismatch));
+    CHECK_THAT(run_on(node, "rabbitmq-hot-backup create", 1),
+               Contains(mismatch) && Contains("or pass --allow-missing " + other.node()));
     CHECK_THAT(run_on(node, "rabbitmq-hot-backup setup", 12), Contains(mismatch));
 
     // It comes first or last in the election, and must lose in either case.
@@ -88,7 +89,12 @@ TEST_CASE("a member of another release counts as absent, even if it leads the me
     CHECK_THAT(verdict, Contains(R"("verdict":"warning")"));
 
     CHECK_THAT(run_on(other, "rabbitmq-hot-backup create --this-node", 12), Contains(mismatch));
-    CHECK_THAT(run_on(other, "rabbitmq-hot-backup check", 1), Contains(mismatch));
+    CHECK_THAT(run_on(other, "rabbitmq-hot-backup check", 1),
+               Contains(mismatch) && !Contains("copy_to is not set"));
+    const auto plan = erlang::to_string(other.eval("rabbit_hot_backup_members:plan(#{})."), 1000);
+    const bool has_khepri =
+        other.eval("rabbit_hot_backup_compat:metadata_store().").is_atom("khepri");
+    CHECK_THAT(plan, Contains(has_khepri ? "--allow-missing would not help" : "or pass"));
     CHECK_THAT(run_on(other, "rabbitmq-hot-backup status --json", 0),
                Contains(mismatch) && Contains(R"("verdict":"unprotected")"));
     CHECK_THAT(run_on(other, "rabbitmqctl hot_backup", 69), Contains(mismatch));

@@ -97,6 +97,22 @@ job_begun({ok, Id}, Repository) ->
 job_begun({error, Error}, _) ->
     {error, Error}.
 
+-spec release_spool(Release :: fun(() -> term()), context()) -> plan().
+release_spool(Release, #{part := Part}) ->
+    {later, fun() ->
+                    case Part =:= undefined andalso awaits_cluster_backup() of
+                        true -> answer_of(ok);
+                        false -> answer_of(Release())
+                    end
+            end}.
+
+-spec awaits_cluster_backup() -> boolean().
+%% The other members do not see a backup of this node alone, so the next scheduled backup of the
+%% cluster stores the spools again.
+awaits_cluster_backup() ->
+    length(rabbit_hot_backup_compat:members()) > 1
+        andalso rabbit_hot_backup_settings:schedules_cluster().
+
 -spec plan(atom() | {unknown, binary()}, rabbit_hot_backup_protocol:details(), context()) ->
           plan().
 plan(job_begin, #{kind := backup, repository := Repository} = Arguments, #{session := Session})
@@ -196,14 +212,14 @@ plan(message_log_seal, #{stream := Stream}, _)
     {stream, Stream, fun rabbit_hot_backup_message_log:seal/1};
 plan(receipts, #{add := Receipt}, _) when is_binary(Receipt) ->
     {later, fun() -> answer_of(rabbit_hot_backup_receipts:exchange(Receipt)) end};
-plan(message_log_release, #{files := Files, deleted_members := Uids, cursor := Cursor}, _)
+plan(message_log_release, #{files := Files, deleted_members := Uids, cursor := Cursor}, Context)
   when length(Files) >= 0, length(Uids) >= 0, is_binary(Cursor) ->
-    {later, fun() -> answer_of(rabbit_hot_backup_message_log:release(Files, Uids, Cursor)) end};
+    release_spool(fun() -> rabbit_hot_backup_message_log:release(Files, Uids, Cursor) end, Context);
 plan(undo_log_seal, #{stream := Stream, instant := Instant}, _)
   when is_integer(Stream), Stream >= 0, is_integer(Instant) ->
     {stream, Stream, fun(HandOver) -> rabbit_hot_backup_undo_log:seal(Instant, HandOver) end};
-plan(undo_log_release, #{cursor := Cursor}, _) when is_binary(Cursor) ->
-    {later, fun() -> answer_of(rabbit_hot_backup_undo_log:release(Cursor)) end};
+plan(undo_log_release, #{cursor := Cursor}, Context) when is_binary(Cursor) ->
+    release_spool(fun() -> rabbit_hot_backup_undo_log:release(Cursor) end, Context);
 plan(checkpoint_end, _, #{session := Session, checkpoint := Checkpoint}) ->
     {end_checkpoint, fun() ->
                              _ = [rabbit_hot_backup_instant:release(Checkpoint)

@@ -38,16 +38,32 @@ plan(Members, Allowed) ->
     Asked = [Node || Node <- Members, lists:member(Node, [node() | nodes()])],
     About = rabbit_hot_backup_part:about(Asked),
     Problems = [Problem || Node <- Members, Problem <- problem(Node, Running, About)],
+    Missing = [Node || {Node, _} <- Problems],
+    Present = [Each || #{node := Node} = Each <- About, not lists:member(Node, Missing)],
     case [Error || {Node, Error} <- Problems,
                    Node =:= node() orelse not is_allowed(Node, Allowed)] of
         [Error | _] ->
-            {error, Error};
+            {error, with_way_out(Error, Members, Present)};
         [] ->
-            Missing = [Node || {Node, _} <- Problems],
             ok = needless(Allowed, Missing),
-            agreed(Members, Missing, [Each || #{node := Node} = Each <- About,
-                                              not lists:member(Node, Missing)])
+            agreed(Members, Missing, Present)
     end.
+
+-spec with_way_out(rabbit_hot_backup_protocol:error(), Members :: [node()],
+                   Present :: [rabbit_hot_backup_part:about()]) ->
+          rabbit_hot_backup_protocol:error().
+%% Suggests a backup without an absent node only if the others could make one.
+with_way_out(#{node := Node, hint := Remedy} = Error, Members, Present) ->
+    Rest = case metadata(rabbit_hot_backup_compat:metadata_store(), Members, Present) of
+               {ok, _} ->
+                   [", or pass --allow-missing ", Node,
+                    " to back up without the data that only it holds."];
+               {error, #{message := Obstacle}} ->
+                   [". --allow-missing would not help: ", Obstacle, "."]
+           end,
+    Error#{hint := iolist_to_binary([Remedy, Rest])};
+with_way_out(Error, _, _) ->
+    Error.
 
 -spec is_allowed(node(), allowed()) -> boolean().
 is_allowed(_, any) -> true;
@@ -80,11 +96,10 @@ unanswered(Node, Version) ->
 
 -spec absent(node(), Why :: io_lib:chars(), Remedy :: string()) ->
           rabbit_hot_backup_protocol:error().
+%% with_way_out/3 completes the hint.
 absent(Node, Why, Remedy) ->
     Error = rabbit_hot_backup_protocol:error(
-              failed, "~ts ~ts, so the cluster cannot be backed up completely", [Node, Why],
-              lists:concat([Remedy, ", or pass --allow-missing ", Node,
-                            " to back up without the data that only it holds."])),
+              failed, "~ts ~ts, so the cluster cannot be backed up completely", [Node, Why], Remedy),
     Error#{cause => <<"node_missing">>, node => atom_to_binary(Node)}.
 
 -spec needless(allowed(), Missing :: [node()]) -> ok.
