@@ -16,7 +16,7 @@ const erlang::Term* reason_of_failure(const erlang::Term& answer) {
 }
 
 // The Reason of {'EXIT', {Reason, Stack}}. The stack's arguments may have secrets.
-const erlang::Term& without_stack(const erlang::Term& failure) {
+erlang::Term without_stack(const erlang::Term& failure) {
     const auto* exception = failure.element(1);
     if (exception == nullptr) {
         return failure;
@@ -93,7 +93,7 @@ erlang::Term call_plugin_on(erlang::NodeConnection& connection, const std::strin
     if (version && *version != program_version) {
         throw PluginAbsent(erlang::other_release_error(member, *version));
     }
-    const auto& reason = without_stack(*failure);
+    const auto reason = without_stack(*failure);
     if (!version || reason.is_atom("noproc")) {
         throw plugin_not_running(member);
     }

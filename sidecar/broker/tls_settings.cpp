@@ -101,7 +101,7 @@ std::optional<std::string> tls_server_name(const TlsOptionList& client) {
     if (client.at(key).word() == "disable") {
         return "";
     }
-    const auto name = client.text(key);
+    auto name = client.text(key);
     if (name.empty()) {
         reject_tls_options(key + " is empty");
     }

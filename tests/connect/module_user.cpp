@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <string_view>
+#include <tuple>
 
 int main(int argc, char** argv) {
     const std::string_view kind = argc == 2 ? argv[1] : "";
@@ -16,10 +17,10 @@ int main(int argc, char** argv) {
     if (kind == "hostid") {
         ::gethostid();
     } else if (kind == "hosts") {
-        ::getaddrinfo("unknown", nullptr, &hints, &found);
+        std::ignore = ::getaddrinfo("unknown", nullptr, &hints, &found);
     } else if (kind == "idn") {
         hints.ai_flags = AI_CANONNAME | AI_CANONIDN;
-        ::getaddrinfo("localhost", nullptr, &hints, &found);
+        std::ignore = ::getaddrinfo("localhost", nullptr, &hints, &found);
     } else if (kind == "passwd") {
         ::getpwnam("unknown");
     } else if (kind == "group") {
@@ -27,7 +28,7 @@ int main(int argc, char** argv) {
     } else if (kind == "services") {
         ::getservbyname("unknown", "tcp");
     } else if (kind == "iconv") {
-        ::iconv_open("UTF-16", "ISO-8859-2");
+        std::ignore = ::iconv_open("UTF-16", "ISO-8859-2");
     } else if (kind == "provider") {
         ::OSSL_PROVIDER_load(nullptr, "legacy");
     } else if (kind == "dlopen") {
