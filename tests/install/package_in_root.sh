@@ -32,9 +32,10 @@ rabbitmq-plugins enable rabbitmq_hot_backup > /dev/null
 if rabbitmq-hot-backup create > /tmp/backup.log 2>&1; then fail "the program speaks to another version"; fi
 grep -q "runs version 0.9.0 of the plugin" /tmp/backup.log || fail "the refusal does not say why: $(cat /tmp/backup.log)"
 dpkg -i /tmp/package.deb > /tmp/dpkg.log 2>&1 || { cat /tmp/dpkg.log >&2; fail "dpkg -i, over another version"; }
+if grep -q "backing up" /tmp/dpkg.log; then fail "a node without a spool is backed up first"; fi
 rabbitmq-hot-backup create > /dev/null || fail "no backup after the upgrade"
 in_node '200 = rabbit_hot_backup_settings:max_pause()' || fail "the restart loses a setting"
-kill -0 "$node" || fail "the node has stopped"
+kill -0 "${node:?}" || fail "the node has stopped"
 
 # Other plugins go on and off beside it, and no tool misses it.
 rabbitmq-plugins enable rabbitmq_shovel > /tmp/plugins.log 2>&1 || { cat /tmp/plugins.log >&2; fail "no other plugin is enabled"; }
