@@ -46,7 +46,7 @@ constexpr CommandEntry<NoArguments> plugin_request(const char* name) {
         .name = name,
         .bind = [](CLI::App& command, NoArguments&) { add_json(command, ""); },
         .traits = [](const NoArguments&) -> CommandTraits {
-            return {.setup = RepositorySetup::none};
+            return {.setup = RepositorySetup::none, .reads_request = true};
         },
         .run = [](const NoArguments&, Output& output) { return Run(output); },
     };

@@ -20,6 +20,8 @@
 #include "sidecar/storage/store_settings.hpp"
 
 #include <algorithm>
+#include <iostream>
+#include <limits>
 
 namespace hot_backup {
 namespace {
@@ -87,9 +89,13 @@ void guard_running_nodes(const NodeArguments& given) {
 }
 
 // A package replaces the program while the previous plugin still runs.
-void refuse_other_plugin() {
+void refuse_other_plugin(const CommandTraits& traits) {
     const bool is_own_plugin = environment_value("HOT_BACKUP_PLUGIN_VERSION") == program_version;
     if (erlang::is_run_by_plugin() && !is_own_plugin) {
+        if (traits.reads_request) {
+            // If the plugin's write failed, Erlang would close the port and drop this error.
+            std::cin.ignore(std::numeric_limits<std::streamsize>::max(), '\n');
+        }
         throw Error(ErrorCode::unreachable,
                     "the plugin has started the program of another version, " +
                         std::string(program_version),
@@ -135,7 +141,7 @@ ExitCode set_up_and_run(const Invocation& invocation, Output& output) {
 }  // namespace
 
 ExitCode run_invocation(const Invocation& invocation, Output& output) {
-    refuse_other_plugin();
+    refuse_other_plugin(invocation.traits);
     const auto& repository = *invocation.repository;
     output.set_verbosity(invocation.verbosity);
     output.lead_with_verdict(invocation.traits.leads_with_verdict);

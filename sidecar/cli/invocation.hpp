@@ -31,6 +31,7 @@ struct CommandTraits {
     std::string copy_destination = {};
     bool password_in_url = false;  // causes a warning
     ScratchOptions scratch = {};
+    bool reads_request = false;  // the plugin writes a line to its standard input
 };
 
 struct Invocation {

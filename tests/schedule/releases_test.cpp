@@ -97,7 +97,11 @@ TEST_CASE("a member of another release counts as absent, even if it leads the me
     CHECK_THAT(plan, Contains(has_khepri ? "--allow-missing would not help" : "or pass"));
     CHECK_THAT(run_on(other, "rabbitmq-hot-backup status --json", 0),
                Contains(mismatch) && Contains(R"("verdict":"unprotected")"));
-    CHECK_THAT(run_on(other, "rabbitmqctl hot_backup", 69), Contains(mismatch));
+    // RabbitMQ before 3.10.12 finds the commands of a plugin in a directory only with ERL_LIBS.
+    const auto ctl =
+        other.tool("rabbitmqctl", {"hot_backup"}, {{"ERL_LIBS", built_path("plugins")}});
+    CHECK(ctl.exit_code == 69);
+    CHECK_THAT(ctl.output + ctl.error_output, Contains(mismatch));
     CHECK_THAT(erlang::to_string(other.eval("rabbit_hot_backup_protection:report()."), 1000),
                Contains("the plugin has started the program of another version"));
 
