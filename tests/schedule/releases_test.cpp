@@ -4,6 +4,7 @@
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/cluster.hpp"
+#include "tests/harness/paths.hpp"
 #include "tests/harness/plugin_settings.hpp"
 #include "tests/schedule/runs.hpp"
 
