@@ -5,4 +5,14 @@ runs_other_version() {
         holds_in_node 'not lists:member(application:get_key(rabbitmq_hot_backup, vsn),
                                         [undefined, {ok, "@PROJECT_VERSION@"}]).'
 }
-holds_in_node() { [ "$(timeout 60 rabbitmqctl --quiet eval "$1" 2> /dev/null)" = true ]; }
+# A node that is too slow to answer is not down: a guess could skip its backup, or its restart.
+holds_in_node() {
+    timed_out=124
+    outcome=0
+    answer=$(timeout 60 rabbitmqctl --quiet eval "$1" 2> /dev/null) || outcome=$?
+    if [ "$outcome" -eq $timed_out ]; then
+        echo "rabbitmq-hot-backup: the node does not answer. Repeat the installation when it does." >&2
+        exit 1
+    fi
+    [ "$answer" = true ]
+}

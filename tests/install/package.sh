@@ -33,6 +33,17 @@ for other in $((release - 1)) $((release + 3)); do
 done
 sh "$work/control/preinst" install || fail "the Erlang that it was built with is refused"
 
+# `timeout` exits with 124 if the node does not answer.
+mkdir "$work/slow"
+printf '#!/bin/sh\nexit 124\n' > "$work/slow/timeout"
+chmod 755 "$work/slow/timeout"
+echo '[rabbitmq_hot_backup].' > "$work/enabled_plugins"
+if PATH="$work/slow:$PATH" RABBITMQ_ENABLED_PLUGINS_FILE="$work/enabled_plugins" \
+    sh "$work/control/preinst" upgrade 2> "$work/refusal"; then
+    fail "a node that does not answer is upgraded without a backup"
+fi
+grep -q "does not answer" "$work/refusal" || fail "the refusal does not say why: $(cat "$work/refusal")"
+
 mkdir "$work/given"
 cp "$package" "$work/given/package.deb"
 cp "$here/package_in_root.sh" "$work/given/in_root.sh"
