@@ -45,13 +45,6 @@ erlang::Term call_job_api(erlang::NodeConnection& connection, const std::string&
                                                  {std::move(argument)}, patience));
 }
 
-bool is_busy_answer(const erlang::Term& answer) {
-    const auto* value = answer.element(1);
-    const auto* error = value != nullptr ? value->as<erlang::Map>() : nullptr;
-    const auto* code = error != nullptr ? error->find("code") : nullptr;
-    return code != nullptr && code->is_atom("busy");
-}
-
 // Returns the job. A backup on another member shows only in a refusal.
 erlang::Term start_when_idle(erlang::NodeConnection& connection, const erlang::Term& options,
                              const ProgressListener& listener) {
@@ -64,7 +57,7 @@ erlang::Term start_when_idle(erlang::NodeConnection& connection, const erlang::T
                 .is_atom("none")) {
             const auto answer = call_plugin(connection, "rabbit_hot_backup", "start_backup",
                                             {options}, job_start_timeout);
-            if (is_late || !is_busy_answer(answer)) {
+            if (is_late || !is_refused_as(answer, "busy")) {
                 return job_api_value(connection, answer);
             }
             pause = busy_retry_interval;

@@ -1,5 +1,7 @@
 #include "sidecar/broker/erlang_expression.hpp"
 
+#include "sidecar/base/text.hpp"
+
 #include <algorithm>
 #include <array>
 #include <cctype>
@@ -26,10 +28,12 @@ int nesting_step(std::span<const ErlangPart> parts) {
 // The scanner takes each byte of the file for a character of Latin-1, and returns it in UTF-8.
 std::string bytes_in_file(const std::string& scanned) {
     std::string bytes;
-    for (std::size_t at = 0; at < scanned.size(); ++at) {
-        const bool is_wide = scanned[at] == '\xC2' || scanned[at] == '\xC3';
-        const int high_bits = scanned[at] << 6;
-        bytes += is_wide ? static_cast<char>(high_bits | (scanned[++at] & 0x3F)) : scanned[at];
+    for (const char32_t character : code_points(scanned)) {
+        if (character <= 0xFF) {
+            bytes += static_cast<char>(character);
+        } else {
+            append_utf8(bytes, character);  // from an escape sequence
+        }
     }
     return bytes;
 }

@@ -99,7 +99,8 @@ unanswered(Node, Version) ->
 %% with_way_out/3 completes the hint.
 absent(Node, Why, Remedy) ->
     Error = rabbit_hot_backup_protocol:error(
-              failed, "~ts ~ts, so the cluster cannot be backed up completely", [Node, Why], Remedy),
+              failed, "~ts ~ts, so the cluster cannot be backed up completely", [Node, Why],
+              Remedy),
     Error#{cause => <<"node_missing">>, node => atom_to_binary(Node)}.
 
 -spec needless(allowed(), Missing :: [node()]) -> ok.
