@@ -1,5 +1,10 @@
 # RabbitMQ Hot Backup. Dependencies point down: sidecar -> erlang_port -> sidecar/base. The plugin shares only docs/internals/protocol.md.
-cmake_minimum_required(VERSION 3.18...3.25)
+if(HOT_BACKUP_PROGRAMS)
+    # The plugin alone is also compiled on old distributions, for their Erlang and with their CMake.
+    cmake_minimum_required(VERSION 3.18...4.4)
+else()
+    cmake_minimum_required(VERSION 4.4)
+endif()
 
 # A plugin is compiled for one release of Erlang, the program once for all: so on a machine with another Erlang only the plugin is.
 set(HOT_BACKUP_PROGRAMS "" CACHE PATH "Directory of the programs when they were built elsewhere: then no C++ compiler is needed")
@@ -40,6 +45,12 @@ endif()
 
 enable_language(C)
 enable_language(CXX)
+# The cross compiler for ARM64 may be one release older (tests/packages.sh).
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16
+   AND NOT CMAKE_CROSSCOMPILING)
+    message(FATAL_ERROR "GCC 16 is required, but ${CMAKE_CXX_COMPILER} is "
+        "${CMAKE_CXX_COMPILER_VERSION}. See \"Build the release\" in docs/install.md.")
+endif()
 
 # ccache, where it is installed: what was compiled once on this machine is not compiled again, in whichever checkout.
 find_program(CCACHE_EXECUTABLE ccache)
@@ -68,9 +79,13 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND megabytes GREATER plenty)
     add_compile_options(--param=ggc-min-heapsize=1048576)
 endif()
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_C_STANDARD_REQUIRED ON)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+# There are no modules, and files that are scanned for them are left out of unity builds.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 option(HOT_BACKUP_SANITIZE "AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
@@ -92,23 +107,28 @@ find_package(Threads REQUIRED)
 add_library(hot_backup_flags INTERFACE)
 target_compile_options(hot_backup_flags INTERFACE
     -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wnon-virtual-dtor -Wold-style-cast ${werror})
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-    # It takes the inlined operator+ of std::string for an overlapping or an overlong copy (GCC PR 105651, 105329).
-    target_compile_options(hot_backup_flags INTERFACE -Wno-restrict -Wno-array-bounds
-        -Wno-stringop-overflow)
-endif()
 target_include_directories(hot_backup_flags INTERFACE ${PROJECT_SOURCE_DIR})
 if(HOT_BACKUP_STATIC)
     target_compile_definitions(hot_backup_flags INTERFACE HOT_BACKUP_STATIC)
     target_link_options(hot_backup_flags INTERFACE
         $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-static-pie>)
+    # A libstdc++ that was built for glibc before 2.34, such as conda-forge's, refers to these only
+    # weakly. A static link would leave them null, and the first call would crash.
+    foreach(name cond_broadcast cond_destroy cond_signal cond_wait create detach getspecific join
+            key_create key_delete mutex_lock mutex_unlock once rwlock_rdlock rwlock_unlock
+            rwlock_wrlock setspecific)
+        target_link_options(hot_backup_flags INTERFACE
+            $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:LINKER:--undefined=pthread_${name}>)
+    endforeach()
 endif()
 find_program(LLD_EXECUTABLE ld.lld)
 if(HOT_BACKUP_SANITIZE)
     set(CMAKE_CXX_COMPILER_LAUNCHER ${with_precompiled_header})
     add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer)
-    # Warnings count in the release build. Clang finds shadows between files that are compiled together, and old calls within libstdc++.
-    target_compile_options(hot_backup_flags INTERFACE -Wno-error -Wno-shadow -Wno-deprecated-declarations)
+    # Warnings count in the release build. Clang finds shadows between files that are compiled together, old calls within libstdc++,
+    # and Catch2's __COUNTER__.
+    target_compile_options(hot_backup_flags INTERFACE
+        -Wno-error -Wno-shadow -Wno-deprecated-declarations -Wno-c2y-extensions)
     # At a fixed address a program starts without relocating the sanitizers' megabytes of tables.
     add_link_options(-fsanitize=address,undefined $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
     if(LLD_EXECUTABLE)

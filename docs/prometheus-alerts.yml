@@ -1,7 +1,4 @@
 # Prometheus alerting rules for RabbitMQ Hot Backup. The metrics are described in reference/status.md.
-#
-# The thresholds of the first four alerts allow for a nightly backup. `setup` schedules one every hour, or every ten seconds with
-# --continuous, so these alerts would report an outage only after more than a day. Lower them: monitoring.md, "Set up alerts", has values.
 groups:
   - name: rabbitmq-hot-backup
     rules:
@@ -13,11 +10,21 @@ groups:
           or on (instance)
           label_replace(group by (instance) (max_over_time(rabbitmq_hot_backup_up[1d])), "rabbitmq_node", "$1", "instance", "(.*)")
 
-      # The threshold is a day between backups plus two hours. If you change it, change the summary too. A standby creates no backups.
+      # Nodes with continuous backups: for half an hour, the next one was always due within two minutes.
+      - record: instance:rabbitmq_hot_backup:continuous
+        expr: |
+          max_over_time((rabbitmq_hot_backup_next_run_timestamp_seconds{kind="backup"} - time())[30m:1m]) < 120
+
+      # The long threshold is a day between backups plus two hours. A drill delays verifications. A standby creates no backups.
       - alert: RabbitMQBackupTooOld
         expr: |
           (
-            rabbitmq_hot_backup_last_verified_age_seconds > 26 * 3600
+            (
+              rabbitmq_hot_backup_last_verified_age_seconds > 26 * 3600
+              or rabbitmq_hot_backup_last_verified_age_seconds > 30 * 60
+                and on (instance) instance:rabbitmq_hot_backup:continuous
+                unless on (instance) rabbitmq_hot_backup_running{kind="drill"} == 1
+            )
             unless on (instance) rabbitmq_hot_backup_standby_state{state!="promoted"} == 1
           )
           * on (instance) group_left (rabbitmq_cluster, rabbitmq_node) instance:rabbitmq_node:info
@@ -25,7 +32,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.rabbitmq_node }} has no verified backup from the last 26 hours"
+          summary: "{{ $labels.rabbitmq_node }} has no recent verified backup"
           description: "The newest one is {{ $value | humanizeDuration }} old. Run `rabbitmqctl hot_backup_status` to see the last failure."
 
       # Without a backup there is no age metric, so `for` is the threshold.
@@ -48,7 +55,11 @@ groups:
       - alert: RabbitMQBackupCopyTooOld
         expr: |
           (
-            rabbitmq_hot_backup_last_copy_age_seconds > 30 * 3600
+            (
+              rabbitmq_hot_backup_last_copy_age_seconds > 30 * 3600
+              or rabbitmq_hot_backup_last_copy_age_seconds > 30 * 60
+                and on (instance) instance:rabbitmq_hot_backup:continuous
+            )
             unless on (instance) rabbitmq_hot_backup_standby_state{state!="promoted"} == 1
           )
           * on (instance) group_left (rabbitmq_cluster, rabbitmq_node) instance:rabbitmq_node:info
@@ -56,7 +67,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.rabbitmq_node }} has no off-site copy from the last 30 hours"
+          summary: "{{ $labels.rabbitmq_node }} has no recent off-site copy"
           description: "The newest one is {{ $value | humanizeDuration }} old. Run `rabbitmqctl hot_backup_status`, and check the destination in hot_backup.copy_to."
 
       # Without a copy there is no age metric, so `for` is the threshold.
@@ -73,7 +84,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.rabbitmq_node }} has no off-site copy"
-          description: "hot_backup.copy_to is set, but no backup was copied there. Only scheduled backups trigger a copy."
+          description: "hot_backup.copy_to is set, but no backup was copied there. Run `rabbitmq-hot-backup run-now`."
 
       - alert: RabbitMQBackupPluginFails
         expr: |
@@ -127,7 +138,7 @@ groups:
           severity: critical
         annotations:
           summary: "The data of {{ $labels.rabbitmq_node }} was replaced since an earlier backup; the node may have lost its volume"
-          description: "Restore the backup that `rabbitmqctl hot_backup_status` names. If the change is intended, add `--acknowledge-identity`."
+          description: "If the node has lost its data, run `rabbitmq-hot-backup recover`. If the change is intended, run `rabbitmqctl hot_backup_status --acknowledge-identity`."
 
       - alert: RabbitMQBackupTimelineChanged
         expr: |

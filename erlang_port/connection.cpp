@@ -77,6 +77,10 @@ private:
     const Term& term_;
 };
 
+bool is_reply(const Term& term, std::uint64_t id) {
+    return Message(term).is("reply", 4) && Message(term).number(1) == id;
+}
+
 std::vector<std::uint64_t> version_of(const Term& hello) {
     std::vector<std::uint64_t> numbers;
     for (const auto& element : Message(hello).get<List>(1).elements) {
@@ -171,25 +175,47 @@ Map Connection::hello(std::span<const std::uint64_t> version, Map info) {
 Map Connection::call(const std::string& operation, Map arguments,
                      std::chrono::milliseconds timeout) {
     const auto deadline = Clock::now() + timeout;
+    return await_reply(send_request(operation, arguments, timeout), deadline);
+}
+
+void Connection::start_call(const std::string& operation, Map& arguments,
+                            std::chrono::milliseconds timeout) {
+    started_ = send_request(operation, arguments, timeout);
+}
+
+Map Connection::finish_call() {
+    auto started = std::exchange(started_, std::nullopt).value();
+    const auto deadline = Clock::now() + started.timeout;
+    return await_reply(std::move(started), deadline);
+}
+
+Connection::Call Connection::send_request(const std::string& operation, Map& arguments,
+                                          std::chrono::milliseconds timeout) {
     const auto id = ++last_id_;
-    std::vector<Term> request{atom("request"), integer(id),
-                              integer(static_cast<std::uint64_t>(timeout.count())),
-                              atom(operation)};
+    auto request = tuple({atom("request"), integer(id),
+                          integer(static_cast<std::uint64_t>(timeout.count())), atom(operation)});
     // An initializer list would copy them.
-    request.emplace_back(std::move(arguments));
-    send(tuple(std::move(request)), deadline);
-    const auto received = wait(deadline, [id](const Term& term) {
-        return Message(term).is("reply", 4) && Message(term).number(1) == id;
-    });
-    if (received.what == What::timeout) {
-        throw Error(ErrorCode::failed,
-                    "the plugin did not answer " + operation + " within " + seconds(timeout),
-                    broker_hint);
+    auto& lent = std::get<Tuple>(request.value()).elements.emplace_back(std::move(arguments));
+    send(request, Clock::now() + timeout);
+    arguments = std::get<Map>(std::move(lent.value()));
+    return {id, operation, timeout};
+}
+
+Map Connection::await_reply(Call call, Clock::time_point deadline) {
+    if (!call.reply) {
+        auto received = wait(deadline, [&](const Term& term) { return is_reply(term, call.id); });
+        if (received.what == What::timeout) {
+            throw Error(
+                ErrorCode::failed,
+                "the plugin did not answer " + call.operation + " within " + seconds(call.timeout),
+                broker_hint);
+        }
+        if (received.what == What::closed) {
+            connection_closed();
+        }
+        call.reply = std::move(received.message);
     }
-    if (received.what == What::closed) {
-        connection_closed();
-    }
-    const Message reply(received.message);
+    const Message reply(*call.reply);
     if (reply.get<Atom>(2).name == "error") {
         throw plugin_error(reply.get<Map>(3));
     }
@@ -364,6 +390,8 @@ void Connection::handle(const Term& term) {
         if (notice_handler_) {
             notice_handler_(message.get<Atom>(1).name, message.get<Map>(2));
         }
+    } else if (started_ && is_reply(term, started_->id)) {
+        started_->reply = term;
     }
     // What is left belongs to a call that has timed out or a stream that was given up.
 }

@@ -53,6 +53,12 @@ public:
     // error, Error (failed) when the deadline passes or the connection closes. Requests that arrive
     // meanwhile are kept for next_request().
     Map call(const std::string& operation, Map arguments, std::chrono::milliseconds timeout);
+    // call() in two steps, between which the caller may work and make other calls. A second
+    // start_call() abandons the first. The arguments are not copied, and are unchanged unless it
+    // throws.
+    void start_call(const std::string& operation, Map& arguments,
+                    std::chrono::milliseconds timeout);
+    Map finish_call();
 
     void notify(const std::string& topic, Map details);
 
@@ -84,6 +90,16 @@ public:
 private:
     using Wanted = std::function<bool(const Term& message)>;
 
+    struct Call {
+        std::uint64_t id = 0;
+        std::string operation;
+        std::chrono::milliseconds timeout{};
+        std::optional<Term> reply = {};  // it came while something else was awaited
+    };
+
+    Call send_request(const std::string& operation, Map& arguments,
+                      std::chrono::milliseconds timeout);
+    Map await_reply(Call call, Clock::time_point deadline);
     // The next wanted message; others are handled as they come.
     Channel::Received wait(Clock::time_point deadline, const Wanted& wanted);
     // Every message comes in through receive() and goes out through send().
@@ -99,6 +115,7 @@ private:
     NoticeHandler notice_handler_;
     Interrupt interrupt_;
     std::deque<Request> requests_;
+    std::optional<Call> started_;
     bool hello_expected_ = false;
     std::optional<hot_backup::Error> broken_;
     std::uint64_t last_id_ = 0;

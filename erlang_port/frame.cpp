@@ -21,6 +21,8 @@ constexpr std::size_t header_length = 4;
 // A read asks for what a pipe holds, so memory grows with what has come and not with what was
 // announced.
 constexpr std::size_t read_step = 64UL * 1024;
+// So much of a frame is written together with its header.
+constexpr std::size_t joined_length = 16UL * 1024;
 // A buffer that one huge frame has made larger than this is not kept for the small ones after it.
 constexpr std::size_t kept_capacity = 4UL * 1024 * 1024;
 
@@ -169,11 +171,14 @@ void Frames::write(std::string_view body, Clock::time_point deadline) {
                         " bytes is too long to be sent to " + peer_,
                     long_message_hint);
     }
+    // A short frame takes one write, and a long one is not copied.
+    const auto start = body.substr(0, joined_length);
     std::string bytes;
-    bytes.reserve(header_length + body.size());
+    bytes.reserve(header_length + start.size());
     hot_backup::append_big_endian(bytes, body.size(), header_length);
-    bytes += body;
+    bytes += start;
     write_all(bytes, deadline);
+    write_all(body.substr(start.size()), deadline);
 }
 
 void Frames::write_all(std::string_view bytes, Clock::time_point deadline) {

@@ -17,9 +17,8 @@ namespace {
 Addresses first_of_each_family(const Addresses& addresses, bool prefer_ipv6) {
     Addresses chosen;
     for (const bool ipv6 : {prefer_ipv6, !prefer_ipv6}) {
-        const auto first = std::ranges::find(addresses, ipv6, [](const std::string& address) {
-            return address.find(':') != std::string::npos;
-        });
+        const auto first = std::ranges::find(
+            addresses, ipv6, [](const std::string& address) { return address.contains(':'); });
         if (first != addresses.end()) {
             chosen.push_back(*first);
         }

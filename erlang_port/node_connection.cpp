@@ -56,7 +56,7 @@ OwnName own_name(bool long_names) {
     auto host = this_host();
     if (!long_names) {
         host = short_host_name(host);
-    } else if (host.find('.') == std::string::npos) {
+    } else if (!host.contains('.')) {
         host += ".localdomain";
     }
     return {"hot_backup_" + number, host.substr(0, EI_MAXHOSTNAMELEN)};
@@ -195,7 +195,7 @@ NodeConnection::NodeConnection(const NodeOptions& options) : interrupt_(options.
                         Patience{Clock::now() + options.timeout, options.interrupt});
     }
     const int fd = tunnel_ ? tunnel_->plain_end() : socket_.fd();
-    const auto own = own_name(options.long_names || host.find('.') != std::string::npos);
+    const auto own = own_name(options.long_names || host.contains('.'));
     self_ = perform_handshake(node_, options, own, fd, tunnel_);
     frames_.emplace(fd, fd, "the node " + node_, frame_cap);
 }
@@ -226,12 +226,16 @@ void NodeConnection::send(const Term& to, const Term& message, Clock::time_point
     const auto code = [](Operation operation) {
         return integer(static_cast<std::uint64_t>(operation));
     };
-    std::string bytes(1, pass_through);
+    // The next frame is probably like the last, and growing would copy it several times.
+    std::string bytes;
+    bytes.reserve(last_frame_size_ + last_frame_size_ / 8);
+    bytes += pass_through;
     encode_message(to.as<Atom>() != nullptr
                        ? tuple({code(Operation::reg_send), self_, atom(""), to})
                        : tuple({code(Operation::send), atom(""), to}),
                    bytes);
     encode_message(message, bytes);
+    last_frame_size_ = bytes.size();
     frames_->write(bytes, deadline);
 }
 

@@ -86,7 +86,8 @@ private:
     TcpSocket socket_;
     Term self_;
     std::optional<Frames> frames_;
-    std::deque<Term> early_;  // messages that came while rpc() waited for its answer
+    std::size_t last_frame_size_ = 0;  // that was sent
+    std::deque<Term> early_;           // messages that came while rpc() waited for its answer
     std::uint64_t last_call_ = 0;
     bool closed_ = false;
 };

@@ -84,7 +84,7 @@ private:
         const auto exponent = shortest.find('e');
         const auto mantissa = shortest.substr(0, exponent);
         out_ += mantissa;
-        if (mantissa.find('.') == std::string_view::npos) {
+        if (!mantissa.contains('.')) {
             out_ += ".0";
         }
         if (exponent != std::string_view::npos) {

@@ -105,7 +105,8 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
 set(plugin_www ${plugin_directory}/priv/www)
 set(page_scripts)
 foreach(part format requests advice forms listing jobs findings pages accessibility sections chart timeline copies overview backup
-        plan restoring history replay undo backup_first backup_holds messages search settings setup actions hot-backup)
+        plan restoring history replay undo backup_first backup_holds messages search settings pruning setup
+        recovery actions hot-backup)
     list(APPEND page_scripts ${CMAKE_CURRENT_SOURCE_DIR}/page/${part}.js)
 endforeach()
 file(GLOB page_templates CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/page/templates/*.ejs)

@@ -12,6 +12,11 @@ FROM --platform=$BUILDPLATFORM docker.io/library/erlang:27-slim AS otp-27
 COPY plugin /src/plugin
 RUN sh /src/plugin/modules.sh /ebin-27 /tmp/behaviours
 
+# It installs GCC 16 and CMake 4.4. Its program is for the same architecture as the stage `build`.
+FROM --platform=linux/amd64 docker.io/mambaorg/micromamba:2 AS micromamba-for-amd64
+FROM --platform=$BUILDPLATFORM docker.io/mambaorg/micromamba:2 AS micromamba-for-arm64
+FROM micromamba-for-$TARGETARCH AS micromamba
+
 # An amd64 machine cross-compiles for arm64. An arm64 machine builds for amd64 under emulation.
 FROM --platform=linux/amd64 docker.io/library/debian:12-slim AS for-amd64
 FROM --platform=$BUILDPLATFORM docker.io/library/debian:12-slim AS for-arm64
@@ -20,6 +25,9 @@ FROM for-$TARGETARCH AS build
 WORKDIR /src
 COPY tests/packages.sh tests/default_rabbitmq tests/
 RUN sh tests/packages.sh release && sh tests/packages.sh busybox
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
+RUN sh tests/packages.sh toolchain
+ENV PATH=/root/.cache/rabbitmq-hot-backup/toolchain:$PATH
 COPY --from=otp-23 /ebin-23 /ebin-23
 COPY --from=otp-27 /ebin-27 /ebin-27
 COPY . .

@@ -50,19 +50,22 @@ add_layer(rabbitmq rabbitmq rabbitmq/message rabbitmq/queue)
 add_layer(salvage rabbitmq/salvage)
 add_layer(repository definitions repository/format repository/encryption repository
     repository/lineage repository/maintenance repository/write repository/copy)
-add_layer(capture message_log undo/log contents contents/history contents/replay undo/events
+add_layer(capture message_log undo/log contents contents/replay undo/events contents/history
     contents/node undo/sweep capture)
 add_layer(backup broker relay restore backup sandbox)
+add_layer(controller controller controller/port)
+# In a unit of included sources, GCC takes the frames of coroutines for classes in headers.
+target_compile_options(hot_backup_controller PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 add_layer(transfer transfer/messages transfer/definitions transfer/target transfer/amqp
-    transfer/source transfer/restore undo/plan standby recovery drill diagnostics setup)
+    transfer/source transfer/restore undo/plan standby lost_nodes drill diagnostics setup recover)
 add_layer(cli cli/output cli/parsing cli cli/completion cli/create cli/inspect cli/restore
-    cli/transfer cli/undo cli/standby cli/maintenance cli/setup)
+    cli/transfer cli/undo cli/maintenance cli/setup cli/recover cli/standby cli/worker)
 
 # Apart from the rest, so that a test with a main() of its own can list the commands.
 set_source_files_properties(cli/main.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # The linker keeps the first copy of an inline function, so the units that are optimized for speed come first.
-set(objects base storage rabbitmq repository capture salvage object_storage backup transfer cli)
+set(objects base storage rabbitmq repository capture salvage object_storage backup controller transfer cli)
 list(TRANSFORM objects REPLACE ".+" "$<TARGET_OBJECTS:hot_backup_\\0>")
 add_executable(rabbitmq-hot-backup $<TARGET_OBJECTS:erlang_port> ${objects})
 target_link_libraries(rabbitmq-hot-backup PRIVATE hot_backup_transfer)
@@ -124,7 +127,8 @@ if(HOT_BACKUP_STATIC)
     foreach(target erlang_port hot_backup_rabbitmq)
         target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=early-inlining-insns=24>)
     endforeach()
-    # The CLI only parses and prints, and -Og compiles in two thirds of the time.
+    # The CLI only parses and prints, and the controller only waits. -Og compiles in two thirds of the time.
     target_compile_options(hot_backup_cli PRIVATE -Og)
+    target_compile_options(hot_backup_controller PRIVATE -Og)
     target_link_options(rabbitmq-hot-backup PRIVATE LINKER:--gc-sections)
 endif()

@@ -119,7 +119,7 @@ function(add_fuzzer name library)
     endif()
 endfunction()
 
-foreach(directory base erlang_port protocol repository s3 clouds storage rabbitmq message_log undo_log capture definitions restore backup safety conformance transfer standby cli plugin harness runner tools integration connect production compatibility sandbox management schedule replay ordinary twin exactness applications gameday install ui bench)
+foreach(directory base erlang_port protocol repository s3 clouds storage rabbitmq message_log undo_log capture definitions restore backup safety conformance transfer standby controller cli recover plugin harness runner tools integration connect production compatibility sandbox management schedule replay ordinary twin exactness applications gameday install ui bench)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${directory}/CMakeLists.txt)
         add_subdirectory(${directory})
     endif()

@@ -64,6 +64,7 @@ run_linter() (
             mkdir -p "$cache"
             # The libraries' macros, which it cannot follow, as plain C++. What is suppressed it gets wrong: views into objects that live on,
             # values that are moved on, literals and lists that it does not know yet.
+            # C++20 is the newest standard that it knows.
             check cppcheck --quiet --error-exitcode=1 --std=c++20 -I . -j "$(nproc)" --inline-suppr \
                 --enable=warning,performance,portability --cppcheck-build-dir="$cache" \
                 '-DTEST_CASE(...)=static void test_case()' '-DSECTION(...)=if(true)' '-DGENERATE(...)=1' \
@@ -73,8 +74,8 @@ run_linter() (
         clang-tidy)
             select_files '[.](cpp|hpp)$'
             need_history
-            tidy=$(command -v clang-tidy-22 || command -v clang-tidy-19) || skip "clang-tidy 22 or 19 is not installed"
-            echo "$selected" | sh tests/runner/tidy.sh "$tidy" ;;
+            need clang-tidy-22
+            echo "$selected" | sh tests/runner/tidy.sh clang-tidy-22 ;;
         erlang-columns)
             select_files '[.](erl|hrl|escript)$'
             need_history

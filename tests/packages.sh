@@ -2,12 +2,13 @@
 # Installs packages on Debian 12 or 13, or Ubuntu 24.04: as root, or with sudo. Does nothing when all are there. Where there is
 # micromamba, testing also gets RabbitMQ, Erlang, SeaweedFS, MinIO, rclone, Celery, Podman and kube-apiserver from conda-forge.
 #
-#   sh tests/packages.sh build         what `cmake --build` and `cpack` need
+#   sh tests/packages.sh build         what `cmake --build` and `cpack` need, besides GCC and CMake
 #   sh tests/packages.sh release       these, and what plugin/release.sh needs
-#   sh tests/packages.sh arm64         these, and what builds for ARM64
+#   sh tests/packages.sh arm64         these, and a cross compiler for ARM64 from conda-forge
 #   sh tests/packages.sh quickstart    these, and what tests/quickstart.sh shows them with
 #   sh tests/packages.sh [PACKAGE...]  these, what the default tier of tests needs, and those that are named
 #   sh tests/packages.sh extended [PACKAGE...]  the same for all tests
+#   sh tests/packages.sh toolchain     only GCC 16 and CMake 4.4, from conda-forge; prints the directory for PATH
 #   sh tests/packages.sh rabbitmq [VERSION]  only that RabbitMQ: 4.3, or a version from conda-forge; default: the one in tests/default_rabbitmq
 #   sh tests/packages.sh erlang RELEASE  only that Erlang/OTP release, from conda-forge; prints its directory
 #   sh tests/packages.sh busybox       only Debian's static BusyBox, unpacked into the cache; prints its directory
@@ -39,6 +40,36 @@ from_conda_forge() (
     micromamba create -y -q -p "$directory" --override-channels -c conda-forge "$@" < /dev/null || { rm -rf "${directory:?}"; exit 1; }
     touch "$directory/.complete"
 )
+
+# install_gcc ARCHITECTURE VERSION: into gcc-ARCHITECTURE. Its own specs would not find Debian's
+# libraries, and would write the path of the cache into every program.
+install_gcc() {
+    from_conda_forge "gcc-$1" "gxx_impl_linux-${1#x86_}$2"
+    for directory in "$cache/gcc-$1"/lib/gcc/*/*/; do
+        {
+            "$cache/gcc-$1/bin/$1-conda-linux-gnu-gcc" -dumpspecs
+            printf '*multilib:\n.:../lib:%s-linux-gnu ;\n\n' "$1"
+        } > "$directory/specs.new"
+        mv "$directory/specs.new" "$directory/specs"
+    done
+}
+
+install_toolchain() {
+    machine=$(uname -m)
+    install_gcc "$machine" =16
+    from_conda_forge cmake cmake=4.4
+    mkdir -p "$cache/toolchain"
+    for name in cc gcc c++ g++; do
+        compiler=$cache/gcc-$machine/bin/$machine-conda-linux-gnu-$name
+        printf '#!/bin/sh\nexec "%s" --sysroot=/ "$@"\n' "$compiler" > "$cache/toolchain/$name"
+        chmod +x "$cache/toolchain/$name"
+        # ccache recognizes a compiler by its size and time.
+        touch --reference "$compiler" "$cache/toolchain/$name"
+    done
+    for name in cmake ctest cpack; do
+        ln -sf "$cache/cmake/bin/$name" "$cache/toolchain/"
+    done
+}
 
 # Unpacks Debian testing's rabbitmq-server into ./package. apt gets lists of its own, so the machine's stay as they are.
 unpack_rabbitmq_of_testing() {  # MIRROR
@@ -127,7 +158,7 @@ if [ "${1:-}" = missing ]; then
 fi
 libraries="erlang-dev libboost-dev libboost-filesystem-dev libcli11-dev libdeflate-dev liblz4-dev libpcre2-dev libpugixml-dev
     librabbitmq-dev libsnappy-dev libssl-dev libutf8proc-dev libxxhash-dev libzstd-dev nlohmann-json3-dev zlib1g-dev"
-packages="g++ cmake ninja-build $libraries"
+packages="binutils libc6-dev ninja-build $libraries"
 for_release="ca-certificates rpm"
 # With ccache from the start, the tests reuse the quick start's build.
 for_quickstart="ccache rabbitmq-server amqp-tools curl"
@@ -145,6 +176,11 @@ case ${1:-} in
         elif [ ! -e "$cache/erlang-$2/.complete" ]; then
             echo "Erlang/OTP $2"
         fi
+        exit
+        ;;
+    toolchain)
+        install_toolchain >&2
+        echo "$cache/toolchain"
         exit
         ;;
     actionlint)
@@ -165,14 +201,20 @@ case ${1:-} in
         case $2 in
             slim) make_root slim essential "gosu procps tzdata" ;;
             systemd) make_root systemd apt "systemd-sysv dbus sudo procps iproute2 rabbitmq-server curl jq cmake dnf" ;;
-            builder) make_root builder apt "$packages $for_release ccache" ;;
+            builder)
+                install_toolchain
+                make_root builder apt "$packages $for_release ccache"
+                ;;
             *) echo "packages.sh: unknown root $2; expected slim, systemd or builder"; exit 2 ;;
         esac >&2
         echo "$cache/roots/$2"
         exit
         ;;
     libraries) echo "$libraries"; exit ;;
-    arm64) packages="$packages g++-aarch64-linux-gnu mmdebstrap" ;;
+    arm64)
+        tier=arm64
+        packages="$packages mmdebstrap"
+        ;;
     rabbitmq)
         version=${2:-$default_rabbitmq}
         if [ "$only_print" = no ]; then
@@ -191,14 +233,11 @@ case ${1:-} in
         tier=default
         # Other versions of clang-format lay out code differently. Ubuntu has Chromium only as a snap.
         packages="$packages $for_quickstart erlang-eunit erlang-tools lld catch2 xxhash openssl ca-certificates procps iproute2 jq e2fsprogs mount
-            strace zsh fish tzdata xz-utils python3-paho-mqtt python3-qpid-proton python3-stomp shellcheck clang-format-14| chromium-headless-shell|"
-        # Node.js often comes from elsewhere, with npm in it, and the two packages would conflict.
-        command -v npm > /dev/null || packages="$packages nodejs npm"
+            strace bindfs zsh fish tzdata xz-utils python3-paho-mqtt python3-qpid-proton python3-stomp shellcheck clang-format-14| chromium-headless-shell|"
         if [ "${1:-}" = extended ]; then
             tier=extended
             shift
-            # clang-tidy 22 skips the libraries' headers, which makes it several times faster.
-            packages="$packages erlang-dialyzer clang-19 libclang-rt-19-dev clang-tidy-22|clang-tidy-19 cppcheck git yq
+            packages="$packages erlang-dialyzer clang-22 libclang-rt-22-dev clang-tidy-22 cppcheck git yq
                 python3-celery python3-pika php-cli php-amqp php-symfony-amqp-messenger php-symfony-messenger lintian skopeo umoci $for_release $for_platforms"
             # For the test of the alerting rules. Before Debian 13, promtool is in the package of the server.
             command -v promtool > /dev/null || packages="$packages promtool|prometheus"
@@ -249,7 +288,7 @@ install_test_programs() {
 explain_manual_build() {
     cat >&2 << END
 packages.sh: $1
-Install the equivalents of these Debian packages:
+Install GCC 16, CMake 4.4, Node.js 26 for the tests, and the equivalents of these Debian packages:
 $(echo "$2" | sed 's/|[^ ]*//g' | xargs | fold -s -w 100 | sed 's/^/  /')
 Then build and test with CMake, which names any library that is still missing:
   cmake -S . -B build/local -G Ninja -DCMAKE_BUILD_TYPE=Release
@@ -321,4 +360,6 @@ fi
 case $tier in
     default | extended) install_test_programs ;;
     platforms) install_platform_tools ;;
+    # The cross compiler follows the native one with a delay.
+    arm64) install_gcc aarch64 '>=15' ;;
 esac

@@ -37,6 +37,15 @@ typed() {
     "$@"
 }
 
+# abridged PATTERN COMMAND...: as typed, but shows only the matching lines unless the command fails.
+abridged() {
+    pattern=$1
+    shift
+    printf '$ %s\n' "$*"
+    "$@" > "$work/printed" 2>&1 || { cat "$work/printed"; exit 1; }
+    tee -a "$log" < "$work/printed" | grep -E "$pattern"
+}
+
 # logged WHAT COMMAND...: what a command says is in the log, and here only when it fails. Its descriptor 3 is for progress.
 logged() {
     printf '%s' "$1 ..."
@@ -68,6 +77,16 @@ place_orders() {
     } | typed amqp-publish --server 127.0.0.1 --port "$amqp_port" --routing-key order --persistent --line-buffered
 }
 
+# await_copy QUEUE COUNT: returns when the newest off-site copy has so many messages in the queue.
+await_copy() {
+    deadline=$(($(date +%s) + 120))
+    until [ "$(rabbitmq-hot-backup messages latest --queue "$1" --repository "$work/copies" |
+        grep -c "$1 [0-9]")" -eq "$2" ]; do
+        [ "$(date +%s)" -lt "$deadline" ] || return
+        sleep 1
+    done
+}
+
 # Passes Ninja's output through, and reports each tenth of its steps, with a dot for each step that took a while.
 show_progress() {
     shown=0 shown_at=$(date +%s)
@@ -96,7 +115,7 @@ build() {
 }
 
 say "Packages, program and plugin: the first build takes several minutes"
-echo "The output of apt and the compiler is in $log"
+echo "The full output of the build and of the long commands is in $log"
 logged "Installing missing packages" sh tests/packages.sh quickstart
 logged "Compiling" build
 logged "Getting RabbitMQ" select_rabbitmq
@@ -106,7 +125,8 @@ fi
 
 say "A temporary broker under load"
 orders=1000
-logged "Starting the broker" start_broker "$PWD/build/release/sidecar/rabbitmq-hot-backup" "$PWD/build/release/plugins"
+program=$PWD/build/release/sidecar/rabbitmq-hot-backup plugins=$PWD/build/release/plugins
+logged "Starting the broker" start_broker "$program" "$plugins"
 PATH=$PWD/build/release/sidecar:$PATH
 version=$(rabbitmqctl version)
 # Without the undo log, only a quorum queue's own Raft log makes an undo exact.
@@ -125,7 +145,8 @@ if [ "$has_undo_log" = yes ]; then
     say "Protect the running broker: a schedule, the undo log, a first backup, its copy, and a test restore in a sandbox"
     echo "This demonstration has only one disk, so it accepts the warning that the copy is not off-site."
     api PUT hot-backup/settings '{"accepted_warnings": "copy_on_same_disk"}' > /dev/null
-    typed rabbitmq-hot-backup setup --copy-to "$work/copies" --transient
+    abridged '^(verdict|The last backup covers|Losing)' \
+        rabbitmq-hot-backup setup --copy-to "$work/copies"
 else
     say "Back up the running broker"
     typed rabbitmq-hot-backup create
@@ -163,12 +184,29 @@ close_shop
 expect_confirmed "$work/parcels"
 say "Meanwhile clients published $(wc -l < "$work/parcels") messages, and the broker confirmed all of them"
 
+if [ "$has_undo_log" = yes ]; then
+    say "100 invoices arrive, and the schedule copies them. Then the machine is lost"
+    api PUT queues/%2F/invoice '{"durable": true}'
+    publish invoice 1 100 > "$work/invoices"
+    expect_confirmed "$work/invoices"
+    logged "Waiting for the copy" await_copy invoice 100
+    lose_machine
+    logged "Starting a new, empty broker" start_broker "$program" "$plugins"
+    abridged '^(backup |verdict|  left out)' rabbitmq-hot-backup recover --yes "$work/copies"
+    messages invoice > "$work/found"
+    if ! seq -f 'invoice %.0f' 1 100 | cmp - "$work/found"; then
+        echo "The recovered messages differ from the original ones."
+        exit 1
+    fi
+    echo "The new broker has all 100 invoices, in order."
+fi
+
 cat << END
 
 To install it on your own node
   (cd build/release && cpack) && sudo apt install ./build/release/rabbitmq-hot-backup_*.deb
   sudo rabbitmq-plugins enable rabbitmq_hot_backup
-  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite/copies --continuous --transient
+  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite/copies
 The manual starts at README.md.
 END
 

@@ -23,6 +23,11 @@ function skipped(name, reason) {
     skip_keys[skip_count] = key(name)
     last_with_reason = suites
 }
+function cause_of(number,    text) {
+    text = causes[number]
+    gsub(/ +/, " ", text)
+    return text == "" ? "" : ":" substr(text, 1, 600)
+}
 function list(heading, left_out,    n, count) {
     for (n = 1; n <= skip_count; ++n)
         if (!(skip_keys[n] in ran) == left_out) {
@@ -33,6 +38,10 @@ function list(heading, left_out,    n, count) {
 }
 
 /^[0-9]+\/[0-9]+ Test: / { suite = names[++suites] = $3 }
+# The end of a long log may be all that is kept, so the list of failed suites says where each failed.
+/: FAILED:$/ && !(suites in causes) { cause_lines = 12 }
+/^\[case |^-+$/ { cause_lines = 0 }
+cause_lines-- > 0 { causes[suites] = causes[suites] " " $0 }
 /^\[suite passed\]$/ { results[suites] = "passed" }
 /^\[suite skipped\]$/ {
     results[suites] = "skipped"
@@ -56,7 +65,7 @@ END {
     if (!suites) print "FAILED: no suite ran"
     for (n = 1; n <= suites; ++n)
         if (n in results) ++counts[results[n]]
-        else print (failed++ ? "" : "Failed:\n") "  " names[n]
+        else print (failed++ ? "" : "Failed:\n") "  " names[n] cause_of(n)
     printf "%d passed, %d failed, %d skipped\n", counts["passed"], failed, counts["skipped"]
     exit (failed || !suites || strict && left_out)
 }' "$@"

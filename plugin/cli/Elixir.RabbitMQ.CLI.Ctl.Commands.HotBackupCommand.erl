@@ -9,7 +9,8 @@
 -spec usage() -> binary().
 usage() ->
     <<"hot_backup [--no-wait] [--repository <directory>] [--new-repository] [--this-node] "
-      "[--allow-missing <nodes>] [--full] [--transient] [--tag <tags>]">>.
+      "[--allow-missing <nodes> | --no-allow-missing] [--full] [--transient | --no-transient] "
+      "[--tag <tags>]">>.
 
 -spec usage_additional() -> [{binary(), binary()}].
 usage_additional() ->
@@ -17,10 +18,13 @@ usage_additional() ->
      {<<"--repository <directory>">>, <<"the repository to write to; default: hot_backup.repository">>},
      {<<"--new-repository">>, <<"initialize a new repository to replace a lost one">>},
      {<<"--this-node">>, <<"back up only the target node, not its whole cluster">>},
-     {<<"--allow-missing <nodes>">>, <<"comma-separated nodes that are down and may be skipped; "
-                                       "data that only they hold is not backed up">>},
+     {<<"--allow-missing <nodes>">>, <<"skip only these comma-separated nodes if they are down, "
+                                       "and succeed; default: skip any, and exit with 70">>},
+     {<<"--no-allow-missing">>, <<"create no backup of the cluster if a node is down">>},
      {<<"--full">>, <<"read and store all data again instead of reusing earlier backups">>},
-     {<<"--transient">>, <<"include transient messages; default: hot_backup.transient_messages">>},
+     {<<"--transient">>, <<"include transient messages; default, unless "
+                           "hot_backup.transient_messages is false">>},
+     {<<"--no-transient">>, <<"omit transient messages">>},
      {<<"--tag <tags>">>, <<"comma-separated tags for the backup">>}].
 
 -spec description() -> binary().
@@ -34,13 +38,17 @@ help_section() ->
 -spec switches() -> [{atom(), atom()}].
 switches() ->
     [{wait, boolean}, {repository, string}, {new_repository, boolean}, {this_node, boolean},
-     {allow_missing, string}, {full, boolean}, {transient, boolean}, {tag, string}].
+     {allow_missing, string}, {no_allow_missing, boolean}, {full, boolean}, {transient, boolean},
+     {tag, string}].
 
 -spec merge_defaults([binary()], map()) -> {[binary()], map()}.
 merge_defaults(Arguments, Options) ->
     {Arguments, maps:merge(#{wait => true}, Options)}.
 
 -spec validate([binary()], map()) -> ok | {validation_failure, term()}.
+validate([], #{allow_missing := _, no_allow_missing := true}) ->
+    {validation_failure,
+     {bad_argument, <<"--allow-missing and --no-allow-missing cannot be used together">>}};
 validate([], #{repository := <<"/", _/binary>>}) -> ok;
 validate([], #{repository := <<"s3://", _/binary>>}) -> ok;
 validate([], #{repository := <<"azure://", _/binary>>}) -> ok;
@@ -58,14 +66,50 @@ banner(_, #{node := Node}) ->
 
 -spec run([binary()], rabbit_hot_backup_cli:options()) -> term().
 run(_, Options) ->
-    Missing = [{allow_missing, binary:split(Nodes, <<",">>, [global])}
-               || #{allow_missing := Nodes} <- [Options]],
-    Tags = [{tags, binary:split(Names, <<",">>, [global])} || #{tag := Names} <- [Options]],
-    Transient = [{transient, true} || #{transient := true} <- [Options]],
-    Wanted = maps:merge(maps:with([repository, new_repository, this_node, full], Options),
-                        maps:from_list([{actor, rabbit_hot_backup_cli:actor()}
-                                        | Missing ++ Tags ++ Transient])),
-    rabbit_hot_backup_cli:start(Options, start_backup, [Wanted]).
+    Given = maps:with([repository, new_repository, this_node, full, transient], Options),
+    Wanted = Given#{actor => rabbit_hot_backup_cli:actor(), manual => true,
+                    allow_missing => allowed_missing(Options), tags => tags(Options)},
+    Created = rabbit_hot_backup_cli:start(Options, start_backup, [Wanted]),
+    check_complete(await_copies(Created, Options), Options).
+
+-spec await_copies(term(), rabbit_hot_backup_cli:options()) -> term().
+%% The next command may promote a standby, or discard the machine.
+await_copies({ok, #{state := done, backup := Backup}} = Created, Options) ->
+    case rabbit_hot_backup_cli:call(Options, rabbit_hot_backup_schedule, await_copies, [Backup]) of
+        {answer, ok} ->
+            Created;
+        {answer, {error, #{message := Reason} = Error}} ->
+            Message = <<"backup ", Backup/binary, " was created, but its off-site copy is not "
+                        "confirmed: ", Reason/binary>>,
+            rabbit_hot_backup_cli:failure(Error#{message := Message});
+        Other ->
+            Other
+    end;
+await_copies(Other, _) ->
+    Other.
+
+-spec allowed_missing(rabbit_hot_backup_cli:options()) -> rabbit_hot_backup_members:allowed().
+allowed_missing(#{allow_missing := Nodes}) -> binary:split(Nodes, <<",">>, [global]);
+allowed_missing(#{no_allow_missing := true}) -> [];
+allowed_missing(#{}) -> any.
+
+-spec tags(rabbit_hot_backup_cli:options()) -> [binary()].
+tags(#{tag := Names}) -> binary:split(Names, <<",">>, [global]);
+tags(#{}) -> [].
+
+-spec check_complete(term(), rabbit_hot_backup_cli:options()) -> term().
+%% A backup without a node is a success only if the operator has named that node.
+check_complete({ok, #{state := done, backup := Backup, notices := Notices}} = Result, Options)
+  when not is_map_key(allow_missing, Options) ->
+    case [Notice || #{kind := <<"missing_nodes">>} = Notice <- Notices] of
+        [] ->
+            Result;
+        [#{message := Message, hint := Hint} | _] ->
+            Created = <<"backup ", Backup/binary, " was created, but ", Message/binary>>,
+            rabbit_hot_backup_cli:failure(#{code => failed, message => Created, hint => Hint})
+    end;
+check_complete(Result, _) ->
+    Result.
 
 -spec output(term(), rabbit_hot_backup_cli:options()) -> term().
 output({ok, Job}, Options) ->

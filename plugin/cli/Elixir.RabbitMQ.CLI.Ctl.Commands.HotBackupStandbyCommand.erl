@@ -10,15 +10,15 @@
 
 -spec usage() -> binary().
 usage() ->
-    <<"hot_backup_standby <rehearse | promote | resume> [--as-is] [--keep-deadlines] [--at <time>] "
-      "[--new-source]">>.
+    <<"hot_backup_standby <rehearse | promote | resume> [--as-is] [--no-keep-deadlines] "
+      "[--at <time>] [--new-source]">>.
 
 -spec usage_additional() -> [{binary(), binary()}].
 usage_additional() ->
     [{<<"rehearse">>,
       <<"only show a promotion's point in time, what would be missing, and the duration">>},
-     {<<"--keep-deadlines">>,
-      <<"promote: delayed messages are dead-lettered at their original times">>},
+     {<<"--no-keep-deadlines">>,
+      <<"promote: a TTL counts from the arrival at the standby, which is faster">>},
      {<<"--as-is">>, <<"promote: apply no newer backup, and keep what clients have changed">>},
      {<<"--at <time>">>, <<"promote: use the last backup at or before this time">>},
      {<<"--new-source">>,
@@ -94,6 +94,9 @@ text(#{<<"state">> := State, <<"problems">> := Problems, <<"omissions">> := Omis
                           [Messages, Seconds])
             || #{<<"to_deliver">> := Messages, <<"expected_seconds">> := Seconds} <- [Summary]]
         ++ [["Warning: ", Warning] || Warning <- Omissions ++ Notices]
-        ++ [["Problem: ", Problem] || Problem <- Problems],
+        ++ [["Problem: ", Problem] || Problem <- Problems]
+        ++ ["The backup schedule has resumed. The first copy and drill are running."
+            || #{<<"recovery">> := #{<<"resumed">> := true}} <- [Summary]]
+        ++ [Line || #{<<"recovery">> := #{<<"report">> := Report}} <- [Summary], Line <- Report],
     unicode:characters_to_binary(
       lists:join("\n", [re:replace(Line, "\\p{Cc}", " ", [global, unicode]) || Line <- Lines])).

@@ -185,7 +185,7 @@ standby(#{state := promoted} = Standby) ->
     [["Standby: promoted", [[", with data as of ", rabbit_hot_backup_cli:time_text(Time)]
                             || #{instant := <<Time/binary>>} <- [Standby]]]];
 standby(#{state := State, problems := Problems} = Standby) ->
-    Age = fun(Seconds) -> rabbit_hot_backup_health:age(trunc(Seconds)) end,
+    Age = fun(Seconds) -> rabbit_hot_backup_cli:age_text(trunc(Seconds)) end,
     [["Standby: ", atom_to_list(State),
       [[", source ", Source] || #{source := <<Source/binary>>} <- [Standby]],
       [[", lag ", Age(Lag)] || #{lag_seconds := Lag} <- [Standby], is_number(Lag)],
@@ -232,7 +232,11 @@ zone(Name) -> io_lib:format("~ts", [Name]).
 -spec last_copy(map()) -> [iodata()].
 %% No line unless copies are configured.
 last_copy(#{last_copy := #{backup := Backup, age_seconds := Age}, settings := #{copy_to := To}}) ->
-    [["Last copy: backup ", Backup, ", ", rabbit_hot_backup_health:age(Age), " old, in ", To]];
+    Complete = case Age of
+                   null -> "incomplete";
+                   _ -> ["complete as of ", rabbit_hot_backup_cli:loss_text(Age), " ago"]
+               end,
+    [["Last copy: backup ", Backup, ", ", Complete, ", in ", To]];
 last_copy(#{copied_by := Node}) when Node =/= null ->
     [["Last copy: see node ", atom_to_binary(Node), ", which makes the copies"]];
 last_copy(#{last_copy := null, settings := #{copy_to := <<To/binary>>}}) ->
@@ -244,7 +248,7 @@ last_copy(_) ->
 success(null) ->
     "none, this node has no backup";
 success(#{backup := Backup, age_seconds := Age} = Success) ->
-    ["backup ", Backup, ", ", rabbit_hot_backup_health:age(Age), " ago",
+    ["backup ", Backup, ", ", rabbit_hot_backup_cli:age_text(Age), " ago",
      [[", ", Verdict, ": ", string:replace(lists:join(", ", Problems), "_", " ", all)]
       || #{verdict := Verdict, problems := [_ | _] = Problems} <- [Success]],
      [[" (without ", lists:join(", ", [Node || #{node := Node} <- Missing]), ")"]

@@ -30,6 +30,7 @@ usage_additional() ->
      {<<"--verbose">>, <<"show the details after the result">>},
      {<<"--as <name>">>, <<"restore into a queue with another name">>},
      {<<"--dry-run">>, <<"show what would be restored, and change nothing">>},
+     {<<"--yes">>, <<"also restore a guess, which may repeat processed messages">>},
      {<<"--again">>, <<"repeat an undo that was already done">>},
      {<<"--no-backup">>, <<"use only the existing backups">>},
      {<<"--allow-eviction">>, <<"restore even if the queue's limits would drop live messages">>},
@@ -47,7 +48,8 @@ help_section() ->
 switches() ->
     [{exchange, string}, {event, string}, {since, string}, {as, string},
      {user, string}, {until, string}, {all, boolean}, {restore_access, boolean}, {verbose, boolean},
-     {again, boolean}, {backup, boolean}, {allow_eviction, boolean}, {hold_links, boolean}].
+     {again, boolean}, {backup, boolean}, {allow_eviction, boolean}, {hold_links, boolean},
+     {yes, boolean}].
 
 -spec merge_defaults([binary()], map()) -> {[binary()], map()}.
 %% With `dry_run`, rabbitmqctl would not run the command.

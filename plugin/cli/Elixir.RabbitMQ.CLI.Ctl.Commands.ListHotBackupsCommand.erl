@@ -44,11 +44,12 @@ banner(_, #{node := Node}) ->
 
 -spec run([binary()], rabbit_hot_backup_cli:options()) -> term().
 run(_, Options) ->
-    case rabbit_hot_backup_cli:call(Options, rabbit_hot_backup_catalogue, list, []) of
-        {answer, {[], #{code := Code} = Error}} when Code =/= not_found ->
+    Query = [repository, #{kind => page}],
+    case rabbit_hot_backup_cli:call(Options, rabbit_hot_backup_catalogue, query, Query) of
+        {answer, {ok, #{<<"text">> := Text}}} ->
+            {backups, rabbit_hot_backup_compat:decode_json(Text)};
+        {answer, {error, Error}} ->
             rabbit_hot_backup_cli:failure(Error);
-        {answer, {Objects, _}} ->
-            {backups, rabbit_hot_backup_json:backups(Objects)};
         Other ->
             Other
     end.

@@ -16,10 +16,12 @@ extra_options() ->
       <<"restore a quorum queue as it was at this time, from the message log">>},
      {entered_only, boolean, <<"--entered-only">>,
       <<"with --since: leave out the messages that were already waiting">>},
-     {skip_retries, boolean, <<"--skip-retries">>,
-      <<"with --since: restore a message that was retried only once">>},
-     {keep_deadlines, boolean, <<"--keep-deadlines">>,
-      <<"dead-letter delayed messages at their original times">>},
+     {skip_retries, boolean, <<"--no-skip-retries">>,
+      <<"with --since: restore a message that was retried each time it entered the queue">>},
+     {keep_deadlines, boolean, <<"--no-keep-deadlines">>,
+      <<"start each TTL again; by default messages expire at their original times">>},
+     {consumed, boolean, <<"--no-consumed">>,
+      <<"with --since: leave out what only Raft logs and the undo log have">>},
      {allow_eviction, boolean, <<"--allow-eviction">>,
       <<"restore even if the queue's limits would drop live messages">>},
      {allow_minority, boolean, <<"--allow-minority">>,
@@ -46,8 +48,8 @@ usage_additional() ->
     [{<<"<queue>">>, <<"the queue's name in the backup, or a shell pattern">>},
      {<<"--backup <id>">>, <<"the backup to restore from; default: the latest">>},
      {<<"--at <time>">>, <<"use the newest backup at or before this time">>},
-     {<<"--missing">>, <<"restore only the messages that are missing from the queue">>},
-     {<<"--append">>, <<"restore all messages even if the queue is not empty">>},
+     {<<"--missing">>, <<"also restore what an earlier restore delivered, if the queue lacks it">>},
+     {<<"--append">>, <<"restore all messages, even those that the queue has or has had">>},
      {<<"--as <name>">>, <<"restore into a queue with another name, without bindings">>},
      {<<"--source <node>">>, <<"use a backup of another broker">>},
      {<<"--no-wait">>, <<"return as soon as the restore has started">>}
@@ -83,12 +85,10 @@ banner([Queue], #{vhost := VHost}) ->
     <<"Restoring queue ", Queue/binary, " in vhost ", VHost/binary, " ...">>.
 
 -spec run([binary()], rabbit_hot_backup_cli:options()) -> term().
-%% The command cannot prompt, so restoring into a non-empty queue requires --missing or --append.
-run([Queue], #{vhost := VHost, backup := Backup, missing := Missing, append := Append} = Options) ->
+run([Queue], #{vhost := VHost, backup := Backup} = Options) ->
     Extra = [Key || {Key, _, _, _} <- extra_options(), is_map_key(Key, Options)],
-    Selection = (maps:with([at, as, source, missing | Extra], Options))#{
-                  queues => [queue_argument(VHost, Queue)],
-                  if_empty => not (Missing orelse Append)},
+    Selection = (maps:with([at, as, source, missing, append | Extra], Options))#{
+                  queues => [queue_argument(VHost, Queue)]},
     rabbit_hot_backup_cli:start(Options, start_restore,
                                 [Backup, Selection, rabbit_hot_backup_cli:actor()]).
 

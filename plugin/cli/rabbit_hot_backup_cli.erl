@@ -6,7 +6,7 @@
 
 -export([call/4, actor/0, start/3, run_job/3, outcome/1, change_backup/3]).
 -export([change_setting/3, setting_output/2]).
--export([is_json/1, json/1, failure/1, size_text/1, time_text/1]).
+-export([is_json/1, json/1, failure/1, size_text/1, time_text/1, age_text/1, loss_text/1]).
 
 -export_type([options/0, failure/0]).
 
@@ -284,6 +284,21 @@ time_text(Time) ->
     {{Year, Month, Day}, {Hour, Minute, Second}} =
         calendar:system_time_to_universal_time(Seconds, second),
     text("~4..0b-~2..0b-~2..0b ~2..0b:~2..0b:~2..0b UTC", [Year, Month, Day, Hour, Minute, Second]).
+
+-spec age_text(Seconds :: integer()) -> iodata().
+age_text(Seconds) when Seconds < 0 -> [$-, age_text(-Seconds)];
+age_text(Seconds) when Seconds >= 2 * 86400 -> io_lib:format("~b days", [Seconds div 86400]);
+age_text(Seconds) when Seconds >= 2 * 3600 -> io_lib:format("~b hours", [Seconds div 3600]);
+age_text(Seconds) when Seconds >= 120 -> io_lib:format("~b minutes", [Seconds div 60]);
+age_text(Seconds) -> io_lib:format("~b seconds", [Seconds]).
+
+-spec loss_text(Seconds :: integer()) -> iodata().
+%% Like age_text/1, but rounded up.
+loss_text(Seconds) ->
+    case [Unit || Unit <- [86400, 3600, 60], Seconds >= 2 * Unit] of
+        [Unit | _] -> age_text(Seconds + Unit - 1);
+        [] -> age_text(Seconds)
+    end.
 
 -spec text(io:format(), [term()]) -> binary().
 text(Format, Arguments) ->

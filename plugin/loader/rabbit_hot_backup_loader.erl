@@ -27,6 +27,14 @@
                    [{mfa, {?MODULE, step, [rabbit_hot_backup_fence, boot]}},
                     {requires, pre_boot},
                     {enables, database}]}).
+-rabbit_boot_step({rabbit_hot_backup_before_recovery,
+                   [{mfa, {?MODULE, step, [rabbit_hot_backup_first_start, before_recovery]}},
+                    {requires, core_initialized},
+                    {enables, recovery}]}).
+-rabbit_boot_step({rabbit_hot_backup_first_start,
+                   [{mfa, {?MODULE, step, [rabbit_hot_backup_first_start, boot]}},
+                    {requires, notify_cluster},
+                    {enables, networking}]}).
 
 %% The number of later releases on which OTP guarantees that a compiled module loads.
 -define(REACH, 2).
@@ -94,11 +102,11 @@ boot() ->
 boot(ok) ->
     rabbit_hot_backup_sandbox:boot().
 
--spec step(module(), boot | cleanup) -> ok.
+-spec step(module(), atom()) -> ok.
 step(Module, Step) ->
     run_step(code:ensure_loaded(Module), Step).
 
--spec run_step({module, module()} | {error, term()}, boot | cleanup) -> ok.
+-spec run_step({module, module()} | {error, term()}, atom()) -> ok.
 run_step({module, Module}, Step) -> Module:Step();
 run_step({error, _}, _) -> ok.
 

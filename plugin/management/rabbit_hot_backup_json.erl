@@ -3,7 +3,7 @@
 -module(rabbit_hot_backup_json).
 
 -export([job/1, job_in_list/1, program/1, error/1, time/1]).
--export([backups/1, backup/1, items/1, report/1]).
+-export([backup/1, items/1, report/1]).
 
 -compile({no_auto_import, [error/1]}).
 
@@ -66,20 +66,6 @@ program(#{state := State, executable := Executable} = Status) ->
 -spec error(rabbit_hot_backup:error() | null) -> rabbit_hot_backup:error() | null.
 error(null) -> null;
 error(Error) -> maps:with([code, message, hint, cause, node], Error).
-
--spec backups([rabbit_hot_backup_program:object()]) -> [json()].
-%% Of what `list` prints, the newest first.
-backups(Objects) ->
-    Now = os:system_time(second),
-    lists:reverse([aged(Now, plain(Object)) || #{<<"backup">> := _} = Object <- Objects]).
-
--spec aged(Now :: integer(), json()) -> json().
-%% The program said how old it was when the list was made, which may be a while ago.
-aged(Now, #{<<"instant">> := Instant} = Backup) ->
-    Made = rabbit_hot_backup_time:milliseconds(Instant) div 1000,
-    Backup#{<<"age_seconds">> => max(0, Now - Made)};
-aged(_, Unreadable) ->
-    Unreadable.
 
 -spec backup(rabbit_hot_backup_program:object()) -> json().
 %% Of what `show` prints without the long lists.

@@ -1,7 +1,7 @@
 %% Lost queues: compares what `history` found in the backups with the live queues.
 -module(rabbit_hot_backup_lost_queues).
 
--export([find/1]).
+-export([find/1, is_lost/2]).
 
 -type object() :: rabbit_hot_backup_program:object().
 
@@ -20,8 +20,14 @@ find(Objects) ->
     IsNewer = fun(#{<<"instant">> := One}, #{<<"instant">> := Other}) -> One >= Other end,
     lists:merge(IsNewer, Deleted, lists:sort(IsNewer, Emptied)).
 
+-spec is_lost(Backlog :: object(), Occupancy :: map()) -> boolean().
+%% The limits are the program's: sidecar/contents/history/queue_losses.hpp.
+is_lost(#{<<"lost_below">> := Limit}, #{messages := Messages, consumers := 0}) -> Messages < Limit;
+is_lost(#{<<"lost_below_with_consumers">> := Limit}, #{messages := Messages}) -> Messages < Limit;
+is_lost(_, _) -> false.
+
 -spec emptied(Backlogs :: [object()]) -> [object()].
-%% The first lost backlog of each queue. Consumers explain the loss of one that was not standing.
+%% The first lost backlog of each queue.
 emptied(Backlogs) ->
     Names = lists:usort([name(Backlog) || Backlog <- suspects(Backlogs)]),
     Live = maps:from_list(
@@ -29,11 +35,10 @@ emptied(Backlogs) ->
                                                  Names, ?TIMEOUT)),
     Lost =
         [{name(Backlog), Backlog#{<<"kind">> => <<"emptied">>, <<"present_messages">> => Messages}}
-         || #{<<"lost_below">> := Limit, <<"standing">> := IsStanding} = Backlog <- Backlogs,
-            #{messages := Messages, consumers := Consumers}
-                <- [maps:get(name(Backlog), Live, unknown)],
-            Messages < Limit, IsStanding orelse Consumers =:= 0],
-    [maps:without([<<"lost_below">>, <<"standing">>], Backlog)
+         || Backlog <- Backlogs,
+            #{messages := Messages} = Occupancy <- [maps:get(name(Backlog), Live, #{})],
+            is_lost(Backlog, Occupancy)],
+    [maps:without([<<"lost_below">>, <<"lost_below_with_consumers">>], Backlog)
      || {_, Backlog} <- lists:ukeysort(1, Lost)].
 
 -spec suspects(Backlogs :: [object()]) -> [object()].

@@ -23,10 +23,15 @@ answer(get, backups, #{query := Query}) ->
     rabbit_hot_backup_mgmt_list:backups(repository, Query);
 answer(post, backups, #{actor := Actor, body := Body}) ->
     Types = #{this_node => boolean, new_repository => boolean, full => boolean,
-              allow_missing => texts, tags => texts, transient => boolean},
+              allow_missing => flag_or_texts, tags => texts, transient => boolean},
     Options = rabbit_hot_backup_mgmt_body:fields(Body, Types),
-    Wanted = maps:filter(fun(_, Value) -> Value =/= false end, Options),
-    rabbit_hot_backup_mgmt_reply:started(rabbit_hot_backup:start_backup(Wanted#{actor => Actor}));
+    Wanted = case Options of
+                 #{allow_missing := true} -> Options#{allow_missing := any};
+                 #{allow_missing := false} -> Options#{allow_missing := []};
+                 #{} -> Options
+             end,
+    rabbit_hot_backup_mgmt_reply:started(
+      rabbit_hot_backup:start_backup(Wanted#{actor => Actor, manual => true}));
 answer(post, messages, #{bindings := #{id := Id}, query := Query} = Request) ->
     of_one(post, messages, must(find_to_read(Id, Query)), Request);
 answer(Method, Name, #{bindings := #{id := Id}, query := Query} = Request) ->
@@ -108,8 +113,6 @@ list(Backup, List, Whose) ->
         {error, Error} -> {error, Error}
     end.
 
--type objects() :: [#{atom() | binary() => term()}].
-
 -spec find(rabbit_hot_backup_catalogue:place(), Id :: binary(), [{binary(), binary() | true}]) ->
           {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
 %% The ID of an existing backup; unlike the program, it accepts no prefix of an ID. `latest` is the
@@ -120,20 +123,23 @@ find(Place, Id, Query) ->
 -spec find(rabbit_hot_backup_catalogue:place(), Id :: binary(), [{binary(), binary() | true}], read | change) ->
           {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
 find(Place, <<"latest">>, Query, Purpose) ->
-    {_, {Entries, Error}} = rabbit_hot_backup_catalogue:index(Place),
-    Eligible = {eligible(Purpose, Entries), Error},
     case rabbit_hot_backup_mgmt_page:time(<<"at">>, Query) of
-        none -> newest(Eligible);
-        {ok, Moment} -> newest(Eligible, Moment);
+        none -> latest(Place, #{purpose => Purpose}, "latest");
+        {ok, Moment} ->
+            latest(Place, #{purpose => Purpose, at => Moment}, "at or before that time");
         {error, Invalid} -> {error, Invalid}
     end;
 find(Place, Id, _, _) ->
-    rabbit_hot_backup_catalogue:view(Place, fun(Listing) -> known(Id, Listing) end).
+    case rabbit_hot_backup_catalogue:find(Place, Id) of
+        {ok, null} -> {error, no_backup(Id)};
+        {ok, _} -> {ok, Id};
+        {error, Error} -> {error, Error}
+    end.
 
 -spec was_listed(Id :: binary()) -> boolean().
 %% Saves a new listing for a request that waits for the program, which reports a deleted backup itself.
 was_listed(Id) ->
-    rabbit_hot_backup_catalogue:fetch(repository, [Id]) =/= [].
+    rabbit_hot_backup_catalogue:last_listed(Id) =/= [].
 
 -spec find_to_read(Id :: binary(), [{binary(), binary() | true}]) ->
           {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
@@ -166,70 +172,21 @@ find_in_cluster(Id, Query) ->
             Found
     end.
 
--spec eligible(read | change, Backups) -> Backups when Backups :: [rabbit_hot_backup_program:object()].
-eligible(change, Backups) ->
-    rabbit_hot_backup_listing:managed(Backups);
-eligible(read, Backups) ->
-    [Backup
-     || Backup <- Backups, maps:get(<<"relation">>, Backup, none) =/= <<"concurrent_timeline">>,
-        not maps:get(<<"only_by_id">>, Backup, false)].
-
--spec known(Id :: binary(), rabbit_hot_backup_catalogue:listing()) ->
+-spec latest(rabbit_hot_backup_catalogue:place(), Criteria :: map(), Description :: string()) ->
           {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
-known(Id, Listing) ->
-    case rabbit_hot_backup_mgmt_list:listed(Listing) of
-        {ok, Objects} ->
-            case lists:any(fun(Object) -> is_called(Id, Object) end, Objects) of
-                true -> {ok, Id};
-                false -> {error, no_backup(Id)}
-            end;
+latest(Place, Criteria, Description) ->
+    case rabbit_hot_backup_catalogue:query(Place, Criteria#{kind => latest}) of
+        {ok, #{<<"backup">> := null}} ->
+            {error, no_backup(Description)};
+        {ok, #{<<"backup">> := Id, <<"unreadable">> := Unreadable}} ->
+            _ = [rabbit_hot_backup_compat:log(
+                   warning, "using ~ts as the latest backup: ~ts is newer but cannot be read",
+                   [Id, Newer]) || Newer <- Unreadable],
+            {ok, Id};
         {error, Error} ->
             {error, Error}
     end.
-
--spec is_called(binary(), rabbit_hot_backup_program:object()) -> boolean().
-is_called(Id, #{<<"backup">> := Known}) -> Known =:= Id;
-is_called(_, _) -> false.
 
 -spec no_backup(iodata()) -> rabbit_hot_backup_protocol:error().
 no_backup(Which) ->
     rabbit_hot_backup_protocol:error(not_found, "there is no backup ~ts", [Which]).
-
--spec newest(rabbit_hot_backup_catalogue:listing()) ->
-          {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
-newest(Listing) ->
-    case rabbit_hot_backup_mgmt_list:listed(Listing) of
-        {ok, []} -> {error, no_backup("latest")};
-        {ok, Objects} -> {ok, latest(lists:reverse(Objects))};
-        {error, Error} -> {error, Error}
-    end.
-
--spec newest(rabbit_hot_backup_catalogue:listing(), UnixMilliseconds :: integer()) ->
-          {ok, binary()} | {error, rabbit_hot_backup_protocol:error()}.
-newest(Listing, Moment) ->
-    case rabbit_hot_backup_mgmt_list:listed(Listing) of
-        {ok, Objects} ->
-            Dated = [{rabbit_hot_backup_time:milliseconds(Text), Id}
-                     || #{<<"backup">> := Id, <<"instant">> := Text} <- Objects],
-            case [Before || {Instant, _} = Before <- Dated, Instant =< Moment] of
-                [] -> {error, no_backup("at or before that time")};
-                Earlier -> {ok, element(2, lists:max(Earlier))}
-            end;
-        {error, Error} ->
-            {error, Error}
-    end.
-
--spec latest(objects()) -> Id :: binary().
-%% Of one backup at least, the newest first.
-latest([#{<<"backup">> := Newest} | _] = Backups) ->
-    {Unreadable, Readable} = lists:splitwith(fun(Backup) -> maps:is_key(<<"unreadable">>, Backup) end,
-                                             Backups),
-    case Readable of
-        [#{<<"backup">> := Id} | _] ->
-            _ = [rabbit_hot_backup_compat:log(
-                   warning, "using ~ts as the latest backup: ~ts is newer but cannot be read",
-                   [Id, Newer]) || #{<<"backup">> := Newer} <- Unreadable],
-            Id;
-        [] ->
-            Newest
-    end.

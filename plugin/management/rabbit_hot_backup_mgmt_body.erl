@@ -4,7 +4,8 @@
 
 -export([decode/1, fields/2]).
 
--type type() :: text | texts | boolean | positive | {up_to, pos_integer()} | size | flag_or_text.
+-type type() :: text | texts | boolean | positive | {up_to, pos_integer()} | size
+              | flag_or_text | flag_or_texts.
 
 %% Texts become arguments of the program. Linux limits each to 128 KiB, and all together to 2 MiB.
 -define(LONGEST_TEXT, 100000).
@@ -50,6 +51,7 @@ is_of(texts, Value) ->
     is_list(Value) andalso length(Value) =< ?MOST_TEXTS andalso lists:all(fun(Text) -> is_of(text, Text) end, Value);
 is_of(size, Value) -> is_of(positive, Value) orelse is_of(text, Value);
 is_of(flag_or_text, Value) -> is_boolean(Value) orelse is_of(text, Value);
+is_of(flag_or_texts, Value) -> is_boolean(Value) orelse is_of(texts, Value);
 is_of({up_to, Most}, Value) -> is_of(positive, Value) andalso Value =< Most;
 is_of(boolean, Value) -> is_boolean(Value);
 is_of(positive, Value) -> is_integer(Value) andalso Value > 0.
@@ -60,5 +62,6 @@ describe(texts) -> "an array of at most " ++ integer_to_list(?MOST_TEXTS) ++ " i
 describe({up_to, Most}) -> "an integer from 1 to " ++ integer_to_list(Most);
 describe(size) -> "a positive number of bytes, or a size such as \"50MB\"";
 describe(flag_or_text) -> "true, false or " ++ describe(text);
+describe(flag_or_texts) -> "true, false or " ++ describe(texts);
 describe(boolean) -> "true or false";
 describe(positive) -> "a positive integer".

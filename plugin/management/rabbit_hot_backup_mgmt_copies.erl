@@ -35,10 +35,10 @@ of_place(Name, Place, #{bindings := #{id := Id}, query := Query} = Request) ->
 -spec of_copy(copy | queues | restore | plan, place(), Backup :: binary(),
               rabbit_hot_backup_mgmt_resource:request()) -> reply().
 of_copy(copy, Place, Backup, _) ->
-    {ok, rabbit_hot_backup_json:backup(must(rabbit_hot_backup_catalogue:show(Place, Backup)))};
+    {ok, rabbit_hot_backup_json:backup(must(rabbit_hot_backup_commands:show(Place, Backup)))};
 of_copy(queues, Place, Backup, #{query := Query}) ->
     rabbit_hot_backup_mgmt_backups:page(
-      fun(Options) -> rabbit_hot_backup_catalogue:part(Place, Backup, "queues", Options) end,
+      fun(Options) -> rabbit_hot_backup_commands:part(Place, Backup, "queues", Options) end,
       Query);
 of_copy(Name, {copies, Destination}, Backup, Request) ->
     rabbit_hot_backup_mgmt_jobs:restore(Name, Destination, Backup, Request).

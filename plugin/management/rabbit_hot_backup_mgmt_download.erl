@@ -72,10 +72,19 @@ content_types_accepted(Req, Context) ->
 issue(Req, Context) ->
     Id = cowboy_req:binding(id, Req),
     Answer = case rabbit_hot_backup_mgmt_backups:find(repository, Id, []) of
-                 {ok, _} -> ticket(Id, rabbit_hot_backup_mgmt_compat:resource(Context));
+                 {ok, Backup} ->
+                     ticket(Id, Backup, rabbit_hot_backup_mgmt_compat:resource(Context));
                  {error, Error} -> {error, Error}
              end,
     {stop, rabbit_hot_backup_mgmt_reply:send(Answer, Req), Context}.
+
+-spec ticket(Id :: binary(), Backup :: binary(), rabbit_hot_backup_jobs:actor()) ->
+          rabbit_hot_backup_mgmt_reply:answer().
+ticket(Id, Backup, Actor) ->
+    case rabbit_hot_backup_archive:check(Backup) of
+        ok -> ticket(Id, Actor);
+        {error, Error} -> {error, Error}
+    end.
 
 -spec ticket(Id :: binary(), rabbit_hot_backup_jobs:actor()) ->
           rabbit_hot_backup_mgmt_reply:answer().

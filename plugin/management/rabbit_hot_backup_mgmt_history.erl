@@ -46,23 +46,26 @@ is_name(Text) ->
           rabbit_hot_backup_mgmt_reply:answer().
 history(VHost, Name, Points) ->
     Objects = must(rabbit_hot_backup_history:of_queue(VHost, Name, Points)),
+    Live = occupancy({VHost, Name}),
+    IsLost = fun(Backlog) -> rabbit_hot_backup_lost_queues:is_lost(Backlog, Live) end,
+    Backlogs = rabbit_hot_backup_program:of_type(<<"backlog">>, Objects),
     {ok, (gaps(Objects))#{depths => rabbit_hot_backup_program:of_type(<<"depth">>, Objects),
                           falls => rabbit_hot_backup_program:of_type(<<"fall">>, Objects),
                           message_log => message_log(Objects),
-                          present_messages => live_depth({VHost, Name})}}.
+                          present_messages => maps:get(messages, Live, null),
+                          emptied => lists:any(IsLost, Backlogs)}}.
 
 -spec message_log(objects()) -> term().
 message_log([#{<<"message_log">> := Log} | _]) -> Log;
 message_log([_ | Objects]) -> message_log(Objects);
 message_log([]) -> null.
 
--spec live_depth(rabbit_hot_backup_compat:queue()) -> non_neg_integer() | null.
+-spec occupancy(rabbit_hot_backup_compat:queue()) -> map().
 %% From the queue itself: the management API's number lags behind a purge.
-live_depth(Queue) ->
-    case rabbit_hot_backup_queue_compat:exists(Queue)
-         andalso rabbit_hot_backup_inventory:occupancy([Queue], ?DEPTH) of
-        [#{messages := Messages}] -> Messages;
-        _ -> null
+occupancy(Queue) ->
+    case rabbit_hot_backup_queue_compat:exists(Queue) of
+        true -> hd(rabbit_hot_backup_inventory:occupancy([Queue], ?DEPTH));
+        false -> #{}
     end.
 
 -spec gaps(objects()) -> #{unreadable := objects(), unread := non_neg_integer()}.

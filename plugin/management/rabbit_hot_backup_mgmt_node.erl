@@ -6,12 +6,13 @@
 -import(rabbit_hot_backup_mgmt_reply, [must/1]).
 
 -type name() :: status | protection | standby | seen | acknowledge | review | confirm | promote | resume | prune
-              | last_verified.
+              | last_verified | recovery | recovery_kept.
 
 -type reply() :: rabbit_hot_backup_mgmt_reply:answer().
 
 -spec methods(name()) -> [binary()].
-methods(Name) when Name =:= status; Name =:= protection; Name =:= standby; Name =:= last_verified ->
+methods(Name) when Name =:= status; Name =:= protection; Name =:= standby; Name =:= last_verified;
+                   Name =:= recovery ->
     [<<"HEAD">>, <<"GET">>];
 methods(_) ->
     [<<"POST">>].
@@ -45,15 +46,22 @@ answer(post, resume, Request) ->
     fail_over(resume, #{new_source => boolean}, Request);
 answer(post, prune, #{body := Body, actor := Actor}) ->
     Rules = maps:from_list([{Rule, positive} || Rule <- rabbit_hot_backup_setting_table:rules()]),
-    Fields = rabbit_hot_backup_mgmt_body:fields(Body, Rules#{keep_within := text, keep_tag := text,
-                                                             dry_run => boolean}),
-    How = case Fields of
-              #{dry_run := true} -> dry_run;
-              #{} -> remove
-          end,
-    prune_asked(maps:remove(dry_run, Fields), How, Actor);
+    Types = Rules#{keep_within := text, keep_tag := text, dry_run => boolean, backups => texts},
+    Fields = rabbit_hot_backup_mgmt_body:fields(Body, Types),
+    prune_asked(maps:without([dry_run, backups], Fields), pruning(Fields), Actor);
+answer(get, recovery, _) ->
+    rabbit_hot_backup_recovery:instructions();
+answer(post, recovery_kept, #{actor := Actor}) ->
+    rabbit_hot_backup_audit:record(keep_recovery, Actor, #{},
+                                   rabbit_hot_backup_recovery:renew_on_all());
 answer(get, last_verified, #{bindings := #{within := Within, unit := Unit}}) ->
     health(rabbit_hot_backup_health:last_verified(must(seconds(Within, Unit)))).
+
+-spec pruning(Fields :: map()) -> rabbit_hot_backup_commands:pruning().
+pruning(#{dry_run := true}) -> dry_run;
+pruning(#{backups := []}) -> rabbit_hot_backup_mgmt_reply:reject("\"backups\" is empty", []);
+pruning(#{backups := Ids}) -> {remove, Ids};
+pruning(#{}) -> remove.
 
 -spec fail_over(promote | resume, #{atom() => boolean | text}, rabbit_hot_backup_mgmt_resource:request()) -> reply().
 fail_over(Action, Types, #{body := Body, actor := Actor}) ->
@@ -102,7 +110,7 @@ no_time(Within, Unit) ->
       "Use a positive integer and one of minutes, hours, days, weeks, months, years.").
 
 -spec prune_asked(#{rabbit_hot_backup_settings:rule() => pos_integer() | binary()},
-                  rabbit_hot_backup_catalogue:pruning(), rabbit_hot_backup_jobs:actor()) -> reply().
+                  rabbit_hot_backup_commands:pruning(), rabbit_hot_backup_jobs:actor()) -> reply().
 prune_asked(#{keep_within := Text} = Rules, How, Actor) when is_binary(Text) ->
     {ok, Setting} = rabbit_hot_backup_setting:find({retention, keep_within}),
     case rabbit_hot_backup_setting:read(Setting, Text) of
@@ -122,20 +130,23 @@ prune_asked(Rules, How, Actor) ->
     prune(maps:to_list(Rules), How, Actor).
 
 -spec prune(rabbit_hot_backup_settings:retention(),
-            rabbit_hot_backup_catalogue:pruning(),
+            rabbit_hot_backup_commands:pruning(),
             rabbit_hot_backup_jobs:actor()) -> reply().
 %% By the rules that the request has, or else those that are configured. The configured tags are kept
 %% in either case.
 prune(Asked, How, Actor) ->
-    Rules = case lists:keydelete(keep_tag, 1, Asked) of
-                [] -> rabbit_hot_backup_settings:retention() ++ Asked;
-                _ -> Asked ++ rabbit_hot_backup_settings:kept_tags(retention)
-            end,
+    {Origin, Rules} =
+        case lists:keydelete(keep_tag, 1, Asked) of
+            [] -> {settings, rabbit_hot_backup_settings:retention() ++ Asked};
+            _ -> {request, Asked ++ rabbit_hot_backup_settings:kept_tags(retention)}
+        end,
     case rabbit_hot_backup_settings:retention_options(Rules) of
         [] ->
             {conflict, rabbit_hot_backup_protocol:error(
                          failed, "no retention policy is configured, so nothing was deleted", [],
                          "Specify what to keep, or set hot_backup.retention.* in rabbitmq.conf.")};
         Options ->
-            {ok, rabbit_hot_backup_json:report(must(rabbit_hot_backup:prune(Options, How, Actor)))}
+            Manual = rabbit_hot_backup_prune_options:for_manual_backups(Origin),
+            Report = must(rabbit_hot_backup:prune(Options ++ Manual, How, Actor)),
+            {ok, rabbit_hot_backup_json:report(Report)}
     end.

@@ -10,7 +10,7 @@
 -export([select/3, with_default_page/1]).
 
 %% Of one that the program has.
--export([options/1, text/3, flag/2, count/3, time/2, of_part/3]).
+-export([options/1, range/1, criteria/1, text/3, flag/2, count/3, time/2, of_part/3]).
 -import(rabbit_hot_backup_mgmt_reply, [reject/2]).
 
 -export_type([range/0]).
@@ -25,20 +25,13 @@
 
 -type item() :: #{binary() => term()}.
 
--spec select([item()], Where :: binary() | fun((item()) -> [binary()]),
-             [{binary(), binary() | true}]) ->
+-spec select([item()], Key :: binary(), [{binary(), binary() | true}]) ->
           {ok, [item()] | #{atom() => term()}} | {error, rabbit_hot_backup_protocol:error()}.
-%% `name` is looked for in a field, or in the texts that a function returns. Without `sort` the order
-%% stays as it is.
-select(Items, Key, Query) when is_binary(Key) ->
-    select(Items, fun(Item) -> [maps:get(Key, Item, <<>>)] end, Query);
-select(Items, Texts, Query) ->
+%% `name` is looked for in the field `Key`. Without `sort` the order stays as it is.
+select(Items, Key, Query) ->
     Matches = matcher(Query),
     Range = range(Query),
-    Matching = case Matches of
-                   all -> Items;
-                   _ -> [Item || Item <- Items, lists:any(Matches, Texts(Item))]
-               end,
+    Matching = [Item || Item <- Items, Matches(maps:get(Key, Item, <<>>))],
     cut(Range, sort(Matching, Query), length(Items)).
 
 -spec with_default_page(Query) -> Query when Query :: [{binary(), binary() | true}].
@@ -122,21 +115,36 @@ without_zero(Text) ->
 of_part({Page, Size}, Items, #{<<"total">> := Total, <<"matched">> := Matched}) ->
     page(Page, Size, Items, Matched, Total).
 
--spec matcher([{binary(), binary() | true}]) -> all | fun((binary()) -> boolean()).
-matcher(Query) ->
+-spec criteria([{binary(), binary() | true}]) -> #{atom() => binary() | boolean()}.
+%% The filter and the order, for a query of the catalogue.
+criteria(Query) ->
+    #{name => name(Query),
+      use_regex => value(<<"use_regex">>, Query, <<>>) =:= <<"true">>,
+      sort => value(<<"sort">>, Query, <<>>),
+      sort_reverse => value(<<"sort_reverse">>, Query, <<>>) =:= <<"true">>}.
+
+-spec name([{binary(), binary() | true}]) -> binary().
+name(Query) ->
     Name = value(<<"name">>, Query, <<>>),
-    case {unicode:characters_to_binary(Name), value(<<"use_regex">>, Query, <<>>)} of
-        {<<>>, _} ->
-            all;
+    case unicode:characters_to_binary(Name) of
         _ when byte_size(Name) > ?LONGEST_NAME ->
             reject("\"name\" is longer than ~b bytes", [?LONGEST_NAME]);
-        {Name, <<"true">>} ->
-            pattern(Name);
-        {Name, _} ->
-            Part = string:lowercase(Name),
-            fun(Text) -> string:find(string:lowercase(Text), Part) =/= nomatch end;
+        Name ->
+            Name;
         _ ->
             reject("\"name\" is not valid UTF-8", [])
+    end.
+
+-spec matcher([{binary(), binary() | true}]) -> fun((binary()) -> boolean()).
+matcher(Query) ->
+    case criteria(Query) of
+        #{name := <<>>} ->
+            fun(_) -> true end;
+        #{name := Name, use_regex := true} ->
+            pattern(Name);
+        #{name := Name} ->
+            Part = string:lowercase(Name),
+            fun(Text) -> string:find(string:lowercase(Text), Part) =/= nomatch end
     end.
 
 -spec pattern(binary()) -> fun((binary()) -> boolean()).

@@ -18,7 +18,12 @@ answer(put, settings, #{body := Changes, actor := Actor}) ->
     end;
 answer(post, check, #{body := Changes, query := Query}) ->
     TestsStorage = rabbit_hot_backup_mgmt_page:flag(<<"test">>, Query),
-    {ok, rabbit_hot_backup_configuration:check(Changes, TestsStorage)}.
+    case rabbit_hot_backup_configuration:check(Changes, TestsStorage) of
+        #{problems := []} = Checked when TestsStorage ->
+            {ok, Checked#{deletions => rabbit_hot_backup_prune_options:deletions(Changes)}};
+        Checked ->
+            {ok, Checked}
+    end.
 
 -spec with_warnings(Settings :: map(), ChangedKeys :: [binary()]) -> map().
 with_warnings(Settings, Keys) ->

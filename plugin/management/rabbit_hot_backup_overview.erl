@@ -8,17 +8,12 @@
 
 -spec status() -> part().
 status() ->
-    #{jobs := Running, port := Port, repository := Path} = rabbit_hot_backup:status(),
-    Space = rabbit_hot_backup_catalogue:space(),
-    {Error, LastSuccess, Left} =
-        rabbit_hot_backup_catalogue:view(
-          fun({Backups, Problem}) ->
-                  {Problem, rabbit_hot_backup_health:last_success(Backups),
-                   rabbit_hot_backup_health:backups_left(Backups, Space)}
-          end),
-    Assessment = rabbit_hot_backup_catalogue:assessment(),
+    ok = rabbit_hot_backup_status:refresh(),
+    #{summary := Summary, running := Running, jobs := Jobs, last_copy := Copy,
+      configuration := #{settings := Settings, problems := Problems}} = Document =
+        rabbit_hot_backup_status:document([work, plan]),
+    #{<<"assessment">> := Assessment} = Summary,
     Changes = rabbit_hot_backup_identity_change:pending(Assessment),
-    Copy = rabbit_hot_backup_last_copy:read(),
     #{node => node(),
       version => rabbit_hot_backup_compat:plugin_version(),
       identity => text(rabbit_hot_backup_identity:id()),
@@ -26,53 +21,65 @@ status() ->
       timeline => text(rabbit_hot_backup_identity:timeline()),
       timeline_change => change(timeline, [concurrent], Changes),
       in_doubt => [Id || Running =:= [], Id <- maps:get(<<"in_doubt">>, Assessment, [])],
-      message_log => message_log(rabbit_hot_backup_message_log:status(), Assessment),
-      undo_log => undo_log(rabbit_hot_backup_undo_log:status()),
-      standby => standby(rabbit_hot_backup_standby_runner:status()),
-      repository => repository(Path, Space, Error),
-      program => rabbit_hot_backup_json:program(Port),
+      message_log => message_log(map_get(message_log, Document), Assessment),
+      undo_log => undo_log(map_get(undo_log, Document)),
+      standby => standby(map_get(follower, Document)),
+      repository => repository(map_get(repository, Document), Summary),
+      program => rabbit_hot_backup_json:program(map_get(program, Document)),
       running => [rabbit_hot_backup_json:job_in_list(Job) || Job <- Running],
-      last_failure => last_failure(rabbit_hot_backup_monitor:last_failure()),
-      schedule => schedule(rabbit_hot_backup_schedule:status()),
+      last_failure => last_failure(rabbit_hot_backup_monitor:last_failure(Jobs)),
+      schedule => schedule(map_get(schedule, Document)),
       retention => rabbit_hot_backup_settings:written_retention(),
       retention_period => case rabbit_hot_backup_settings:retention() of
                               [{keep_within, Period} | _] -> rabbit_hot_backup_quantity:spell_out(Period);
                               _ -> null
                           end,
       settings => settings(),
-      unseen_failure => unseen_failure(rabbit_hot_backup_unseen:last()),
-      last_success => LastSuccess,
+      unseen_failure => unseen_failure(map_get(unseen_failure, Document)),
+      last_success => last_success(Summary),
       last_copy => last_copy(Copy),
       copied_by => case Copy of
                        {left_to, Node} -> Node;
                        _ -> null
                    end,
-      backups_left => case Left of
-                          {ok, Number} -> Number;
-                          unknown -> null
-                      end,
-      sources => rabbit_hot_backup_configuration:sources(),
-      problems => rabbit_hot_backup_configuration:problems()}.
+      backups_left => backups_left(Summary, rabbit_hot_backup_catalogue:space(Summary)),
+      sources => maps:from_list([{Name, Source} || #{name := Name, source := Source} <- Settings]),
+      problems => Problems}.
 
--spec repository(Path :: binary(), {ok, rabbit_hot_backup_catalogue:space()} | unknown,
-                 rabbit_hot_backup_protocol:error() | undefined) -> part().
-repository(Path, Space, Error) ->
-    {Free, Total} = case Space of
-                        {ok, #{free_bytes := FreeBytes, total_bytes := TotalBytes}} ->
-                            {FreeBytes, TotalBytes};
-                        unknown -> {null, null}
-                    end,
+-spec repository(Path :: binary(), rabbit_hot_backup_catalogue:summary()) -> part().
+repository(Path, #{<<"repository">> := Repository, error := Error}) ->
     #{path => Path,
-      encrypted => case rabbit_hot_backup_catalogue:is_encrypted() of
-                       unknown -> null;
-                       Encrypted -> Encrypted
-                   end,
-      free_bytes => Free,
-      total_bytes => Total,
+      was_used => rabbit_hot_backup_repositories:known(Path) =/= none,
+      encrypted => maps:get(<<"encrypted">>, Repository, null),
+      free_bytes => maps:get(<<"free_bytes">>, Repository, null),
+      total_bytes => maps:get(<<"total_bytes">>, Repository, null),
       error => case Error of
                    undefined -> null;
                    _ -> rabbit_hot_backup_json:error(Error)
                end}.
+
+-spec last_success(rabbit_hot_backup_catalogue:summary()) -> part() | null.
+%% The newest backup of this node, with its age and verdict.
+last_success(#{<<"newest">> := #{<<"backup">> := Id, <<"instant">> := Instant,
+                                 <<"verdict">> := Verdict, <<"problems">> := Problems} = Backup}) ->
+    Age = os:system_time(second) - rabbit_hot_backup_time:milliseconds(Instant) div 1000,
+    Missing = [#{node => Node} || #{<<"node">> := Node} <- maps:get(<<"missing">>, Backup, [])],
+    #{backup => Id, instant => Instant, age_seconds => Age, verdict => Verdict,
+      problems => Problems, missing => Missing};
+last_success(#{}) ->
+    null.
+
+-spec backups_left(rabbit_hot_backup_catalogue:summary(),
+                   {ok, rabbit_hot_backup_catalogue:space()} | unknown) ->
+          non_neg_integer() | null.
+%% How many more backups there is space for, if they add as much as those of this node have, on
+%% average.
+backups_left(#{<<"own">> := Count, <<"own_new_bytes">> := Added},
+             {ok, #{free_bytes := Free, total_bytes := Total}}) when Added > 0 ->
+    Left = max(0, Free - rabbit_hot_backup_settings:min_free_bytes(Total)),
+    Left * Count div Added;
+backups_left(_, _) ->
+    null.
 
 -spec change(identity | timeline, Fields :: [atom()], rabbit_hot_backup_identity_change:changes()) ->
           part() | null.
@@ -133,9 +140,11 @@ unseen_failure(#{job := Job, time := Time, error := Error} = Failure) ->
              'when' => rabbit_hot_backup_json:time(Time)}.
 
 -spec last_copy(rabbit_hot_backup_last_copy:state()) -> part() | null.
-last_copy({copied, Backup, Time}) ->
+last_copy({copied, Backup, #{time := Time} = Point}) ->
     #{backup => Backup, timestamp => rabbit_hot_backup_json:time(Time),
-      age_seconds => max(0, os:system_time(millisecond) - Time) div 1000};
+      age_seconds => ceil(rabbit_hot_backup_last_copy:age(Point) / 1000)};
+last_copy({copied, Backup, none}) ->
+    #{backup => Backup, timestamp => null, age_seconds => null};
 last_copy(_) ->
     null.
 

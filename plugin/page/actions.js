@@ -6,20 +6,11 @@
 
 var actions = {
     create: function(button, view) {
-        view.without = [];
         var field = document.getElementById('hb-tags');
         view.tags = field.value.split(',').map(function(tag) { return tag.trim(); }).filter(Boolean);
         return start_backup({}).then(function(answer) {
             if (answer.ok) field.value = '';
         });
-    },
-    // One node after the other is found missing, and was agreed to.
-    create_without: function(button, view) {
-        var node = button.getAttribute('data-node');
-        if (!confirm('Back up without ' + node + '? Data that exists only on that node will not ' +
-                     'be in the backup.')) return undefined;
-        view.without = (view.without || []).concat(node);
-        return start_backup({allow_missing: view.without});
     },
     create_repository: function() {
         return confirm('Initialize a new repository? It will not contain the previous backups.') ?
@@ -60,11 +51,6 @@ var actions = {
             if (!answer.ok) return;
             var file = new Blob([answer.text], {type: 'application/json'});
             save(URL.createObjectURL(file), 'definitions-' + id + '.json');
-            if (answer.body.global_parameters.some(function(one) { return one.name === 'hot_backup'; })) {
-                alert('These definitions contain the backup settings. A broker that imports them ' +
-                      'takes over the repository, schedule and retention. For another broker, ' +
-                      'remove hot_backup from global_parameters.');
-            }
         });
     },
     protect: function(button) {
@@ -91,25 +77,10 @@ var actions = {
         });
     },
     plan_prune: function(button, view) {
-        var rules = read_rules();
-        if (!rules) return undefined;
-        view.prune = view.pruned = undefined;
-        return send('POST', '/prune', Object.assign({dry_run: true}, rules))
-            .then(function(answer) {
-                if (!answer.ok) return;
-                view.prune = {rules: rules, decisions: answer.body.findings,
-                              period: answer.body.result.keep_within};
-            });
+        return plan_prune(view);
     },
     prune: function(button, view) {
-        var count = view.prune.decisions.filter(function(one) { return !one.keep; }).length;
-        if (!confirm('Delete ' + fmt_plural(count, 'backup', 'backups') +
-                     '? This cannot be undone.')) return undefined;
-        var rules = view.prune.rules;
-        view.prune = undefined;
-        return send('POST', '/prune', rules).then(function(answer) {
-            if (answer.ok) view.pruned = answer.body.result;
-        });
+        return run_prune(view);
     },
     save_settings: function(button, view) {
         return save_settings(view);
@@ -118,12 +89,30 @@ var actions = {
         return request_setup(view, true);
     },
 
+    download_key: function() {
+        return download_new_key();
+    },
+
+    download_recovery_file: function(button, view) {
+        download_recovery_file(view);
+    },
+
     set_up: function(button, view) {
         return request_setup(view, false);
     },
 
     run_now: function() {
         return send('POST', '/run', {});
+    },
+
+    replace_destination: function() {
+        var question = 'Initialize a new repository at the destination? First check that its ' +
+            'disk is mounted. The earlier copies will not be in it.';
+        return confirm(question) ? send('POST', '/run', {new_destination: true}) : undefined;
+    },
+
+    recovery_kept: function() {
+        return send('POST', '/recovery/kept', {});
     },
 
     accept: function(button) {
@@ -165,14 +154,14 @@ var actions = {
     },
     rehearse_promotion: function(button, view) {
         var as_is = button.hasAttribute('data-as-is');
-        return send('POST', '/standby/promote', {dry_run: true, as_is: as_is, keep_deadlines: true}).then(function(answer) {
+        return send('POST', '/standby/promote', {dry_run: true, as_is: as_is}).then(function(answer) {
             view.promotion = answer.ok ? Object.assign(answer.body, {as_is: as_is}) : undefined;
         });
     },
     promote: function(button, view) {
         if (!confirm('Promote this standby? That cannot be undone. Make sure that the primary accepts ' +
                      'no more messages.')) return undefined;
-        return send('POST', '/standby/promote', {as_is: view.promotion.as_is, keep_deadlines: true}).then(function(answer) {
+        return send('POST', '/standby/promote', {as_is: view.promotion.as_is}).then(function(answer) {
             view.promotion = answer.ok ? answer.body : undefined;
         });
     },
@@ -289,30 +278,6 @@ function save(url, name) {
 
 // ---------------------------------------------------------------------------------------------
 
-// The rules that are filled in, as the API takes them; undefined after a complaint. None at all:
-// those that are configured.
-function read_rules() {
-    var rules = {};
-    var senseless = [];
-    document.querySelectorAll('#hb-prune-form input').forEach(function(input) {
-        var text = input.value.trim();
-        if (text === '') return;
-        if (input.name === 'keep_within' || input.name === 'keep_tag') {
-            rules[input.name] = text;
-        } else if (/^[1-9]\d{0,5}$/.test(text)) {
-            rules[input.name] = Number(text);
-        } else {
-            senseless.push(text);
-        }
-    });
-    if (senseless.length === 0) return rules;
-    show_error({message: 'invalid number of backups "' + senseless.join('", "') + '"',
-                hint: 'Enter a whole number from 1 to 999999.'});
-    return undefined;
-}
-
-// ---------------------------------------------------------------------------------------------
-
 function act(button) {
     if (!is_shown(page)) return;
     page.acted_at = Date.now();
@@ -338,6 +303,7 @@ function listen() {
     listen_to_undo();
     listen_to_messages();
     listen_to_settings();
+    listen_to_pruning();
     listen_to_setup();
     window.addEventListener('hashchange', function() {
         if (!is_shown(page)) leave_page();

@@ -11,8 +11,23 @@ var page_words = [
     [/exceeded max_pause\b/g, 'exceeded the maximum pause'],
     [/ \((?:--)?rate[-_]limit\)/g, ' ("Rate limit" under Settings)'],
     [/use --transient(?: or set hot_backup\.transient_messages = true)?/, 'set "Transient messages" to "include" under Settings'],
-    [/--keep-deadlines keeps/, '"Keep deadlines" in the dry run keeps'],
+    [/Add --continuous to accept that, or --no-continuous/, 'Review again to accept that, or uncheck "Every 10 seconds"'],
+    [/To encrypt, run `.*--recovery-file \S+` .*? add --unencrypted instead\./,
+     'Download a new key and select it as "Key file". If you trust this storage, check "No encryption".'],
+    [/--missing (adds|delivers)/, '"All missing messages" in the dry run $1'],
+    [/--append adds/, '"Allow duplicates" in the dry run adds'],
+    [/, and --as restores a copy under another name/, ''],
+    [/ with --as\. Or raise/, '. Or raise'],
     [/--allow-eviction accepts/, '"Allow eviction" in the dry run accepts'],
+    [/--again (adds|repeats)/, '"Undo again" in the dry run $1'],
+    [/, add --event [0-9a-f]{8}/g, ', choose it on the tab Undo'],
+    [/Add --event \S+ for the first, or --event \S+ for the second/, 'Choose the event on the tab Undo'],
+    [/; --event [0-9a-f]{8} delivers them again/, ''],
+    [/`rabbitmq-hot-backup undo` lists the (recent )?events/, 'The tab Undo lists the recent events'],
+    [/(add|use|with|without) --regex/, '$1 "Regex"'],
+    [/ To initialize a new repository there, run `.*` once\./, ''],
+    [/\. Keep (?:the|this) .*Repeating `setup` ends this warning.*$/, '.'],
+    [/^The first backup initializes the repository\./, 'Check that its disk is mounted. A new one is initialized by its first backup.'],
     [/--since must be earlier than --until/, '"From" must be earlier than "Until"'],
     [/^Its other messages were read\. `rabbitmq-hot-backup history` .*$/, ''],
     [/use --allow-minority \(.*?\)/, 'select "Allow minority" in the options of the restore'],
@@ -29,6 +44,13 @@ function page_text(text) {
     }, with_browser_times(text_or_dash(text)));
 }
 
+// The sentences that name an option outside a command are dropped, because the page has none.
+function hint_text(hint) {
+    return page_text(hint).replace(/\. (?=[A-Z`-])/g, '.\n').split('\n').filter(function(part) {
+        return !/(^|[ (])--[a-z]/.test(part.replace(/`[^`]*`/g, ''));
+    }).join(' ');
+}
+
 // Capitalizes a message and adds a full stop. A first word with other characters than letters is a
 // name, and keeps its case.
 function sentence(text) {
@@ -43,20 +65,31 @@ function with_code(text) {
     return escape_html(text).replace(/`([^`]+)`/g, '<code>$1</code>');
 }
 
-// The buttons that resolve an error: [{action, node, text}].
+// The buttons that resolve an error: [{action, text}].
 function remedies_of(error) {
-    if (error.cause === 'node_missing') {
-        return [{action: 'create_without', node: error.node, text: 'Back up without ' + error.node}];
-    }
     return error.cause === 'repository_lost' ? [{action: 'create_repository', text: 'Initialize a new repository'}] : [];
 }
 
-// An empty directory waits for its first backup. An absent one may be mistyped, or on an unmounted disk.
+// An empty directory waits for its first backup, unless the node has used a repository there. An
+// absent one may be mistyped, or on an unmounted disk.
 function repository_error(status) {
-    var error = status.ok && (status.body.repository || {}).error;
-    if (!error || error.cause === 'repository_empty') return undefined;
-    if (error.cause !== 'repository_absent') return error;
-    return {message: 'the repository ' + status.body.repository.path + ' does not exist',
-            hint: 'Check that its disk is mounted and that the path is correct. For a new ' +
-                  'repository, the first backup creates the directory.'};
+    var repository = status && status.ok && status.body.repository || {};
+    var error = repository.error;
+    if (!error || !['repository_empty', 'repository_absent'].includes(error.cause)) {
+        return error || undefined;
+    }
+    if (repository.was_used) {
+        return {message: 'the repository ' + repository.path + ' is missing',
+                hint: 'Check that its disk is mounted.', cause: 'repository_lost'};
+    }
+    return error.cause === 'repository_empty' ? undefined : {
+        message: 'the repository ' + repository.path + ' does not exist',
+        hint: 'Check that its disk is mounted and that the path is correct. For a new ' +
+              'repository, the first backup creates the directory.'};
+}
+
+// Whether backups that the node has made cannot be read now.
+function is_repository_lost(status) {
+    var error = repository_error(status);
+    return Boolean(error) && status.body.repository.was_used && error.code !== 'damaged';
 }

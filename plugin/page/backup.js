@@ -14,7 +14,9 @@ function open_backup(id) {
 // of backups, which the broker has in memory.
 function load_backup(view) {
     need(view, 'listed', '/backups?' + query_of({page: 1, page_size: 1, to: view.id}), need_jobs(view));
-    need(view, 'description', path_of(view.id));
+    // Only a backup that has left the list is requested again, because it was probably deleted.
+    view.was_listed = view.was_listed || Boolean(listed_backup(view));
+    need(view, 'description', path_of(view.id), view.was_listed && view.listed.ok && !listed_backup(view));
     need_listing(view, 'queues');
     if (view.opened.files) need_listing(view, 'files');
     if (view.opened.configuration) need(view, 'configuration', path_of(view.id, '/configuration'));

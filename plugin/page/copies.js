@@ -5,6 +5,10 @@ function path_of_copy(id) {
     return '/copies/' + encodeURIComponent(id);
 }
 
+function listing_of_copies() {
+    return Object.assign(make_listing('copies', '/copies', 'instant', 10), {has_times: true});
+}
+
 // Requests the list again for another page of it, or after a new copy.
 function load_copies(view) {
     var status = view.status;

@@ -89,7 +89,7 @@ function result_text(result) {
         undo_log: 'the undo log'};
     var missing = result.gaps.slice(0, 3).map(period).concat(result.gaps.length > 3 ? 'more' : [], result.not_covered);
     return queue_text(result) + ', from ' + sources[result.source] + ', ' + period(result) + ': ' +
-        (result.complete ? 'complete' : 'not complete. Not covered: ' + missing.join('; '));
+        (result.complete ? 'complete' : 'not complete. Not covered: ' + page_text(missing.join('; ')));
 }
 
 function origin_text(origin) {
@@ -194,13 +194,18 @@ function plan_of(lines) {
             results: of_type('queue_result'), backup_needed: of_type('log_backup_needed')[0]};
 }
 
+function is_kept_as_manual(backup) {
+    return Date.parse(backup.kept_until) > Date.now();
+}
+
 // The reasons for which retention keeps a backup.
 var keep_reasons = {
     within: 'within the retention period',
-    last: 'among the last backups', hourly: 'hourly', daily: 'daily', weekly: 'weekly',
-    monthly: 'monthly', yearly: 'yearly', protected: 'marked as kept',
+    last: 'among the last backups', minutely: 'one a minute', hourly: 'hourly', daily: 'daily',
+    weekly: 'weekly', monthly: 'monthly', yearly: 'yearly', protected: 'marked as kept',
     other_node: 'belongs to another node', other_identity: 'different data identity',
     other_timeline: 'on another timeline', tag: 'tagged', undo: 'kept for a day for an undo',
+    manual: 'created manually within the last week',
     departed_node: 'last backup of a node that has left',
     after_departure: 'first backup after a node left',
     message_log: 'part of the message log', message_log_start: 'a replay starts from it',

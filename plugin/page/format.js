@@ -72,11 +72,11 @@ function fmt_seconds(seconds) {
 // The one unit that says enough.
 function fmt_age(seconds) {
     if (!is_number(seconds)) return '-';
-    var age = Math.max(0, seconds);
-    if (age < 60) return Math.floor(age) + ' s';
-    if (age < 3600) return Math.floor(age / 60) + ' min';
-    if (age < 48 * 3600) return Math.floor(age / 3600) + ' h';
-    return Math.floor(age / 86400) + ' d';
+    if (seconds < 0) return '-' + fmt_age(Math.ceil(-seconds));
+    if (seconds < 60) return Math.floor(seconds) + ' s';
+    if (seconds < 3600) return Math.floor(seconds / 60) + ' min';
+    if (seconds < 48 * 3600) return Math.floor(seconds / 3600) + ' h';
+    return Math.floor(seconds / 86400) + ' d';
 }
 
 function fmt_pause(microseconds) {

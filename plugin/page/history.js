@@ -80,14 +80,10 @@ function depth_in(history, backup) {
     return history.depths.find(function(depth) { return depth.backup === backup; });
 }
 
-// The drops in queue depth, including any between the newest backup and now, which has no `after`.
-// The rule is that of sidecar/contents/history/queue_history.hpp.
+// The queue's losses, including any between the newest backup and now, which has no `after`.
 function falls_of(history) {
+    if (!history.emptied) return history.falls;
     var newest = history.depths[history.depths.length - 1];
-    if (!newest || !newest.messages || !is_number(history.present_messages)) return history.falls;
-    var lost = newest.messages - history.present_messages;
-    var highest = largest(history.depths.map(function(depth) { return depth.messages; }));
-    if (lost * 2 < newest.messages || lost < 10 && lost * 10 < highest) return history.falls;
     var intact = backups_with_queue(history).filter(function(depth) { return !depth.damaged; }).pop();
     return history.falls.concat({kind: 'fell', before: newest.backup,
                                  restore_from: (intact && intact.messages ? intact : newest).backup});
@@ -116,6 +112,8 @@ function choose_backup(section, backup) {
 
 function plan_queue(section) {
     var selection = {queues: [queue_argument(section.vhost, section.queue)]};
+    var target = document.getElementById('hb-queue-as').value;
+    if (target !== '') selection.as = target;
     return plan_steps(section, [restore_step(path_of(chosen_backup(section)), selection)]);
 }
 
@@ -130,8 +128,9 @@ function fall_text(history, fall) {
     var before = depth_in(history, fall.before);
     var after = depth_in(history, fall.after) ||
         {present: true, messages: history.present_messages};
-    return (after.present ? 'Dropped from ' + depth_text(before) + ' to ' + fmt_count(after.messages) :
-        'Deleted with ' + depth_text(before)) +
+    var loss = after.messages >= before.messages ? 'Lost messages' :
+        'Dropped from ' + depth_text(before) + ' to ' + fmt_count(after.messages);
+    return (after.present ? loss : 'Deleted with ' + depth_text(before)) +
         (fall.after ? ' between ' + fmt_time(before.instant) + ' and ' + fmt_time(after.instant) :
             ' since the last backup') + '.';
 }
@@ -195,6 +194,12 @@ function listen_to_queue_page() {
         }
     }).observe(document.body, {childList: true, subtree: true});
     document.addEventListener('submit', note_queue_change, true);
+    $(document).on('input', '#hb-queue-as', function() {
+        page.target = this.value;
+        page.edited = true;
+        forget_plan(page);
+        update_page(page);
+    });
     $(document).on('change', '#hb-backup', function() {
         choose_backup(page, this.value);
         refresh();

@@ -24,7 +24,8 @@ function load_stylesheet() {
     document.head.appendChild(link);
 }
 
-['list', 'backup', 'restore', 'messages', 'search', 'undo', 'settings', 'forbidden'].forEach(offer_template);
+['list', 'backup', 'restore', 'messages', 'search', 'undo', 'recovery_page', 'settings', 'forbidden']
+    .forEach(offer_template);
 // The UI throws if it reports a failed or aborted request before any has succeeded. This script's did.
 last_successful_connect = last_successful_connect || new Date();
 load_stylesheet();
@@ -45,6 +46,9 @@ dispatcher_add(function(sammy) {
     });
     sammy.get('#/hot-backup/undo/:subject', function() {
         open_undo(this.params.subject);
+    });
+    sammy.get(recovery_link, function() {
+        open_recovery();
     });
     sammy.get('#/hot-backup/settings', function() {
         open_settings();
@@ -69,5 +73,8 @@ dispatcher_add(function(sammy) {
     });
     sammy.get('#/hot-backup/backups/:id/messages/:vhost/:queue', function() {
         open_messages(this.params.id, this.params.vhost, this.params.queue);
+    });
+    sammy.get('#/hot-backup/backups/:id/messages/:vhost/:queue/:number', function() {
+        open_messages(this.params.id, this.params.vhost, this.params.queue, this.params.number);
     });
 });

@@ -85,9 +85,12 @@ function last_job_and_backup(jobs) {
 // within seconds. The newest come first in `jobs`. What waits to be seen has its own place.
 function latest_outcomes(jobs, unseen) {
     var reading_time = 10 * 60 * 1000;
-    var over = jobs.filter(function(job) {
-        return is_over(job) && !(unseen && unseen.job === job.id);
-    });
+    var failed = unseen && jobs.find(function(job) { return job.id === unseen.job; });
+    // An earlier success of the same work no longer holds.
+    function is_replaced_by_failure(job) {
+        return Boolean(failed) && job.id <= failed.id && job.kind === failed.kind && job.backup === failed.backup;
+    }
+    var over = jobs.filter(function(job) { return is_over(job) && !is_replaced_by_failure(job); });
     var recent_of_users = over.filter(function(job) {
         return job.user !== 'schedule' && Date.parse(over[0].finished) - Date.parse(job.finished) < reading_time;
     });
@@ -119,6 +122,13 @@ function routine_text(jobs) {
         var count = jobs.filter(function(job) { return job.kind === kind; }).length;
         return count > 0 ? fmt_count(count) + ' \u00d7 ' + job_titles[kind].toLowerCase() : '';
     }).filter(Boolean).join(', ');
+}
+
+// A restore without a backup of its own is an undo or a replay.
+function job_title(job) {
+    if (job.kind !== 'restore' || job.backup !== 'latest') return job_titles[job.kind] || job.kind;
+    var is_undo = job.result && ('event' in job.result || 'events' in job.result);
+    return is_undo ? 'Undo' : job.result ? 'Replay' : 'Restore';
 }
 
 // A cancelled job reports the interruption as an error, with a hint that is meant for a terminal.
@@ -220,8 +230,14 @@ function checks_of(backup) {
     return checks;
 }
 
+// A drill that has met corruption records no bytes.
+function has_not_booted(mark) {
+    return mark.outcome === 'differs' && mark.bytes === 0;
+}
+
 // What a verification or a restore drill has come to.
 function mark_text(mark) {
+    if (has_not_booted(mark)) return 'drill failed: corrupt';
     return {same: 'booted', differs: 'booted with differences', damaged: 'corrupt'}[mark.outcome] || mark.outcome;
 }
 
@@ -230,5 +246,5 @@ var event_titles = {
     begin: 'Started', wait: 'Waited', configuration: 'Configuration', count: 'Counted',
     metadata: 'Metadata', pass: 'Copied', checkpoint: 'Checkpoint', stop: 'Paused',
     warning: 'Warning', publish: 'Completed', verified: 'Verified', booted: 'Restore drill',
-    protected: 'Marked as kept', unprotected: 'No longer kept', note: 'Note'
+    protected: 'Marked as kept', unprotected: 'No longer kept', manual: 'Manual', note: 'Note'
 };

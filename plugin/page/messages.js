@@ -1,8 +1,9 @@
 // The page that browses a queue in a backup and restores selected messages.
 
-function open_messages(id, vhost, queue) {
+// The first message is that with `number`, if one is given.
+function open_messages(id, vhost, queue, number) {
     open_page('messages', {id: id, vhost: vhost, queue: queue, filter: {}, ticked: [], answer: pending}, need_status);
-    if (user_administrator) ask_for_messages(page, question_from(page, 1));
+    if (user_administrator) ask_for_messages(page, question_from(page, Number(number) || 1));
 }
 
 function question_from(look, from) {

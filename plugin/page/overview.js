@@ -8,7 +8,7 @@ function open_list() {
         opened_at: Date.now(), metric: 'messages', setup_edits: 0, draw: draw_list,
         listings: {
             backups: Object.assign(make_listing('backups', '/backups', 'instant', 20), {has_times: true}),
-            copies: Object.assign(make_listing('copies', '/copies', 'instant', 10), {has_times: true}),
+            copies: listing_of_copies(),
             deleted: Object.assign(make_listing('deleted', '/deleted-queues', undefined, 4), {query: {emptied: true}})
         }
     }, load_list);
@@ -43,6 +43,7 @@ function verdict_title(protection) {
 // By the code of a problem: an action, a page, or the setting to change ('' for the whole form). The first
 // one that applies is offered. A problem that only a shell can fix has just its hint.
 var fixes = [
+    {codes: /^copy_/, hint: /--new-repository/, action: 'replace_destination', text: 'Initialize the destination'},
     {codes: /^(never_copied|backup_overdue|(retention|notify)_failing|copy_(overdue|too_old|unchecked|incomplete|failing))$/, action: 'run_now', text: 'Run schedule now'},
     {codes: /^(messages_omitted|uncounted_queues)$/, setting: 'transient_messages', text: 'Include transient messages', if_off: true},
     {codes: /^(no_backup$|backup_|messages_omitted$|uncounted_queues$)/, action: 'create', text: 'Back up now'},
@@ -55,6 +56,7 @@ var fixes = [
     {codes: /^space_low$/, setting: 'retention.keep_within', text: 'Change retention'},
     {codes: /^undo_log_/, setting: 'undo_log.max_spool', text: 'Open settings'},
     {codes: /^message_log_/, setting: 'message_log.max_spool', text: 'Open settings'},
+    {codes: /^key_not_kept$/, link: '#/hot-backup/recovery', text: 'Show what to keep', replaces_hint: true},
     {codes: /^non_durable_messages$/, link: '#/queues', text: 'Show the queues'},
     {codes: /^member_/, link: '#/', text: 'Show the nodes'},
     {codes: /^(settings_|repository_problem$)/, setting: '', text: 'Open settings'}
@@ -70,6 +72,7 @@ function current_setting(view, name) {
 }
 
 function is_applicable(view, fix, problem) {
+    if (fix.hint) return fix.hint.test(problem.hint);
     if (fix.if_off) return current_setting(view, fix.setting) !== 'true';
     // A verification reads only this node's repository.
     if (fix.action === 'verify' && is_of_other_members(view, problem)) return false;
@@ -98,6 +101,15 @@ function listed_problems(view) {
         return !view.status.ok || is_of_other_members(view, problem) ||
             !/^(identity_changed|timeline_changed|standby_stopped)$/.test(problem.code);
     });
+}
+
+// Without a last backup, drill or copy: "none" only if the node could look.
+function absent_text(view, kind) {
+    if (!view.protection.ok || kind === 'copy' && view.status.ok && view.status.body.copied_by) return '-';
+    var is_unreadable = kind === 'copy' ?
+        has_problem(view, 'copy_unchecked') || has_problem(view, 'copy_failing') :
+        Boolean(repository_error(view.status));
+    return is_unreadable ? 'unknown' : 'none';
 }
 
 function next_run_text(view, kind) {

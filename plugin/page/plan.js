@@ -19,9 +19,6 @@ function plan_steps(view, steps, options) {
             restore.error = failed.answer.error;
         } else {
             restore.plan = combined_plan(runs);
-            if (!('missing' in restore.options) && present_messages(restore) > 0) {
-                return plan_steps(view, steps, Object.assign({missing: true}, options));
-            }
         }
         update_page(view);
         if (is_shown(view) && !$(document.activeElement).is('input, select, textarea')) {
@@ -42,6 +39,8 @@ function dry_runs(view, restore) {
             Object.keys(restore.options).forEach(function(key) {
                 if (restore.options[key]) body[key] = true;
             });
+            if (body.restart_ttl) body.keep_deadlines = false;
+            delete body.restart_ttl;
             return dry_run(view, step.path, body).then(function(run) { return runs.concat(run); });
         });
     }, Promise.resolve([]));
@@ -113,6 +112,16 @@ function present_messages(restore) {
     }, 0);
 }
 
+// Whether the dry run has stopped or skipped something that this option would restore.
+function is_suggested(restore, option) {
+    var problems = restore.error ? [restore.error] : restore.plan ? restore.plan.not_restored : [];
+    var warnings = restore.plan ? restore.plan.warnings : [];
+    return !restore.steps[0].is_undo && problems.map(function(problem) {
+        // The message of a refused request ends with its hint.
+        return [problem.message, problem.hint, problem.reason].join(' ');
+    }).concat(warnings).some(function(text) { return String(text).includes(option); });
+}
+
 function declares_vhost(plan) {
     return plan.missing.some(function(finding) { return finding.kind === 'vhost'; });
 }
@@ -120,7 +129,7 @@ function declares_vhost(plan) {
 function start_restore(view) {
     var restore = view.restore;
     var present = present_messages(restore);
-    if (present > 0 && !restore.options.missing &&
+    if (present > 0 && restore.options.append &&
         !confirm(fmt_plural(present, 'message is', 'messages are') + ' already queued. Restored messages ' +
                  'are appended, which can create duplicates. Restore anyway?')) return;
     restore.jobs = [];
@@ -137,6 +146,8 @@ function run_step(view, restore, index) {
     var run = restore.plan.runs[index];
     var id;
     function follow(answer, delay) {
+        var is_start_in_doubt = id === undefined && answer.status === 0;
+        if (is_start_in_doubt) answer.error.hint = 'It may have started nevertheless: see Activity on the first tab.';
         restore.jobs[index] = answer;
         update_page(view);
         if (answer.ok) id = answer.body.id;
@@ -157,7 +168,10 @@ function listen_to_plan() {
     $(document).on('change', '#main [data-option]', function() {
         var options = Object.assign({}, page.restore.options);
         var key = this.getAttribute('data-option');
-        if (key === 'missing') delete options.allow_eviction;
+        if (key === 'missing' || key === 'append') {
+            delete options.allow_eviction;
+            delete options[key === 'missing' ? 'append' : 'missing'];
+        }
         options[key] = this.checked;
         if (page.typing) {
             page.restore.options = options;

@@ -23,7 +23,7 @@ function plan_replay(section, options) {
     if (!times) return show_error(incomplete_time);
     var selection = Object.assign({queues: [queue_argument(section.vhost, section.queue)]}, times, read_filter());
     $('#hb-replay [data-replay]:checked').each(function() {
-        if (times.since) selection[this.getAttribute('data-replay')] = true;
+        if (times.since) selection[this.getAttribute('data-replay')] = this.getAttribute('data-value') !== 'false';
     });
     var target = document.getElementById('hb-replay-as').value;
     if (target !== '') selection.as = target;

@@ -1,8 +1,23 @@
 // The page that searches messages across queues and backups, and restores the selected hits.
 
+// The last search, so that the user can open a hit and come back: {question, answer, fields}.
+var last_search;
+
 function open_search() {
-    open_page('search', {hits: [], ticked: []}, need_status);
+    var last = last_search || {fields: []};
+    var hits = last.answer ? last.answer.body.hits : [];
+    open_page('search', {question: last.question, answer: last.answer, hits: hits, ticked: []}, need_status);
+    search_fields().forEach(function(field, index) { Object.assign(field, last.fields[index]); });
     $('#hb-grep').trigger('focus');
+}
+
+function search_fields() {
+    return Array.from(document.querySelectorAll('#hb-search input, #hb-search textarea, #hb-search select'));
+}
+
+// Whether the hit shows only a part of its body.
+function is_excerpt_cut(hit) {
+    return new TextEncoder().encode(hit.excerpt).length < hit.body_bytes;
 }
 
 function start_search(view) {
@@ -29,11 +44,15 @@ function search(view, question) {
     forget_plan(view);
     view.question = question;
     view.answer = pending;
+    last_search = undefined;
+    var fields = search_fields().map(function(field) { return {value: field.value, checked: field.checked}; });
     update_page(view);
     return request('POST', '/search', question, view.leaving.signal).then(function(answer) {
         if (view.question !== question) return;
         view.answer = answer;
-        if (answer.ok) view.hits = answer.body.hits;
+        if (!answer.ok) return;
+        view.hits = answer.body.hits;
+        last_search = {question: question, answer: answer, fields: fields};
     });
 }
 

@@ -3,9 +3,12 @@
 // Only changed fields are sent, because other users may be changing settings too. The form is
 // refreshed from the broker periodically, except for fields that the user has edited.
 
+// The texts of the edited fields, by name. They survive a visit to another page.
+var unsaved_settings = {};
+
 // Opens the settings page. `focus` names the setting to focus.
 function open_settings(focus) {
-    open_page('settings', {focus: focus, checks: 0, draw: redraw_settings}, load_settings);
+    open_page('settings', {focus: focus, checks: 0, prune_edits: 0, draw: redraw_settings}, load_settings);
 }
 
 function load_settings(view) {
@@ -19,6 +22,7 @@ function redraw_settings(view) {
     redraw_page(view);
     if (!view.settings.ok) return;
     fill_settings(view.settings);
+    if (!view.has_restored_edits) restore_unsaved_settings(view);
     focus_setting(view.focus);
     view.focus = undefined;
 }
@@ -40,8 +44,8 @@ function setting_text(value) {
 
 // Formats the configured value, which applies unless the form overrides it.
 function configured_text(setting) {
-    var units = {keep_last: 'backups', keep_hourly: 'hours', keep_daily: 'days',
-                 keep_weekly: 'weeks', keep_monthly: 'months', keep_yearly: 'years'};
+    var units = {keep_last: 'backups', keep_minutely: 'minutes', keep_hourly: 'hours',
+                 keep_daily: 'days', keep_weekly: 'weeks', keep_monthly: 'months', keep_yearly: 'years'};
     var unit = units[setting.name.replace(/^.*retention\./, '')];
     return (setting_text(setting.default) || 'none') + (unit && setting.default ? ' ' + unit : '');
 }
@@ -70,11 +74,20 @@ function fill_settings(answer) {
     });
 }
 
+function restore_unsaved_settings(view) {
+    view.has_restored_edits = true;
+    var fields = setting_fields().filter(function(one) { return one.name in unsaved_settings; });
+    fields.forEach(function(field) { field.value = unsaved_settings[field.name]; });
+    if (!fields.some(is_touched)) return;
+    view.notice = 'You have unsaved changes.';
+    check_settings(view);
+}
+
 // The value to send. Null means "as configured", so turning a setting off needs "none" or 0.
 function wanted_value(setting, text) {
     if (text === setting_text(setting.default)) return null;
     if (text !== '') return text;
-    if (/schedule$|^copy_to$|^accepted_warnings$|keep_tag$|^message_log\.queues$|^undo_log\.exclude$/.test(setting.name)) return 'none';
+    if (/schedule$|^copy_to$|^accepted_warnings$|keep_tag$|^message_log\.queues$|^undo_log\.(exclude|max_spool)$/.test(setting.name)) return 'none';
     return /(^|\.)retention\./.test(setting.name) ? 0 : null;
 }
 
@@ -108,9 +121,22 @@ function put_settings(view, changed, notice) {
         view.checked = undefined;
         view.settings = answer;
         view.warnings = answer.body.warnings;
+        unsaved_settings = {};
         forget(view, 'current');
         setting_fields().forEach(function(field) { field.hb_shown = field.value; });
     });
+}
+
+// What a tested change of the retention would delete. Empty if nothing.
+function deletions_text(checked) {
+    return (checked.deletions || []).map(function(place) {
+        if (place.backups === null) {
+            return place.location + ' cannot be read now. When it is back, retention will delete ' +
+                'an unknown number of backups there.\n\n';
+        }
+        return 'Retention will delete ' + fmt_plural(place.backups, 'backup', 'backups') + ' in ' +
+            place.location + '.\n\n';
+    }).join('');
 }
 
 function save_settings(view) {
@@ -118,13 +144,15 @@ function save_settings(view) {
     view.notice = 'No changes to save.';
     if (Object.keys(changed).length === 0) return undefined;
     clearTimeout(view.typing);
-    view.notice = 'Testing...';
+    view.notice = 'Testing the settings. If the storage does not respond, this takes a minute...';
     update_page(view);
     return check_settings(view, true).then(function(answer) {
         view.notice = 'Nothing was saved.';
         if (!answer) return undefined;
         if (!answer.ok) return show_error(answer.error);
         if (answer.body.problems.length > 0) return focus_setting(answer.body.problems[0].name);
+        var deletions = deletions_text(answer.body);
+        if (deletions && !confirm(deletions + 'Save these settings?')) return undefined;
         return put_settings(view, changed, 'Settings saved.' +
                             ((answer.body.tested || []).length > 0 ? ' The storage passed the write test.' : ''));
     });
@@ -167,8 +195,12 @@ function reset_settings() {
     settings.filter(is_overridden).forEach(function(setting) {
         changed[setting.name] = null;
     });
-    return confirm(reset_question(settings)) ?
-        put_settings(page, changed, 'Settings reset to the config file values.') : undefined;
+    var view = page;
+    return send('POST', '/settings/check?test=true', changed).then(function(answer) {
+        if (!answer.ok) return undefined;
+        if (!confirm(deletions_text(answer.body) + reset_question(settings))) return undefined;
+        return put_settings(view, changed, 'Settings reset to the config file values.');
+    });
 }
 
 // The validation error of a field's edited or saved value, if any.
@@ -190,7 +222,7 @@ function next_runs_of(view, name) {
     return (view.checked || view.settings.body).next_runs_local[name] || [];
 }
 
-// Spells out the edited or saved duration: `6m` is minutes here, and months in other tools.
+// Spells out the edited or saved duration, so that a mistyped unit shows.
 function period_text(view, setting) {
     var period = view.checked ? (view.checked.periods || {})[setting.name] : setting.period;
     if (!period || problem_of(view, setting.name)) return '';
@@ -207,6 +239,8 @@ function zone_names() {
 
 function listen_to_settings() {
     $(document).on('input', '#hb-settings [name]', function() {
+        unsaved_settings[this.name] = this.value;
+        if (!is_touched(this)) delete unsaved_settings[this.name];
         page.notice = undefined;
         page.checks++;
         after_typing(page, check_settings);

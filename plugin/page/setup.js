@@ -6,7 +6,7 @@ var codes_solved_by_setup = ['no_backup', 'no_schedule', 'no_copy', 'never_copie
 // On a broker that already has backups, setup also fixes these.
 var codes_solved_with_backups = ['no_retention', 'no_drill', 'not_verified', 'messages_omitted'];
 
-// The schedules that setup chooses: sidecar/setup/setup_plan.cpp.
+// The schedules that setup chooses: sidecar/setup/setup_settings.cpp.
 var schedule_words = {'@every 10s': 'every 10 seconds', '@every 5min': 'every 5 minutes', '@hourly': 'every hour',
                       '30 3 * * sun': 'once a week'};
 
@@ -34,14 +34,16 @@ function schedule_text(schedule) {
     return schedule_words[schedule] || 'on the schedule "' + schedule + '"';
 }
 
-// "all backups for 15 minutes, 25 hourly backups and 7 daily backups".
+// "all backups for 15 minutes, one a minute for 120 minutes, 25 hourly backups and 7 daily backups".
 function retention_text(settings, prefix) {
     var period = settings[prefix + 'keep_within'];
     var rules = period ? ['all backups for ' + ({'15min': '15 minutes', '1d': 'a day'}[period] || period)] : [];
-    ['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'].forEach(function(rule) {
+    ['last', 'minutely', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'].forEach(function(rule) {
         var count = Number(settings[prefix + 'keep_' + rule]);
         var kind = rule === 'last' ? 'latest' : rule;
-        if (count > 0) rules.push(fmt_plural(count, kind + ' backup', kind + ' backups'));
+        if (!(count > 0)) return;
+        rules.push(rule === 'minutely' ? 'one a minute for ' + fmt_plural(count, 'minute', 'minutes') :
+                   fmt_plural(count, kind + ' backup', kind + ' backups'));
     });
     return rules.join(', ').replace(/, (?=[^,]*$)/, ' and ') || 'every backup';
 }
@@ -62,18 +64,48 @@ function setup_text(text) {
     return with_code(sentence(text.replace(/ \(--.*?\)/g, '')));
 }
 
+// The page does not use this key directly. The user selects the saved file, so a failed download cannot take effect.
+function download_new_key() {
+    return send('POST', '/setup/key').then(function(answer) {
+        if (answer.ok) save(URL.createObjectURL(new Blob([answer.body.key], {type: 'application/octet-stream'})), 'hot-backup.key');
+    });
+}
+
+// No answer has a key, so the page adds the one that the user has selected.
+function download_recovery_file(view) {
+    var end_of_key = '-----END key-----';
+    var text = view.setup.recovery.file.replace(end_of_key, function() { return view.setup_key.trim() + '\n' + end_of_key; });
+    save(URL.createObjectURL(new Blob([text], {type: 'application/octet-stream'})), 'broker.recovery');
+}
+
+// The prechecked box is no choice under object lock, until the user has read what it costs there.
+function continuous_choice(view) {
+    if (!$('#hb-setup-continuous').prop('checked')) return false;
+    return view.setup_knows_lock ? true : undefined;
+}
+
 // Consent covers only a retention and a replacement that the preview has shown.
 function request_setup(view, dry_run) {
     var edits = view.setup_edits;
     var replaces = replaced_value(view, 'copy_to') || replaced_value(view, 'message_log.queues');
     if (dry_run) view.setup_replaces = replaces ? true : undefined;
-    return send('POST', '/setup', {
+    var fields = {
         copy_to: $('#hb-setup-copy').val().trim(), message_log: $('#hb-setup-log').val().trim(),
-        transient: $('#hb-setup-transient').prop('checked'),
-        continuous: $('#hb-setup-continuous').prop('checked'),
+        transient: $('#hb-setup-transient').prop('checked'), continuous: continuous_choice(view),
+        unencrypted: $('#hb-setup-unencrypted').prop('checked'),
         undo_log: $('#hb-setup-undo').prop('checked'), dry_run: dry_run, replace: view.setup_replaces,
         yes: !dry_run && view.setup.retention.length > 0
+    };
+    var key_file = $('#hb-setup-key').prop('files')[0];
+    return Promise.resolve(key_file && key_file.text()).then(function(key) {
+        view.setup_key = key;
+        return send('POST', '/setup', Object.assign(fields, {key: key}));
+    }, function() {
+        var error = {message: 'cannot read the key file ' + key_file.name, hint: 'Select it again.'};
+        show_error(error);
+        return {ok: false, error: error};
     }).then(function(answer) {
+        if (!answer.ok && / has an object lock /.test(answer.error.message)) view.setup_knows_lock = true;
         view.setup = answer.ok && view.setup_edits === edits ? answer.body : undefined;
         if (view.setup) view.setup_reviewed = true;
         update_page(view);

@@ -1,6 +1,10 @@
 // The page Undo: lists the recent events, and plans and runs the undo of the checked ones, or of the
 // one that the address names. An undo is a restore, so it shares the dry run and the job of plan.js.
 
+// In milliseconds. The first is that of sidecar/undo/plan/accidents.hpp.
+var longest_pause_in_accident = 60000;
+var longest_offered_accident = 5 * 60000;
+
 // `subject` has fields of POST /undo.
 function undo_link(subject) {
     return '#/hot-backup/undo/' + encodeURIComponent(JSON.stringify(subject));
@@ -90,22 +94,74 @@ function check_group(view, id, is_checked) {
 }
 
 function plan_undo(view) {
-    var selection = Object.assign({}, view.subject || {events: checked_ids(event_groups(view))});
-    var name = $('#hb-undo-as').val();
-    if (name) selection.as = name;
-    var planned = plan_steps(view, [{path: '/undo', selection: selection, is_undo: true}]);
+    var subject = view.subject;
+    var is_offer = subject && subject.queue !== undefined && subject.since !== undefined;
+    if (is_offer) return plan_offered_undo(view);
+    var planned = plan_undo_of(view, subject || {events: checked_ids(event_groups(view))});
     // The dry run is below the list, which may be long.
-    if (!view.subject) $('#main .updatable').last()[0].scrollIntoView({block: 'nearest'});
+    if (!subject) $('#main .updatable').last()[0].scrollIntoView({block: 'nearest'});
     return planned;
 }
 
-// An undo keeps to the events that its dry run has shown.
+function undo_step(selection) {
+    var name = $('#hb-undo-as').val();
+    return {path: '/undo', selection: Object.assign(name ? {as: name} : {}, selection), is_undo: true};
+}
+
+function plan_undo_of(view, selection) {
+    return plan_steps(view, [undo_step(selection)]);
+}
+
+// The user may have purged twice, because RabbitMQ's page shows the old count for some seconds. So
+// the offer after a purge or a deletion covers the queue's other events of that accident too.
+function plan_offered_undo(view) {
+    var subject = view.subject;
+    var waiting = view.restore = {steps: [undo_step(subject)], options: {}};
+    var since = new Date(Date.parse(subject.since) - longest_offered_accident);
+    update_page(view);
+    return request('POST', '/undo/plan', {since: since}, view.leaving.signal).then(function(answer) {
+        if (view.restore !== waiting) return undefined;
+        if (!answer.ok) return plan_undo_of(view, subject);
+        var events = events_of_offer(subject, plan_of(answer.body.findings).events);
+        var is_only_own = events.length <= 1 && events.every(function(event) {
+            return Date.parse(event.to) >= Date.parse(subject.since);
+        });
+        var ids = events.map(function(event) { return event.event; });
+        var selection = is_only_own ? subject : {vhost: subject.vhost, queue: subject.queue, events: ids};
+        return plan_undo_of(view, Object.assign({no_backup: true}, selection));
+    });
+}
+
+// `events` has the newest first.
+function events_of_offer(subject, events) {
+    var open = events.filter(function(event) {
+        var is_of_queue = event.object === 'queue' && event.vhost === subject.vhost && event.name === subject.queue;
+        return is_of_queue && ['purge', 'deletion'].includes(event.kind) && !event.undone;
+    });
+    var is_recent = open.length > 0 &&
+        Date.parse(open[0].to) >= Date.parse(subject.since) - longest_pause_in_accident;
+    return is_recent ? open.filter(function(event) { return event.group === open[0].group; }) : [];
+}
+
+// Whether the dry run has found nothing, or the undo has failed.
+function has_undo_fallen_short(view) {
+    var restore = view.restore || {};
+    return Boolean(restore.error) || (restore.jobs || []).some(function(answer) {
+        return answer.ok && answer.body.state === 'failed';
+    });
+}
+
+// An undo keeps to the events that its dry run has shown. The dry run warns of a guess, unless it goes
+// into another queue, so the user has then confirmed one.
 function undo_body(run) {
-    if (run.body.events) return run.body;
+    var body = Object.assign({}, run.body);
+    var has_guess = plan_of(run.answer.body.findings).events.some(function(event) { return event.guess; });
+    if (has_guess && !body.as) body.yes = true;
+    if (body.events) return body;
     var result = run.answer.body.result;
     var is_several = (result.event_ids || []).length > 1;
     var events = is_several ? {events: result.event_ids, queue: undefined, exchange: undefined, vhost: undefined} : {event: result.event};
-    return Object.assign({}, run.body, events, {no_backup: true});
+    return Object.assign(body, events, {no_backup: true});
 }
 
 function event_time_text(event) {

@@ -43,7 +43,7 @@ start() ->
     ok = rabbit_hot_backup_settings:take_back(),
     ok = rabbit_hot_backup_local_settings:load(),
     ok = rabbit_hot_backup_local_changes:remove_trials(),
-    ok = rabbit_hot_backup_approval:start(),
+    ok = rabbit_hot_backup_runtime_settings:start(),
     ok = rabbit_hot_backup_identity:start(),
     ok = load_nap(),
     {ok, Root} = rabbit_hot_backup_root_sup:start_link(),
@@ -63,8 +63,11 @@ load_nap() ->
     end.
 
 -spec prep_stop(State) -> State.
-%% Programs are ended first: a process that waits for one could not be stopped before.
+%% Programs are ended before the processes: one that waits for a program could not be stopped.
 prep_stop(State) ->
+    ok = rabbit_hot_backup_compat:set_plugin_stopping(true),
+    HasLastBackup = rabbit_hot_backup_guard:protect(fun rabbit_hot_backup_schedule:finish/0, false),
+    ok = rabbit_hot_backup_log_control:keep_spools(not HasLastBackup),
     ok = rabbit_hot_backup_unseen:keep(),
     ok = rabbit_hot_backup_root_sup:leave(),
     ok = rabbit_hot_backup_programs:end_all(),
@@ -73,6 +76,7 @@ prep_stop(State) ->
 
 -spec stop(term()) -> ok.
 stop(_State) ->
+    ok = rabbit_hot_backup_compat:set_plugin_stopping(false),
     ok = rabbit_hot_backup_settings:keep(),
     ok = rabbit_hot_backup_identity:stop(),
     ok = rabbit_hot_backup_prometheus:deregister(),

@@ -10,50 +10,63 @@
 
 -behaviour(supervisor).
 
--export([start_link/0]).
+-export([start_link/0, start_for_delivery/0]).
 -export([init/1]).
 
 -spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
     supervisor:start_link({local, ?MODULE}, ?MODULE, []).
 
--spec init([]) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
+-spec start_for_delivery() -> {ok, pid()} | ignore | {error, term()}.
+%% Only the processes that a restore's session needs, for a boot step.
+start_for_delivery() ->
+    supervisor:start_link(?MODULE, delivery).
+
+-spec init([] | delivery) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
+init(delivery) ->
+    {ok, {#{strategy => rest_for_one}, session_children()}};
 init([]) ->
     Flags = #{strategy => rest_for_one, intensity => 3, period => 60},
-    Children = [worker(rabbit_hot_backup_settings_guard),
-                worker(rabbit_hot_backup_log_control),
-                worker(rabbit_hot_backup_programs),
-                worker(rabbit_hot_backup_jobs),
-                worker(rabbit_hot_backup_checkpoints),
-                supervisor(rabbit_hot_backup_delivery_sup, mixed),
-                supervisor(rabbit_hot_backup_standby_sup, mixed),
-                supervisor(rabbit_hot_backup_session_sup,
-                           {rabbit_hot_backup_session, [rabbit_hot_backup_operations]}),
-                supervisor(rabbit_hot_backup_task_sup, {rabbit_hot_backup_task, []}),
-                worker(rabbit_hot_backup_catalogue),
-                (worker(rabbit_hot_backup_catalogue, [rabbit_hot_backup_copy_catalogue]))#{
-                  id := rabbit_hot_backup_copy_catalogue},
-                worker(rabbit_hot_backup_read_limiter),
-                (worker(rabbit_hot_backup_read_limiter, [rabbit_hot_backup_plan_limiter]))#{
-                  id := rabbit_hot_backup_plan_limiter},
-                (worker(rabbit_hot_backup_read_limiter, [rabbit_hot_backup_health_limiter]))#{
-                  id := rabbit_hot_backup_health_limiter},
-                worker(rabbit_hot_backup_history),
-                worker(rabbit_hot_backup_tickets),
-                worker(rabbit_hot_backup_message_browser),
-                worker(rabbit_hot_backup_relay),
-                worker(rabbit_hot_backup_port),
-                worker(rabbit_hot_backup_part),
-                supervisor(rabbit_hot_backup_cluster_sup, {rabbit_hot_backup_conductor, []}),
-                worker(rabbit_hot_backup_monitor, [rabbit_hot_backup_prometheus]),
-                worker(rabbit_hot_backup_queue_watch),
-                worker(rabbit_hot_backup_standby_runner),
-                worker(rabbit_hot_backup_copies),
-                worker(rabbit_hot_backup_notifier),
-                worker(rabbit_hot_backup_acceptance),
-                worker(rabbit_hot_backup_schedule),
-                worker(rabbit_hot_backup_fence)],
+    Children = [worker(rabbit_hot_backup_settings_sync),
+                worker(rabbit_hot_backup_log_control)]
+        ++ session_children()
+        ++ [supervisor(rabbit_hot_backup_task_sup, {rabbit_hot_backup_task, []}),
+            worker(rabbit_hot_backup_catalogue),
+            (worker(rabbit_hot_backup_catalogue, [rabbit_hot_backup_copy_catalogue]))#{
+              id := rabbit_hot_backup_copy_catalogue},
+            (worker(rabbit_hot_backup_catalogue, [rabbit_hot_backup_query_catalogue]))#{
+              id := rabbit_hot_backup_query_catalogue},
+            worker(rabbit_hot_backup_read_limiter),
+            (worker(rabbit_hot_backup_read_limiter, [rabbit_hot_backup_plan_limiter]))#{
+              id := rabbit_hot_backup_plan_limiter},
+            (worker(rabbit_hot_backup_read_limiter, [rabbit_hot_backup_health_limiter]))#{
+              id := rabbit_hot_backup_health_limiter},
+            worker(rabbit_hot_backup_history),
+            worker(rabbit_hot_backup_tickets),
+            worker(rabbit_hot_backup_message_browser),
+            worker(rabbit_hot_backup_relay),
+            worker(rabbit_hot_backup_port),
+            worker(rabbit_hot_backup_part),
+            supervisor(rabbit_hot_backup_cluster_sup, {rabbit_hot_backup_conductor, []}),
+            worker(rabbit_hot_backup_monitor, [rabbit_hot_backup_prometheus]),
+            worker(rabbit_hot_backup_queue_watch),
+            worker(rabbit_hot_backup_standby_runner),
+            worker(rabbit_hot_backup_acceptance),
+            worker(rabbit_hot_backup_controller, [rabbit_hot_backup_calls]),
+            worker(rabbit_hot_backup_fence),
+            (worker(rabbit_hot_backup_pending))#{restart => transient}],
     {ok, {Flags, Children}}.
+
+-spec session_children() -> [supervisor:child_spec()].
+session_children() ->
+    [worker(rabbit_hot_backup_programs),
+     worker(rabbit_hot_backup_idle_workers),
+     worker(rabbit_hot_backup_jobs),
+     worker(rabbit_hot_backup_checkpoints),
+     supervisor(rabbit_hot_backup_delivery_sup, mixed),
+     supervisor(rabbit_hot_backup_standby_sup, mixed),
+     supervisor(rabbit_hot_backup_session_sup,
+                {rabbit_hot_backup_session, [rabbit_hot_backup_operations]})].
 
 -spec worker(module()) -> supervisor:child_spec().
 worker(Module) ->

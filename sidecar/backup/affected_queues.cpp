@@ -24,7 +24,7 @@ std::string effect_of(const AnyQueueType& type, std::uint64_t present, std::uint
 std::vector<AffectedQueue> affected_queues(Snapshot& snapshot,
                                            const std::vector<std::string>& missing) {
     const auto is_missing = [&](const std::string& node) {
-        return std::ranges::find(missing, node) != missing.end();
+        return std::ranges::contains(missing, node);
     };
     std::vector<AffectedQueue> affected;
     const auto look = [&](const erlang::Term& record) {

@@ -20,6 +20,7 @@
 #include "sidecar/backup/undo_log_slice.hpp"
 #include "sidecar/backup/wal_indexes.hpp"
 #include "sidecar/base/rate_limiter.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/base/version.hpp"
 #include "sidecar/broker/compatibility_check.hpp"
 #include "sidecar/contents/foreign_storage.hpp"
@@ -80,6 +81,7 @@ struct Plan {
     Compression compression = Compression::zstd;
     NamedFiles named_files = NamedFiles::definitions;
     bool transient = false;
+    bool is_manual = false;
     PauseBudget* pause_budget = nullptr;
     BackupStamp stamp;
 };
@@ -95,7 +97,8 @@ Plan make_plan(Broker& broker, const BackupRequest& request, const Job& job) {
     plan.pause_budget = job.is_scheduled ? request.pause_budget : nullptr;
     plan.pacing = job.pacing;
     plan.compression = request.compression.value_or(job.compression);
-    plan.transient = request.transient || job.transient;
+    plan.transient = request.transient.value_or(job.transient);
+    plan.is_manual = !request.job || job.is_manual;
     if (request.secrets || job.secrets) {
         plan.named_files = NamedFiles::all;
     }
@@ -103,6 +106,7 @@ Plan make_plan(Broker& broker, const BackupRequest& request, const Job& job) {
         // What they name is on the machine that the node ran on.
         plan.node.configuration = request.original->configuration;
         plan.named_files = NamedFiles::none;
+        plan.transient = false;  // its boot has discarded them
     } else {
         disk_guard().protect(plan.node.limits);
     }
@@ -140,6 +144,7 @@ Summary begin_summary(const NodeDescription& description) {
     summary.plugin_version = identity.plugin_version;
     summary.plugins = description.plugins;
     summary.data_dir = description.data_dir;
+    summary.federation_name = description.federation_name;
     return summary;
 }
 
@@ -297,7 +302,8 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
     if (work.part) {
         calls.ready = [&](const Remainder& left) { return work.part->ready(left); };
     }
-    QueueCapture queues(broker, work.writer, work.log, work.plan.transient);
+    QueueCapture queues(broker, work.writer, work.log, work.plan.transient,
+                        work.parent_backup.files(work.known));
     calls.flush = [&] { queues.flush(); };
     calls.after_stop = [&] { queues.count_after_pause(); };
     const auto image =
@@ -357,6 +363,9 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
 
 Summary write_and_publish(const Work& work) {
     work.log.begun(work.plan.node.identity, work.plan.max_pause, work.plan.rate_limit);
+    if (work.plan.is_manual) {
+        work.log.manual();
+    }
     Pacer pacer(Pacer::Clock::now() + work.plan.pacing);
     auto copy = begin_copy(work, pacer);
     work.writer.build_upon(work.parent_backup.backup());
@@ -391,6 +400,13 @@ Summary write_and_publish(const Work& work) {
     work.log.publishing();
     summary.log = work.log.take();
     return work.writer.publish(std::move(summary), now(), [&] { work.broker.keep_alive(); });
+}
+
+Notice missing_nodes_notice(const std::vector<std::string>& nodes) {
+    return {.kind = "missing_nodes",
+            .message = "the backup is incomplete: " + joined(nodes, ", ") +
+                       " could not take part, and data that no other node holds is not backed up",
+            .hint = "Back up again when all nodes are running."};
 }
 
 // Without a job there is nothing to tell: it was refused, and was not the plugin's own order.
@@ -435,12 +451,13 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         ProgressMeter progress(broker, job.number, listener);
         CreationLog log;
         std::optional<HeldListing> listing(std::in_place, file_system);
-        auto lock_request = request;
-        lock_request.lock_patience = std::max(request.lock_patience, job.lock_patience);
-        const auto lock = take_backup_lock(repository, lock_request, log, [&](auto pause) {
+        const auto wait = [&](auto pause) {
             progress("waiting for the repository", 0);
             broker.wait(pause);
-        });
+        };
+        auto lock_request = request;
+        lock_request.lock_patience = std::max(request.lock_patience, job.lock_patience);
+        const auto lock = take_backup_lock(repository, lock_request, plan.is_manual, log, wait);
         if (log.has_waited()) {
             plan = make_plan(broker, request, job);
         }
@@ -496,10 +513,13 @@ BackupResult back_up(Broker& broker, FileSystem& file_system, const BackupReques
         pin_repository(broker, repository, plan.node, result.warnings);
         repair_parents({repository, *lock, [&] { broker.keep_alive(); }, result.warnings},
                        parent_backup, writer);
+        auto notices = creation_notices(result.warnings, coverage);
+        if (plan.is_manual && part && !part->order().missing.empty()) {
+            notices.push_back(missing_nodes_notice(part->order().missing));
+        }
         try {
-            broker.end_job(job.number,
-                           {result.id, writer.published().digest.hex(), result.summary.bytes,
-                            nullptr, creation_notices(result.warnings, coverage)});
+            broker.end_job(job.number, {result.id, writer.published().digest.hex(),
+                                        result.summary.bytes, nullptr, std::move(notices)});
         } catch (const Error& error) {
             result.warnings.push_back(
                 std::string("cannot notify the node that the backup finished: ") + error.what());

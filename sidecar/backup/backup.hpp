@@ -47,7 +47,7 @@ struct BackupRequest {
     std::optional<OriginalNode> original = {};  // none: the broker's own node is backed up
     // How long a node is waited for that is too busy for a pause.
     std::chrono::milliseconds busy_patience = std::chrono::minutes(2);
-    bool transient = false;  // back up transient messages, regardless of the node's setting
+    std::optional<bool> transient = {};   // replaces the node's setting
     PauseBudget* pause_budget = nullptr;  // applies if the job is scheduled
 };
 

@@ -3,11 +3,12 @@
 namespace hot_backup {
 
 std::unique_ptr<Lock> take_backup_lock(const Repository& repository, const BackupRequest& request,
-                                       CreationLog& log,
+                                       bool is_manual, CreationLog& log,
                                        const std::function<void(std::chrono::milliseconds)>& wait) {
     std::optional<CreationLog::Clock::time_point> begin;
     auto lock = wait_for_lock(
-        repository.file_system(), repository.directory(), "create", request.lock_patience,
+        repository.file_system(), repository.directory(),
+        is_manual ? "create" : scheduled_command("create"), request.lock_patience,
         [&](std::chrono::milliseconds pause, const Error& locked) {
             if (!begin) {
                 begin = CreationLog::Clock::now();

@@ -11,7 +11,7 @@ namespace hot_backup {
 
 // Calls `wait` to sleep between attempts. Throws Error (locked) after `request.lock_patience`.
 std::unique_ptr<Lock> take_backup_lock(const Repository& repository, const BackupRequest& request,
-                                       CreationLog& log,
+                                       bool is_manual, CreationLog& log,
                                        const std::function<void(std::chrono::milliseconds)>& wait);
 
 }  // namespace hot_backup

@@ -19,7 +19,7 @@ std::optional<OwnCount> own_count_of(const MapFields& item) {
     }
     const auto persistent = std::min(*messages, item.count("persistent"));
     return OwnCount{item.count("process"), item.count("arrivals"), persistent,
-                    *messages - persistent};
+                    *messages - persistent, item.optional_count("run")};
 }
 
 OwnCount held_throughout(const OwnCount& before, const OwnCount& after) {

@@ -14,6 +14,9 @@ struct OwnCount {
     std::uint64_t arrivals = 0;  // grows by at least one with each new message
     std::uint64_t persistent = 0;
     std::uint64_t transient = 0;
+    // Identifies a process that has exported transient messages. Unlike `process`, it never
+    // repeats.
+    std::optional<std::uint64_t> run = {};
 };
 
 // None if the plugin's item has no count.

@@ -6,6 +6,7 @@
 #include "sidecar/base/version.hpp"
 #include "sidecar/repository/lineage/timeline.hpp"
 #include "sidecar/repository/maintenance/cluster_slice.hpp"
+#include "sidecar/repository/maintenance/manual_backup.hpp"
 #include "sidecar/repository/maintenance/undo_window.hpp"
 
 #include <algorithm>
@@ -163,6 +164,10 @@ ClusterManifest compose(const MapFields& publish, const PartOrder& order) {
     }
     whole.message_log = merge_slices(slices, whole.instant, !manifest.missing.empty());
     whole.log = merge_undo_events(summaries, whole.finished);
+    if (std::ranges::any_of(summaries, is_manual)) {
+        whole.log.push_back(
+            {whole.finished, std::string(manual_event), std::string(manual_event_text)});
+    }
     add_up(manifest);
     return manifest;
 }

@@ -1,5 +1,6 @@
 #include "sidecar/backup/configuration_files.hpp"
 
+#include "sidecar/backup/configuration_secrets.hpp"
 #include "sidecar/backup/named_files.hpp"
 #include "sidecar/backup/path_variables.hpp"
 #include "sidecar/base/pattern.hpp"
@@ -196,6 +197,8 @@ private:
 void write_configuration(BackupWriter& writer, const std::vector<ConfigurationFile>& files,
                          NamedFiles wanted, std::vector<std::string>& warnings,
                          const NodeDescription& node) {
+    const bool keeps_secrets =
+        wanted == NamedFiles::all || writer.repository().master_keys() != nullptr;
     for (const auto& file : files) {
         if (!file.content) {
             warnings.push_back(not_in_backup(file.path, file.error));
@@ -208,7 +211,8 @@ void write_configuration(BackupWriter& writer, const std::vector<ConfigurationFi
         }
         auto stored =
             writer.add_file(path, "configuration", Origin{file.path, file.mode, file.mtime});
-        stored.append(*file.content);
+        stored.append(keeps_secrets ? *file.content
+                                    : omit_access_secrets(file.role, *file.content));
         stored.close();
     }
     ReferencedFiles(files, node, wanted).write(writer, warnings);

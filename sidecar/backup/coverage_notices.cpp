@@ -14,7 +14,7 @@ std::string largest_backlogs(const Coverage& coverage) {
     std::vector<std::string> names;
     for (const auto& [vhost, name, messages] : coverage.largest_omitted) {
         names.push_back(name + (vhost == "/" ? "" : " in vhost " + vhost) + " (" +
-                        std::to_string(messages) + ')');
+                        (messages > 0 ? std::to_string(messages) : "not counted") + ')');
     }
     if (coverage.transient_omitted_queues > names.size()) {
         names.push_back(
@@ -24,9 +24,12 @@ std::string largest_backlogs(const Coverage& coverage) {
 }
 
 Notice omitted_transient_notice(const Coverage& coverage) {
+    const auto messages = coverage.transient_omitted > 0
+                              ? counted_noun(coverage.transient_omitted, "transient message")
+                              : "any transient messages";
     return {"transient_omitted", true,
-            "the backup omits " + counted_noun(coverage.transient_omitted, "transient message") +
-                " of " + counted_noun(coverage.transient_omitted_queues, "durable queue") + ": " +
+            "the backup omits " + messages + " of " +
+                counted_noun(coverage.transient_omitted_queues, "durable queue") + ": " +
                 largest_backlogs(coverage),
             coverage.transient_requested
                 ? "They were requested but could not be backed up: the backup's log has the "
@@ -49,7 +52,7 @@ std::vector<Notice> coverage_notices(const std::optional<Coverage>& coverage) {
                  " that did not respond to the flush in time",
              "`rabbitmq-hot-backup show` marks each one. Check for overload, and back up again."});
     }
-    if (coverage->transient_omitted > 0) {
+    if (coverage->transient_omitted_queues > 0) {
         notices.push_back(omitted_transient_notice(*coverage));
     }
     if (coverage->non_durable > 0) {
@@ -68,7 +71,7 @@ std::vector<Notice> coverage_notices(const std::optional<Coverage>& coverage) {
              std::string("To count them, enable the management or Prometheus plugin, or set "
                          "collect_statistics = coarse. To back them up, ") +
                  (coverage->transient_requested ? "declare the queues as durable."
-                                                : "use --transient.")});
+                                                : "use --transient on RabbitMQ 3.13 or later.")});
     }
     if (coverage->dead_letters_at_risk > 0) {
         notices.push_back(

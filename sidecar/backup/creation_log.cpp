@@ -1,6 +1,7 @@
 #include "sidecar/backup/creation_log.hpp"
 
 #include "sidecar/base/version.hpp"
+#include "sidecar/repository/maintenance/manual_backup.hpp"
 #include "sidecar/repository/maintenance/undo_window.hpp"
 
 #include <array>
@@ -37,6 +38,10 @@ void CreationLog::begun(const NodeIdentity& node, std::chrono::milliseconds max_
                           node.erlang_version + "; maximum pause " +
                           std::to_string(max_pause.count()) + " ms, " +
                           (rate_limit > 0 ? bytes_text(rate_limit) + "/s" : "no rate limit"));
+}
+
+void CreationLog::manual() {
+    log_.add(manual_event, std::string(manual_event_text));
 }
 
 void CreationLog::undo_needed(const std::string& reason) {

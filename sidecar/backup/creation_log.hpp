@@ -42,7 +42,8 @@ public:
                          " files are unchanged since the previous backup and were not read");
         }
     }
-    // Retention reads these two: undo_window.hpp.
+    // Retention reads these three: manual_backup.hpp, undo_window.hpp.
+    void manual();
     void undo_needed(const std::string& reason);
     void undo_quiet();
     void publishing() { log_.add("publish", "copy complete; syncing and publishing"); }

@@ -3,6 +3,7 @@
 #include "erlang_port/plugin_error.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/sleep.hpp"
+#include "sidecar/broker/audit_actor.hpp"
 #include "sidecar/broker/fields.hpp"
 #include "sidecar/broker/plugin_call.hpp"
 #include "sidecar/repository/open.hpp"
@@ -39,10 +40,9 @@ erlang::Term job_api_value(const erlang::NodeConnection& connection, const erlan
                 "The plugin was restarted. Check the broker's log.");
 }
 
-erlang::Term call_job_api(erlang::NodeConnection& connection, const std::string& function,
-                          erlang::Term argument, std::chrono::milliseconds patience) {
-    return job_api_value(connection, call_plugin(connection, "rabbit_hot_backup", function,
-                                                 {std::move(argument)}, patience));
+erlang::Term ask_to_start(erlang::NodeConnection& connection, const erlang::Term& options) {
+    return call_plugin(connection, "start_backup", {{"options", options}, {"actor", audit_actor()}},
+                       job_start_timeout);
 }
 
 // Returns the job. A backup on another member shows only in a refusal.
@@ -53,10 +53,8 @@ erlang::Term start_when_idle(erlang::NodeConnection& connection, const erlang::T
         const bool is_late = std::chrono::steady_clock::now() >= deadline;
         auto pause = job_poll_interval;
         if (is_late ||
-            call_plugin(connection, "rabbit_hot_backup_jobs", "current", {}, job_call_timeout)
-                .is_atom("none")) {
-            const auto answer = call_plugin(connection, "rabbit_hot_backup", "start_backup",
-                                            {options}, job_start_timeout);
+            call_plugin(connection, "is_backing_up", {}, job_call_timeout).is_atom("false")) {
+            const auto answer = ask_to_start(connection, options);
             if (is_late || !is_refused_as(answer, "busy")) {
                 return job_api_value(connection, answer);
             }
@@ -69,16 +67,15 @@ erlang::Term start_when_idle(erlang::NodeConnection& connection, const erlang::T
 
 erlang::Term schedule_options(erlang::NodeConnection& connection,
                               const std::vector<std::string>& tags) {
-    const auto answer =
-        call_plugin(connection, "rabbit_hot_backup_election", "options", {}, job_call_timeout);
+    const auto answer = call_plugin(connection, "scheduled_scope", {}, job_call_timeout);
     const auto* scope = answer.as<erlang::Map>();
     if (scope == nullptr) {
         MapFields::throw_unexpected("answer", "options");
     }
     auto options = *scope;
-    if (options.find("this_node") == nullptr && options.find("allow_missing") == nullptr) {
-        options.pairs.emplace_back(erlang::atom("allow_missing"), erlang::atom("any"));
-    }
+    // These backups serve a recovery, so they do not wait for a member, even if the schedule does.
+    std::erase_if(options.pairs,
+                  [](const auto& pair) { return pair.first.is_atom("allow_missing"); });
     options.pairs.emplace_back(erlang::atom("tags"), binaries(tags));
     options.pairs.emplace_back(erlang::atom("lock_patience"),
                                erlang::integer(static_cast<std::uint64_t>(busy_timeout.count())));
@@ -102,7 +99,8 @@ std::vector<std::string> general_warnings(const MapFields& job) {
 BackupResult await_job(erlang::NodeConnection& connection, const erlang::Term& job,
                        const ProgressListener& listener) {
     for (auto pause = 10ms;; pause = std::min(pause + 5ms, job_poll_interval)) {
-        const auto answer = call_job_api(connection, "job", job, job_call_timeout);
+        const auto answer = job_api_value(
+            connection, call_plugin(connection, "job", {{"id", job}}, job_call_timeout));
         const auto* map = answer.as<erlang::Map>();
         if (map == nullptr) {
             MapFields::throw_unexpected("answer", "job");
@@ -131,10 +129,9 @@ void cancel_job(erlang::NodeOptions node, const erlang::Term& job) noexcept {
     try {
         node.interrupt = {};
         erlang::NodeConnection connection(node);
-        call_job_api(connection, "cancel", job, job_call_timeout);
+        call_plugin(connection, "cancel", {{"id", job}}, job_call_timeout);
     } catch (const std::exception&) {
-        // `cancel` says only ok; and a node that cannot be reached has lost its program, or goes
-        // on.
+        // A node that cannot be reached has lost its program, or goes on.
     }
 }
 
@@ -156,6 +153,7 @@ erlang::Map backup_job_options(const BackupRequest& request,
                                std::pair<std::string_view, erlang::Term> scope) {
     std::vector<std::pair<std::string_view, erlang::Term>> wanted{
         std::move(scope),
+        {"manual", erlang::atom("true")},
         {"lock_patience",
          erlang::integer(static_cast<std::uint64_t>(request.lock_patience.count()))},
         {"new_repository", erlang::atom(request.new_repository ? "true" : "false")},
@@ -177,7 +175,7 @@ erlang::Map backup_job_options(const BackupRequest& request,
         wanted.emplace_back("secrets", erlang::atom("true"));
     }
     if (request.transient) {
-        wanted.emplace_back("transient", erlang::atom("true"));
+        wanted.emplace_back("transient", erlang::atom(*request.transient ? "true" : "false"));
     }
     if (!request.tags.empty()) {
         wanted.emplace_back("tags", binaries(request.tags));
@@ -189,7 +187,7 @@ BackupResult delegate_backup(const erlang::NodeOptions& node, const BackupReques
                              const ProgressListener& listener) {
     erlang::NodeConnection connection(node);
     const erlang::Term options(backup_job_options(request, {"this_node", erlang::atom("true")}));
-    const auto job = call_job_api(connection, "start_backup", options, job_start_timeout);
+    const auto job = job_api_value(connection, ask_to_start(connection, options));
     auto result = await_or_cancel(node, connection, job, listener);
     result.summary = open_repository(request.repository).read_manifest(result.id).summary();
     return result;

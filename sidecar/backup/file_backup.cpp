@@ -6,6 +6,7 @@
 #include "sidecar/backup/log_slice.hpp"
 #include "sidecar/backup/parent_backup.hpp"
 #include "sidecar/backup/queue_statistics_file.hpp"
+#include "sidecar/backup/repository_pin.hpp"
 #include "sidecar/backup/stopped_identity.hpp"
 #include "sidecar/backup/synthesized_metadata.hpp"
 #include "sidecar/base/rate_limiter.hpp"
@@ -190,13 +191,14 @@ BackupResult back_up_files(const NodeDirectory& directory, CheckedNode& checked,
                            const ProgressListener& listener) {
     const auto& original = request.original.value();
     const ProgressListener progress = listener ? listener : [](auto&&...) {};
-    const auto repository = Repository::open_or_create(file_system, request.repository);
+    const auto repository = open_unpinned_repository(file_system, request);
     const HeldListing listing(file_system);
     CreationLog log;
-    const auto lock = take_backup_lock(repository, request, log, [&](auto pause) {
-        progress("waiting for the repository", 0, 0);
-        sleep_interruptibly(pause);
-    });
+    const auto lock =
+        take_backup_lock(repository, request, /*is_manual=*/true, log, [&](auto pause) {
+            progress("waiting for the repository", 0, 0);
+            sleep_interruptibly(pause);
+        });
     throw_if_ring_is_outdated(repository);
     const auto started = now();
     BackupWriter writer(repository, *lock, started,

@@ -27,9 +27,9 @@ bool names_definitions(const std::string& setting) {
 bool names_file(const std::string& setting) {
     return !setting.starts_with("log.") && !setting.starts_with("hot_backup.") &&
            setting != "feature_flags_file" &&
-           (setting.ends_with("file") || setting.find("signing_keys.") != std::string::npos ||
+           (setting.ends_with("file") || setting.contains("signing_keys.") ||
             setting == "trust_store.directory" || setting == "inetrc" ||
-            setting.find(".crl_sources.") != std::string::npos);
+            setting.contains(".crl_sources."));
 }
 
 void add(std::vector<NamedFile>& files, const std::string& setting, const std::string& path) {

@@ -149,7 +149,7 @@ EarlierFiles ParentBackup::files(const std::vector<KnownBackup>& known) const {
     return {[backup = backup_](std::string_view path) {
                 return backup.get() ? backup.get()->find(path) : nullptr;
             },
-            std::ranges::find(known, identity_) != known.end(),
+            std::ranges::contains(known, identity_),
             [scrub = scrub_](std::string_view path) { return scrub.includes(path); },
             [backup = backup_] {
                 return backup.wait_for(std::chrono::milliseconds(10)) !=

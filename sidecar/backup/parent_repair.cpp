@@ -67,7 +67,7 @@ void repair_shared_packs(const RepairContext& context, const BackupWriter& publi
         if (const auto parent =
                 newest_of_node(repository, published.collected().manifests, part.node)) {
             for (const auto& use : repository.read_manifest(*parent).uses()) {
-                if (is_shared_pack(use.pack) && std::ranges::count(damaged, use.pack) > 0) {
+                if (is_shared_pack(use.pack) && std::ranges::contains(damaged, use.pack)) {
                     users[use.pack].push_back({*parent, part.backup});
                 }
             }

@@ -8,7 +8,7 @@ namespace hot_backup {
 
 // $(<FILE) is not a variable.
 inline bool has_path_variable(std::string_view path) {
-    return path.find("$(") != std::string_view::npos && !path.starts_with("$(<");
+    return path.contains("$(") && !path.starts_with("$(<");
 }
 
 }  // namespace hot_backup

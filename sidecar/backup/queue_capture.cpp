@@ -1,7 +1,9 @@
 #include "sidecar/backup/queue_capture.hpp"
 
+#include "sidecar/backup/transient_file.hpp"
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/text.hpp"
-#include "sidecar/rabbitmq/queue/transient_export.hpp"
+#include "sidecar/repository/file_reader.hpp"
 
 #include <algorithm>
 
@@ -35,6 +37,35 @@ std::string export_failure_text(const std::string& code) {
 
 std::optional<std::uint64_t> unless_zero(std::uint64_t number) {
     return number > 0 ? std::optional(number) : std::nullopt;
+}
+
+// A process that has had no arrival, and holds as many messages, holds the same ones.
+std::optional<FileState> export_state(const OwnCount& count) {
+    if (!count.run) {
+        return std::nullopt;
+    }
+    return FileState{.device = *count.run,
+                     .mtime_ns = count.arrivals,
+                     .ctime_ns = count.persistent + count.transient};
+}
+
+// Offers nothing if the parent's table is unreadable: the export is then complete by itself.
+std::vector<erlang::Term> offer_earlier_chunks(const Repository& repository,
+                                               const FileEntry& earlier, TransientFile& file) {
+    std::vector<erlang::Term> held;
+    if (earlier.extents.size() < 2 || !are_reusable({&earlier.extents.back(), 1})) {
+        return held;
+    }
+    try {
+        ExtentReader reader(repository, {});
+        for (const auto& lane :
+             file.offer_chunks(reader.read(earlier.path, earlier.extents.back()))) {
+            held.push_back(erlang::binary(lane));
+        }
+    } catch (const Error&) {
+        throw_if_interrupted();
+    }
+    return held;
 }
 
 // A queue that hibernated again after the export of its transient messages was counted by that.
@@ -79,12 +110,13 @@ void QueueCapture::flush() {
 }
 
 void QueueCapture::store_transient() {
+    transient_read_ = now();
     const auto census = take_census(broker_, CensusMode::count, first_flush_timeout);
     for (const auto& [name, queue] : census.queues) {
         if (queue.classic && !queue.responded) {
             transient_failed_[name] = export_failure_text("no_answer");
         } else if (queue.classic && (!queue.count || queue.count->transient > 0)) {
-            store_transient(name);
+            store_transient(name, queue.count);
             const auto stored = transient_stored_.find(name);
             if (queue.dead_letters && stored != transient_stored_.end() &&
                 stored->second.transient > 0) {
@@ -94,28 +126,60 @@ void QueueCapture::store_transient() {
     }
 }
 
-void QueueCapture::store_transient(const QueueName& queue) {
-    std::optional<FileWriter> file;
-    const auto add = [&](const erlang::Map& map) {
+void QueueCapture::store_transient(const QueueName& queue, const std::optional<OwnCount>& count) {
+    const auto path = transient_export_path(queue.vhost, queue.name);
+    const FileEntry* earlier = earlier_.find ? earlier_.find(path) : nullptr;
+    // A reverted or cloned machine may have other messages under the same numbers.
+    const bool is_comparable = earlier != nullptr && earlier_.trusted && earlier->state;
+    if (is_comparable && count && export_state(*count) == earlier->state &&
+        are_reusable(earlier->extents)) {
+        writer_.add_entry(*earlier);
+        transient_stored_[queue] = *count;
+    } else if (!export_transient(queue, earlier, is_comparable)) {
+        export_transient(queue, earlier, false);
+    }
+}
+
+bool QueueCapture::export_transient(const QueueName& queue, const FileEntry* earlier,
+                                    bool reuse_chunks) {
+    TransientFile file(earlier, [&](std::string_view bytes) { return writer_.store(bytes); });
+    Broker::Pairs request{{"vhost", erlang::binary(queue.vhost)},
+                          {"queue", erlang::binary(queue.name)}};
+    if (reuse_chunks) {
+        request.emplace_back("run", erlang::integer(earlier->state->device));
+        request.emplace_back(
+            "held", erlang::list(offer_earlier_chunks(writer_.repository(), *earlier, file)));
+    }
+    std::optional<OwnCount> count;
+    broker_.stream_maps("transient_stream", std::move(request), [&](const erlang::Map& map) {
         const MapFields item("transient messages", map);
         if (item.find("data")) {
-            if (!file) {
-                file.emplace(writer_.add_file(transient_export_path(queue.vhost, queue.name),
-                                              std::string(transient_kind)));
-            }
-            file->append(item.text("data"));
-        } else if (const auto count = own_count_of(item)) {
-            transient_stored_[queue] = *count;
-        } else {
+            file.append(item.text("data"));
+        } else if (item.find("failed")) {
             transient_failed_[queue] = export_failure_text(item.atom("failed"));
+        } else {
+            count = own_count_of(item);
         }
-    };
-    broker_.stream_maps(
-        "transient_stream",
-        {{"vhost", erlang::binary(queue.vhost)}, {"queue", erlang::binary(queue.name)}}, add);
-    if (file) {
-        file->close();
+    });
+    if (!count) {
+        transient_failed_.try_emplace(queue, export_failure_text("no_answer"));
+        return true;
     }
+    auto extents = file.finish();
+    if (!extents) {
+        return false;
+    }
+    if (!extents->empty()) {
+        FileEntry entry;
+        entry.path = transient_export_path(queue.vhost, queue.name);
+        entry.kind = transient_kind;
+        entry.size = total_size(*extents);
+        entry.extents = std::move(*extents);
+        entry.state = export_state(*count);
+        writer_.add_entry(std::move(entry));
+    }
+    transient_stored_[queue] = *count;
+    return true;
 }
 
 void QueueCapture::count_after_pause() {
@@ -132,7 +196,7 @@ OwnCount QueueCapture::held_at_pause(const QueueName& queue, const OwnCount& bef
 Coverage QueueCapture::conclude(std::optional<std::uint64_t> unsettled,
                                 QueueStatisticsFile& statistics,
                                 std::vector<std::string>& warnings) const {
-    Coverage coverage{.transient_requested = with_transient_};
+    Coverage coverage{.transient_requested = with_transient_, .transient_read = transient_read_};
     const auto since = [&](std::uint64_t before) {
         return after_.dead_lettered - std::min(after_.dead_lettered, before);
     };
@@ -158,12 +222,13 @@ Coverage QueueCapture::conclude(std::optional<std::uint64_t> unsettled,
             continue;
         }
         coverage.uncounted_queues += queue.responded && !queue.count ? 1U : 0U;
-        if (count.transient > 0) {
-            statistics.of(name).transient_omitted = count.transient;
+        const bool is_unread = with_transient_ && (!queue.count || count.transient > 0);
+        if (count.transient > 0 || is_unread) {
+            statistics.of(name).transient_omitted = unless_zero(count.transient);
             coverage.add_omitted({replace_invalid_utf8(name.vhost), replace_invalid_utf8(name.name),
                                   count.transient});
         }
-        if (with_transient_ && (!queue.count || count.transient > 0)) {
+        if (is_unread) {
             unread[failure->second].push_back(name);
         }
     }

@@ -1,5 +1,7 @@
 #include "sidecar/backup/repository_pin.hpp"
 
+#include "erlang_port/shared_port.hpp"
+#include "sidecar/repository/privacy.hpp"
 #include "sidecar/storage/store_address.hpp"
 
 namespace hot_backup {
@@ -47,10 +49,20 @@ void throw_unless_it_has_pinned_master(const Repository& repository, const NodeD
 
 }  // namespace
 
+Repository open_unpinned_repository(FileSystem& file_system, const BackupRequest& request) {
+    const auto hint =
+        erlang::is_run_by_plugin()
+            ? node_encryption_hint("repository", request.repository)
+            : "Run `rabbitmq-hot-backup key generate --key-file hot-backup.key`, keep that file, "
+              "and add `--key-file hot-backup.key`. If you trust the storage, add --unencrypted "
+              "instead.";
+    return open_or_create_private(file_system, request.repository, keys_at_hand(), hint);
+}
+
 Repository open_pinned_repository(FileSystem& file_system, const BackupRequest& request,
                                   const NodeDescription& node) {
     auto repository = node.repository_id.empty() || request.new_repository
-                          ? Repository::open_or_create(file_system, request.repository)
+                          ? open_unpinned_repository(file_system, request)
                           : open_known(file_system, request, node);
     if (!request.new_repository) {
         throw_unless_it_has_pinned_master(repository, node);

@@ -15,6 +15,9 @@
 
 namespace hot_backup {
 
+// Opens the repository or initializes it, whatever a node remembers.
+Repository open_unpinned_repository(FileSystem& file_system, const BackupRequest& request);
+
 // Opens the repository, or initializes one if the node remembers none. Error not_found: the
 // remembered one is gone, and the request allows no new one; failed: it lacks the pinned master
 // key.

@@ -93,7 +93,7 @@ bool continue_parent_table(const Repository& repository, const ParentBackup& par
     const auto files = parent.backup();
     const auto* known = files ? files->find(undo_table_path) : nullptr;
     const bool is_readable =
-        known != nullptr && std::ranges::count(known->extents, Digest{}, &Extent::digest) == 0;
+        known != nullptr && !std::ranges::contains(known->extents, Digest{}, &Extent::digest);
     FileReader reader(repository,
                       is_readable ? *known : repository.find_file(parent.id(), undo_table_path));
     std::string bytes;

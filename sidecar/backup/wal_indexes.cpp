@@ -15,7 +15,7 @@ std::string earlier_wal_index(const Repository& repository, const ParentFiles* p
                               const std::string& path) try {
     const auto* entry = parent != nullptr ? parent->find(path) : nullptr;
     std::string bytes;
-    if (entry != nullptr && std::ranges::count(entry->extents, Digest{}, &Extent::digest) == 0) {
+    if (entry != nullptr && !std::ranges::contains(entry->extents, Digest{}, &Extent::digest)) {
         for (FileReader reader(repository, *entry); const auto piece = reader.next();) {
             bytes += *piece;
         }

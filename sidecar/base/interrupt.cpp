@@ -53,6 +53,10 @@ void throw_if_interrupted() {
     }
 }
 
+bool was_signalled() {
+    return received_signal.load() != 0;
+}
+
 void postpone_interrupts() {
     postponed_until.store(Clock::now() + postponement);
 }

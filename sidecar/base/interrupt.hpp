@@ -13,6 +13,9 @@ void catch_signals();
 // Throws Error (interrupted) once one of the signals has come.
 void throw_if_interrupted();
 
+// Whether one of the signals has come, even if it is postponed.
+bool was_signalled();
+
 // Lets no signal interrupt for the next seconds. For a command whose change is made, and that has
 // yet to report it.
 void postpone_interrupts();

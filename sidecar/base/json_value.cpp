@@ -33,7 +33,7 @@ bool is_plain(std::string_view text) {
         look(at, sizeof seen);
     }
     look(at, text.size() - at);
-    return (seen & 0x80 * each_byte) == 0 && text.find('\\') == std::string_view::npos;
+    return (seen & 0x80 * each_byte) == 0 && !text.contains('\\');
 }
 
 }  // namespace

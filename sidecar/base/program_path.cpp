@@ -32,7 +32,7 @@ bool is_in_path(std::string_view program) {
 std::string with_program_path(std::string_view text) {
     const std::string name = "rabbitmq-hot-backup";
     const std::string word = name + ' ';
-    if (text.find(word) == std::string_view::npos || is_in_path(name)) {
+    if (!text.contains(word) || is_in_path(name)) {
         return std::string(text);
     }
     std::error_code error;

@@ -95,7 +95,7 @@ std::uint64_t duration_unit(const std::string& name) {
     }
     const auto* const found = std::ranges::find_if(time_units, [&](const TimeUnit& unit) {
         return name == unit.word || name == std::string(unit.word) + 's' ||
-               unit.abbreviations.find(' ' + name + ' ') != std::string_view::npos;
+               unit.abbreviations.contains(' ' + name + ' ');
     });
     return found == time_units.end() ? 0 : found->milliseconds;
 }

@@ -4,13 +4,11 @@
 
 // Boost 1.86 moved this API to v1, and 1.88 made another one the default.
 #if __has_include(<boost/process/v1/child.hpp>)
-#include <boost/process/v1/args.hpp>
 #include <boost/process/v1/child.hpp>
 #include <boost/process/v1/exe.hpp>
 #include <boost/process/v1/extend.hpp>
 namespace bp = boost::process::v1;
 #else
-#include <boost/process/args.hpp>
 #include <boost/process/child.hpp>
 #include <boost/process/exe.hpp>
 #include <boost/process/extend.hpp>
@@ -59,19 +57,23 @@ std::vector<std::string> shell_command(const std::string& script) {
     return {"/bin/sh", "-c", script, "sh"};
 }
 
+std::vector<char*> exec_array(std::vector<std::string>& words) {
+    std::vector<char*> pointers(words.size() + 1);
+    std::ranges::transform(words, pointers.begin(), [](std::string& word) { return word.data(); });
+    return pointers;
+}
+
 Subprocess::Subprocess(SubprocessOptions options) {
-    std::vector<char*> variables(options.environment.size() + 1);
-    std::ranges::transform(options.environment, variables.begin(),
-                           [](std::string& variable) { return variable.data(); });
+    auto arguments = exec_array(options.command);
+    auto variables = exec_array(options.environment);
     const auto prepare = [&](auto& executor) {
+        executor.cmd_line = arguments.data();
         executor.env = variables.data();
         if (!prepare_subprocess(options)) {
             ::_exit(126);
         }
     };
-    const std::vector<std::string> arguments(options.command.begin() + 1, options.command.end());
-    bp::child child(bp::exe = options.command.front(), bp::args = arguments,
-                    bp::extend::on_exec_setup(prepare));
+    bp::child child(bp::exe = options.command.front(), bp::extend::on_exec_setup(prepare));
     pid_ = child.id();
     // Boost's wait cannot be interrupted.
     child.detach();
@@ -90,6 +92,19 @@ bool Subprocess::running() {
         reap(WNOHANG);
     }
     return pid_ > 0;
+}
+
+bool Subprocess::has_exited() const {
+    siginfo_t exit{};
+    const int flags = WEXITED | WNOHANG | WNOWAIT;
+    return pid_ == 0 || ::waitid(P_PID, static_cast<id_t>(pid_), &exit, flags) != 0 ||
+           exit.si_pid != 0;
+}
+
+void Subprocess::signal_group(int signal) const noexcept {
+    if (pid_ > 0) {
+        ::kill(-pid_, signal);
+    }
 }
 
 std::optional<int> Subprocess::wait(const std::function<void()>& while_waiting) {

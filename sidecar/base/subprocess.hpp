@@ -27,6 +27,9 @@ struct SubprocessOptions {
 // The command that runs `script` with /bin/sh.
 std::vector<std::string> shell_command(const std::string& script);
 
+// The pointers that exec takes, ending in null. Boost's own list mishandles an empty argument.
+std::vector<char*> exec_array(std::vector<std::string>& words);
+
 // The child starts with no blocked signals and the default action for SIGPIPE. Not thread-safe.
 class Subprocess {
 public:
@@ -37,6 +40,10 @@ public:
     ~Subprocess() { kill(); }
 
     bool running();
+    // Like !running(), but does not reap the child, so its process group keeps its ID.
+    bool has_exited() const;
+    // Sends the signal to the group that the child leads, unless the child has been reaped.
+    void signal_group(int signal) const noexcept;
     // Returns the status as waitpid() reports it, or nothing if SIGCHLD is ignored. Calls
     // `while_waiting` every few milliseconds, which may throw to end the wait.
     std::optional<int> wait(const std::function<void()>& while_waiting);

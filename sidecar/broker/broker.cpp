@@ -177,9 +177,8 @@ Term error_term(const Error& error) {
 }  // namespace
 
 bool ServedQueue::can_run_on(const std::vector<std::string>& running_nodes) const {
-    const auto here = std::ranges::count_if(nodes, [&](const std::string& node) {
-        return std::ranges::find(running_nodes, node) != running_nodes.end();
-    });
+    const auto here = std::ranges::count_if(
+        nodes, [&](const std::string& node) { return std::ranges::contains(running_nodes, node); });
     return nodes.empty() || is_majority(static_cast<std::size_t>(here), nodes.size());
 }
 
@@ -259,6 +258,7 @@ Job Broker::begin_job(const std::string& repository, std::optional<std::uint64_t
     begun.has_message_log = fields.find("message_log") != nullptr;
     begun.has_undo_log = fields.find("undo_log") != nullptr;
     begun.is_scheduled = fields.find("scheduled") != nullptr;
+    begun.is_manual = fields.find("manual") != nullptr;
     return begun;
 }
 
@@ -309,6 +309,8 @@ NodeDescription Broker::describe(const std::string& repository) {
     description.disc_node = fields.atom("disc_node") == "true";
     description.repository_id = fields.find("repository_id") ? fields.text("repository_id") : "";
     description.master_id = fields.find("master_key") ? fields.text("master_key") : "";
+    description.federation_name =
+        fields.find("federation_name") ? fields.text("federation_name") : "";
     description.data_dir = fields.text("data_dir");
     description.data_dir_inode = fields.count("data_dir_inode");
     description.boot_id = fields.text("boot_id");

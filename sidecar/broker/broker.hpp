@@ -75,6 +75,7 @@ struct NodeDescription {
     std::vector<ConfigurationFile> configuration;
     std::vector<std::string> warnings = {};  // durable state that the node cannot flush
     std::vector<NodePath> flag_files = {};   // named by Erlang flags; the role is the flag
+    std::string federation_name = {};        // as in Summary
 };
 
 // A backup of the node that was published while the plugin runs. No other one has its digest.
@@ -97,6 +98,7 @@ struct Job {
     bool has_message_log = false;         // this backup stores a slice of it
     bool has_undo_log = false;            // likewise
     bool is_scheduled = false;
+    bool is_manual = false;                      // of a job that the plugin has ordered
     std::chrono::milliseconds lock_patience{0};  // the least wait for another writer
 };
 
@@ -243,6 +245,12 @@ public:
     void stream_inventory(std::chrono::milliseconds timeout,
                           const std::function<void(const ServedQueue&)>& consume);
 
+    // As in erlang::Connection.
+    void start_call(const std::string& operation, erlang::Map& arguments,
+                    std::chrono::milliseconds timeout) {
+        connection_.start_call(operation, arguments, timeout);
+    }
+    erlang::Map finish_call() { return connection_.finish_call(); }
     // Any other operation: for a layer that types its own.
     erlang::Map call(const std::string& operation, erlang::Map arguments,
                      std::chrono::milliseconds timeout);

@@ -37,6 +37,7 @@ void adopt_unless_incomplete(const StoreVariables& variables) {
     const auto is_missing_settings = [](const auto& variable) {
         return variable.first.ends_with("_MISSING_SETTINGS");
     };
+    adopt_copy_key(variables);
     if (std::ranges::none_of(variables, is_missing_settings)) {
         adopt_store_variables(variables, program_store_config());
     }
@@ -45,22 +46,25 @@ void adopt_unless_incomplete(const StoreVariables& variables) {
 }  // namespace
 
 ChosenRepository ask_for_repository(NodeInquiry& inquiry) {
-    const auto path = inquiry.text_setting("repository");
+    const auto locations = inquiry.locations();
+    const auto& path = locations.repository;
     const auto variables = inquiry.store_variables();
     if (has_scheme(path) || variables.contains(copy_destination_variable)) {
         adopt_store_variables(variables, program_store_config());
     }
+    adopt_copy_key(variables);
     ChosenRepository chosen{path, "configured on node " + inquiry.name(),
                             "The node " + inquiry.name() +
                                 " is configured to use this repository. Initialize it with "
                                 "`rabbitmq-hot-backup create`. To use another one, " +
                                 how_to_name + "."};
-    chosen.key_file = inquiry.text_setting("key_file");
+    chosen.key_file = locations.key_file;
+    chosen.may_be_unencrypted = variables.contains(unencrypted_variable);
     return chosen;
 }
 
 void adopt_settings_for_copies(NodeInquiry& node, const std::string& location) {
-    if (has_scheme(location) && is_same_location(node.text_setting("copy_to"), location)) {
+    if (is_same_location(node.locations().copy_to, location)) {
         adopt_unless_incomplete(node.store_variables());
     }
 }
@@ -80,6 +84,7 @@ void adopt_settings_of_node(const NodeCredentials& credentials, const std::strin
 ChosenRepository choose_configured_repository() {
     const auto configured = configured_repository();
     adopt_store_variables(configured.store, program_store_config());
+    adopt_copy_key(configured.store);
     std::string unread;
     for (const auto& file : configured.unread) {
         unread += (unread.empty() ? "" : ", ") + file.string();
@@ -104,7 +109,7 @@ ChosenRepository choose_configured_repository() {
 }
 
 bool backs_up_into(NodeInquiry& node, const std::string& location) {
-    const auto configured = node.text_setting("repository");
+    const auto configured = node.locations().repository;
     std::error_code error;
     return is_same_location(configured, location) ||
            std::filesystem::equivalent(configured, location, error);
@@ -113,6 +118,9 @@ bool backs_up_into(NodeInquiry& node, const std::string& location) {
 void use_key_of(const ChosenRepository& chosen) {
     if (!keys_at_hand().is_given()) {
         keys_at_hand().key_file = chosen.key_file;
+    }
+    if (chosen.may_be_unencrypted) {
+        keys_at_hand().may_create_unencrypted = true;
     }
 }
 

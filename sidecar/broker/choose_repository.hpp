@@ -21,7 +21,8 @@ struct ChosenRepository {
     // The hint for the error that there is no repository at this path.
     std::string hint = {};
     bool sure = true;  // false: another one may be configured, where this user cannot read it
-    std::string key_file = {};  // the node's encryption key; empty: none
+    std::string key_file = {};        // the node's encryption key; empty: none
+    bool may_be_unencrypted = false;  // the setting `unencrypted` of a running node
 };
 
 // The repository that a running node reports.
@@ -30,8 +31,8 @@ ChosenRepository ask_for_repository(NodeInquiry& inquiry);
 // Asks a local node, with a short timeout, and falls back to the configuration files.
 ChosenRepository choose_repository(const NodeCredentials& credentials, const std::string& node);
 
-// Takes the storage settings of the node, with its proxy and CA, if it copies to that object
-// storage.
+// Takes the storage settings of the node, with its proxy, its CA and the key of its copies, if it
+// copies to that location.
 void adopt_settings_for_copies(NodeInquiry& node, const std::string& location);
 // The same for the copies or the repository of a local node, if it runs.
 void adopt_settings_of_node(const NodeCredentials& credentials, const std::string& node,
@@ -43,7 +44,8 @@ ChosenRepository choose_configured_repository();
 // Whether the location is the node's repository.
 bool backs_up_into(NodeInquiry& node, const std::string& location);
 
-// Uses the node's key for encrypted repositories, unless another one was given.
+// Uses the node's key for encrypted repositories, unless another one was given, and its choice to
+// do without one.
 void use_key_of(const ChosenRepository& chosen);
 
 }  // namespace hot_backup

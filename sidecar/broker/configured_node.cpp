@@ -26,7 +26,7 @@ std::string without_domain(const std::string& host) {
 }
 
 std::string with_domain(const std::string& host) {
-    if (host.find('.') != std::string::npos) {
+    if (host.contains('.')) {
         return host;
     }
     addrinfo hints{};
@@ -95,7 +95,7 @@ std::string configured_node(const std::string& script) {
 }
 
 std::string with_default_host(const std::string& node) {
-    const bool has_host = node.find('@') != std::string::npos;
+    const bool has_host = node.contains('@');
     return has_host ? node : node + '@' + without_domain(kernel_host_name());
 }
 

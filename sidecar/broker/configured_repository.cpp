@@ -23,6 +23,7 @@
 #include <cerrno>
 #include <iterator>
 #include <sstream>
+#include <utility>
 
 namespace hot_backup {
 namespace {
@@ -50,6 +51,15 @@ std::string normalized(const Setting& setting, const std::string& value) {
     constexpr std::chrono::days day{1};
     const auto lock = key.ends_with("s3_lock") ? parse_duration(value, {}) : std::nullopt;
     return lock && (*lock % day).count() == 0 ? std::to_string(*lock / day) + 'd' : value;
+}
+
+// A later file overrides an earlier one.
+void take_key(std::string value, std::string& key_file) {
+    if (value.starts_with('/')) {
+        key_file = std::move(value);
+    } else if (is_word(value, "none")) {
+        key_file.clear();
+    }
 }
 
 // Reads the files one after the other, and remembers which it could not.
@@ -94,17 +104,13 @@ public:
         if (auto place = value_of(setting_table::copy_to); !place.empty()) {
             copy_to = std::move(place);
         }
-        if (auto key = value_of(setting_table::encryption_key_file); key.starts_with('/')) {
-            key_file = std::move(key);
-        } else if (is_word(key, "none")) {
-            key_file.clear();
-        }
+        take_key(value_of(setting_table::encryption_key_file), key_file);
+        take_key(value_of(setting_table::copy_encryption_key_file), copy_key_file);
         if (auto names = value_of(setting_table::required_settings); !names.empty()) {
             required = std::move(names);
         }
         const auto path = value_of(setting_table::repository);
-        if ((path.starts_with('/') || has_scheme(path)) &&
-            (!is_conf || path.find("$(") == std::string::npos)) {
+        if ((path.starts_with('/') || has_scheme(path)) && (!is_conf || !path.contains("$("))) {
             repository = path;
             from = file;
             unresolved.clear();
@@ -121,7 +127,7 @@ public:
         while (path.has_relative_path() && fs::status(path, error).type() == fs::file_type::none) {
             path = path.parent_path();
         }
-        if (std::ranges::find(unread, path) == unread.end()) {
+        if (!std::ranges::contains(unread, path)) {
             unread.push_back(path);
         }
     }
@@ -132,6 +138,7 @@ public:
     std::string copy_to;
     StoreVariables store;
     std::string key_file;
+    std::string copy_key_file;
     std::string required;
     fs::path from;
     std::vector<fs::path> unread;
@@ -236,6 +243,13 @@ fs::path local_settings_directory(const std::string& script) {
     return data.substr(0, data.find_last_not_of('/') + 1) + local_settings_suffix;
 }
 
+// `names`: the value of required_settings.
+bool has_name(std::string names, const Setting& setting) {
+    std::erase(names, ' ');
+    return (',' + names + ',').find(',' + without_plugin_prefix(setting.in_settings) + ',') !=
+           std::string::npos;
+}
+
 void add_local_settings(Reader& reader) {
     const auto directory = local_settings_directory(reader.script);
     const auto stored = [&](const Setting& setting) {
@@ -256,13 +270,16 @@ void add_local_settings(Reader& reader) {
     if (auto destination = stored(setting_table::copy_to); !destination.empty()) {
         reader.copy_to = std::move(destination);
     }
-    if (reader.key_file.empty()) {
-        reader.key_file = stored(setting_table::encryption_key_file);
-    }
-    const bool needs_key = reader.required.find(local_key_name) != std::string::npos;
-    if (needs_key && reader.key_file.empty()) {
-        reader.key_file = missing_key_file;
-    }
+    const auto complete = [&](const Setting& setting, std::string& key_file) {
+        if (key_file.empty()) {
+            key_file = stored(setting);
+        }
+        if (key_file.empty() && has_name(reader.required, setting)) {
+            key_file = missing_key_file;
+        }
+    };
+    complete(setting_table::encryption_key_file, reader.key_file);
+    complete(setting_table::copy_encryption_key_file, reader.copy_key_file);
 }
 
 // ---- Erlang terms -------------------------------------------------------------------------------
@@ -337,13 +354,23 @@ std::string value_in_settings(const std::string& rabbitmq_conf, const std::strin
     return found;
 }
 
-std::string value_in_terms(const std::string& advanced_config, const std::string& name) {
+std::map<std::string, std::string> settings_in_terms(const std::string& advanced_config) {
     Tokens tokens(advanced_config);
-    std::string found;
+    std::map<std::string, std::string> settings;
     std::string before;
+    std::string name;  // whose value is next
     std::size_t depth = 0;
     std::size_t application = 0;  // the depth of our own settings; 0 outside of them
     for (auto token = tokens.next(); !token.empty(); token = tokens.next()) {
+        // , "PATH"   or   , <<"PATH"
+        if (!name.empty() && token != "," && token != "<") {
+            auto& value = settings[std::exchange(name, {})];
+            if (token.starts_with('"')) {
+                value = token.substr(1);
+            } else if (token == "true" || token == "false") {
+                value = token;
+            }
+        }
         if (token == "{" || token == "[") {
             ++depth;
         } else if (token == "}" || token == "]") {
@@ -351,18 +378,16 @@ std::string value_in_terms(const std::string& advanced_config, const std::string
             application = depth < application ? 0 : application;
         } else if (before == "{" && token == "rabbitmq_hot_backup") {
             application = depth;
-        } else if (before == "{" && token == name && application > 0) {
-            // , "PATH"   or   , <<"PATH"
-            do {
-                token = tokens.next();
-            } while (token == "," || token == "<");
-            found = token.starts_with('"')                ? token.substr(1)
-                    : token == "true" || token == "false" ? token
-                                                          : found;
+        } else if (before == "{" && application > 0) {
+            name = token;
         }
         before = token;
     }
-    return found;
+    return settings;
+}
+
+std::string value_in_terms(const std::string& advanced_config, const std::string& name) {
+    return settings_in_terms(advanced_config)[name];
 }
 
 std::string last_repository(fs::path data_directory) {
@@ -411,15 +436,21 @@ ConfiguredRepository configured_repository() {
     if (!erlang::is_run_by_plugin()) {
         add_local_settings(reader);
     }
+    if (!reader.copy_key_file.empty()) {
+        reader.store[copy_key_variable] = reader.copy_key_file;
+    }
     const bool has_copy_settings = std::ranges::any_of(reader.store, [](const auto& variable) {
         return variable.first.starts_with(copy_variable_prefix);
     });
-    if (has_copy_settings && has_scheme(reader.copy_to) &&
+    const bool needs_copy_settings =
+        has_scheme(reader.copy_to) ||
+        (reader.copy_to.starts_with('/') && !reader.copy_key_file.empty());
+    if (has_copy_settings && needs_copy_settings &&
         !is_same_location(reader.copy_to, reader.repository)) {
         reader.store[copy_destination_variable] = reader.copy_to;
     }
-    return {reader.repository, reader.from,       reader.store,      reader.key_file,
-            reader.unread,     reader.unresolved, reader.settings(), terms_text};
+    return {reader.repository, reader.from,       reader.store, reader.key_file,     reader.unread,
+            reader.unresolved, reader.settings(), terms_text,   reader.copy_key_file};
 }
 
 }  // namespace hot_backup

@@ -10,6 +10,7 @@
 #include "sidecar/broker/store_environment.hpp"
 
 #include <filesystem>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -26,6 +27,7 @@ struct ConfiguredRepository {
     std::string unresolved;
     std::string rabbitmq_conf = {};  // the text, with its includes and conf.d
     std::string advanced_config = {};
+    std::string copy_key_file = {};  // the key of the copies alone; also in `store`
 };
 
 ConfiguredRepository configured_repository();
@@ -43,5 +45,7 @@ std::string last_repository(std::filesystem::path data_directory);
 std::string value_in_settings(const std::string& rabbitmq_conf, const std::string& name);
 // The same for Erlang terms: {rabbitmq_hot_backup, [{repository, "..."}]}.
 std::string value_in_terms(const std::string& advanced_config, const std::string& name);
+// All of the plugin's settings in them. A value is empty unless it is a string or a boolean.
+std::map<std::string, std::string> settings_in_terms(const std::string& advanced_config);
 
 }  // namespace hot_backup

@@ -17,7 +17,7 @@ std::vector<std::string> cookie_candidates(const std::optional<std::string>& fil
     }
     std::vector<std::string> cookies;
     const auto offer = [&](const std::string& cookie) {
-        if (!cookie.empty() && std::ranges::find(cookies, cookie) == cookies.end()) {
+        if (!cookie.empty() && !std::ranges::contains(cookies, cookie)) {
             cookies.push_back(cookie);
         }
     };

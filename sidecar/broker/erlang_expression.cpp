@@ -57,7 +57,7 @@ std::optional<std::string> ErlangExpression::text() const {
         form += part.string ? "S" : part.text == "S" ? "variable" : part.text;
         content += part.string.value_or("");
     }
-    const bool is_text = std::ranges::find(forms, form) != forms.end();
+    const bool is_text = std::ranges::contains(forms, form);
     return is_text ? std::optional(bytes_in_file(content)) : std::nullopt;
 }
 

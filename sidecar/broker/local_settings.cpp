@@ -17,7 +17,7 @@ Error local_refusal(const std::string& message, const std::string& hint) {
 
 bool is_same_local_content(const std::string& name, const std::string& one,
                            const std::string& other) {
-    if (name != local_key_name) {
+    if (!is_key_setting(name)) {
         return trimmed(one, " \t\r\n") == trimmed(other, " \t\r\n");
     }
     try {
@@ -91,6 +91,7 @@ public:
                 required_.empty() ? "none" : joined({required_.begin(), required_.end()}, ",");
         }
         plan_.is_encrypted = required_.contains(local_key_name) || all_have(local_key_name);
+        plan_.has_copy_key = required_.contains(copy_key_name) || all_have(copy_key_name);
         return plan_;
     }
 
@@ -101,11 +102,11 @@ private:
     }
 
     void require_changeable(const std::string& node, const std::string& name) const {
-        if (name == local_key_name) {
+        if (is_key_setting(name)) {
             throw local_refusal(
                 node + " already has a key, which setup never replaces or removes",
-                "Omit the option to keep that key. To change it, use `key add`, and set "
-                "hot_backup.encryption.key_file in the configuration file.");
+                "Omit the option to keep that key. To change it, run `rabbitmq-hot-backup key "
+                "rotate --new-key-file FILE`.");
         }
         if (members_.at(node).configured.contains(name)) {
             throw local_refusal(
@@ -125,7 +126,7 @@ private:
     LocalMembers::const_iterator source_of(const std::string& name) const {
         const auto configured = std::ranges::find_if(
             members_, [&](const auto& member) { return member.second.configured.contains(name); });
-        if (name == local_key_name && configured != members_.end()) {
+        if (is_key_setting(name) && configured != members_.end()) {
             return configured;
         }
         return std::ranges::find_if(

@@ -14,13 +14,18 @@ namespace hot_backup {
 using SettingValues = std::map<std::string, std::string>;  // by name without `hot_backup.`
 
 inline constexpr const char* local_key_name = "encryption.key_file";
+inline constexpr const char* copy_key_name = "copy_to.encryption.key_file";
+
+inline bool is_key_setting(std::string_view name) {
+    return name == local_key_name || name == copy_key_name;
+}
 
 // "hot_backup.s3.region" becomes "s3.region".
 inline std::string without_plugin_prefix(std::string_view setting) {
     return std::string(setting.substr(setting.find('.') + 1));
 }
 
-// Changes to `encryption.key_file`, `notify.url`, and `s3.*`, `azure.*` and `gs.*`, also under
+// Changes to `notify.url`, and to `encryption.key_file`, `s3.*`, `azure.*` and `gs.*`, also under
 // `copy_to`.
 struct LocalSettings {
     SettingValues values = {};  // never a secret
@@ -58,6 +63,7 @@ struct LocalPlan {
     std::set<std::string> replaced;                 // those that had another value
     SettingValues runtime_changes;                  // `required_settings`, if it changes
     bool is_encrypted = false;                      // every member will have a key
+    bool has_copy_key = false;  // every member will have one for the copies alone
 };
 
 // Also gives each member the stored settings that it lacks and another member has.

@@ -4,7 +4,10 @@
 #include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/base/sleep.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/broker/audit_actor.hpp"
 #include "sidecar/broker/fields.hpp"
+#include "sidecar/broker/term_json.hpp"
+#include "sidecar/repository/format/node_state.hpp"
 
 #include <algorithm>
 
@@ -52,7 +55,7 @@ Error round_failure(const MapFields& failure) {
     const auto error = failure.object("error");
     return {ErrorCode::failed,
             "the " + (step == "round" ? step : step + " step") + " failed on " +
-                failure.atom("node") + ": " + error.text("message"),
+                failure.text("node") + ": " + error.text("message"),
             error.text("hint")};
 }
 
@@ -60,16 +63,15 @@ Error round_failure(const MapFields& failure) {
 
 NodeControl::NodeControl(const erlang::NodeOptions& options) : NodeInquiry(options) {
     require_plugin();
-    if (ask_plugin("standby_state", "is_standby").is_atom("true")) {
+    if (ask_plugin("is_standby").is_atom("true")) {
         throw Error(ErrorCode::failed, name() + " is a standby, which creates no backups",
                     "Run this command on the primary, or after the promotion.");
     }
 }
 
-erlang::Term NodeControl::call_on(const std::string& member, const std::string& module,
-                                  const char* function, std::vector<erlang::Term> values) try {
-    return call_plugin_on(connection(), member, "rabbit_hot_backup_" + module, function,
-                          std::move(values), control_timeout);
+erlang::Term NodeControl::call_on(const std::string& member, const char* request,
+                                  RequestFields fields) try {
+    return call_plugin_on(connection(), member, request, std::move(fields), control_timeout);
 } catch (const PluginAbsent& error) {
     throw Error(error, error.what(),
                 "The settings apply to all nodes, so start it with this version of the plugin "
@@ -78,7 +80,7 @@ erlang::Term NodeControl::call_on(const std::string& member, const std::string& 
 
 std::vector<MemberSettings> NodeControl::members() {
     std::vector<MemberSettings> all;
-    for (const auto& node : as_json(ask_plugin("compat", "members"))) {
+    for (const auto& node : member_names()) {
         read_capabilities(all.emplace_back(member(node)));
     }
     return all;
@@ -87,11 +89,14 @@ std::vector<MemberSettings> NodeControl::members() {
 MemberSettings NodeControl::member(const std::string& node) {
     MemberSettings member;
     member.node = node;
-    const auto answer = as_json(call_on(member.node, "configuration", "look"));
+    const auto answer = json_of_term(call_on(member.node, "configuration"));
     throw_setting_problems(member.node, answer);
     for (const auto& setting : answer.at("settings")) {
         const auto& value = setting.at("value");
         const auto text = value.is_string() ? value.get<std::string>() : value.dump();
+        if (setting.at("settable")) {
+            member.settable.insert(setting.at("name"));
+        }
         if (setting.at("name") == "repository") {
             member.repository = text;
             member.has_runtime_repository = setting.at("source") == "parameter";
@@ -103,43 +108,52 @@ MemberSettings NodeControl::member(const std::string& node) {
     return member;
 }
 
-std::string NodeControl::identity() {
-    const auto id = ask_plugin("identity", "id");
-    return id.as<erlang::Binary>() != nullptr ? id.as<erlang::Binary>()->bytes : "";
+DataIdentity NodeControl::identity() {
+    const auto state = json_of_term(ask_plugin("node_state"));
+    return parse_node_state(state.get<std::string>()).value_or(NodeState()).data;
+}
+
+std::string NodeControl::local_content(const std::string& member, const std::string& setting) {
+    const auto answer = call_on(member, "local_content", {{"setting", erlang::binary(setting)}});
+    return MapFields("local setting", make_map({{"content", granted(answer)}})).text("content");
+}
+
+std::optional<std::string> NodeControl::read_file(const std::string& path) {
+    const auto answer = ask("prim_file", "read_file", {erlang::binary(path)});
+    const auto* content = answer.element(1)->as<erlang::Binary>();
+    return content != nullptr ? std::optional(content->bytes) : std::nullopt;
+}
+
+void NodeControl::leave_succession(const std::string& member, const std::string& location,
+                                   const std::string& succession) {
+    granted(call_on(
+        member, "leave_succession",
+        {{"location", erlang::binary(location)}, {"succession", erlang::binary(succession)}}));
 }
 
 void NodeControl::leave_move_note(const std::string& member, const std::string& location,
                                   const std::string& destination) {
-    granted(call_on(member, "recovery", "leave_note",
-                    {erlang::binary(location), erlang::binary(destination)}));
+    granted(call_on(
+        member, "leave_move_note",
+        {{"location", erlang::binary(location)}, {"destination", erlang::binary(destination)}}));
 }
 
 void NodeControl::renew_recovery() {
-    for (const auto& member : as_json(ask_plugin("compat", "members"))) {
-        granted(call_on(member.get<std::string>(), "recovery", "renew"));
+    for (const auto& member : member_names()) {
+        granted(call_on(member, "renew_recovery"));
     }
 }
 
 void NodeControl::read_capabilities(MemberSettings& member) {
-    const auto version = RabbitmqVersion::of(
-        as_json(call_on(member.node, "compat", "rabbitmq_version")).get<std::string>());
+    const auto answer = json_of_term(call_on(member.node, "capabilities"));
+    const auto version = RabbitmqVersion::of(answer.at("rabbitmq_version").get<std::string>());
     member.is_before_3_13 = version && *version < RabbitmqVersion{3, 13, 0};
-    member.can_capture = call_on(member.node, "log_compat", "unsupported").is_atom("none");
-    if (!member.can_capture) {
-        return;
-    }
-    const auto headroom = call_on(member.node, "log_compat", "disk_headroom");
-    if (!headroom.is_atom("unknown")) {
-        member.disk_headroom = headroom.as_unsigned().value_or(0);  // negative during an alarm
-    }
-    const auto status = call_on(member.node, "undo_log", "status");
-    if (const auto* spool = status.as<erlang::Map>()) {
-        member.undo_spool_bytes = MapFields("status of the undo log", *spool).count("spool_bytes");
-    }
+    member.can_capture = answer.contains("undo_spool_limit");
+    member.undo_spool_limit = answer.value("undo_spool_limit", std::uint64_t{0});
 }
 
 MemberLocalSettings NodeControl::local_settings_of(const std::string& member) {
-    const auto names = as_json(call_on(member, "local_changes", "describe"));
+    const auto names = json_of_term(call_on(member, "local_settings"));
     return {.configured = names.at("configured"),
             .stored = names.at("stored"),
             .required = names.at("required"),
@@ -148,14 +162,10 @@ MemberLocalSettings NodeControl::local_settings_of(const std::string& member) {
 
 LocalPlan NodeControl::propose_local(const LocalSettings& wanted) {
     LocalMembers all;
-    for (const auto& node : as_json(ask_plugin("compat", "members"))) {
-        const auto member = node.get<std::string>();
+    for (const auto& member : member_names()) {
         all[member] = local_settings_of(member);
     }
-    const auto read = [this](const std::string& member, const std::string& setting) {
-        const auto answer = call_on(member, "local_changes", "content", {erlang::binary(setting)});
-        return MapFields("local setting", make_map({{"content", granted(answer)}})).text("content");
-    };
+    const auto read = std::bind_front(&NodeControl::local_content, this);
     auto plan = plan_local_settings(all, wanted, read);
     proposed_ = plan.by_member;
     for (const auto& [member, local] : all) {
@@ -168,42 +178,40 @@ LocalPlan NodeControl::propose_local(const LocalSettings& wanted) {
 
 void NodeControl::store_local(const std::string& copy_to) {
     for (const auto& [member, changes] : proposed_) {
-        granted(call_on(member, "local_changes", "store",
-                        {local_changes_term(changes), erlang::binary(copy_to)}));
+        granted(call_on(
+            member, "store_local",
+            {{"local", local_changes_term(changes)}, {"copy_to", erlang::binary(copy_to)}}));
     }
     proposed_.clear();
 }
 
+RequestFields NodeControl::with_proposal(const std::string& member, RequestFields fields) const {
+    if (const auto local = proposed_.find(member); local != proposed_.end()) {
+        fields.emplace_back("local", local_changes_term(local->second));
+    }
+    return fields;
+}
+
 void NodeControl::test_settings(const std::string& member, const SettingValues& values) {
-    const auto changes = settings_term(values);
-    const auto local = proposed_.find(member);
-    const auto answer =
-        local == proposed_.end()
-            ? call_on(member, "configuration", "check", {changes, erlang::atom("true")})
-            : call_on(member, "configuration", "test",
-                      {changes, local_changes_term(local->second)});
-    throw_setting_problems(member, as_json(granted(answer)));
+    const auto fields = with_proposal(member, {{"changes", settings_term(values)}});
+    throw_setting_problems(member, json_of_term(granted(call_on(member, "test_settings", fields))));
 }
 
 void NodeControl::change_settings(const SettingValues& values, const std::string& user) {
-    granted(call_plugin(connection(), "rabbit_hot_backup", "change_settings",
-                        {settings_term(values), erlang::map({{"user", erlang::binary(user)}})},
-                        control_timeout));
+    granted(ask_plugin("change_settings",
+                       {{"changes", settings_term(values)}, {"user", erlang::binary(user)}},
+                       control_timeout));
 }
 
 Json NodeControl::preview_retention(const std::string& member, const std::string& location,
                                     bool is_copy, const SettingValues& changes) {
-    const auto place = erlang::binary(location);
-    const auto rules = erlang::atom(is_copy ? "copy_retention" : "retention");
-    const auto local = proposed_.find(member);
-    const auto answer =
-        local == proposed_.end()
-            ? call_on(member, "prune_options", "preview", {place, rules, settings_term(changes)})
-            : call_on(member, "prune_options", "preview",
-                      {place, rules, settings_term(changes), local_changes_term(local->second)});
+    const RequestFields fields{{"location", erlang::binary(location)},
+                               {"rules", erlang::atom(is_copy ? "copy_retention" : "retention")},
+                               {"changes", settings_term(changes)}};
+    const auto answer = call_on(member, "preview_retention", with_proposal(member, fields));
     return answer.is_atom("none") || is_refused_as(answer, "not_found")
                ? Json{{"kept", 0}, {"removed", Json::array()}}
-               : as_json(granted(answer));
+               : json_of_term(granted(answer));
 }
 
 Json NodeControl::survey(const std::string& member, const std::vector<std::string>& locations) {
@@ -211,15 +219,12 @@ Json NodeControl::survey(const std::string& member, const std::vector<std::strin
     for (const auto& location : locations) {
         places.elements.push_back(erlang::binary(replace_invalid_utf8(location)));
     }
-    const auto request = erlang::map({{"node", erlang::binary(member)}, {"locations", places}});
-    const auto answer =
-        call_on(member, "program", "request",
-                {erlang::binary("survey"), request, erlang::list({}), erlang::integer(60'000)});
+    const auto answer = call_on(member, "survey", {{"locations", places}});
     if (answer.is_atom("timeout")) {
         throw Error(ErrorCode::failed, member + " did not read its files within a minute",
                     "Check its mounts, and try again. Nothing was changed.");
     }
-    return as_json(granted(answer));
+    return json_of_term(granted(answer));
 }
 
 std::vector<QueueName> NodeControl::queue_names() {
@@ -240,19 +245,17 @@ std::vector<QueueName> NodeControl::queue_names() {
     return names;
 }
 
-erlang::Term NodeControl::ask_running(const char* module, const char* function,
-                                      std::vector<erlang::Term> values) try {
-    return call_plugin(connection(), module, function, std::move(values), control_timeout);
+erlang::Term NodeControl::ask_running(const char* request, RequestFields fields) try {
+    return ask_plugin(request, std::move(fields), control_timeout);
 } catch (const PluginAbsent&) {
     throw plugin_stopped(name());
 }
 
-erlang::Term NodeControl::start_when_idle(const char* module, const char* function,
-                                          const std::vector<erlang::Term>& values,
+erlang::Term NodeControl::start_when_idle(const char* request, const RequestFields& fields,
                                           const Waiting& waiting) {
     for (;; sleep_interruptibly(std::chrono::seconds(1))) {
         waiting();
-        const auto answer = ask_running(module, function, values);
+        const auto answer = ask_running(request, fields);
         if (!is_refused_as(answer, "busy")) {
             return granted(answer);
         }
@@ -260,12 +263,12 @@ erlang::Term NodeControl::start_when_idle(const char* module, const char* functi
 }
 
 CompletedRound NodeControl::run_round(const Waiting& waiting) {
-    const auto id = start_when_idle("rabbit_hot_backup_schedule", "start_round", {}, waiting);
+    const auto id = start_when_idle("start_round", {{"actor", audit_actor()}}, waiting);
     auto answer = erlang::atom("running");
     while (answer.is_atom("running")) {
         waiting();
         sleep_interruptibly(control_poll);
-        answer = ask_running("rabbit_hot_backup_schedule", "round_result", {id});
+        answer = ask_running("round_result", {{"id", id}});
     }
     const auto* map = answer.as<erlang::Map>();
     if (map == nullptr) {
@@ -275,17 +278,17 @@ CompletedRound NodeControl::run_round(const Waiting& waiting) {
     if (const auto failures = result.maps("failures"); !failures.empty()) {
         throw round_failure(failures.front());
     }
-    return {as_json(id).get<std::string>(), result.text("backup")};
+    return {json_of_term(id).get<std::string>(), result.text("backup")};
 }
 
 void NodeControl::run_drill(const std::string& backup, const std::string& user,
                             const Waiting& waiting) {
     const auto id = start_when_idle(
-        "rabbit_hot_backup", "start_drill",
-        {erlang::binary(backup), erlang::map({{"user", erlang::binary(user)}})}, waiting);
+        "start_drill", {{"backup", erlang::binary(backup)}, {"user", erlang::binary(user)}},
+        waiting);
     for (;; sleep_interruptibly(control_poll)) {
         waiting();
-        const auto answer = granted(ask_running("rabbit_hot_backup", "job", {id}));
+        const auto answer = granted(ask_running("job", {{"id", id}}));
         const auto* job = answer.as<erlang::Map>();
         const auto state = job != nullptr ? MapFields("job", *job).atom("state") : "cancelled";
         if (state == "done") {

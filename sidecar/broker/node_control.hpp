@@ -4,6 +4,7 @@
 #include "sidecar/broker/local_settings.hpp"
 #include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
+#include "sidecar/repository/format/data_identity.hpp"
 
 #include <functional>
 #include <map>
@@ -15,12 +16,12 @@ namespace hot_backup {
 struct MemberSettings {
     std::string node;
     std::string repository;
-    SettingValues chosen;  // without defaults, and without `none` and 0
+    SettingValues chosen;                 // without defaults, and without `none` and 0
+    std::set<std::string> settable = {};  // the names of all runtime settings
     bool has_runtime_repository = false;
     bool is_before_3_13 = false;
-    bool can_capture = true;  // the messages that enter its queues
-    std::uint64_t undo_spool_bytes = 0;
-    std::optional<std::uint64_t> disk_headroom;  // free bytes above disk_free_limit, if measured
+    bool can_capture = true;             // the messages that enter its queues
+    std::uint64_t undo_spool_limit = 0;  // in bytes, also while the undo log is off
 };
 
 struct CompletedRound {
@@ -37,8 +38,12 @@ public:
     // Fails if a member is down or has invalid settings.
     std::vector<MemberSettings> members();
     MemberSettings member(const std::string& node);
-    // Of the node's data. Empty if it is not known yet.
-    std::string identity();
+    // Of the node's data. Its ID is empty if it is not known yet.
+    DataIdentity identity();
+    // The value of a local setting, or the content of the file that it names.
+    std::string local_content(const std::string& member, const std::string& setting);
+    // Nothing if RabbitMQ's user cannot read it on this node.
+    std::optional<std::string> read_file(const std::string& path);
     // Plans changes to the local settings, which test_settings() and preview_retention() then use.
     LocalPlan propose_local(const LocalSettings& wanted);
     // Stores them on all members. Call it before change_settings(), so that no node learns of a
@@ -55,6 +60,9 @@ public:
     // setup/recovery_review.hpp explains these two.
     void leave_move_note(const std::string& member, const std::string& location,
                          const std::string& destination);
+    // Records it in that location of the member, if that has backups of the predecessor.
+    void leave_succession(const std::string& member, const std::string& location,
+                          const std::string& succession);
     // Ends the warning about an outdated recovery command on all members.
     void renew_recovery();
 
@@ -71,12 +79,11 @@ public:
 private:
     MemberLocalSettings local_settings_of(const std::string& member);
     void read_capabilities(MemberSettings& member);
-    erlang::Term call_on(const std::string& member, const std::string& module, const char* function,
-                         std::vector<erlang::Term> values = {});
-    erlang::Term ask_running(const char* module, const char* function,
-                             std::vector<erlang::Term> values = {});
-    erlang::Term start_when_idle(const char* module, const char* function,
-                                 const std::vector<erlang::Term>& values, const Waiting& waiting);
+    RequestFields with_proposal(const std::string& member, RequestFields fields) const;
+    erlang::Term call_on(const std::string& member, const char* request, RequestFields fields = {});
+    erlang::Term ask_running(const char* request, RequestFields fields);
+    erlang::Term start_when_idle(const char* request, const RequestFields& fields,
+                                 const Waiting& waiting);
 
     std::map<std::string, LocalChanges>
         proposed_;  // for each member that has or gets local settings

@@ -1,8 +1,10 @@
 #include "sidecar/broker/peer_command.hpp"
 
+#include "sidecar/broker/audit_actor.hpp"
 #include "sidecar/broker/fields.hpp"
 #include "sidecar/broker/plugin_call.hpp"
 
+#include <algorithm>
 #include <map>
 
 namespace hot_backup {
@@ -16,6 +18,17 @@ Error peer_error(const MapFields& error) {
     const auto code = codes.find(error.atom("code"));
     return {code != codes.end() ? code->second : ErrorCode::failed, error.text("message"),
             error.text("hint")};
+}
+
+// A command that changes the repository has a backup as its first argument.
+erlang::Term audit_of(const PeerCommand& command) {
+    const auto& words = command.arguments;
+    if (words.front() == "verify" || std::ranges::contains(words, "--dry-run")) {
+        return erlang::atom("none");
+    }
+    return make_map({{"action", erlang::atom(words.front())},
+                     {"backup", erlang::binary(words.at(1))},
+                     {"actor", audit_actor()}});
 }
 
 }  // namespace
@@ -32,9 +45,11 @@ PeerResult run_on_peer(const erlang::NodeOptions& entry, const ClusterPart& part
                      {"repository", erlang::binary(part.repository)},
                      {"path", erlang::binary(part.path)},
                      {"arguments", binaries(arguments)},
+                     {"audit", audit_of(command)},
                      {"timeout", erlang::integer(static_cast<std::uint64_t>(timeout.count()))}});
-    const auto answer = call_plugin(connection, "rabbit_hot_backup_peer", "run",
-                                    {erlang::binary(part.node), request}, timeout + entry.timeout);
+    const auto answer = call_plugin(connection, "run_on_peer",
+                                    {{"node", erlang::binary(part.node)}, {"command", request}},
+                                    timeout + entry.timeout);
     if (answer.is_atom("down")) {
         throw Error(ErrorCode::unreachable, "the node is down or does not respond");
     }

@@ -63,25 +63,22 @@ const erlang::Map* refusal_in(const erlang::Term& answer) {
 
 }  // namespace
 
-std::vector<erlang::Term> served_call(const std::string& module, const std::string& function,
-                                      std::vector<erlang::Term> arguments) {
-    return {erlang::binary(program_version), erlang::atom(module), erlang::atom(function),
-            erlang::list(std::move(arguments))};
+std::vector<erlang::Term> served_call(const char* request, RequestFields fields) {
+    return {erlang::binary(program_version), erlang::atom("rabbit_hot_backup_calls"),
+            erlang::atom("call"),
+            erlang::list({erlang::atom(request), make_map(std::move(fields))})};
 }
 
-erlang::Term call_plugin(erlang::NodeConnection& connection, const std::string& module,
-                         const std::string& function, std::vector<erlang::Term> arguments,
-                         std::chrono::milliseconds timeout) {
-    return call_plugin_on(connection, connection.node(), module, function, std::move(arguments),
-                          timeout);
+erlang::Term call_plugin(erlang::NodeConnection& connection, const char* request,
+                         RequestFields fields, std::chrono::milliseconds timeout) {
+    return call_plugin_on(connection, connection.node(), request, std::move(fields), timeout);
 }
 
 erlang::Term call_plugin_on(erlang::NodeConnection& connection, const std::string& member,
-                            const std::string& module, const std::string& function,
-                            std::vector<erlang::Term> arguments,
+                            const char* request, RequestFields fields,
                             std::chrono::milliseconds timeout) {
     auto answer = rpc_on(connection, member, release_module, "serve",
-                         served_call(module, function, std::move(arguments)), timeout);
+                         served_call(request, std::move(fields)), timeout);
     const auto* failure = reason_of_failure(answer);
     if (failure == nullptr) {
         return answer;
@@ -98,7 +95,8 @@ erlang::Term call_plugin_on(erlang::NodeConnection& connection, const std::strin
         throw plugin_not_running(member);
     }
     throw Error(ErrorCode::failed,
-                module + ':' + function + " failed on " + member + ": " + erlang::to_string(reason),
+                std::string("the request ") + request + " failed on " + member + ": " +
+                    erlang::to_string(reason),
                 "Try again. If the error persists, see the broker's log, and report it.");
 }
 

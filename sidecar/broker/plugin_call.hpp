@@ -1,5 +1,5 @@
-// Calls to the plugin outside a session. They pass rabbit_hot_backup_release, so only the plugin of
-// this program's release answers them.
+// Requests to the plugin outside a session. Their names are in its table, rabbit_hot_backup_calls,
+// and only the plugin of this program's release answers them.
 #pragma once
 
 #include "erlang_port/node_connection.hpp"
@@ -13,9 +13,10 @@ namespace hot_backup {
 
 inline constexpr const char* release_module = "rabbit_hot_backup_release";
 
+using RequestFields = std::vector<std::pair<std::string_view, erlang::Term>>;
+
 // The arguments of `serve` in release_module, for a caller that handles {badrpc, Reason} itself.
-std::vector<erlang::Term> served_call(const std::string& module, const std::string& function,
-                                      std::vector<erlang::Term> arguments);
+std::vector<erlang::Term> served_call(const char* request, RequestFields fields);
 
 // The node answers, but the plugin is not running there, or is of another release.
 class PluginAbsent : public Error {
@@ -23,15 +24,14 @@ public:
     explicit PluginAbsent(const Error& error) : Error(error) {}
 };
 
-// Throws PluginAbsent, or Error failed if the function has raised an exception.
-erlang::Term call_plugin(erlang::NodeConnection& connection, const std::string& module,
-                         const std::string& function, std::vector<erlang::Term> arguments,
-                         std::chrono::milliseconds timeout);
+// Throws PluginAbsent, or Error failed if the plugin has raised an exception.
+erlang::Term call_plugin(erlang::NodeConnection& connection, const char* request,
+                         RequestFields fields, std::chrono::milliseconds timeout);
 
 // The same on another member of the node's cluster. PluginAbsent also if that is down.
 erlang::Term call_plugin_on(erlang::NodeConnection& connection, const std::string& member,
-                            const std::string& module, const std::string& function,
-                            std::vector<erlang::Term> arguments, std::chrono::milliseconds timeout);
+                            const char* request, RequestFields fields,
+                            std::chrono::milliseconds timeout);
 
 PluginAbsent plugin_not_running(const std::string& node);
 

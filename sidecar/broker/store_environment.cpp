@@ -2,6 +2,7 @@
 
 #include "sidecar/base/environment.hpp"
 #include "sidecar/broker/setting_table.hpp"
+#include "sidecar/repository/encryption/key_source.hpp"
 
 #include <unistd.h>
 #include <algorithm>
@@ -43,6 +44,15 @@ void adopt_store_variables(const StoreVariables& variables, StoreConfig& config)
         if (config.for_location(destination->second).role() == StoreRole::copy) {
             adopt_for(StoreRole::copy, variables, config);
         }
+    }
+}
+
+void adopt_copy_key(const StoreVariables& variables) {
+    const auto key_file = variables.find(copy_key_variable);
+    const auto destination = variables.find(copy_destination_variable);
+    if (key_file != variables.end() && destination != variables.end()) {
+        copy_key().destination = destination->second;
+        copy_key().key_file = key_file->second;
     }
 }
 

@@ -16,4 +16,8 @@ using StoreVariables = std::map<std::string, std::string>;
 // copy destination if the user has named another one.
 void adopt_store_variables(const StoreVariables& variables, StoreConfig& config);
 
+// Sets copy_key() from such variables, if they have one. Unlike other files, it is taken even if
+// this user cannot read it, because the copies would otherwise be written without it.
+void adopt_copy_key(const StoreVariables& variables);
+
 }  // namespace hot_backup

@@ -40,7 +40,7 @@ public:
     // The same for an atom.
     std::string choice(const std::string& key, const std::vector<std::string>& choices) const {
         const auto word = has(key) ? at(key).word().value_or("") : "";
-        if (has(key) && std::ranges::count(choices, word) == 0) {
+        if (has(key) && !std::ranges::contains(choices, word)) {
             reject_tls_options(key + " is not one of " + joined(choices, ", "));
         }
         return word;

@@ -141,8 +141,7 @@ bool LocalFileSystems::has(const NodeFileStatus& status, const std::string& path
         return false;
     }
     const auto type = static_cast<std::uint64_t>(file_system.f_type) & UINT32_MAX;
-    return by_device_[status.device] =
-               std::ranges::find(known_file_systems, type) != known_file_systems.end();
+    return by_device_[status.device] = std::ranges::contains(known_file_systems, type);
 }
 
 std::shared_ptr<FileCopy> parent_copy(const FileEntry& earlier, const FileNow& now) {

@@ -20,11 +20,8 @@ std::string retention_period_problem(const std::string& text) {
     if (text.size() > longest) {
         return "invalid duration: it is longer than 100 characters";
     }
-    // Months may be meant, as in restic: 6M, 1y6m, 6m7d.
-    auto minutes = Pattern("([0-9.]+) *M(?![A-Za-z])", {}).find_all(text);
-    if (minutes.empty() && Pattern("[0-9] *y|m[0-9. ]+[dw]", {.any_case = true}).matches(text)) {
-        minutes = Pattern("([0-9.]+) *m(?![A-Za-z])", {}).find_all(text);
-    }
+    // Months may be meant, as in restic.
+    const auto minutes = Pattern("([0-9.]+) *[mM](?![A-Za-z])", {}).find_all(text);
     if (parse_duration(text, 0ms) && !minutes.empty()) {
         return "\"" + text + "\" is ambiguous: write " + minutes[0][1] + "min for minutes, or " +
                minutes[0][1] + "mo for months";
@@ -55,6 +52,12 @@ std::string numbers_problem(const std::string& text) {
 std::string text_problem(const std::string& text) {
     constexpr std::size_t longest = 1000;
     return text.size() <= longest ? "" : "the text is longer than 1000 bytes";
+}
+
+std::string queue_name_problem(const std::string& name) {
+    // A client's own queue may have a name that the broker has generated.
+    const bool is_reserved = name.starts_with("amq.") && !name.starts_with("amq.gen-");
+    return is_reserved ? "RabbitMQ reserves names that begin with amq., such as " + name : "";
 }
 
 Error criteria_and_id_error(const BackupArguments& backup) {

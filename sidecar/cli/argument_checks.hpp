@@ -30,6 +30,9 @@ std::string numbers_problem(const std::string& text);
 // Of what becomes a line of JSON and of a table.
 std::string text_problem(const std::string& text);
 
+// Of a queue that a restore would declare.
+std::string queue_name_problem(const std::string& name);
+
 Error criteria_and_id_error(const BackupArguments& backup);
 
 // Options that only make sense together. Error usage.

@@ -33,6 +33,9 @@ struct RepositoryArguments {
     bool given = !path.empty();                        // by an option or the environment
     std::vector<std::string> with;  // repositories with other parts of cluster backups
     GivenKeys keys;
+    // If a recovery file has named the repository: its path, and the identity in it.
+    std::string recovery_file = {};
+    std::string broker = {};
 };
 
 struct BackupArguments {

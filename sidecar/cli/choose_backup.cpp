@@ -7,6 +7,7 @@
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/lineage/absent_parts.hpp"
+#include "sidecar/repository/lineage/predecessor_backups.hpp"
 #include "sidecar/repository/lineage/timeline.hpp"
 #include "sidecar/repository/maintenance/backup_set.hpp"
 #include "sidecar/repository/maintenance/evidence.hpp"
@@ -79,22 +80,29 @@ void report_incomplete(const BackupOrigin& skipped, const BackupOrigin& chosen, 
                     {"absent_parts", skipped.absent_parts}});
 }
 
-// A later backup means that the broker has returned to this place.
 void warn_of_move(const Repository& repository, const std::vector<BackupOrigin>& origins,
                   const BackupOrigin& chosen, Output& output) {
-    const auto move = read_evidence(repository, EvidenceKind::move, chosen);
-    const auto is_later = [&](const BackupOrigin& origin) {
-        return origin.lineage == chosen.lineage && origin.instant > move.time;
-    };
-    if (move.backup.empty() || std::ranges::any_of(origins, is_later)) {
+    const auto move = find_move(repository, origins, chosen);
+    if (!move) {
         return;
     }
     output.warning(printable(source_name(chosen) + " stopped using this location at " +
-                             moment_text(move.time) + ". Its newer backups are in " +
-                             move.destination));
+                             moment_text(move->time) + ". Its newer backups are in " +
+                             move->destination));
     output.message({{"message_type", "moved"},
-                    {"time", to_text(move.time)},
-                    {"destination", move.destination}});
+                    {"time", to_text(move->time)},
+                    {"destination", move->destination}});
+}
+
+void name_unread_predecessors(const std::vector<BackupOrigin>& origins, const BackupOrigin& chosen,
+                              const Period& period, Output& output) {
+    for (const auto& [count, last] :
+         backups_of_predecessors(origins, chosen, period.since.value_or(Timestamp::min()),
+                                 period.until.value_or(Timestamp::max()))) {
+        output.warning("not read: " + plural(count, "backup", "backups") +
+                       " of a broker that this one has replaced, up to " +
+                       moment_text(last->instant) + "; see --source " + printable(last->identity));
+    }
 }
 
 }  // namespace
@@ -206,7 +214,8 @@ Period choose_period(const Repository& repository, const PeriodArguments& argume
                   .consumed = arguments.consumed,
                   .as_of = arguments.as_of,
                   .entered_only = arguments.entered_only,
-                  .skips_retries = arguments.skips_retries};
+                  .skips_retries = arguments.skips_retries && !arguments.as_of,
+                  .warns_of_classic = arguments.typed.contains(" --consumed")};
     const bool several = has_several_sources(readable);
     ChoiceRequest request{period.until, source, several ? destination() : RestoreDestination()};
     auto choice = choose_for_restore(readable, request);
@@ -266,6 +275,9 @@ Period choose_period(const Repository& repository, const PeriodArguments& argume
     if (several && choice.chosen != nullptr) {
         output.note("only backups of " + printable(source_name(*choice.chosen)) + " are read");
         warn_of_other_data(readable, *choice.chosen, output);
+        if (!arguments.is_whole_history) {
+            name_unread_predecessors(readable, *choice.chosen, period, output);
+        }
     }
     return period;
 }
@@ -320,11 +332,11 @@ std::string choose_part(const Repository& repository, const std::string& backup_
 }
 
 const Repository& repository_with_part(const std::vector<Repository>& repositories,
-                                       const std::string& backup_id, const std::string& node) {
+                                       const std::string& backup_id, std::string_view node) {
     const auto has_part = [&](const Repository& repository) {
         try {
             return repository.has_cluster(backup_id) &&
-                   !choose_part(repository, backup_id, node).empty();
+                   !choose_part(repository, backup_id, std::string(node)).empty();
         } catch (const Error& error) {
             if (error.code() != ErrorCode::not_found) {
                 throw;

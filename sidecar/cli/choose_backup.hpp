@@ -10,6 +10,7 @@
 
 #include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace hot_backup {
@@ -71,7 +72,7 @@ std::string choose_part(const Repository& repository, const std::string& backup_
                         const std::string& node);
 // The first of the repositories in which choose_part() finds the part; if none, the first of all.
 const Repository& repository_with_part(const std::vector<Repository>& repositories,
-                                       const std::string& backup_id, const std::string& node);
+                                       const std::string& backup_id, std::string_view node);
 
 // As Repository::resolve(). Error usage: it is a part, which is nothing by itself.
 std::string resolve_whole(const Repository& repository, const std::string& text);

@@ -62,19 +62,21 @@ struct CommandGroup {
 std::vector<CommandGroup> command_groups() {
     return {
         {"Commands",
-         {define_setup, define_check, define_create, define_list, define_undo, define_restore}},
+         {define_setup, define_check, define_create, define_list, define_undo, define_restore,
+          define_recover}},
         {"Commands for monitoring and testing", {define_status, define_run_now, define_verify}},
         {"Commands for inspecting backups",
          {define_show, define_diff, define_history, define_search, define_messages,
           define_definitions}},
-        {"Commands for recovery", {define_import, define_journals, define_recover, define_standby}},
+        {"Commands for recovery",
+         {define_import, define_journals, define_recover_cluster, define_standby}},
         {"Commands for managing backups",
          {define_copy, define_archive, define_delete, define_prune, define_protect, define_note,
           define_tag}},
         {"Commands for repositories", {define_key, define_unlock, define_upgrade}},
         {"Other commands",
          {define_completion, define_help, define_complete_names, define_relay, define_fingerprint,
-          define_frequent_copy, define_plugin_requests}},
+          define_port_programs}},
     };
 }
 
@@ -125,7 +127,8 @@ void Commands::complete(CLI::App& command, const char* examples, Finisher finish
 
 ParsedCommandLine parse_command_line(std::vector<std::string> words) {
     CLI::App app("Online, incremental backup and restore for RabbitMQ.", program_name);
-    app.set_help_flag("-h,--help", "Print this help. -h prints a summary.");
+    app.set_help_flag("-h,--help",
+                      "Print this help. -h prints a summary, and --verbose adds rare options.");
     app.set_version_flag("--version", std::string(program_version), "Print the version number.");
     app.footer(
         help_footer("  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite\n"
@@ -141,10 +144,13 @@ ParsedCommandLine parse_command_line(std::vector<std::string> words) {
     } catch (const CLI::CallForVersion&) {
         return std::string(program_version) + '\n';
     } catch (const CLI::CallForHelp&) {
-        if (std::ranges::count(words, "--help") == 0) {
+        if (!std::ranges::contains(words, "--help")) {
             return short_help_for(tree, words.front());
         }
-        return help_for(tree, tree.find(words.front()) != nullptr ? words.front() : "");
+        const auto name = tree.find(words.front()) != nullptr ? words.front() : "";
+        const bool is_verbose =
+            std::ranges::contains(words, "--verbose") || std::ranges::contains(words, "-v");
+        return is_verbose ? help_for(tree, name) : essential_help_for(tree, name);
     } catch (const CLI::ParseError& error) {
         throw usage_error(tree, words, error.what());
     }

@@ -36,17 +36,14 @@ struct TextCommandEntry {
 
 struct NoArguments {};
 
-// One line of JSON from standard input.
-Json read_plugin_request();
-
 // A hidden command that takes its input from the plugin.
 template <ExitCode (*Run)(Output&)>
-constexpr CommandEntry<NoArguments> plugin_request(const char* name) {
+constexpr CommandEntry<NoArguments> plugin_command(const char* name) {
     return {
         .name = name,
         .bind = [](CLI::App& command, NoArguments&) { add_json(command, ""); },
         .traits = [](const NoArguments&) -> CommandTraits {
-            return {.setup = RepositorySetup::none, .reads_request = true};
+            return {.setup = RepositorySetup::none};
         },
         .run = [](const NoArguments&, Output& output) { return Run(output); },
     };
@@ -146,10 +143,10 @@ private:
 using CommandDefinition = void(Commands&);
 CommandDefinition define_setup, define_run_now, define_create, define_list, define_show,
     define_diff, define_history, define_verify, define_definitions, define_undo, define_restore,
-    define_messages, define_search, define_import, define_journals, define_recover, define_standby,
-    define_archive, define_copy, define_delete, define_protect, define_note, define_tag,
-    define_prune, define_key, define_check, define_status, define_unlock, define_upgrade,
-    define_completion, define_complete_names, define_relay, define_fingerprint,
-    define_frequent_copy, define_plugin_requests;
+    define_messages, define_search, define_import, define_journals, define_recover,
+    define_recover_cluster, define_standby, define_archive, define_copy, define_delete,
+    define_protect, define_note, define_tag, define_prune, define_key, define_check, define_status,
+    define_unlock, define_upgrade, define_completion, define_complete_names, define_relay,
+    define_fingerprint, define_port_programs;
 
 }  // namespace hot_backup

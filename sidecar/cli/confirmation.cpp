@@ -70,7 +70,7 @@ bool confirm(const std::string& question, const std::function<void()>& poll) {
     std::cout << std::flush;
     std::cerr << escape_controls(question) << " [y/N] " << std::flush;
     constexpr std::array agreements{"y", "Y", "yes", "Yes", "YES"};
-    return std::ranges::find(agreements, read_answer(poll)) != agreements.end();
+    return std::ranges::contains(agreements, read_answer(poll));
 }
 
 void confirm_deletion(const std::string& question) {

@@ -101,6 +101,7 @@ KeySource key_source(const GivenKeys& keys, bool json, Output& output) {
     KeySource source;
     source.key_file = keys.key_file;
     source.allow_unencrypted = keys.allow_unencrypted;
+    source.may_create_unencrypted = environment_value(unencrypted_variable) == "true";
     source.warn = [&output](const std::string& text) { output.warning(text); };
     if (!keys.password_file.empty()) {
         source.password =

@@ -3,13 +3,14 @@
 #include "erlang_port/shared_port.hpp"
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/base/version.hpp"
 #include "sidecar/broker/choose_repository.hpp"
 #include "sidecar/broker/configured_repository.hpp"
 #include "sidecar/broker/node_inquiry.hpp"
+#include "sidecar/broker/store_environment.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/cluster_repositories.hpp"
 #include "sidecar/cli/given_keys.hpp"
+#include "sidecar/cli/recovery_file_option.hpp"
 #include "sidecar/repository/encryption/key_ring.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/format/names.hpp"
@@ -20,8 +21,6 @@
 #include "sidecar/storage/store_settings.hpp"
 
 #include <algorithm>
-#include <iostream>
-#include <limits>
 
 namespace hot_backup {
 namespace {
@@ -52,26 +51,50 @@ ExitCode run_in_node_repository(const Invocation& invocation, Output& output) {
     }
 }
 
+bool key_opens(const std::string& key_file, const std::string& location) try {
+    if (key_file.empty()) {
+        return false;
+    }
+    const auto directory = absolute_directory(location);
+    open_ring(KeyRing(storage_of(location), directory / "keys"), directory, {key_file, {}, {}});
+    return true;
+} catch (const Error&) {
+    throw_if_interrupted();  // the command itself reports any other problem
+    return false;
+}
+
 // A repository given by name may be the node's own, or a copy of it. Any other is opened as if the
 // node had no key.
 void use_node_key_if_it_opens(const std::string& location) {
-    KeySource node_key;
-    node_key.key_file = configured_repository().key_file;
-    if (!node_key.is_given()) {
-        return;
+    const auto configured = configured_repository();
+    for (const auto& key_file : {configured.key_file, configured.copy_key_file}) {
+        if (key_opens(key_file, location)) {
+            keys_at_hand().key_file = key_file;
+            return;
+        }
     }
-    try {
-        const auto directory = absolute_directory(location);
-        open_ring(KeyRing(storage_of(location), directory / "keys"), directory, node_key);
-        keys_at_hand().key_file = node_key.key_file;
-    } catch (const Error&) {
-        throw_if_interrupted();  // the command itself reports any other problem
+}
+
+// The variables of the plugin's own programs. Other commands learn the key from the node.
+CopyKey given_copy_key(const RepositoryArguments& repository) {
+    const bool is_named_by_user = names_key(repository.keys) && !erlang::is_run_by_plugin();
+    return {environment_value(copy_destination_variable).value_or(""),
+            environment_value(copy_key_variable).value_or(""),
+            is_named_by_user && repository.given ? repository.path : ""};
+}
+
+// For a command that need not ask the node for its repository, but may write to its copies.
+void adopt_copy_key_of_node(const NodeArguments& node, const std::string& location) {
+    const auto configured = configured_repository();
+    if (!configured.copy_key_file.empty()) {
+        adopt_copy_key(configured.store);
+        adopt_settings_of_node(node.credentials, node.name, location);
     }
 }
 
 // The node that has started this program, or else those of this machine that the command knows of.
 void guard_running_nodes(const NodeArguments& given) {
-    if (auto told = parse_node_limits(environment_value("HOT_BACKUP_NODE_LIMITS").value_or(""))) {
+    if (auto told = parse_node_limits(environment_value(node_limits_variable).value_or(""))) {
         disk_guard().protect(std::move(*told));
         return;
     }
@@ -86,21 +109,6 @@ void guard_running_nodes(const NodeArguments& given) {
     disk_guard().inquire_by(ask_for_limits, possible_local_brokers);
     disk_guard().name_node(default_node());
     disk_guard().name_node(given.name);
-}
-
-// A package replaces the program while the previous plugin still runs.
-void refuse_other_plugin(const CommandTraits& traits) {
-    const bool is_own_plugin = environment_value("HOT_BACKUP_PLUGIN_VERSION") == program_version;
-    if (erlang::is_run_by_plugin() && !is_own_plugin) {
-        if (traits.reads_request) {
-            // If the plugin's write failed, Erlang would close the port and drop this error.
-            std::cin.ignore(std::numeric_limits<std::streamsize>::max(), '\n');
-        }
-        throw Error(ErrorCode::unreachable,
-                    "the plugin has started the program of another version, " +
-                        std::string(program_version),
-                    "Finish the upgrade: see \"Upgrade the plugin\" in the manual.");
-    }
 }
 
 ExitCode set_up_and_run(const Invocation& invocation, Output& output) {
@@ -128,6 +136,12 @@ ExitCode set_up_and_run(const Invocation& invocation, Output& output) {
                 adopt_settings_of_node(traits.node.credentials, traits.node.name, location);
             }
         }
+        if (!destination.empty() && !is_in_store(destination) && !erlang::is_run_by_plugin()) {
+            adopt_copy_key_of_node(traits.node, destination);
+        }
+        if (repository.given) {
+            keys_at_hand() = keys_for(repository.path);
+        }
     }
     if (traits.setup == RepositorySetup::locate && !repository.given) {
         return run_in_node_repository(invocation, output);
@@ -141,8 +155,11 @@ ExitCode set_up_and_run(const Invocation& invocation, Output& output) {
 }  // namespace
 
 ExitCode run_invocation(const Invocation& invocation, Output& output) {
-    refuse_other_plugin(invocation.traits);
-    const auto& repository = *invocation.repository;
+    auto& repository = *invocation.repository;
+    const bool accepts_file = !erlang::is_run_by_plugin() || invocation.traits.follows_repository;
+    if (repository.given && invocation.traits.setup != RepositorySetup::none && accepts_file) {
+        use_recovery_file(repository);
+    }
     output.set_verbosity(invocation.verbosity);
     output.lead_with_verdict(invocation.traits.leads_with_verdict);
     if (repository.given) {
@@ -154,6 +171,7 @@ ExitCode run_invocation(const Invocation& invocation, Output& output) {
             "--amqp-password-file or RABBITMQ_HOT_BACKUP_AMQP_PASSWORD");
     }
     keys_at_hand() = key_source(repository.keys, invocation.json, output);
+    copy_key() = given_copy_key(repository);
     const ClusterRepositoriesScope cluster_repositories;
     try {
         const auto code = set_up_and_run(invocation, output);
@@ -164,6 +182,9 @@ ExitCode run_invocation(const Invocation& invocation, Output& output) {
     } catch (const Error& error) {
         if (error.code() != ErrorCode::interrupted) {
             throw_if_interrupted();  // an interrupted call can look like any other failure
+        }
+        if (!repository.recovery_file.empty()) {
+            throw naming_recovery_file(error, repository.recovery_file);
         }
         throw;
     }

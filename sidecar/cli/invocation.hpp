@@ -11,6 +11,9 @@
 
 namespace hot_backup {
 
+// The plugin passes the limits of its node in this variable: parse_node_limits().
+inline constexpr const char* node_limits_variable = "HOT_BACKUP_NODE_LIMITS";
+
 // Each level includes the previous ones.
 enum class RepositorySetup {
     none,
@@ -31,7 +34,8 @@ struct CommandTraits {
     std::string copy_destination = {};
     bool password_in_url = false;  // causes a warning
     ScratchOptions scratch = {};
-    bool reads_request = false;  // the plugin writes a line to its standard input
+    // Its repository is not the node's own, so even the plugin may name it by a recovery file.
+    bool follows_repository = false;
 };
 
 struct Invocation {

@@ -29,12 +29,17 @@ bool wants_json(const CLI::App& command) {
 }
 
 void add_repository(CLI::App& command, RepositoryArguments& repository, AllowUnencrypted flag) {
-    auto& keys = repository.keys;
-    add_value(command, "-r,--repository", "DIR", repository.path,
-              "The repository. A directory, s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or "
-              "gs://BUCKET/PREFIX. Default: $RABBITMQ_HOT_BACKUP_REPOSITORY, then the "
-              "node's hot_backup.repository, then /var/backups/rabbitmq.")
+    add_value(
+        command, "-r,--repository", "DIR", repository.path,
+        "The repository. A directory, s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX, "
+        "gs://BUCKET/PREFIX or a recovery file. Default: $RABBITMQ_HOT_BACKUP_REPOSITORY, then the "
+        "node's hot_backup.repository, then /var/backups/rabbitmq.")
         ->each([&repository](const std::string&) { repository.given = true; });
+    add_keys(command, repository.keys, flag);
+    add_json(command, "Print JSON, one object per line.");
+}
+
+void add_keys(CLI::App& command, GivenKeys& keys, AllowUnencrypted flag) {
     auto* key_file = add_value(command, "--key-file", "FILE", keys.key_file,
                                "Key of an encrypted repository. A new repository is encrypted with "
                                "it. Default: $RABBITMQ_HOT_BACKUP_KEY_FILE, then the node's "
@@ -53,7 +58,6 @@ void add_repository(CLI::App& command, RepositoryArguments& repository, AllowUne
         command.add_flag("--allow-unencrypted", keys.allow_unencrypted,
                          "Accept an unencrypted repository although a key is given.");
     }
-    add_json(command, "Print JSON, one object per line.");
 }
 
 void add_backup(CLI::App& command, BackupArguments& backup) {
@@ -159,7 +163,7 @@ void add_retry_lock(CLI::App& command, std::chrono::seconds& retry_lock) {
             retry_lock = std::chrono::ceil<std::chrono::seconds>(time);
         },
         "How long to wait if the repository is locked, such as 30s or 5min. A plain number is "
-        "seconds. Default: 0.");
+        "seconds. Default: 0, or an hour if a node's schedule has the lock.");
 }
 
 std::vector<CLI::Option*> add_sandbox(CLI::App& command, SandboxArguments& sandbox) {
@@ -229,18 +233,21 @@ CLI::Option* add_consumed(CLI::App& command, PeriodArguments& period) {
 }
 
 void add_replay_options(CLI::App& command, PeriodArguments& period) {
-    const auto add = [&](const std::string& name, bool& flag, const char* description) {
-        const auto set = [name, &flag, &period] {
-            flag = true;
+    const auto add = [&](const std::string& name, bool& flag, bool value, const char* description) {
+        const auto set = [name, &flag, value, &period] {
+            flag = value;
             period.typed += ' ' + name;
         };
-        command.add_flag_callback(name, set, description)->needs("--since");
+        return command.add_flag_callback(name, set, description)->needs("--since");
     };
-    add("--entered-only", period.entered_only,
+    add("--entered-only", period.entered_only, true,
         "For a logged queue: leave out the messages that were already waiting at --since.");
-    add("--skip-retries", period.skips_retries,
-        "For a logged queue: include a message once, even if it came back through a dead letter "
-        "exchange.");
+    auto* skip = add("--skip-retries", period.skips_retries, true,
+                     "For a logged queue: include a message once, even if it came back through a "
+                     "dead letter exchange. This is the default of restore.");
+    add("--no-skip-retries", period.skips_retries, false,
+        "For a logged queue: include a message each time it entered the queue.")
+        ->excludes(skip);
 }
 
 CLI::Option* add_as_of(CLI::App& command, PeriodArguments& period) {

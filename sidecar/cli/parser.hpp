@@ -41,6 +41,7 @@ bool wants_json(const CLI::App& command);
 // The repository, its keys and --json.
 void add_repository(CLI::App& command, RepositoryArguments& repository,
                     AllowUnencrypted flag = AllowUnencrypted::offered);
+void add_keys(CLI::App& command, GivenKeys& keys, AllowUnencrypted flag);
 void add_backup(CLI::App& command, BackupArguments& backup);
 void add_backups_to_change(CLI::App& command, BackupsToChange& backup);
 CLI::Option* add_time(CLI::App& command, const std::string& name, std::optional<Timestamp>& time,
@@ -86,7 +87,7 @@ void add_journal_directory(CLI::App& command, std::optional<std::string>& scratc
 CLI::Option* add_period_limit(CLI::App& command, const char* name, std::optional<Timestamp>& moment,
                               std::string& typed, const char* description);
 CLI::Option* add_consumed(CLI::App& command, PeriodArguments& period);
-// --entered-only and --skip-retries.
+// --entered-only and --[no-]skip-retries.
 void add_replay_options(CLI::App& command, PeriodArguments& period);
 CLI::Option* add_as_of(CLI::App& command, PeriodArguments& period);
 

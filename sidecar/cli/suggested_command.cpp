@@ -42,11 +42,14 @@ std::string repository_options(const RepositoryArguments& repository) {
             command += std::string(" ") + option + ' ' + shell_word(value);
         }
     };
-    add("--repository", repository.given ? repository.path : "");
+    const auto& file = repository.recovery_file;
+    if (repository.given) {
+        add("--repository", file.empty() ? repository.path : file);
+    }
     for (const auto& other : repository.with) {
         add("--with", other);
     }
-    add("--key-file", repository.keys.key_file);
+    add("--key-file", repository.keys.key_file == file ? "" : repository.keys.key_file);
     add("--password-file", repository.keys.password_file);
     // One from the environment is not shown: it may contain the password.
     if (repository.keys.password_command != environment_value(password_command_variable)) {
@@ -55,16 +58,30 @@ std::string repository_options(const RepositoryArguments& repository) {
     return command;
 }
 
+std::string recover_command_line(const RepositoryArguments& repository, const std::string& node) {
+    auto others = repository;
+    others.given = false;
+    const auto& file = repository.recovery_file;
+    const auto into = other_node_options(node);
+    return "rabbitmq-hot-backup recover " + shell_word(file.empty() ? repository.path : file) +
+           repository_options(others) +
+           (into.empty() ? "" : " --node" + into.substr(std::string_view(" --into").size()));
+}
+
 std::string undo_queue_argument(const QueueName& queue) {
     const auto name = queue_argument(queue);
     return (name.starts_with('-') ? "--queue=" : "") + shell_word(name);
 }
 
 std::string undo_command_line(const QueueName& queue, const std::string& node,
-                              const RepositoryArguments& repository) {
+                              const RepositoryArguments& repository, const std::string& source) {
+    const auto command = "rabbitmq-hot-backup undo " + undo_queue_argument(queue) +
+                         other_node_options(node) + repository_options(repository);
+    if (!source.empty()) {
+        return command + " --source " + shell_word(source);
+    }
     const bool is_copy = repository.given && is_known_to_back_up_elsewhere(node, repository.path);
-    return "rabbitmq-hot-backup undo " + undo_queue_argument(queue) + other_node_options(node) +
-           repository_options(repository) + (is_copy ? " --no-backup" : "");
+    return command + (is_copy ? " --no-backup" : "");
 }
 
 }  // namespace hot_backup

@@ -7,12 +7,12 @@ namespace hot_backup {
 AbsentMembers::AbsentMembers(const BackupSet& backup, const std::vector<std::string>& members)
     : members_(members) {
     for (const auto& node : backup.nodes) {
-        if (std::ranges::count(members, node.summary.node) > 0) {
+        if (std::ranges::contains(members, node.summary.node)) {
             present_.push_back(node.summary.node);
         }
     }
     for (const auto& part : backup.unavailable) {
-        if (std::ranges::count(members, part.node) > 0) {
+        if (std::ranges::contains(members, part.node)) {
             reasons_.push_back(part.reason);
         }
     }

@@ -1,6 +1,7 @@
 #include "sidecar/contents/backup_directory.hpp"
 
 #include "sidecar/base/cache_size.hpp"
+#include "sidecar/contents/shared_lists.hpp"
 #include "sidecar/message_log/slice_table.hpp"
 #include "sidecar/rabbitmq/queue/transient_export.hpp"
 #include "sidecar/rabbitmq/queue/wal_scan.hpp"
@@ -17,9 +18,43 @@ namespace {
 
 constexpr std::uint64_t most_kept_bytes = std::uint64_t{64} << 20;
 constexpr std::uint64_t most_kept_of_first_backup = std::uint64_t{8} << 20;
+constexpr std::string_view data_prefix = "data/";
 
 std::string_view first_component(std::string_view path) {
     return path.substr(0, path.find('/'));
+}
+
+bool is_data_file(const FileEntry& entry) {
+    const std::string_view kind = entry.kind;
+    return kind == "data" || kind == transient_kind || kind == wal_index_kind ||
+           kind == message_log_kind;
+}
+
+bool is_data_directory(const FileEntry& entry) {
+    return entry.kind == "directory";
+}
+
+// Skips each directory by a binary search, because a period opens thousands of backups with
+// thousands of files each.
+std::set<std::string_view> roots_outside(const FileTable& table) {
+    std::set<std::string_view> roots;
+    const auto files = table.files();
+    for (auto next = files.begin(); next != files.end();) {
+        const FileEntry& entry = **next++;
+        if (!is_data_file(entry) && !is_data_directory(entry)) {
+            continue;
+        }
+        const auto root = first_component(entry.path);
+        const auto prefix = std::string(root) + '/';
+        if (prefix != data_prefix) {
+            roots.insert(root);
+        }
+        if (entry.path.starts_with(prefix)) {
+            const auto is_below = [&](const auto* file) { return file->path.starts_with(prefix); };
+            next = std::partition_point(next, files.end(), is_below);
+        }
+    }
+    return roots;
 }
 
 // Whether the readers need the bytes at this offset to open a queue. A wrong answer costs only time
@@ -27,7 +62,7 @@ std::string_view first_component(std::string_view path) {
 bool is_in_queue_index(std::string_view path, std::uint64_t offset) {
     constexpr std::uint64_t usual_segment_index = 8 + 4096 * 32;
     if (path.ends_with(".segment")) {
-        return path.find("quorum/") != std::string_view::npos && offset < usual_segment_index;
+        return path.contains("quorum/") && offset < usual_segment_index;
     }
     constexpr std::array<std::string_view, 6> endings{".qi",    ".idx",         "journal.jif",
                                                       ".index", "snapshot.dat", "config"};
@@ -86,37 +121,20 @@ bool is_index_extent(FileExtent part) {
 
 }  // namespace
 
-// A directory that the node kept outside its data directory replaces what is left of it inside.
+std::string_view data_path_of(const FileEntry& file) {
+    const std::string_view path = file.path;
+    return path.substr(path.starts_with(data_prefix) ? data_prefix.size() : 0);
+}
+
 BackupDirectory::BackupDirectory(const Repository& repository, const std::string& backup_id,
                                  BeforeRead before_read, NodeCache* node)
     : before_read_(std::move(before_read)),
       node_(node),
-      table_(repository.read_manifest(backup_id).read_table(node != nullptr ? node->files
-                                                                            : FileTable())),
+      table_(read_sharing_lists(repository.read_manifest(backup_id))),
+      outside_(roots_outside(table_)),
       extents_(
           {repository, backup_id}, [this](FileExtent read) { count_read(read); },
           [this](FileExtent read) { return successor_of(read); }) {
-    constexpr std::string_view data = "data/";
-    std::vector<File> outside;
-    files_.reserve(table_.files.size());
-    for (const auto* entry : table_.files) {
-        const std::string_view kind = entry->kind;
-        const std::string_view path = entry->path;
-        if (kind == "data" || kind == "directory" || kind == transient_kind ||
-            kind == wal_index_kind || kind == message_log_kind) {
-            const bool inside = path.starts_with(data);
-            (inside ? files_ : outside)
-                .push_back({path.substr(inside ? data.size() : 0), entry, kind == "directory"});
-        }
-    }
-    std::set<std::string_view> roots;
-    for (const auto& file : outside) {
-        roots.insert(first_component(file.path));
-    }
-    std::erase_if(files_,
-                  [&](const File& file) { return roots.contains(first_component(file.path)); });
-    const auto middle = files_.insert(files_.end(), outside.begin(), outside.end());
-    std::ranges::inplace_merge(files_, middle, {}, &File::path);
     if (node_ != nullptr) {
         max_kept_bytes_ = node_->files.lists.empty() ? most_kept_of_first_backup : most_kept_bytes;
         forget_deleted();
@@ -124,22 +142,14 @@ BackupDirectory::BackupDirectory(const Repository& repository, const std::string
     }
 }
 
-// The two tables have the same entry for a file unless its list was rewritten.
 void BackupDirectory::forget_deleted() {
-    auto current = table_.files.begin();
     bool lost_files = false;
-    for (const auto* before : node_->files.files) {
-        while (current != table_.files.end() && *current != before &&
-               (*current)->path < before->path) {
-            ++current;
-        }
-        if (current != table_.files.end() && *current == before) {
-            ++current;
+    for (const auto [before, after] : changes_between(node_->files, table_)) {
+        if (before == nullptr) {
             continue;
         }
-        const bool remains = current != table_.files.end() && (*current)->path == before->path;
-        lost_files = lost_files || !remains;
-        const auto still_kept = remains ? digests_to_keep(**current) : DigestSet();
+        lost_files = lost_files || after == nullptr;
+        const auto still_kept = after != nullptr ? digests_to_keep(*after) : DigestSet();
         for (const auto& digest : digests_to_keep(*before)) {
             if (const auto kept = node_->kept.find(digest);
                 kept != node_->kept.end() && !still_kept.contains(digest)) {
@@ -153,46 +163,62 @@ void BackupDirectory::forget_deleted() {
     }
 }
 
-const BackupDirectory::File* BackupDirectory::find_file(std::string_view path) const {
-    const auto file = std::ranges::lower_bound(files_, path, {}, &File::path);
-    return file != files_.end() && file->path == path ? &*file : nullptr;
+std::string BackupDirectory::path_in_backup(std::string_view path) const {
+    return std::string(outside_.contains(first_component(path)) ? "" : data_prefix).append(path);
 }
 
-const BackupDirectory::File& BackupDirectory::file_of(const DataFile& file) const {
-    const auto* found = find_file(file.path);
-    return found != nullptr ? *found : throw std::out_of_range(file.path);
+const FileEntry* BackupDirectory::find_entry(std::string_view path) const {
+    return table_.find(path_in_backup(path));
+}
+
+const BackupDirectory::File& BackupDirectory::file_of(const DataFile& file) {
+    if (const auto known = opened_.find(file.path); known != opened_.end()) {
+        return known->second;
+    }
+    const auto* entry = find_entry(file.path);
+    if (entry == nullptr) {
+        throw std::out_of_range(file.path);
+    }
+    const auto path = data_path_of(*entry);
+    auto& opened = opened_[path] = {path, entry};
+    std::uint64_t end = 0;
+    for (const auto& extent : entry->extents) {
+        opened.blocks.push_back({end += extent.size, extent.digest});
+    }
+    return opened;
 }
 
 std::vector<DataFile> BackupDirectory::list(std::string_view directory) const {
-    const auto prefix = std::string(directory) + '/';
+    const auto prefix = path_in_backup(directory) + '/';
+    const auto files = table_.files();
     std::vector<DataFile> found;
-    for (auto file = std::ranges::lower_bound(files_, std::string_view(prefix), {}, &File::path);
-         file != files_.end() && file->path.starts_with(prefix); ++file) {
-        if (!file->is_directory) {
-            found.push_back({std::string(file->path), file->entry->size});
+    for (auto file = std::ranges::lower_bound(files, prefix, {}, &FileEntry::path);
+         file != files.end() && (*file)->path.starts_with(prefix); ++file) {
+        if (is_data_file(**file)) {
+            found.push_back({std::string(data_path_of(**file)), (*file)->size});
         }
     }
     return found;
 }
 
 std::optional<DataFile> BackupDirectory::find(std::string_view path) const {
-    const auto* file = find_file(path);
-    if (file == nullptr || file->is_directory) {
+    const auto* entry = find_entry(path);
+    if (entry == nullptr || !is_data_file(*entry)) {
         return std::nullopt;
     }
-    return DataFile{std::string(path), file->entry->size};
+    return DataFile{std::string(path), entry->size};
 }
 
 bool BackupDirectory::has_directory(std::string_view directory) const {
-    const auto* file = find_file(directory);
-    return file != nullptr && file->is_directory;
+    const auto* entry = find_entry(directory);
+    return entry != nullptr && is_data_directory(*entry);
 }
 
 // Calls `consume(number, offset, size)` for the part of each extent that the range covers.
 template <class Consume>
 void BackupDirectory::for_each_piece(const File& file, std::uint64_t offset, std::uint64_t size,
                                      Consume consume) {
-    const auto& parts = blocks_of(file);
+    const auto& parts = file.blocks;
     auto number = static_cast<std::size_t>(
         std::ranges::upper_bound(parts, offset, {}, &FileBlock::end) - parts.begin());
     for (; number < parts.size() && size > 0; ++number) {
@@ -230,17 +256,7 @@ std::string_view BackupDirectory::read(const DataFile& file, std::uint64_t offse
 }
 
 std::span<const FileBlock> BackupDirectory::blocks(const DataFile& file) {
-    return blocks_of(file_of(file));
-}
-
-const std::vector<FileBlock>& BackupDirectory::blocks_of(const File& file) {
-    if (file.blocks.empty()) {
-        std::uint64_t end = 0;
-        for (const auto& extent : file.entry->extents) {
-            file.blocks.push_back({end += extent.size, extent.digest});
-        }
-    }
-    return file.blocks;
+    return file_of(file).blocks;
 }
 
 std::string_view BackupDirectory::read_piece(const File& file, std::size_t number,
@@ -332,6 +348,25 @@ void BackupDirectory::count_read(FileExtent read) {
         reread_bytes_ += extent.size;
     }
     before_read_(extent.size);
+}
+
+std::uint64_t BackupDirectory::prefetch(const std::vector<std::string>& directories,
+                                        std::uint64_t most_bytes) const {
+    std::vector<const Extent*> wanted;
+    std::uint64_t bytes = 0;
+    for (const auto& directory : directories) {
+        for (const auto& file : list(directory)) {
+            for (const auto& extent : find_entry(file.path)->extents) {
+                if (bytes + extent.stored_size() > most_bytes) {
+                    break;
+                }
+                bytes += extent.stored_size();
+                wanted.push_back(&extent);
+            }
+        }
+    }
+    extents_.prefetch(std::move(wanted));
+    return bytes;
 }
 
 bool BackupDirectory::rereads() const noexcept {

@@ -8,8 +8,12 @@
 
 #include <functional>
 #include <map>
+#include <set>
 
 namespace hot_backup {
+
+// The path that a file of a backup has in the node's data directory.
+std::string_view data_path_of(const FileEntry& file);
 
 // Extents of the files that queues share are offered to the scratch cache, so that each queue can
 // read its part without another download or decompression.
@@ -36,6 +40,10 @@ public:
     // All files of the backup, including those that are not the node's.
     const FileTable& table() const noexcept { return table_; }
 
+    // Has the storage fetch the first files below these directories, and returns their stored size.
+    std::uint64_t prefetch(const std::vector<std::string>& directories,
+                           std::uint64_t most_bytes) const;
+
     // Whether the files that queues share have been read more often than one queue needs.
     bool rereads() const noexcept;
     // Announces a later read; it is ignored unless queues share the file. False: there is no room.
@@ -46,8 +54,7 @@ private:
     struct File {
         std::string_view path;
         const FileEntry* entry = nullptr;
-        bool is_directory = false;
-        mutable std::vector<FileBlock> blocks = {};  // its extents; filled on first use
+        std::vector<FileBlock> blocks = {};  // its extents
     };
     // The extent that was read last, or pages of it.
     struct Window {
@@ -56,9 +63,9 @@ private:
         std::string_view content;
     };
 
-    static const std::vector<FileBlock>& blocks_of(const File& file);
-    const File* find_file(std::string_view path) const;
-    const File& file_of(const DataFile& file) const;
+    std::string path_in_backup(std::string_view path) const;
+    const FileEntry* find_entry(std::string_view path) const;
+    const File& file_of(const DataFile& file);
     template <class Consume>
     void for_each_piece(const File& file, std::uint64_t offset, std::uint64_t size,
                         Consume consume);
@@ -74,7 +81,9 @@ private:
     NodeCache* node_;
     std::uint64_t max_kept_bytes_ = 0;
     FileTable table_;
-    std::vector<File> files_;  // ordered by path; directories too
+    // Directories that the node kept outside its data directory. They replace what is left inside.
+    std::set<std::string_view> outside_;
+    std::map<std::string_view, File> opened_;  // by path
     ExtentCache extents_;
     Window window_;
     std::string joined_;  // buffer for a read that spans extents

@@ -1,5 +1,6 @@
 #include "sidecar/contents/backup_queues.hpp"
 
+#include "sidecar/base/cache_size.hpp"
 #include "sidecar/rabbitmq/message/stored_form.hpp"
 #include "sidecar/rabbitmq/queue/classic_queue.hpp"
 #include "sidecar/rabbitmq/queue/member_choice.hpp"
@@ -97,19 +98,26 @@ BackupQueues::Node::Node(const BackedUpNode& node, const BackupDirectory::Before
       lifecycles(directory, quorum_queues, node.summary.node) {}
 
 BackupQueues::BackupQueues(const BackupSet& backup, BackupDirectory::BeforeRead before_read,
-                           NodeCaches* caches)
+                           NodeCaches* caches, SharedContents* shared)
     : backup_(backup),
       before_read_(std::move(before_read)),
       caches_(caches),
-      metadata_(
-          *backup.with_metadata().repository, backup.with_metadata().backup,
-          open_node(backup.with_metadata()).directory.table(),
-          caches != nullptr ? &(*caches)[backup.with_metadata().summary.node].metadata : nullptr) {}
+      shared_(shared),
+      metadata_(*backup.with_metadata().repository, backup.with_metadata().backup,
+                open_node(backup.with_metadata()).directory.table(), carried_metadata()) {}
+
+std::shared_ptr<BackupMetadata::Parsed>* BackupQueues::carried_metadata() {
+    if (caches_ != nullptr) {
+        return &(*caches_)[backup_.with_metadata().summary.node].metadata;
+    }
+    return shared_ != nullptr ? &shared_->metadata : nullptr;
+}
 
 std::unique_ptr<BackupQueue> BackupQueues::open(const QueueName& queue) {
     const auto& definition = definition_of(queue);
     if (last_.first != queue) {
         last_.second.reset();
+        prefetch_after(queue);
         plan_batch(queue);
     }
     if (auto kept = kept_.extract(queue)) {
@@ -244,10 +252,6 @@ RaSystem& BackupQueues::raft_system(const std::string& node) {
     return members_of({node, {node}, {}}).at(0)->quorum_queues;
 }
 
-void BackupQueues::share_logs(std::map<std::string, RaSystem::Shared>& shared) {
-    shared_logs_ = &shared;
-}
-
 QueueCounts BackupQueues::open_ahead(const QueueName& queue) {
     const auto counts = open(queue)->counts();
     if (const auto total = kept_entries_ + kept_entries_of(*last_.second);
@@ -341,21 +345,99 @@ Digest BackupQueues::fingerprint(const QueueName& queue, bool with_shared_store)
     return sum.digest();
 }
 
+std::vector<std::string> BackupQueues::classic_paths(const QueueName& queue,
+                                                     bool with_shared_store) {
+    auto paths =
+        classic_queue_directories(queue.vhost, queue.name, definition_of(queue).max_priority);
+    paths.push_back(transient_export_path(queue.vhost, queue.name));
+    if (with_shared_store) {
+        paths.push_back(shared_store_directory(queue.vhost));
+        paths.push_back(transient_store_directory(queue.vhost));
+    }
+    return paths;
+}
+
+FileTable BackupQueues::files_of(const std::string& node) {
+    const auto found = members_of({node, {node}, {}});
+    return found.empty() ? FileTable() : found.front()->directory.table();
+}
+
+void BackupQueues::expect_order(const std::vector<QueueName>& queues) {
+    order_.clear();
+    places_.clear();
+    batch_.clear();
+    for (const auto& queue : queues) {
+        if (has_queue(queue) && places_.emplace(queue, order_.size()).second) {
+            order_.push_back(queue);
+        }
+    }
+}
+
+// Null after the last one.
+const QueueName* BackupQueues::queue_after(const QueueName& queue) {
+    if (const auto place = places_.find(queue); place != places_.end()) {
+        return place->second + 1 < order_.size() ? &order_[place->second + 1] : nullptr;
+    }
+    const auto next = definitions().upper_bound(queue);
+    return next != definitions().end() ? &next->first : nullptr;
+}
+
+void BackupQueues::prefetch_after(const QueueName& queue) {
+    constexpr std::size_t queues_ahead = 4;
+    const auto place = places_.find(queue);
+    if (place == places_.end()) {
+        return;
+    }
+    const auto end = std::min(place->second + 1 + queues_ahead, order_.size());
+    // Half of the storage's cache, which also holds what has just been read.
+    auto room = cache_size(std::uint64_t{24} << 20);
+    for (auto next = place->second; next < end; ++next) {
+        room -= prefetch(order_[next], room);
+    }
+}
+
+// A quorum queue is usually read from its first member. Opening a stream reads little of its files.
+std::uint64_t BackupQueues::prefetch(const QueueName& queue, std::uint64_t most_bytes) try {
+    const auto& [type, placement, max_priority, is_lasting, end] = definition_of(queue);
+    if (type == QueueType::classic) {
+        if (const auto homes = members_of({placement.leader, {placement.leader}, {}});
+            !homes.empty()) {
+            return homes.front()->directory.prefetch(
+                classic_queue_directories(queue.vhost, queue.name, max_priority), most_bytes);
+        }
+    } else if (type == QueueType::quorum) {
+        for (auto* member : members_of(placement)) {
+            auto& system = member->quorum_queues;
+            if (const auto uid = system.uid_of(queue.vhost, queue.name)) {
+                return member->directory.prefetch({system.directory() + '/' + *uid}, most_bytes);
+            }
+        }
+    }
+    return 0;
+} catch (const Error& error) {
+    // Such errors are reported if the queue is opened.
+    if (!is_about_files(error) && error.code() != ErrorCode::not_found) {
+        throw;
+    }
+    return 0;
+}
+
 // Queues that share a write-ahead log or a message store may each need a little of every extent.
 // If the scratch cache has no room for those, one pass over the extents serves this queue and as
 // many of the following ones as fit into memory.
 void BackupQueues::plan_batch(const QueueName& first) {
-    if ((batch_ && first >= batch_->first && first <= batch_->second) ||
+    if (batch_.contains(first) ||
         std::ranges::none_of(nodes_, [](auto& node) { return node.second.directory.rereads(); })) {
         return;
     }
     for (auto& [name, node] : nodes_) {
         node.directory.forget_expected();
     }
-    batch_ = {first, first};
-    for (auto queue = definitions().find(first);
-         queue != definitions().end() && expect_shared(queue->first, queue->second); ++queue) {
-        batch_->second = queue->first;
+    batch_ = {first};
+    for (const auto* queue = &first;
+         queue != nullptr && expect_shared(*queue, definition_of(*queue));
+         queue = queue_after(*queue)) {
+        batch_.insert(*queue);
     }
 }
 
@@ -400,7 +482,7 @@ std::vector<BackupQueues::Node*> BackupQueues::members_of(const Placement& place
     std::vector<Node*> members;
     for (const auto& node : backup_.nodes) {
         const auto& name = node.summary.node;
-        if (std::ranges::find(placement.members, name) != placement.members.end()) {
+        if (std::ranges::contains(placement.members, name)) {
             members.push_back(&open_node(node));
         }
     }
@@ -419,8 +501,8 @@ BackupQueues::Node& BackupQueues::open_node(const BackedUpNode& node) {
     const auto& name = node.summary.node;
     auto* cache = caches_ != nullptr ? &(*caches_)[name] : nullptr;
     auto& opened = nodes_.try_emplace(name, node, before_read_, cache).first->second;
-    if (shared_logs_ != nullptr) {
-        opened.quorum_queues.share((*shared_logs_)[name]);
+    if (shared_ != nullptr) {
+        opened.quorum_queues.share(shared_->logs[name]);
     }
     return opened;
 }

@@ -7,6 +7,7 @@
 #include "sidecar/contents/backup_metadata.hpp"
 #include "sidecar/contents/message_screen.hpp"
 #include "sidecar/contents/queue_lifecycle.hpp"
+#include "sidecar/contents/shared_contents.hpp"
 #include "sidecar/definitions/records.hpp"
 #include "sidecar/definitions/snapshot_reader.hpp"
 #include "sidecar/rabbitmq/message/message_source.hpp"
@@ -63,10 +64,9 @@ private:
 
 class BackupQueues {
 public:
-    // Scans the metadata. The backup outlives it, and so do `caches`, which serve successive
-    // backups.
+    // Scans the metadata. The backup outlives it, and so do `caches` and `shared`.
     BackupQueues(const BackupSet& backup, BackupDirectory::BeforeRead before_read,
-                 NodeCaches* caches = nullptr);
+                 NodeCaches* caches = nullptr, SharedContents* shared = nullptr);
 
     // The backup's metadata, without another scan. This object outlives the result.
     Snapshot metadata() { return metadata_.snapshot(); }
@@ -88,6 +88,9 @@ public:
     // Opens a queue that will be read later, and keeps it for that open() while all kept queues
     // fit into about 32 MiB. Throws like open().
     QueueCounts open_ahead(const QueueName& queue);
+    // Announces the order in which open() will be called, instead of that of the names. The files
+    // of the next queues are then fetched while one is read.
+    void expect_order(const std::vector<QueueName>& queues);
     // Opens one node's replica of a quorum queue or stream, ignoring the other members. Throws like
     // open().
     std::unique_ptr<BackupQueue> open_member(const QueueName& queue, const std::string& node);
@@ -103,8 +106,6 @@ public:
     std::optional<RaLog> open_newest_log(const QueueName& queue);
     // The quorum queues of a node that the backup has.
     RaSystem& raft_system(const std::string& node);
-    // As RaSystem::share(), by node.
-    void share_logs(std::map<std::string, RaSystem::Shared>& shared);
     // The node of a classic queue.
     const std::string& home_of(const QueueName& queue) {
         return definition_of(queue).placement.leader;
@@ -131,6 +132,10 @@ public:
     // has messages in the shared store needs `with_shared_store`: they arrive there and leave while
     // its index stays the same. Cheaper than open(), and throws like it.
     Digest fingerprint(const QueueName& queue, bool with_shared_store);
+    // The files and directories that the fingerprint of a classic queue covers.
+    std::vector<std::string> classic_paths(const QueueName& queue, bool with_shared_store);
+    // Empty if the backup lacks the node.
+    FileTable files_of(const std::string& node);
 
 private:
     using Definition = BackupMetadata::Definition;
@@ -142,7 +147,11 @@ private:
              NodeCache* cache);
     };
 
+    std::shared_ptr<BackupMetadata::Parsed>* carried_metadata();
     AbsentMembers absent_members(const QueueName& queue);
+    const QueueName* queue_after(const QueueName& queue);
+    void prefetch_after(const QueueName& queue);
+    std::uint64_t prefetch(const QueueName& queue, std::uint64_t most_bytes);
     void plan_batch(const QueueName& first);
     bool expect_shared(const QueueName& queue, const Definition& definition);
     const Definition& definition_of(const QueueName& queue);
@@ -165,10 +174,12 @@ private:
     std::set<QueueName> read_from_minority_;
     BackupDirectory::BeforeRead before_read_;
     NodeCaches* caches_;
-    std::map<std::string, RaSystem::Shared>* shared_logs_ = nullptr;
+    SharedContents* shared_;
     std::map<std::string, Node> nodes_;  // opened on demand
     BackupMetadata metadata_;
-    std::optional<std::pair<QueueName, QueueName>> batch_;  // its first and last queue
+    std::vector<QueueName> order_;
+    std::map<QueueName, std::size_t> places_;  // in order_
+    std::set<QueueName> batch_;
     std::pair<QueueName, std::shared_ptr<QueueContents>> last_;
     std::map<QueueName, std::shared_ptr<QueueContents>> kept_;
     std::uint64_t kept_entries_ = 0;

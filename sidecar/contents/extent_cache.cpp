@@ -63,12 +63,12 @@ std::string_view ExtentCache::content_of(FileExtent wanted) {
 
 bool ExtentCache::contains(FileExtent wanted) const {
     const std::lock_guard lock(mutex_);
-    return std::ranges::find(cached_, wanted, &Cached::source) != cached_.end();
+    return std::ranges::contains(cached_, wanted, &Cached::source);
 }
 
 std::optional<std::string> ExtentCache::take_read_ahead(FileExtent wanted) {
     std::optional<std::string> content;
-    for (; std::ranges::find(ahead_, wanted) != ahead_.end(); ahead_.pop_front()) {
+    for (; std::ranges::contains(ahead_, wanted); ahead_.pop_front()) {
         content = decompressor_->pop();
     }
     return content;
@@ -86,8 +86,35 @@ void ExtentCache::follow(FileExtent wanted) {
         run_bytes_ = ahead_end_ = 0;
     }
     constexpr std::uint64_t min_run = std::uint64_t{4} << 20;
+    if (!prefetched_.empty() && prefetched_.front() == wanted) {
+        prefetched_bytes_ -= wanted.extent().stored_size();
+        prefetched_.pop_front();
+    } else {
+        prefetched_.clear();
+        prefetched_bytes_ = 0;
+    }
     if (run_bytes_ > min_run) {
+        prefetch_run();
         read_ahead();
+    }
+}
+
+// Keeps several requests under way, each large enough to be worth its price. The lead is a third of
+// the storage's cache, which also holds what has just been read.
+void ExtentCache::prefetch_run() {
+    constexpr std::uint64_t max_lead = std::uint64_t{16} << 20;
+    constexpr std::uint64_t min_step = std::uint64_t{4} << 20;
+    const auto lead = std::min(run_bytes_, cache_size(max_lead));
+    auto next = prefetched_.empty() ? expected_ : successor_(prefetched_.back());
+    while (next.file != nullptr && prefetched_bytes_ + min_step <= lead) {
+        std::vector<const Extent*> step;
+        const auto step_end = prefetched_bytes_ + min_step;
+        for (; next.file != nullptr && prefetched_bytes_ < step_end; next = successor_(next)) {
+            step.push_back(&next.extent());
+            prefetched_.push_back(next);
+            prefetched_bytes_ += next.extent().stored_size();
+        }
+        reader_.prefetch(std::move(step));
     }
 }
 

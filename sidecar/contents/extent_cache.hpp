@@ -1,5 +1,5 @@
 // Extent cache: the extents of a backup that were read last. While reads are sequential, it
-// decompresses the following extents on the spare cores.
+// has the following extents fetched, and decompresses them on the spare cores.
 #pragma once
 
 #include "sidecar/repository/file_reader.hpp"
@@ -36,6 +36,10 @@ public:
     // The result is valid until the next call. Throws like ExtentReader, but only for this extent.
     std::string_view content_of(FileExtent wanted);
     bool contains(FileExtent wanted) const;
+    // As ExtentReader::prefetch().
+    void prefetch(std::vector<const Extent*> extents) const {
+        reader_.prefetch(std::move(extents));
+    }
 
 private:
     struct Cached {
@@ -45,6 +49,7 @@ private:
 
     std::optional<std::string> take_read_ahead(FileExtent wanted);
     void follow(FileExtent wanted);
+    void prefetch_run();
     void read_ahead();
     std::string make_room(std::uint64_t size);
     void shrink_idle_caches();
@@ -65,6 +70,8 @@ private:
     std::uint64_t ahead_end_ = 0;   // the value of run_bytes_ on reaching next_ahead_
     std::deque<FileExtent> ahead_;  // in the decompressor
     std::optional<Decompressor> decompressor_;
+    std::deque<FileExtent> prefetched_;   // and not reached yet
+    std::uint64_t prefetched_bytes_ = 0;  // their stored size
 };
 
 }  // namespace hot_backup

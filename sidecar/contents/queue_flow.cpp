@@ -48,7 +48,7 @@ void add_flow_line(const JsonValue& line, NodeFlow& flow) {
 }
 
 NodeFlow read_node_flow(const BackedUpNode& node) try {
-    return parse_flow(read_statistics_file(*node.repository, node.backup, flow_path));
+    return parse_flow(read_small_file(*node.repository, node.backup, flow_path));
 } catch (const Error& error) {
     if (error.code() != ErrorCode::damaged) {
         throw;

@@ -33,8 +33,7 @@ struct QueueResult {
 };
 
 inline std::string omitted_transient(std::uint64_t messages) {
-    return plural(messages, "transient message", "transient messages") +
-           ", because hot_backup.transient_messages was off";
+    return plural(messages, "transient message", "transient messages");
 }
 
 }  // namespace hot_backup

@@ -90,7 +90,7 @@ math(EXPR beyond "${last_compiler} + 3")
 set(scripts ${CMAKE_CURRENT_BINARY_DIR})
 file(READ other_version.sh other_version)
 string(CONFIGURE "${other_version}" other_version @ONLY)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS other_version.sh)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS other_version.sh triggers)
 foreach(script preinst postinst prerm postrm)
     configure_file(${script}.in ${scripts}/${script} @ONLY)
 endforeach()
@@ -125,7 +125,12 @@ set(CPACK_DEBIAN_PACKAGE_DEPENDS
     "libc6, rabbitmq-server, erlang-base (>= 1:${oldest_erlang}) | esl-erlang (>= 1:${oldest_erlang}), erlang-base (<< 1:${beyond}) | esl-erlang (<< 1:${beyond})")
 # For named time zones.
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS tzdata)
-set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
-set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA
-    ${scripts}/preinst ${scripts}/postinst ${scripts}/prerm ${scripts}/postrm ${CMAKE_CURRENT_SOURCE_DIR}/triggers)
+# CPack's strict permissions would make `triggers` executable.
+set(control ${CMAKE_CURRENT_BINARY_DIR}/control)
+set(mode_644 OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
+file(COPY triggers DESTINATION ${control} FILE_PERMISSIONS ${mode_644})
+file(COPY ${scripts}/preinst ${scripts}/postinst ${scripts}/prerm ${scripts}/postrm
+    DESTINATION ${control} FILE_PERMISSIONS ${mode_644} OWNER_EXECUTE GROUP_EXECUTE WORLD_EXECUTE)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA preinst postinst prerm postrm triggers)
+list(TRANSFORM CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA PREPEND ${control}/)
 include(CPack)

@@ -5,6 +5,18 @@ runs_other_version() {
         holds_in_node 'not lists:member(application:get_key(rabbitmq_hot_backup, vsn),
                                         [undefined, {ok, "@PROJECT_VERSION@"}]).'
 }
+# If the node fails to answer this, it may have one.
+may_have_spool() {
+    ! holds_in_node '
+        Data = case erlang:function_exported(rabbit, data_dir, 0) of
+                   true -> rabbit:data_dir();
+                   false -> mnesia:system_info(directory)
+               end,
+        filelib:wildcard("hot_backup_spool", Data) ++ filelib:wildcard("*/hot_backup_spool", Data) =:= [].'
+}
+# preinst leaves this for postinst, once a backup has the spools.
+# shellcheck disable=SC2034
+backed_up=/run/rabbitmq-hot-backup.backed-up
 # A node that is too slow to answer is not down: a guess could skip its backup, or its restart.
 holds_in_node() {
     timed_out=124

@@ -9,13 +9,6 @@
 namespace hot_backup {
 namespace {
 
-// A diff shows that a password has changed, but reveals nothing else about it.
-void hide_password(Json& definition) {
-    if (definition.is_object() && definition.contains("password_hash")) {
-        definition["password_hash"] = "***";
-    }
-}
-
 bool is_changed(const QueuePair& pair) {
     if (!pair.before || !pair.after) {
         return true;
@@ -43,9 +36,7 @@ std::vector<Difference> diff_definitions(Snapshot& before, Snapshot& after,
                                          const std::string& rabbitmq_version) {
     std::vector<Difference> differences;
     find_definition_differences(before, after, rabbitmq_version, [&](Difference difference) {
-        hide_password(difference.expected);
-        hide_password(difference.found);
-        differences.push_back(std::move(difference));
+        differences.push_back(with_masked_secrets(std::move(difference)));
     });
     std::ranges::sort(differences, {}, [](const Difference& one) {
         return std::tie(one.kind, one.vhost, one.name);

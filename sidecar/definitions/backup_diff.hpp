@@ -10,7 +10,7 @@
 
 namespace hot_backup {
 
-// In order of kind, vhost and name; `expected` is from `before`. Password hashes are masked.
+// In order of kind, vhost and name; `expected` is from `before`. Secrets are masked.
 std::vector<Difference> diff_definitions(Snapshot& before, Snapshot& after,
                                          const std::string& rabbitmq_version);
 

@@ -1,5 +1,6 @@
 #include "sidecar/definitions/definition_differences.hpp"
 
+#include "sidecar/base/secrets.hpp"
 #include "sidecar/definitions/declaration.hpp"
 #include "sidecar/definitions/definition_comparison.hpp"
 #include "sidecar/definitions/definitions.hpp"
@@ -90,6 +91,15 @@ DefinitionCounts find_definition_differences(Snapshot& expected, Snapshot& found
         report(std::move(difference));
     }
     return counts;
+}
+
+Difference with_masked_secrets(Difference difference) {
+    // Only changed fields are reported. A user's hash is one, but a parameter's secrets are nested.
+    difference.found = difference.found.contains("password_hash")
+                           ? mask_secrets(difference.found)
+                           : mask_secrets(difference.found, difference.expected);
+    difference.expected = mask_secrets(difference.expected);
+    return difference;
 }
 
 }  // namespace hot_backup

@@ -21,4 +21,7 @@ DefinitionCounts find_definition_differences(Snapshot& expected, Snapshot& found
                                              const std::string& rabbitmq_version,
                                              const ReportDifference& report);
 
+// For output. It still shows that a secret has changed, but nothing else about it.
+Difference with_masked_secrets(Difference difference);
+
 }  // namespace hot_backup

@@ -60,7 +60,7 @@ public:
         return text_;
     }
 
-    DefinitionsReport report() const { return {json_.replaced_strings(), has_backup_settings_}; }
+    DefinitionsReport report() const { return {json_.replaced_strings()}; }
 
 private:
     void user(const Term& record) {
@@ -151,11 +151,10 @@ private:
             parameter.name == "imported_definition_hash_value") {
             return;
         }
-        // A standby's state describes that broker alone.
-        if (parameter.name.starts_with("hot_backup_standby")) {
+        // Backup settings and a standby's state describe that broker alone.
+        if (parameter.name == "hot_backup" || parameter.name.starts_with("hot_backup_standby")) {
             return;
         }
-        has_backup_settings_ = has_backup_settings_ || parameter.name == "hot_backup";
         json_.begin_object();
         member("name", parameter.name);
         json_.key("value");
@@ -273,7 +272,6 @@ private:
     const bool with_non_durable_exchanges_;
     const bool with_log_exchange_;
     std::unordered_set<std::string> left_out_;
-    bool has_backup_settings_ = false;
 };
 
 // RabbitMQ stops an import at a binding whose queue or exchange is missing.

@@ -35,9 +35,6 @@ struct DefinitionsHeader {
 struct DefinitionsReport {
     // Strings with bytes that are not UTF-8, which JSON cannot hold: each such byte became U+FFFD.
     std::uint64_t replaced_strings = 0;
-    // The global parameter `hot_backup` is among them: an importer takes over repository and
-    // schedule.
-    bool has_backup_settings = false;
     std::vector<RemovedSettings> removed_settings = {};
 };
 

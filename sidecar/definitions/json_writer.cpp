@@ -195,7 +195,7 @@ void JsonWriter::real(double value) {
     std::array<char, 32> digits{};
     const auto end = std::to_chars(digits.data(), digits.data() + digits.size(), value).ptr;
     std::string text(digits.data(), end);
-    if (text.find('.') == std::string::npos) {
+    if (!text.contains('.')) {
         text.insert(std::min(text.find('e'), text.size()), ".0");
     }
     out_ += text;

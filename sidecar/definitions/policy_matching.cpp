@@ -23,7 +23,8 @@ PolicyMatcher::PolicyMatcher(const Definition& policy)
     const auto defined = part_of(policy.text, "definition");
     concerns_exchanges_ =
         std::any_of(defined.items().begin(), defined.items().end(), [](const auto& item) {
-            return item.key() == "alternate-exchange" || item.key().starts_with("federation");
+            return item.key() == "alternate-exchange" || item.key() == "shards-per-node" ||
+                   item.key().starts_with("federation");
         });
 }
 

@@ -20,8 +20,8 @@ bool is_removed_setting(Category category, const std::string& key, const Ordered
 // A quick test that avoids parsing nearly all definitions.
 bool may_have_removed_setting(std::string_view definition) {
     constexpr std::array traces{"\"ha-", "queue-master-locator\"", "\"x-queue-version\""};
-    return std::ranges::any_of(
-        traces, [&](const char* trace) { return definition.find(trace) != std::string::npos; });
+    return std::ranges::any_of(traces,
+                               [&](const char* trace) { return definition.contains(trace); });
 }
 
 }  // namespace

@@ -7,7 +7,10 @@
 namespace hot_backup {
 
 std::string format_age(std::chrono::seconds age) {
-    const auto seconds = std::max<std::int64_t>(age.count(), 0);
+    const auto seconds = age.count();
+    if (seconds < 0) {
+        return '-' + format_age(-age);
+    }
     if (seconds < 60) {
         return std::to_string(seconds) + " s";
     }
@@ -34,7 +37,7 @@ BackupSketch sketch_of(const JudgedBackup& backup) {
 
 std::string describe_sketch(const BackupSketch& backup) {
     const auto age =
-        now() < backup.plausible_from
+        now() < backup.instant
             ? "dated in the future"
             : format_age(std::chrono::floor<std::chrono::seconds>(now() - backup.instant)) + " old";
     if (backup.name.empty()) {

@@ -21,7 +21,7 @@ struct BackupSketch {
 
 BackupSketch sketch_of(const JudgedBackup& backup);
 
-// "45 s", "12 min", "3 h", "4 d": one unit. A negative age is "0 s".
+// "45 s", "12 min", "3 h", "4 d": one unit. A time in the future has a negative age.
 std::string format_age(std::chrono::seconds age);
 
 // "good", or "degraded: it lacks rabbit@c".

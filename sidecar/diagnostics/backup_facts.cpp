@@ -4,6 +4,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/diagnostics/check_message_log.hpp"
+#include "sidecar/repository/privacy.hpp"
 
 #include <ranges>
 
@@ -23,7 +24,8 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(CheckResult, status, message, fix, code, find
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Evidence, backup, time, passed, destination)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupInspection, problem, is_archived)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupSketch, id, instant, name, plausible_from, checked, flaws)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(AppendedCopies, newest, since)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(RecoveryPoint, id, time, omits_transient)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(RecordedCopies, point, since)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(DrillFact, backup, time, passed)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(OtherIdentityFact, identity, newest_backup)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(PartFacts, absent, last_complete, newest)
@@ -32,10 +34,11 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupFacts, last_good, last_checked, failure
                                    messages, is_shared, log_pattern, logged_queues, manual_copy,
                                    corrupt, oldest, usual_interval, inspection, is_counted,
                                    covered_messages, omitted_messages, parts, transient_messages,
-                                   unavailable_queues, damage)
+                                   unavailable_queues, damage, recovery_point, part_points,
+                                   last_cluster_instant, lacks_privacy, manual_copy_point)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(MemberFacts, backups, drill, is_logging, accepted_warnings,
                                    own_copy, copied, off_site, volume, is_exposed, overrules_peers,
-                                   recovery_warning, appended, undo_coverage)
+                                   recovery_warning, appended, of_peers, undo_coverage, clock_steps)
 
 namespace {
 
@@ -115,7 +118,7 @@ DrillFact find_last_drill(const Repository& repository, const RepositoryOrigins&
                           const Assessment& assessment) {
     const auto is_foreign = [&](const std::string& id) {
         return std::ranges::any_of(assessment.relations, [&](const auto& relation) {
-            return relation.first != "inherited" && std::ranges::count(relation.second, id) > 0;
+            return relation.first != "inherited" && std::ranges::contains(relation.second, id);
         });
     };
     try {
@@ -149,12 +152,37 @@ PartFacts gather_part_facts(const RepositoryOrigins& origins, const Assessment& 
             continue;
         }
         for (const auto& [node, stamp] : origin.nodes) {
-            if (std::ranges::count(origin.parts_not_here, node) == 0) {
+            if (!std::ranges::contains(origin.parts_not_here, node)) {
                 facts.newest[node] = {origin.id, origin.instant};
             }
         }
     }
     return facts;
+}
+
+void add_recovery_points(const Repository& repository, const RepositoryOrigins& origins,
+                         const Assessment& assessment, BackupFacts& facts) try {
+    if (assessment.recovery) {
+        facts.recovery_point = recovery_point_of(repository, assessment.recovery->origin);
+    }
+    if (assessment.cluster_recovery) {
+        const auto& origin = assessment.cluster_recovery->origin;
+        const auto point = origin.id == facts.recovery_point.id
+                               ? facts.recovery_point
+                               : recovery_point_of(repository, origin);
+        for (const auto& part : origin.parts) {
+            if (origin.has_part_here(part.node)) {
+                facts.part_points[part.node] = point;
+            }
+        }
+    }
+    const auto copied =
+        std::ranges::find(origins.readable, facts.manual_copy.backup, &BackupOrigin::id);
+    if (copied != origins.readable.end()) {
+        facts.manual_copy_point = recovery_point_of(repository, *copied);
+    }
+} catch (const Error&) {
+    throw_if_interrupted();  // otherwise it was deleted since the listing, and proves nothing
 }
 
 }  // namespace
@@ -163,6 +191,7 @@ BackupFacts gather_backup_facts(const Repository& repository, const RepositoryOr
                                 const Assessment& assessment, InspectionDepth depth) {
     BackupFacts facts;
     facts.drill = find_last_drill(repository, origins, assessment);
+    facts.lacks_privacy = !repository.master_keys() && !is_kept_private(repository.directory());
     facts.corrupt = assessment.corrupt;
     facts.usual_interval = find_usual_interval(assessment.restore_points);
     if (assessment.last_good) {
@@ -176,6 +205,8 @@ BackupFacts gather_backup_facts(const Repository& repository, const RepositoryOr
         add_manifest_facts(repository, newest, facts);
         facts.inspection = inspect_backup(repository, newest.id, depth);
         facts.manual_copy = read_evidence(repository, EvidenceKind::copy, newest);
+        facts.last_cluster_instant = assessment.last_cluster_instant;
+        add_recovery_points(repository, origins, assessment, facts);
         if (const auto drill = read_evidence(repository, EvidenceKind::drill, newest);
             drill.backup > facts.drill.backup) {
             facts.drill = {drill.backup, drill.time, drill.passed};

@@ -7,6 +7,7 @@
 #include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/diagnostics/backup_description.hpp"
 #include "sidecar/diagnostics/check_result.hpp"
+#include "sidecar/diagnostics/recovery_point.hpp"
 #include "sidecar/repository/maintenance/evidence.hpp"
 #include "sidecar/repository/maintenance/missing_data.hpp"
 
@@ -20,6 +21,9 @@ struct OtherIdentityFact {
 // For each node, the newest backup that has its part there and lacks no other.
 using PartBackups = std::map<std::string, BackupSketch>;
 
+// For each node, the newest cluster backup that has its part there and omits nothing.
+using PartPoints = std::map<std::string, RecoveryPoint>;
+
 struct PartFacts {
     std::vector<std::string> absent;  // of `last_good`: BackupOrigin::absent_parts
     BackupSketch last_complete;
@@ -31,6 +35,9 @@ struct BackupFacts {
     BackupSketch last_good;
     BackupSketch last_checked;
     PartFacts parts;
+    RecoveryPoint recovery_point;
+    PartPoints part_points;
+    Timestamp last_cluster_instant;
     std::string failure;
     CheckResult damage;  // a failure if the repository is too corrupt to be listed
     std::vector<OtherIdentityFact> other_identities;
@@ -38,6 +45,8 @@ struct BackupFacts {
     bool has_foreign_backup = false;
     DrillFact drill;  // of the newest backup that had one
     Evidence manual_copy;
+    RecoveryPoint manual_copy_point;
+    bool lacks_privacy = false;  // it has no key, and file modes do not protect it
     std::uint64_t corrupt = 0;
     Timestamp oldest;                 // restore point
     std::int64_t usual_interval = 0;  // between recent backups, in seconds; 0: they are irregular
@@ -60,18 +69,20 @@ struct BackupFacts {
     }
 };
 
-// With a frequent schedule, a node has copied all its backups from `since` to `newest`, or found
-// them unchanged. The instant of `newest` is the last time at which the node had its contents.
-struct AppendedCopies {
-    BackupSketch newest;
-    Timestamp since;
+// What a node has recorded of its own copies. With a frequent schedule, it has copied all its
+// backups from the ID `since` to `point`, or found them unchanged. Otherwise `since` is empty.
+struct RecordedCopies {
+    RecoveryPoint point;
+    std::string since;
 };
 
 // The facts, and the present state of the node that they were gathered for.
 struct JudgedRepository : BackupFacts {
     NodeState node;
-    AppendedCopies appended = {};
-    bool is_listed = true;  // false: only `last_good` and `parts` are known, from an earlier time
+    RecordedCopies appended = {};
+    // The last records that other members have sent, for the time when they do not answer.
+    std::map<std::string, RecordedCopies> of_peers = {};
+    bool is_listed = true;  // false: only the newest backups are known, from an earlier time
 };
 
 // The queues that the undo log has captured without a gap, in ascending order.
@@ -85,10 +96,12 @@ struct MemberFacts {
     UndoCoverage undo_coverage = UndoCoverage::none;
     std::string accepted_warnings;
     std::string recovery_warning;
+    ClockSteps clock_steps;
     std::string own_copy;  // the newest backup whose part it has copied; empty after a failure
-    PartBackups copied;
-    AppendedCopies appended;
-    PartBackups off_site;          // known to be restorable after the loss of the machine
+    PartPoints copied;
+    RecordedCopies appended;
+    std::map<std::string, RecordedCopies> of_peers;
+    PartPoints off_site;           // known to be restorable after the loss of the machine
     std::string volume;            // of `off_site`, as in OffsiteBackup
     bool is_exposed = false;       // its copy is on its own disk, whatever that is for the others
     bool overrules_peers = false;  // what they have seen of its part does not count

@@ -22,7 +22,7 @@ std::optional<OffsiteBackup> find_offsite_backup(const BackupPlaces& places);
 // Leaves `drill`, `accepted_warnings` and the facts of both logs to the caller.
 MemberFacts gather_member_facts(const std::string& node, const BackupPlaces& places);
 
-// A mere record of a copy names no parts, and vouches only for the node's own.
-PartBackups parts_known_to(const std::string& node, const BackupFacts& facts);
+// Of the newest backup there that has the node's own part, and lacks no other.
+Timestamp instant_of_own_part(const JudgedRepository& facts);
 
 }  // namespace hot_backup

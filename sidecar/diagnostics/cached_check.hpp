@@ -1,4 +1,4 @@
-// Cached check: applies the protection rules to what the plugin knows of its repository and copies.
+// Cached check: applies the protection rules to the status document of a node.
 // It reads no backup, so its time does not depend on their number.
 #pragma once
 
@@ -7,9 +7,9 @@
 
 namespace hot_backup {
 
-// `cache` is from rabbit_hot_backup_protection. Returns the node's protection report, or that of
-// the cluster if `cache` has the reports of its members.
-OrderedJson check_from_cache(const Json& cache);
+// For rabbit_hot_backup_protection. Returns the protection report of the `node`, or that of the
+// cluster if the request has the reports of its `members`.
+OrderedJson check_from_cache(const Json& request);
 
 // Brings a listing of the destination up to date with what the node has copied since. `copy` is
 // from rabbit_hot_backup_last_copy:evidence/0.

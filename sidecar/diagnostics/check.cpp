@@ -18,14 +18,26 @@
 namespace hot_backup {
 namespace {
 
+// For rabbit_hot_backup_last_copy:rewind/1.
+OrderedJson describe_newest_copy(const BackupFacts& facts) {
+    const auto milliseconds = [](Timestamp time) {
+        return time.time_since_epoch() / std::chrono::milliseconds(1);
+    };
+    OrderedJson copy{{"id", facts.last_good.id}, {"time", milliseconds(facts.last_good.instant)}};
+    if (const auto& point = facts.recovery_point) {
+        copy["point"] = {{"id", point.id},
+                         {"time", milliseconds(point.time)},
+                         {"omits_transient", point.omits_transient}};
+    }
+    return copy;
+}
+
 // The items that test the connection and the storage, in the order in which they run. Later ones
 // use what earlier ones have found, and are skipped where that is missing.
 class SetupCheck {
 public:
     SetupCheck(const CheckRequest& request, ProtectionRules& rules)
         : request_(request), rules_(rules) {}
-
-    Json recorded_copy;  // null unless the node runs the check
 
     CheckResult node() {
         if (request_.offline) {
@@ -120,7 +132,9 @@ public:
             read_key_file(keys.key_file);
         }
         if (exists_ ? !repository_->master_keys() : !keys.is_given()) {
-            return {CheckResult::skipped, "backups are not encrypted"};
+            return {CheckResult::skipped, copy_key().key_file.empty()
+                                              ? "backups are not encrypted"
+                                              : "only the off-site copies are encrypted"};
         }
         if (rules_.plugin_facts() && rules_.is_configured &&
             (node_key_file_.empty() || !rules_.node->access(node_key_file_).readable)) {
@@ -173,8 +187,9 @@ public:
             auto facts = read_scheduled_copies(destination);
             copy_facts_ = encode_backup_facts(facts);
             // The node knows for how long it has stayed as in that backup.
-            if (recorded_copy.is_object() && recorded_copy.at("id") <= facts.last_good.id) {
-                add_appended_copies(recorded_copy, facts);
+            const auto recorded = recorded_copy();
+            if (recorded.is_object() && recorded.at("id") <= facts.last_good.id) {
+                add_appended_copies(recorded, facts);
             }
             return facts;
         });
@@ -182,6 +197,8 @@ public:
 
     // Encoded. Empty if the destination could not be read, and nothing if there is none.
     const std::optional<std::string>& copy_facts() const { return copy_facts_; }
+    // Null, unless the destination has lost the node's last copy, but has an older one.
+    const OrderedJson& remaining_copy() const { return remaining_copy_; }
     // It was made with the user's credentials, so the node cannot test it.
     bool has_manual_copy() const { return has_manual_copy_; }
 
@@ -194,6 +211,19 @@ public:
 
 private:
     NodeInquiry* node_or_null() { return rules_.node ? &*rules_.node : nullptr; }
+
+    // Null unless the node runs the check.
+    Json recorded_copy() const {
+        return rules_.knows_appends && rules_.evidence ? rules_.evidence->copy : Json();
+    }
+
+    void note_lost_copy(const Repository& target, const BackupFacts& facts) {
+        const auto recorded = recorded_copy();
+        if (recorded.is_object() && facts.last_good && recorded.at("id") > facts.last_good.id &&
+            !target.has_backup(recorded.at("id").get<std::string>())) {
+            remaining_copy_ = describe_newest_copy(facts);
+        }
+    }
 
     void throw_if_replaced(const std::string& id) const {
         if (rules_.plugin_facts()) {
@@ -209,7 +239,11 @@ private:
         rules_.is_destination_responsive = true;
         const auto target = open_if_initialized(location);
         check_storage(location, node_or_null());
-        return read_facts(target);
+        auto facts = read_facts(target);
+        if (target) {
+            note_lost_copy(*target, facts);
+        }
+        return facts;
     } catch (const Error& error) {
         if (error.code() != ErrorCode::damaged) {
             throw;
@@ -241,6 +275,7 @@ private:
     bool is_new_ = false;  // the first backup will initialize it
     std::optional<Repository> repository_;
     std::optional<std::string> copy_facts_;
+    OrderedJson remaining_copy_;
     bool has_manual_copy_ = false;
 };
 
@@ -285,7 +320,7 @@ std::optional<OrderedJson> check_through_node(const CheckRequest& request, Prote
                                               const CheckListener& listener) try {
     if (!rules.plugin_facts() || request.key_given ||
         (request.repository &&
-         !is_same_location(*request.repository, rules.node->text_setting("repository")))) {
+         !is_same_location(*request.repository, rules.plugin_facts()->repository.location))) {
         return std::nullopt;
     }
     const auto text = rules.node->check(request.max_age);
@@ -335,7 +370,6 @@ OrderedJson check_as_node(const Json& request) {
         rules.demanded_age = std::chrono::seconds(request.at("max_age").get<std::int64_t>());
     }
     SetupCheck check(own, rules);
-    check.recorded_copy = request.at("copy");
     rules.knows_appends = true;
     check.node();
     // The caller has reported these items. Here they only gather facts.
@@ -359,6 +393,7 @@ OrderedJson check_as_node(const Json& request) {
                        {"unreadable", rules.backups && !rules.backups->inspection.problem.empty()}};
     if (check.copy_facts()) {
         answer["copy_facts"] = *check.copy_facts();
+        answer["remaining_copy"] = check.remaining_copy();
     }
     return answer;
 }

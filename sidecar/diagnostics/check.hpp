@@ -27,8 +27,8 @@ struct CheckRequest {
 OrderedJson check_setup(const CheckRequest& request, const CheckListener& listener);
 
 // That test, for rabbit_hot_backup_protection:check/1. Returns the `report` for check_setup(), and
-// what the plugin should remember: `copy_facts`, and whether the newest backup is `unreadable`.
-// Empty if the caller has to do the test.
+// what the plugin should remember: `copy_facts`, the `remaining_copy` if its last one is gone, and
+// whether the newest backup is `unreadable`. Empty if the caller has to do the test.
 OrderedJson check_as_node(const Json& request);
 
 }  // namespace hot_backup

@@ -19,7 +19,7 @@ std::array<std::vector<std::string>, 2> written_plugin_settings(const std::strin
     for (std::string line; std::getline(lines, line);) {
         const std::string name(trimmed(std::string_view(line).substr(0, line.find('='))));
         const auto value = name.starts_with("hot_backup.") ? value_in_settings(conf, name) : "";
-        if (!value.empty() && value.find("$(") == std::string::npos) {
+        if (!value.empty() && !value.contains("$(")) {
             names.push_back(name);
             values.push_back(value);
         }

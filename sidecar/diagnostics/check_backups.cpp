@@ -13,7 +13,7 @@ constexpr const char* see_node_status = "See `rabbitmqctl hot_backup_status`.";
 std::vector<std::string> unacknowledged_timelines(const JudgedRepository& facts) {
     auto timelines = facts.other_timelines;
     std::erase_if(timelines, [&](const std::string& timeline) {
-        return std::ranges::count(facts.node.acknowledged, timeline) > 0;
+        return std::ranges::contains(facts.node.acknowledged, timeline);
     });
     return timelines;
 }
@@ -22,7 +22,7 @@ std::vector<std::string> unacknowledged_timelines(const JudgedRepository& facts)
 std::optional<CheckResult> check_replaced_data(const JudgedRepository& facts) {
     const auto& node = facts.node;
     for (const auto& other : facts.other_identities | std::views::reverse) {
-        if (std::ranges::count(node.data.supersedes, other.identity) == 0) {
+        if (!std::ranges::contains(node.data.supersedes, other.identity)) {
             return CheckResult{
                 CheckResult::failed,
                 "the identity of this node's data has changed: it is " + node.data.id +
@@ -33,7 +33,7 @@ std::optional<CheckResult> check_replaced_data(const JudgedRepository& facts) {
         }
     }
     if (facts.has_foreign_backup ||
-        std::ranges::count(unacknowledged_timelines(facts), node.forked_from) > 0) {
+        std::ranges::contains(unacknowledged_timelines(facts), node.forked_from)) {
         return CheckResult{CheckResult::failed,
                            "this node did not make all backups of its timeline: it was cloned, or "
                            "its disk was reverted",

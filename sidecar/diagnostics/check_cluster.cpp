@@ -16,7 +16,7 @@ bool is_remote_storage(const Path& location) {
     struct statfs mounted {};
     return is_in_store(location) ||
            (::statfs(nearest_existing(location).c_str(), &mounted) == 0 &&
-            std::ranges::count(network_types, static_cast<std::uint32_t>(mounted.f_type)) > 0);
+            std::ranges::contains(network_types, static_cast<std::uint32_t>(mounted.f_type)));
 }
 
 CheckResult check_member_setup(const MemberSetup& setup) {

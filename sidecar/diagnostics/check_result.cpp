@@ -16,7 +16,7 @@ ProblemRank rank_of_problem(const CheckResult& problem) {
     if (problem.status == CheckResult::failed) {
         return problem.is_inconclusive ? ProblemRank::no_new_backups : ProblemRank::failure;
     }
-    // These are only warnings, so that `check` passes on a new installation.
+    // Nothing has failed on a new installation, but nothing protects it either.
     if (code == "no_backup" || code == "standby_waiting") {
         return ProblemRank::nothing_to_restore;
     }
@@ -33,7 +33,7 @@ void CheckResult::add(const CheckResult& finding) {
     }
     status = std::max(status, finding.status);
     message += (message.empty() ? "" : "; ") + finding.message;
-    if (fix.find(finding.fix) == std::string::npos) {
+    if (!fix.contains(finding.fix)) {
         fix += (fix.empty() ? "" : " ") + finding.fix;
     }
     findings.push_back(finding);

@@ -124,14 +124,12 @@ void remove_unused_variables(Environment& environment, const SettingsFiles& file
     for (const auto& file : files.conf) {
         used += concatenated(read_conf_sections(file));
     }
-    std::erase_if(environment, [&](const auto& variable) {
-        return used.find(variable.first) == std::string::npos;
-    });
+    std::erase_if(environment,
+                  [&](const auto& variable) { return !used.contains(variable.first); });
 }
 
 bool is_permission_problem(const std::string& problem) {
-    return problem.find("permission denied") != std::string::npos ||
-           problem.find("eacces") != std::string::npos;
+    return problem.contains("permission denied") || problem.contains("eacces");
 }
 
 // The whole environment, because a setting may refer to any variable as $(NAME).

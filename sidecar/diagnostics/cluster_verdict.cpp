@@ -47,6 +47,7 @@ ClusterVerdict::ClusterVerdict(const Json& reports) {
         const auto& node = entry.key();
         if (!entry.value().is_object()) {
             members_[node] = {};
+            silent_.insert(node);
             unanswered_.push_back(unanswered_problem(node, entry.value()));
             continue;
         }
@@ -87,14 +88,13 @@ ProtectionReport ClusterVerdict::report() const {
 CheckResult ClusterVerdict::check_others(const std::string& node) const {
     CheckResult result;
     for (const auto& problem : problems()) {
-        if (std::ranges::count(problem.nodes, node) == 0) {
+        if (!std::ranges::contains(problem.nodes, node)) {
             result.add(problem);
         }
     }
     if (result.findings.empty()) {
         return {CheckResult::ok, "the other members report no further problem"};
     }
-    result.status = CheckResult::warning;
     return result;
 }
 
@@ -133,43 +133,63 @@ CheckResult ClusterVerdict::check_completeness() const {
             "copy_incomplete"};
 }
 
+// What a member that does not answer has last told the others of its copies.
+RecordedCopies ClusterVerdict::last_heard_of(const std::string& node) const {
+    RecordedCopies newest;
+    for (const auto& member : members_) {
+        const auto heard = member.second.of_peers.find(node);
+        if (heard != member.second.of_peers.end() && heard->second.point.id > newest.point.id) {
+            newest = heard->second;
+        }
+    }
+    return silent_.contains(node) ? newest : RecordedCopies();
+}
+
 // Each member lists the destination after its own copy, so only the last one sees a backup
 // complete. A node's data is therefore as recent as the best that any member has seen of it, and
 // the cluster's is as old as that of its worst node. This also holds for separate destinations.
-BackupSketch ClusterVerdict::covering_all(PartBackups MemberFacts::*parts) const {
-    BackupSketch oldest;
+RecoveryPoint ClusterVerdict::covering_all(PartPoints MemberFacts::*parts) const {
+    std::optional<RecoveryPoint> oldest;
     for (const auto& [node, facts] : members_) {
-        BackupSketch newest;
+        auto newest = last_heard_of(node).point;
         for (const auto& [witness, seen] : members_) {
             const auto part = (seen.*parts).find(node);
             const bool counts = witness == node || !facts.overrules_peers;
-            if (counts && part != (seen.*parts).end() && part->second.instant > newest.instant) {
-                newest = part->second;
+            if (counts && part != (seen.*parts).end()) {
+                newest = newer_of(newest, part->second);
             }
         }
-        if (!newest) {
-            return {};
-        }
-        if (!oldest || newest.instant < oldest.instant) {
-            oldest = newest;
-        }
+        oldest = older_of(oldest.value_or(newest), newest);
     }
-    const auto appended = appended_by_all();
-    return appended.instant > oldest.instant ? appended : oldest;
+    return *oldest ? newer_of(*oldest, appended_by_all()) : *oldest;
 }
 
 // Between two listings, members only know what they have copied themselves.
-BackupSketch ClusterVerdict::appended_by_all() const {
-    BackupSketch oldest = members_.begin()->second.appended.newest;
-    Timestamp since;
-    for (const auto& member : members_) {
-        const auto& appended = member.second.appended;
-        if (appended.newest.instant < oldest.instant) {
-            oldest = appended.newest;
+RecoveryPoint ClusterVerdict::appended_by_all() const {
+    std::optional<RecoveryPoint> oldest;
+    std::string since;
+    for (const auto& [node, facts] : members_) {
+        const auto appended = silent_.contains(node) ? last_heard_of(node) : facts.appended;
+        if (appended.since.empty()) {
+            return {};
         }
+        oldest = older_of(oldest.value_or(appended.point), appended.point);
         since = std::max(since, appended.since);
     }
-    return oldest.instant >= since ? oldest : BackupSketch();
+    return oldest->id >= since ? *oldest : RecoveryPoint();
+}
+
+// A backup of one member alone does not count. A new member has no backup, and nothing to lose.
+RecoveryPoint ClusterVerdict::oldest_local_point() const {
+    std::optional<RecoveryPoint> oldest;
+    for (const auto& [node, facts] : members_) {
+        if (facts.backups.last_good) {
+            const auto& points = facts.backups.part_points;
+            const auto own = points.contains(node) ? points.at(node) : RecoveryPoint();
+            oldest = older_of(oldest.value_or(own), own);
+        }
+    }
+    return oldest.value_or(RecoveryPoint());
 }
 
 OutcomeFacts ClusterVerdict::outcome_facts() const {
@@ -190,6 +210,7 @@ OutcomeFacts ClusterVerdict::outcome_facts() const {
         if (facts.drill.time > merged.drill.time) {
             merged.drill = facts.drill;
         }
+        merged.clock_steps = largest_steps(merged.clock_steps, facts.clock_steps);
         merged.is_logging = merged.is_logging && facts.is_logging;
         merged.undo_coverage = std::min(merged.undo_coverage, facts.undo_coverage);
         if (merged.recovery_warning.empty()) {
@@ -200,8 +221,9 @@ OutcomeFacts ClusterVerdict::outcome_facts() const {
         }
         is_exposed = is_exposed || facts.is_exposed;
     }
+    merged.backups.recovery_point = oldest_local_point();
     if (const auto off_site = covering_all(&MemberFacts::off_site); off_site && !is_exposed) {
-        merged.elsewhere = {off_site.instant, volume};
+        merged.elsewhere = {off_site, volume};
     }
     return merged;
 }

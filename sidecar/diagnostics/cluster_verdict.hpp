@@ -6,6 +6,8 @@
 #include "sidecar/diagnostics/protection_outcome.hpp"
 #include "sidecar/diagnostics/protection_report.hpp"
 
+#include <set>
+
 namespace hot_backup {
 
 class ClusterVerdict {
@@ -19,19 +21,21 @@ public:
     ProtectionReport report() const;
     // Including the accepted ones.
     std::vector<CheckResult> problems() const;
-    // The item of `check` on that node, with the problems that the node does not have itself. It
-    // never fails, but its findings can make the verdict "unprotected".
+    // The item of `check` on that node, with the problems that the node does not have itself.
     CheckResult check_others(const std::string& node) const;
 
 private:
     std::string accepted_warnings() const;
     CheckResult check_completeness() const;
-    BackupSketch covering_all(PartBackups MemberFacts::*parts) const;
-    BackupSketch appended_by_all() const;
+    RecordedCopies last_heard_of(const std::string& node) const;
+    RecoveryPoint covering_all(PartPoints MemberFacts::*parts) const;
+    RecoveryPoint appended_by_all() const;
+    RecoveryPoint oldest_local_point() const;
     OutcomeFacts outcome_facts() const;
 
     // By node. A member that gave no report, or one without facts, has empty facts.
     std::map<std::string, MemberFacts> members_;
+    std::set<std::string> silent_;  // those that gave no report
     std::vector<CheckResult> reported_;
     std::vector<CheckResult> unanswered_;
 };

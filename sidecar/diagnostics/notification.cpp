@@ -224,20 +224,4 @@ std::string send_notification(const Json& request) {
     return state;
 }
 
-std::string hide_notification_url(std::string configuration) {
-    // In rabbitmq.conf it extends to the end of the line, and in advanced.config to the quote.
-    for (const auto& [name, ends] : {std::pair{"notify.url", "\n"}, {"notify_url", "\""}}) {
-        for (auto at = configuration.find(name); at != std::string::npos;
-             at = configuration.find(name, at + 1)) {
-            const auto begin =
-                configuration.find_first_not_of(" \t\r\n=,<\"", at + std::string_view(name).size());
-            const auto end = configuration.find_first_of(ends, begin);
-            if (configuration.find("://", begin) < end) {
-                configuration.replace(begin, end - begin, "(hidden)");
-            }
-        }
-    }
-    return configuration;
-}
-
 }  // namespace hot_backup

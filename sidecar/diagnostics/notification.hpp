@@ -8,11 +8,8 @@
 
 namespace hot_backup {
 
-// `request` is from rabbit_hot_backup_notifier, which also limits the total time. Returns the state
-// to pass as `previous` next time; empty if `notify.on` suppressed the event.
+// `request` is from rabbit_hot_backup_calls, which also limits the time. Returns the
+// state to pass as `previous` next time; empty if `notify.on` suppressed the event.
 std::string send_notification(const Json& request);
-
-// Blanks out the URL in the text of a configuration file.
-std::string hide_notification_url(std::string configuration);
 
 }  // namespace hot_backup

@@ -10,8 +10,22 @@ namespace hot_backup {
 namespace {
 
 std::chrono::seconds elapsed_since(Timestamp time) {
-    return std::max(std::chrono::seconds(0),
-                    std::chrono::floor<std::chrono::seconds>(now() - time));
+    return std::chrono::floor<std::chrono::seconds>(now() - time);
+}
+
+Json loss_json(const RecoveryPoint& point, const ClockSteps& steps) {
+    const auto loss = point ? loss_since(point, steps) : std::nullopt;
+    return loss ? Json(loss->count()) : Json();
+}
+
+// Text to follow "loses". `seconds` is from loss_json().
+std::string loss_text(const RecoveryPoint& point, const Json& seconds) {
+    if (seconds.is_null()) {
+        return point ? "an unknown period (its backup is dated in the future)"
+                     : "an unknown period (every backup omits something)";
+    }
+    return "the last " + format_loss(std::chrono::seconds(seconds.get<std::int64_t>())) +
+           (point.omits_transient ? " and all transient messages" : "");
 }
 
 std::string coverage_sentence(const BackupFacts& backups) {
@@ -28,9 +42,9 @@ std::string coverage_sentence(const BackupFacts& backups) {
            " on missing nodes.";
 }
 
-std::string queue_loss_sentence(const OutcomeFacts& facts, std::chrono::seconds backup_age) {
+std::string queue_loss_sentence(const OutcomeFacts& facts, const std::string& loss) {
     if (facts.undo_coverage == UndoCoverage::none) {
-        return "Losing a queue now loses the last " + format_age(backup_age) +
+        return "Losing a queue now loses " + loss +
                (facts.is_logging ? ", or nothing if it is logged." : ".");
     }
     const bool has_exclusions = facts.undo_coverage == UndoCoverage::unless_excluded;
@@ -59,21 +73,21 @@ OrderedJson describe_protection(const OutcomeFacts& facts) {
         if (backups.is_counted && backups.unavailable_queues == 0) {
             json["messages_total"] = backups.covered_messages + backups.omitted_messages;
         }
-        const auto age = elapsed_since(backups.last_good.instant);
-        json["queue_loss_seconds"] = age.count();
+        const auto loss = loss_json(backups.recovery_point, facts.clock_steps);
+        json["queue_loss_seconds"] = loss;
         json["oldest_backup"] = to_text(backups.oldest);
         lines = {coverage_sentence(backups),
                  "Backups go back " + format_age(elapsed_since(backups.oldest)) + '.',
-                 queue_loss_sentence(facts, age)};
+                 queue_loss_sentence(facts, loss_text(backups.recovery_point, loss))};
     } else {
         lines = {"No backup in the repository is known to be restorable."};
     }
     const std::string machines = facts.is_of_cluster ? "all machines" : "this machine";
     if (facts.elsewhere) {
-        const auto age = elapsed_since(facts.elsewhere->instant);
-        json["machine_loss_seconds"] = age.count();
-        const auto& volume = facts.elsewhere->volume;
-        lines.push_back("Losing " + machines + " loses the last " + format_age(age) +
+        const auto& [point, volume] = *facts.elsewhere;
+        const auto loss = loss_json(point, facts.clock_steps);
+        json["machine_loss_seconds"] = loss;
+        lines.push_back("Losing " + machines + " loses " + loss_text(point, loss) +
                         (volume.empty() ? "." : ", if " + volume + " survives."));
     } else {
         lines.push_back("No backup is known to survive the loss of " + machines + '.');

@@ -8,9 +8,9 @@
 
 namespace hot_backup {
 
-// The newest restorable backup that is not on the node's own file systems.
+// The newest recovery point that is not on the node's own file systems.
 struct OffsiteBackup {
-    Timestamp instant;
+    RecoveryPoint point;
     std::string volume;  // its directory, if that may be another disk of the same machine
 };
 
@@ -22,6 +22,7 @@ struct OutcomeFacts {
     UndoCoverage undo_coverage = UndoCoverage::none;
     std::string accepted_warnings;
     std::string recovery_warning;
+    ClockSteps clock_steps = {};
     bool is_of_cluster = false;
 };
 

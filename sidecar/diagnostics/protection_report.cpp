@@ -5,11 +5,11 @@
 namespace hot_backup {
 namespace {
 
-OrderedJson newest_backup_json(const BackupSketch& backup) {
-    if (!backup) {
+OrderedJson newest_backup_json(const std::string& id, Timestamp time) {
+    if (id.empty()) {
         return nullptr;
     }
-    return {{"id", backup.id}, {"time", to_text(backup.instant)}};
+    return {{"id", id}, {"time", to_text(time)}};
 }
 
 OrderedJson problems_json(const std::vector<CheckResult>& problems) {
@@ -44,9 +44,9 @@ OrderedJson protection_json(const ProtectionReport& report) {
             {"problems", problems_json(report.verdict.problems())},
             {"accepted", problems_json(report.verdict.accepted())},
             {"outcome", report.outcome},
-            {"last_backup", newest_backup_json(report.last_backup)},
+            {"last_backup", newest_backup_json(report.last_backup.id, report.last_backup.instant)},
             {"last_drill", last_drill_json(report.last_drill)},
-            {"last_copy", newest_backup_json(report.last_copy)}};
+            {"last_copy", newest_backup_json(report.last_copy.id, report.last_copy.time)}};
 }
 
 std::vector<CheckResult> problems_in_report(const Json& report) {

@@ -11,7 +11,7 @@ struct ProtectionReport {
     OrderedJson outcome;
     BackupSketch last_backup;
     DrillFact last_drill;
-    BackupSketch last_copy;
+    RecoveryPoint last_copy;
 };
 
 OrderedJson protection_json(const ProtectionReport& report);

@@ -10,6 +10,7 @@
 #include "sidecar/diagnostics/check_copy.hpp"
 #include "sidecar/diagnostics/check_standby.hpp"
 #include "sidecar/diagnostics/check_storage.hpp"
+#include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 
@@ -28,20 +29,24 @@ CheckResult ProtectionRules::plugin() {
     }
     Broker broker = connect_to_plugin(access);
     const auto& identity = broker.identity();
-    plugin_ = {node->plugin_facts(), identity.state,
-               identity.members.size() > 1 ? std::optional(node->member_setup()) : std::nullopt,
-               find_active_standby(broker)};
-    settings_ = node->settings();
+    if (!evidence) {
+        evidence = node->evidence();
+    }
+    if (evidence->controller_error) {
+        throw Error(*evidence->controller_error);
+    }
+    plugin_ = {*evidence, identity.state, find_active_standby(broker)};
+    settings_ = plugin_->settings;
     // One node runs the drills of a cluster, and records them in its own repository.
-    for (const auto& text : plugin_->member ? node->facts_of_peers() : std::vector<std::string>()) {
+    for (const auto& text : plugin_->facts_of_peers) {
         if (const auto facts = decode_backup_facts(text);
             facts && facts->drill.time > plugin_->drill.time &&
             settings_.value("schedule.scope") == "cluster") {
             plugin_->drill = facts->drill;
         }
     }
-    if (const auto error = node->background_error()) {
-        throw Error(*error);
+    if (plugin_->program_error) {
+        throw Error(*plugin_->program_error);
     }
     if (!plugin_->features_off.empty()) {
         return {CheckResult::warning, joined(plugin_->features_off, "; "),
@@ -70,7 +75,7 @@ CheckResult ProtectionRules::settings() {
     return {CheckResult::failed, joined(settings_.problems, "; "),
             needs_setup
                 ? "Setup copies them from another node. If no node has them, repeat it "
-                  "with its original options and files."
+                  "with its original options and files, or after a node restore, run `recover`."
                 : "Correct it in the configuration file, or with `rabbitmqctl set_hot_backup`.",
             "settings_invalid"};
 }
@@ -86,7 +91,7 @@ CheckResult ProtectionRules::applied() {
 CheckResult ProtectionRules::manual_copies(const CopyReader& read) {
     const auto& last = backups->manual_copy;
     CheckResult none{CheckResult::warning, "the backups are only on this machine",
-                     "Run `rabbitmqctl set_hot_backup copy_to LOCATION`, with a directory on "
+                     "Run `rabbitmq-hot-backup setup --copy-to LOCATION`, with a directory on "
                      "another machine's storage or s3://BUCKET/PREFIX.",
                      "no_copy"};
     if (last.backup.empty() || now() - last.time > max_age()) {
@@ -111,6 +116,22 @@ CheckResult ProtectionRules::manual_copies(const CopyReader& read) {
                 error.hint(), "copy_unchecked"};
     }
     return none;
+}
+
+// Only the plugin knows whether the choice is recorded. `option`: that of `setup` for the place.
+CheckResult ProtectionRules::privacy(const Path& place, const BackupFacts& facts,
+                                     const char* option) const {
+    if (!facts.lacks_privacy || !plugin_ || !is_configured ||
+        keys_at_hand().may_create_unencrypted) {
+        return {CheckResult::skipped, ""};
+    }
+    return {
+        CheckResult::warning,
+        "the backups in " + place.string() + " are not encrypted, and others may read them",
+        std::string("Run `rabbitmq-hot-backup setup ") + option +
+            " NEW-LOCATION --key-file hot-backup.key --generate-key --replace`. If you trust the "
+            "storage, run `rabbitmqctl set_hot_backup unencrypted true` instead.",
+        "not_encrypted"};
 }
 
 CheckResult ProtectionRules::place_copy(const Path& destination, const JudgedRepository& copy) {
@@ -214,8 +235,7 @@ CheckResult ProtectionRules::copies(const CopyReader& read) {
     result.add(absent_parts(destination, *copied));
     const auto instant = copied->last_good.instant;
     // A newer backup there resolves a failure, unless only other members have copied it.
-    const auto own = parts_known_to(copied->node.node, *copied)[copied->node.node];
-    const auto failure = copy_failure(own.instant);
+    const auto failure = copy_failure(instant_of_own_part(*copied));
     result.add(copied->is_listed || failure.status == CheckResult::warning ? failure : unchecked);
     if (copied->last_good && result.status != CheckResult::failed &&
         failure.status == CheckResult::skipped && plugin_ && backups &&
@@ -226,6 +246,7 @@ CheckResult ProtectionRules::copies(const CopyReader& read) {
         result.add(behind_frequent_schedule(instant));
     }
     result.add(place_copy(destination, *copied));
+    result.add(privacy(destination, *copied, "--copy-to"));
     return result;
 }
 
@@ -255,7 +276,7 @@ CheckResult ProtectionRules::space(const Space& disk) {
     if (disk.total == 0) {
         return {CheckResult::skipped, "the storage reports no limit"};
     }
-    const auto minimum = min_free_bytes(disk.total);
+    const auto minimum = min_free_space().of(disk.total);
     const auto free = format_bytes(disk.available) + " of " + format_bytes(disk.total) + " free";
     if (disk.available < minimum) {
         return {CheckResult::failed, free + "; scheduled backups need " + format_bytes(minimum),
@@ -301,6 +322,10 @@ void ProtectionRules::report_remaining(const CheckListener& report) {
     };
     const bool follows = is_configured && is_standby() && !demanded_age;
     const CheckResult on_standby{CheckResult::skipped, "the node is a standby"};
+    if (plugin_ && plugin_->failures.contains("node_restore")) {
+        const auto& failure = plugin_->failures.at("node_restore");
+        report("restore", {CheckResult::failed, failure.message, failure.hint});
+    }
     run("backup", [&] { return follows ? on_standby : backup(); });
     report("messages", backups && !follows ? messages() : CheckResult::needs("a backup"));
     run("schedule", [&] { return schedule(); });
@@ -356,6 +381,7 @@ MemberFacts ProtectionRules::member_facts() const {
     facts.undo_coverage = undo_coverage();
     facts.accepted_warnings = settings_.value("accepted_warnings");
     facts.recovery_warning = plugin_->recovery_warning;
+    facts.clock_steps = plugin_->clock_steps;
     return facts;
 }
 
@@ -373,6 +399,14 @@ CheckResult ProtectionRules::backup() const {
     CheckResult result;
     result.add(newest);
     result.add(absent_parts(*location, *backups));
+    result.add(privacy(*location, *backups, "--backup-to"));
+    if (!skip_jobs() && plugin_->has_new_key) {
+        result.add({CheckResult::warning,
+                    "the key has changed, so what you kept for a recovery may open no backup",
+                    "Run `rabbitmq-hot-backup setup --recovery-file NEW_FILE`, and keep that file "
+                    "away from this machine.",
+                    "key_not_kept"});
+    }
     return result;
 }
 
@@ -444,7 +478,8 @@ OrderedJson ProtectionRules::outcome() const {
     return describe_protection({backups.value_or(JudgedRepository()), find_offsite_backup(places()),
                                 last_drill(), is_logging(), undo_coverage(),
                                 settings_.value("accepted_warnings"),
-                                skip_jobs() ? "" : plugin_->recovery_warning});
+                                skip_jobs() ? "" : plugin_->recovery_warning,
+                                plugin_ ? plugin_->clock_steps : ClockSteps()});
 }
 
 bool ProtectionRules::is_logging() const {
@@ -462,17 +497,17 @@ BackupPlaces ProtectionRules::places() const {
         copy_};
 }
 
-std::uint64_t ProtectionRules::min_free_bytes(std::uint64_t total) {
+MinFreeSpace ProtectionRules::min_free_space() const {
     if (plugin_) {
-        return node->min_free_bytes(total);
+        return plugin_->min_free_space;
     }
     const auto text = settings_.value("min_free_space");
     if (const auto bytes = parse_size(text)) {
-        return *bytes;
+        return {.bytes = *bytes};
     }
     std::uint64_t percent = 5;  // the default
     std::from_chars(text.data(), text.data() + text.size(), percent);
-    return total / 100 * std::min<std::uint64_t>(percent, 100);
+    return {.percent = std::min<std::uint64_t>(percent, 100)};
 }
 
 std::chrono::seconds ProtectionRules::longest_interval() const {

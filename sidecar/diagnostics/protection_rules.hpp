@@ -1,8 +1,7 @@
 // Protection rules: the items that `check` shares with the verdict of the management page.
 //
-// They judge facts and may ask the node, but never open a repository. check.hpp reads the facts
-// from the storage, and cached_check.hpp takes them from the plugin. Scripts rely on the exit
-// status of `check`, so a new rule can only be a warning.
+// They judge the node's status document, and never open a repository. check.hpp reads the facts
+// about backups from the storage, and cached_check.hpp takes them from that document.
 #pragma once
 
 #include "sidecar/base/json.hpp"
@@ -15,9 +14,8 @@
 
 namespace hot_backup {
 
-struct NodeFacts : PluginFacts {
+struct NodeFacts : NodeEvidence {
     std::optional<NodeState> state;
-    std::optional<MemberSetup> member;  // none: it is not in a cluster
     std::optional<StandbyView> standby;
 };
 
@@ -26,13 +24,14 @@ public:
     // The caller sets the facts as it learns them. An item that lacks its facts is skipped.
     erlang::NodeOptions access;
     std::optional<NodeInquiry> node;
+    std::optional<NodeEvidence> evidence;              // otherwise plugin() asks for it
     std::optional<std::chrono::seconds> demanded_age;  // --max-age
     std::optional<Path> location;
     bool is_configured = false;  // `location` is the node's own repository
     bool is_remote = false;
     bool is_offline = false;
     bool is_cached = false;      // the destination was listed when the node's last copy ended
-    bool knows_appends = false;  // see AppendedCopies
+    bool knows_appends = false;  // see RecordedCopies
     bool is_destination_responsive = true;  // false: a call on its path would hang
     std::optional<JudgedRepository> backups;
     CheckResult without_backups = CheckResult::needs("the repository");  // why they are unknown
@@ -76,6 +75,7 @@ private:
     CheckResult manual_copies(const CopyReader& read);
     CheckResult unreadable_copy(const Error& error);
     CheckResult copy_failure(Timestamp resolved_at = {}) const;
+    CheckResult privacy(const Path& place, const BackupFacts& facts, const char* option) const;
     CheckResult place_copy(const Path& destination, const JudgedRepository& copy);
     CheckResult absent_parts(const Path& place, const BackupFacts& facts) const;
     CheckResult external_schedule() const;
@@ -98,7 +98,7 @@ private:
     bool is_logging() const;
     UndoCoverage undo_coverage() const;
     BackupPlaces places() const;
-    std::uint64_t min_free_bytes(std::uint64_t total);
+    MinFreeSpace min_free_space() const;
     std::chrono::seconds longest_interval() const;
     std::chrono::seconds max_age() const;
 

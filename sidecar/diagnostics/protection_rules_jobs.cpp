@@ -74,7 +74,11 @@ CheckResult ProtectionRules::schedule() {
     }
     result.add(failure_of("backup", "backup", "backup_failing"));
     if (result.status == CheckResult::ok && backups && backups->last_good) {
-        result.add(overdue("backup", backups->last_good.instant, overdue_backup_grace));
+        // A backup of this member alone does not replace one of the cluster.
+        const bool needs_cluster = shares_verdict() && backups->last_cluster_instant != Timestamp();
+        const auto newest =
+            needs_cluster ? backups->last_cluster_instant : backups->last_good.instant;
+        result.add(overdue("backup", newest, overdue_backup_grace));
     }
     if (!runs.empty()) {
         result.add(schedule_effect());
@@ -189,11 +193,14 @@ std::optional<CheckResult> ProtectionRules::skip_checks() const {
 // The node does not see the successes of the command line and of other nodes: `resolved_at`.
 CheckResult ProtectionRules::failure_of(const char* kind, const char* what, const char* code,
                                         Timestamp resolved_at) const {
-    if (skip_jobs() || !plugin_->failures.contains(kind) ||
-        plugin_->failures.at(kind).time < resolved_at) {
+    if (skip_jobs() || !plugin_->failures.contains(kind)) {
         return CheckResult::needs("a failure");
     }
     const auto& failure = plugin_->failures.at(kind);
+    // A success that is dated in the future was before the clock was set back.
+    if (failure.time < resolved_at && resolved_at <= now()) {
+        return CheckResult::needs("a failure");
+    }
     return {CheckResult::warning,
             std::string("the last ") + what + " failed " + time_ago(failure.time) + ": " +
                 failure.message,
@@ -209,15 +216,18 @@ CheckResult ProtectionRules::behind_frequent_schedule(Timestamp copied) const {
     return {CheckResult::warning,
             "the off-site copy is " + format_age(age) + " old, although a backup is due every " +
                 format_age(interval),
-            "Backups or copies take too long, so the interval has stretched. See their durations "
-            "in `rabbitmqctl hot_backup_status`, and check the link to the destination.",
+            plugin_->has_backed_up
+                ? "Backups or copies take too long, so the interval has stretched. See their "
+                  "durations in `rabbitmqctl hot_backup_status`, and check the link to the "
+                  "destination."
+                : "The plugin has just started. Wait for its first rounds.",
             "copy_overdue"};
 }
 
 CheckResult ProtectionRules::overdue(const std::string& kind, Timestamp newest,
                                      std::chrono::minutes grace) {
     const auto due = node->due_after(newest);
-    if (!due || now() < *due + grace || std::ranges::count(node->running_jobs(), kind) > 0) {
+    if (!due || now() < *due + grace || std::ranges::contains(plugin_->running_jobs, kind)) {
         return CheckResult::needs("a missed run");
     }
     return {CheckResult::warning, "a " + kind + " was due " + time_ago(*due), run_schedule_now,

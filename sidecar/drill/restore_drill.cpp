@@ -180,7 +180,7 @@ DrillReport hold_drill(const BackupSet& original, const SandboxOptions& options,
         const bool is_upgrade = options.rabbitmq.version != backup.rabbitmq_version;
         const auto count_definition = [&](Difference found) {
             if (!is_upgrade || !is_added_by_upgrade(found)) {
-                count(std::move(found));
+                count(with_masked_secrets(std::move(found)));
             }
         };
         drill.definitions = find_definition_differences(in_backup, in_broker,

@@ -11,6 +11,11 @@ namespace hot_backup {
 // Relative to the data directory. Versions up to 1.3.0 use the data directory itself.
 inline constexpr std::string_view data_files_directory = "rabbitmq_metadata";
 
+// What a node restore leaves for the node's first start: transfer/restore/pending_files.hpp.
+inline constexpr std::string_view pending_directory = "hot_backup_pending";
+// In that directory: the shovels and upstreams that the plugin removes before they start.
+inline constexpr std::string_view held_links_file = "links.json";
+
 inline std::string data_file_path(std::string_view name) {
     return std::string(data_files_directory) + '/' + std::string(name);
 }

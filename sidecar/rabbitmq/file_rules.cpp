@@ -134,7 +134,8 @@ bool is_linked_by_spools(std::string_view name) {
 }
 
 bool is_in_spool(std::string_view path) {
-    return ('/' + std::string(path) + '/').find("/hot_backup_spool/") != std::string::npos;
+    const auto enclosed = '/' + std::string(path) + '/';
+    return enclosed.contains("/hot_backup_spool/") || enclosed.contains("/hot_backup_pending/");
 }
 
 CopyRule rule_for(std::string_view image_path) {

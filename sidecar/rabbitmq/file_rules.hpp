@@ -38,7 +38,8 @@ enum class Area : std::uint8_t { any, message_stores, raft, streams };
 Area area_of_directory(std::string_view name);
 Area area_of(std::string_view image_path);
 
-// Whether the path is, or is inside, a spool of the message log. No image includes one.
+// Whether the path is, or is inside, a spool: that of the logs, or the pending messages of a
+// restore. No image includes one.
 bool is_in_spool(std::string_view path);
 // Whether the spools keep hard links to files with this name. Nothing writes through those.
 bool is_linked_by_spools(std::string_view name);

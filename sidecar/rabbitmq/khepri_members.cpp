@@ -19,7 +19,7 @@ void KhepriMemberScanner::scan(std::string_view piece) {
         }
         const std::size_t length = static_cast<unsigned char>(atom.front());
         const auto node = atom.substr(1, length);
-        if (node.size() == length && node.find('@') != std::string_view::npos) {
+        if (node.size() == length && node.contains('@')) {
             nodes_.emplace(node);
         }
     }

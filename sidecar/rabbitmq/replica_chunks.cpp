@@ -44,7 +44,7 @@ ReplicaKind replica_kind(CopyRule rule, std::string_view path) {
         return path.ends_with(".jif") ? ReplicaKind::none : ReplicaKind::stream;
     }
     if ((rule != CopyRule::raft_log && rule != CopyRule::raft_segment) ||
-        path.find("/coordination/") != std::string_view::npos) {
+        path.contains("/coordination/")) {
         return ReplicaKind::none;
     }
     return rule == CopyRule::raft_log ? ReplicaKind::raft_wal : ReplicaKind::raft_entries;

@@ -41,6 +41,10 @@ public:
     unsigned reads_at_once() const noexcept override {
         return own_ ? own_->file_system().reads_at_once() : 0;
     }
+    void prefetch(const Path& path, ByteRange range) override {
+        const auto [file_system, there] = locate(path);
+        file_system.prefetch(there, range);
+    }
     FileSystem& back_end() noexcept override {
         return own_ ? own_->file_system().back_end() : *this;
     }

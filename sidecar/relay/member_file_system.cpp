@@ -14,7 +14,7 @@ Path member_directory(const std::string& node, const std::string& location) {
 std::optional<std::string> member_of_directory(const Path& directory) {
     const std::string& text = directory.native();
     const auto first = text.substr(0, text.find('/', 1));
-    if (!first.starts_with('/') || !first.ends_with(':') || first.find('@') == std::string::npos) {
+    if (!first.starts_with('/') || !first.ends_with(':') || !first.contains('@')) {
         return std::nullopt;
     }
     return first.substr(1, first.size() - 2);

@@ -65,7 +65,7 @@ Path RepositoryServer::resolve(const std::string& relative) const {
         return !is_in_store(root) && !is_within(std::filesystem::weakly_canonical(path).native(),
                                                 std::filesystem::weakly_canonical(root).native());
     };
-    if (below.is_absolute() || relative.find('\0') != std::string::npos ||
+    if (below.is_absolute() || relative.contains('\0') ||
         std::find(below.begin(), below.end(), "..") != below.end() || leaves_by_link()) {
         throw Error(
             ErrorCode::failed, relative + " is outside repository " + root.string(),

@@ -247,7 +247,7 @@ Annotations AnnotationIndex::read(std::string_view backup_id) const {
         return name.substr(0, backup_id.size());
     });
     return read_those(repository_, backup_id, [&](std::string_view annotation) {
-        return std::ranges::find(own, annotation_name(backup_id, annotation)) != own.end();
+        return std::ranges::contains(own, annotation_name(backup_id, annotation));
     });
 }
 

@@ -3,6 +3,8 @@
 #include "sidecar/repository/format/codec.hpp"
 #include "sidecar/repository/pack_damage.hpp"
 
+#include <algorithm>
+
 namespace hot_backup {
 
 FileReader::FileReader(const Repository& repository, FileEntry entry, std::string backup_id)
@@ -23,6 +25,36 @@ PackReader& ExtentReader::pack_of(const Extent& extent) {
         pack_.emplace(repository_.open_pack(extent.pack.text()));
     }
     return *pack_;
+}
+
+// A pack may have been cut down, so only its reader knows where an extent is.
+void ExtentReader::prefetch(std::vector<const Extent*> extents) const try {
+    constexpr std::uint64_t negligible_gap = std::uint64_t{256} << 10;
+    if (!pack_) {
+        return;
+    }
+    std::erase_if(extents, [&](const Extent* extent) { return pack_->name() != extent->pack; });
+    std::ranges::sort(extents, {}, &Extent::offset);
+    std::vector<ByteRange> ranges;
+    for (const auto* extent : extents) {
+        const auto place = pack_->place_of(extent->offset, extent->stored_size());
+        if (!place) {
+            continue;
+        }
+        if (ranges.empty() || *place > ranges.back().offset + ranges.back().size + negligible_gap) {
+            ranges.push_back({*place, 0});
+        }
+        auto& last = ranges.back();
+        last.size = std::max(last.size, *place + extent->stored_size() - last.offset);
+    }
+    for (const auto& range : ranges) {
+        repository_.file_system().prefetch(repository_.pack_path(pack_->name()), range);
+    }
+} catch (const Error& error) {
+    // Any other error is reported if the extent is needed.
+    if (error.code() == ErrorCode::interrupted) {
+        throw;
+    }
 }
 
 std::string_view ExtentReader::read(const std::string& path, const Extent& extent) {

@@ -17,6 +17,8 @@ public:
     std::string_view read(const std::string& path, const Extent& extent);
     // Its stored bytes, checked. Errors as of PackReader.
     std::string_view read_stored(const Extent& extent) { return pack_of(extent).read(extent); }
+    // As FileSystem::prefetch(), for those that are in the open pack. Throws only an interrupt.
+    void prefetch(std::vector<const Extent*> extents) const;
     // Frees the open pack and its buffers, until the next read.
     void close_pack() { pack_.reset(); }
 

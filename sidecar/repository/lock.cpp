@@ -5,8 +5,10 @@
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/lock_file.hpp"
 #include "sidecar/storage/object/cache_control.hpp"
+#include "sidecar/storage/object/object_file.hpp"
 
 #include <algorithm>
+#include <random>
 #include <thread>
 
 namespace hot_backup {
@@ -17,8 +19,27 @@ constexpr std::chrono::seconds longest_step{10};
 constexpr std::chrono::seconds longest_step_in_store{60};
 constexpr std::chrono::milliseconds next_look{10};
 constexpr std::chrono::milliseconds next_look_in_store{250};
+constexpr std::string_view schedule_prefix = "scheduled ";
+constexpr std::chrono::hours patience_with_schedule{1};
+constexpr std::chrono::milliseconds longest_pause_for_schedule{2000};
+
+bool is_held_by_schedule(const Error& error) {
+    const auto* held = dynamic_cast<const HeldByOther*>(&error);
+    return held != nullptr && held->holder && held->holder->command.starts_with(schedule_prefix);
+}
+
+// Whole seconds could meet every round of a frequent schedule at the same step.
+std::chrono::milliseconds irregular_pause(std::chrono::milliseconds longest) {
+    std::random_device random;
+    return std::chrono::milliseconds(
+        std::uniform_int_distribution(longest.count() / 4, longest.count())(random));
+}
 
 }  // namespace
+
+LockShare standing_share(std::string_view name) {
+    return {standing_token(name)};
+}
 
 Lock::Lock(FileSystem& file_system, const Path& directory, std::string_view command,
            const ProcessIdentity& self, std::string_view group,
@@ -26,13 +47,15 @@ Lock::Lock(FileSystem& file_system, const Path& directory, std::string_view comm
     : file_system_(file_system),
       directory_(directory),
       self_{self, std::string(command), to_text(now()), std::string(group), {}} {
+    if (is_in_store(directory_)) {
+        self_.share = share;
+    }
     if (group.empty()) {
         file_ = std::make_unique<LockFile>(file_system_, lock_path(), directory_, self_);
         refuse_strangers();
         return;
     }
-    if (share && is_in_store(directory_)) {
-        self_.share = share;
+    if (self_.share) {
         take_share();
         return;
     }
@@ -68,6 +91,21 @@ void Lock::throw_unless_held() const {
         "Do not remove " + path().string() +
             " while a backup or deletion runs. Make sure that no other writer is running, then try "
             "again.");
+}
+
+void Lock::throw_unless_still_held() const {
+    if (is_standing()) {
+        file_->claim()->review();
+    }
+    throw_unless_held();
+}
+
+bool Lock::is_standing() const {
+    return share() && group().empty();
+}
+
+bool Lock::is_wanted() const {
+    return is_standing() && file_->claim()->is_wanted();
 }
 
 void Lock::exclusively(const std::function<void()>& step) const {
@@ -158,7 +196,7 @@ std::vector<Lock::Lease> Lock::read_leases() const {
 void Lock::refuse_strangers() const {
     for (const auto& [path, holder] : read_leases()) {
         if (!has_lease() || holder.group != group()) {
-            throw locked_error(directory_, path, holder, self_.process);
+            throw HeldByOther(locked_error(directory_, path, holder, self_.process), holder);
         }
     }
 }
@@ -167,9 +205,8 @@ std::vector<std::string> Lock::holders() const {
     const auto folder = share() ? directory_ / "lock.claims" : leases();
     refresh_listing(file_system_, folder);
     auto names = file_system_.list(folder);
-    std::erase_if(names, [&](const std::string& name) {
-        return share() && name.find(share()->token) == std::string::npos;
-    });
+    std::erase_if(
+        names, [&](const std::string& name) { return share() && !name.contains(share()->token); });
     return names;
 }
 
@@ -195,24 +232,49 @@ void Lock::choose(std::string_view backup_id) const {
     }
 }
 
+std::set<Path> list_locks(FileSystem& file_system, const Path& directory) {
+    std::set<Path> locks;
+    if (file_system.probe(directory / "lock")) {
+        locks.insert(directory / "lock");
+    }
+    for (const Path& folder : {directory / "writers", directory / "lock.claims"}) {
+        if (is_in_store(directory) || file_system.status(folder)) {
+            for (const std::string& name : file_system.list(folder)) {
+                if (!is_standing_claim(name)) {
+                    locks.insert(folder / name);
+                }
+            }
+        }
+    }
+    return locks;
+}
+
+std::string scheduled_command(std::string_view command) {
+    return std::string(schedule_prefix).append(command);
+}
+
 std::unique_ptr<Lock> wait_for_lock(FileSystem& file_system, const Path& directory,
                                     std::string_view command, std::chrono::milliseconds patience,
                                     const LockWait& wait, std::string_view group,
                                     const std::optional<LockShare>& share) {
     constexpr std::chrono::milliseconds longest_pause = std::chrono::seconds(30);
     std::chrono::milliseconds pause = std::chrono::seconds(1);
-    const auto deadline = std::chrono::steady_clock::now() + patience;
+    const auto began = std::chrono::steady_clock::now();
     for (;;) {
         try {
             return std::make_unique<Lock>(file_system, directory, command, this_process(), group,
                                           share);
         } catch (const Error& error) {
+            const bool awaits_schedule = patience.count() == 0 && is_held_by_schedule(error);
+            const auto deadline = began + (awaits_schedule ? patience_with_schedule : patience);
             const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(
                 deadline - std::chrono::steady_clock::now());
             if (error.code() != ErrorCode::locked || left.count() <= 0) {
                 throw;
             }
-            wait(std::min(pause, left), error);
+            wait(awaits_schedule ? irregular_pause(std::min(pause, longest_pause_for_schedule))
+                                 : std::min(pause, left),
+                 error);
             pause = std::min(2 * pause, longest_pause);
         }
     }

@@ -13,12 +13,17 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 namespace hot_backup {
 
 class LockFile;
+
+// For a Lock without a group. Writers with the same name hold it together, and may keep it between
+// rounds: they only add files with names of their own, and yield when is_wanted().
+LockShare standing_share(std::string_view name);
 
 class Lock {
 public:
@@ -37,6 +42,11 @@ public:
     // Error locked: the lock has expired or was removed, so another process may hold it by now. A
     // writer calls this before each irreversible step.
     void throw_unless_held() const;
+    // The same after a publication, where no earlier check may count.
+    void throw_unless_still_held() const;
+    // Whether it has a standing share that can be kept, and whether that check has found a rival.
+    bool is_standing() const;
+    bool is_wanted() const;
 
     // Runs a step that concerns the whole repository while no other one of the group runs one.
     // Waits for that up to ten seconds, in a store a minute; then Error locked. Steps do not nest.
@@ -85,11 +95,19 @@ private:
     std::unique_ptr<LockFile> file_;  // `lock`, or the lease
 };
 
+// The lock, the leases of a cluster backup, and the claims that are the lock in object storage.
+// Standing claims are left out: they yield to any writer, or expire within a minute.
+std::set<Path> list_locks(FileSystem& file_system, const Path& directory);
+
 // Has to wait for so long, and is told what stands in the way. What it throws ends the waiting.
 using LockWait = std::function<void(std::chrono::milliseconds pause, const Error& locked)>;
 
+// The `command` of a lock that a node takes for its schedule.
+std::string scheduled_command(std::string_view command);
+
 // Takes the lock as soon as no other process has it. It looks again after a second at first, after
-// half a minute at last. Error locked when that was not within `patience`.
+// half a minute at last. Error locked when that was not within `patience`. Without any patience, it
+// still waits an hour for a schedule, which would otherwise make commands fail at random.
 std::unique_ptr<Lock> wait_for_lock(FileSystem& file_system, const Path& directory,
                                     std::string_view command, std::chrono::milliseconds patience,
                                     const LockWait& wait, std::string_view group = {},

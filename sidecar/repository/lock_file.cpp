@@ -184,15 +184,17 @@ LockFile::LockFile(FileSystem& file_system, const Path& path, const Path& reposi
     // A lease is found by its file.
     if (auto* objects = object_storage_of(file_system_);
         objects != nullptr && (self.group.empty() || self.moment || self.share)) {
-        file_ = objects->open_claim(path_, content_for(self), self.share ? self.share->token : "");
-        is_claim_ = true;
+        auto claim =
+            objects->open_claim(path_, content_for(self), self.share ? self.share->token : "");
+        claim_ = claim.get();
+        file_ = std::move(claim);
     }
-    if (is_claim_ && file_->try_lock()) {
+    if (claim_ != nullptr && file_->try_lock()) {
         return;
     }
     // A file that is no longer called so when its flock is ours was removed by a holder that had
     // finished: each further try means that one more has.
-    for (int tries = 0; !is_claim_ && tries < 100; ++tries) {
+    for (int tries = 0; claim_ == nullptr && tries < 100; ++tries) {
         if (try_to_take(self)) {
             return;
         }
@@ -206,7 +208,7 @@ LockFile::~LockFile() {
     try {
         // Removed before the flock goes: who waits for it then finds that the file is no longer the
         // lock.
-        if (!is_claim_ && is_own_file()) {
+        if (claim_ == nullptr && is_own_file()) {
             revoke_lock(file_system_, *file_, path_);
         }
     } catch (const Error&) {

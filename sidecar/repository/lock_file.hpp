@@ -20,6 +20,8 @@
 
 namespace hot_backup {
 
+class ClaimedLock;
+
 // The Error locked of a LockFile whose holder is at work.
 struct HeldByOther : Error {
     HeldByOther(const Error& error, std::optional<LockHolder> other)
@@ -42,6 +44,8 @@ public:
     // False when it was removed or taken over. Catches up on an overdue renewal first.
     bool is_held();
     const Path& path() const noexcept { return path_; }
+    // Null unless the lock is a claim in object storage, and so has no file.
+    ClaimedLock* claim() const noexcept { return claim_; }
     // Replaces what a lease says of its holder.
     void write(const LockHolder& self);
 
@@ -57,7 +61,7 @@ private:
     Path path_;
     Path repository_;
     std::unique_ptr<OpenFile> file_;
-    bool is_claim_ = false;  // there is no file: FileSystem::open_claim()
+    ClaimedLock* claim_ = nullptr;  // `file_` itself
     const std::chrono::milliseconds renewal_interval_;
     std::mutex mutex_;     // guards `file_` and the next two
     std::string content_;  // empty if the disk was full

@@ -72,6 +72,10 @@ Path locked_manifest_path(const Repository& repository, std::string_view backup_
 
 }  // namespace
 
+bool applies_object_lock(const Repository& repository) {
+    return storage_with_object_lock(repository) != nullptr;
+}
+
 void retain_backup(const Repository& repository, NewFile& file, ManifestReader& manifest,
                    const std::string& parent, const std::function<void()>& poll) {
     auto* objects = storage_with_object_lock(repository);

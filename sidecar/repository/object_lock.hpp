@@ -11,6 +11,9 @@
 
 namespace hot_backup {
 
+// Whether new backups are to be put under object lock.
+bool applies_object_lock(const Repository& repository);
+
 // Applies object lock, if configured, to all files that the backup needs and to `file`, its
 // manifest, which is committed next. `parent`: a backup that it shares packs with, or empty. `poll`
 // is called between requests.

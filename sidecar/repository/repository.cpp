@@ -5,6 +5,7 @@
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/repository/encryption/encrypted_file_system.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
+#include "sidecar/repository/find_file.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/lock_file.hpp"
@@ -54,10 +55,13 @@ Place examine(FileSystem& file_system, const Path& directory) {
     return has_backups ? Place::broken : Place::blank;
 }
 
-Error foreign_error(const Path& directory) {
+Error foreign_error(FileSystem& file_system, const Path& path) {
+    const auto status = file_system.status(path);
+    const bool is_file = status && status->type != FileStatus::Type::directory;
     return {
         ErrorCode::failed,
-        directory.string() + " is not a repository: it is not empty and has no repository.json",
+        path.string() + " is not a repository: " +
+            (is_file ? "it is not a directory" : "it is not empty and has no repository.json"),
         "Check the path. A new repository needs a directory that is empty or does not exist yet."};
 }
 
@@ -194,7 +198,7 @@ Repository Repository::open(FileSystem& file_system, const Path& directory, cons
                         path.string() + " is empty: there is no repository yet", hint,
                         ErrorCause::repository_empty);
         case Place::foreign:
-            throw foreign_error(path);
+            throw foreign_error(file_system, path);
         case Place::broken:
             throw Error(ErrorCode::damaged,
                         "repository " + path.string() + " is corrupt: repository.json is missing",
@@ -435,11 +439,8 @@ ManifestReader Repository::read_manifest(std::string_view backup_id) const {
 }
 
 FileEntry Repository::find_file(std::string_view backup_id, std::string_view path) const {
-    ManifestReader manifest = read_manifest(backup_id);
-    while (auto entry = manifest.next_file()) {
-        if (entry->path == path) {
-            return std::move(*entry);
-        }
+    if (auto entry = find_optional_file(*this, backup_id, path)) {
+        return std::move(*entry);
     }
     throw Error(ErrorCode::not_found,
                 "backup " + std::string(backup_id) + " has no file " + std::string(path),

@@ -38,12 +38,13 @@ void throw_if_ring_is_outdated(const Repository& repository) {
     const auto recorded = repository.recorded_master_id();
     if ((!recorded.empty() && !has_master(*masters, recorded)) ||
         newest_manifest_has_unknown_master(repository)) {
-        throw Error(ErrorCode::failed,
-                    "the key ring of repository " + repository.directory().string() +
-                        " is outdated: it lacks the newest master key",
-                    "If the key was just rotated, try again. Otherwise keys/ was rolled back and "
-                    "removed keys work again: restore the current keys/, or copy the readable "
-                    "backups into a new repository.");
+        throw OutdatedRing(
+            ErrorCode::failed,
+            "the key ring of repository " + repository.directory().string() +
+                " is outdated: it lacks the newest master key",
+            "If the key was just rotated, try again. Otherwise keys/ was rolled back and "
+            "removed keys work again: restore the current keys/, or copy the readable "
+            "backups into a new repository.");
     }
 }
 

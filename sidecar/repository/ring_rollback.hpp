@@ -6,7 +6,12 @@
 
 namespace hot_backup {
 
-// Error failed: repository.json or the newest manifest has a master key that the ring lacked when
+class OutdatedRing : public Error {
+public:
+    using Error::Error;
+};
+
+// OutdatedRing: repository.json or the newest manifest has a master key that the ring lacked when
 // the repository was opened. Writers call it with the lock held, so that no rotation can follow.
 void throw_if_ring_is_outdated(const Repository& repository);
 

@@ -2,26 +2,13 @@
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/repository/file_reader.hpp"
+#include "sidecar/repository/find_file.hpp"
 
 namespace hot_backup {
-namespace {
-
-std::optional<FileEntry> find_statistics(const Repository& repository, const std::string& backup_id,
-                                         std::string_view path) {
-    ManifestReader manifest = repository.read_manifest(backup_id);
-    while (auto entry = manifest.next_file()) {
-        if (entry->path == path) {
-            return entry;
-        }
-    }
-    return std::nullopt;
-}
-
-}  // namespace
 
 void read_statistics(const Repository& repository, const std::string& backup_id,
                      const QueueStatisticsReader::Consume& consume) {
-    auto entry = find_statistics(repository, backup_id, statistics_path);
+    auto entry = find_optional_file(repository, backup_id, statistics_path);
     if (!entry) {
         return;
     }
@@ -34,10 +21,10 @@ void read_statistics(const Repository& repository, const std::string& backup_id,
     lines.finish();
 }
 
-std::string read_statistics_file(const Repository& repository, const std::string& backup_id,
-                                 std::string_view path) {
+std::string read_small_file(const Repository& repository, const std::string& backup_id,
+                            std::string_view path) {
     std::string content;
-    if (auto entry = find_statistics(repository, backup_id, path)) {
+    if (auto entry = find_optional_file(repository, backup_id, path)) {
         FileReader reader(repository, std::move(*entry), backup_id);
         while (const auto piece = reader.next()) {
             content += *piece;

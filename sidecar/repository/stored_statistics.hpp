@@ -18,8 +18,9 @@ inline constexpr std::string_view statistics_path = "statistics/queues";
 void read_statistics(const Repository& repository, const std::string& backup_id,
                      const QueueStatisticsReader::Consume& consume);
 
-// The content of another file of statistics; empty if the backup lacks it. Errors as of FileReader.
-std::string read_statistics_file(const Repository& repository, const std::string& backup_id,
-                                 std::string_view path);
+// The content of any file that fits in memory; empty if the backup lacks it. Errors as of
+// FileReader.
+std::string read_small_file(const Repository& repository, const std::string& backup_id,
+                            std::string_view path);
 
 }  // namespace hot_backup

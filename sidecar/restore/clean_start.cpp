@@ -197,7 +197,7 @@ CleanStart prepare_clean_start(const Path& data_directory, std::string_view rabb
                                const CleanStartCallbacks& callbacks) try {
     CleanStart result;
     const Path vhosts = data_directory / "msg_stores/vhosts";
-    if (std::ranges::count(clean_start_releases, rabbitmq_version) == 0 ||
+    if (!std::ranges::contains(clean_start_releases, rabbitmq_version) ||
         !is_real_directory(vhosts.parent_path()) || !is_real_directory(vhosts)) {
         return result;
     }

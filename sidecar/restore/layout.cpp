@@ -20,7 +20,7 @@ std::string root_of(const std::string& path) {
 }
 
 bool is_outer_root(const std::string& root) {
-    return std::ranges::find(outer_roots, root) != outer_roots.end();
+    return std::ranges::contains(outer_roots, root);
 }
 
 std::string below_root(const std::string& path) {
@@ -46,7 +46,7 @@ Layout::Layout(const Repository& repository, const std::string& backup_id) {
 void Layout::add(const FileEntry& entry) {
     const bool of_the_node =
         entry.kind == "data" || entry.kind == "directory" || entry.kind == "symlink";
-    if (of_the_node && entry.path.find('/') == std::string::npos && entry.origin) {
+    if (of_the_node && !entry.path.contains('/') && entry.origin) {
         origins_[entry.path] = entry.origin->path;
     }
     if (place_of(entry.path).part != Part::none) {

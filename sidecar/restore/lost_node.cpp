@@ -91,7 +91,7 @@ public:
           node_(request.node.empty() ? directory_.filename().string() : request.node) {}
 
     LostNodeDecision decide() const {
-        if (node_.find('@') == std::string::npos) {
+        if (!node_.contains('@')) {
             throw Error(ErrorCode::usage, directory_.string() + " is not named after a node",
                         "Specify the data directory itself, such as "
                         "/var/lib/rabbitmq/mnesia/rabbit@HOST, or add --part NODE.");
@@ -202,7 +202,7 @@ private:
         };
         const auto serving = std::ranges::count_if(peers, serves_data);
         return std::ranges::any_of(peers, [&](const Neighbour& peer) {
-            const bool has_vote = std::ranges::count(peer.members, node_) > 0;
+            const bool has_vote = std::ranges::contains(peer.members, node_);
             return serves_data(peer) && (!has_vote || 2 * serving > std::ssize(peer.members));
         });
     }

@@ -128,7 +128,7 @@ void add_logged_restores(NeighbourQuestion& question, const Repository& reposito
         }
         const auto node = event.text.substr(0, event.text.find(after_restored_node));
         question.logged_restores[node] = event.when;
-        if (std::ranges::count(question.restored, node) > 0) {
+        if (std::ranges::contains(question.restored, node)) {
             question.restored_before = event.when;
         }
     }

@@ -34,8 +34,7 @@ public:
     bool serves() { return ask("rabbit", "is_running", {}).is_atom("true"); }
 
     std::string served_identity() {
-        const auto answer =
-            ask(release_module, "serve", served_call("rabbit_hot_backup_identity", "id", {}));
+        const auto answer = ask(release_module, "serve", served_call("identity", {}));
         const auto* identity = answer.as<erlang::Binary>();
         return identity != nullptr && serves() ? identity->bytes : std::string();
     }
@@ -138,7 +137,7 @@ bool is_of_the_same_restore(RunningNode& node, const NeighbourQuestion& question
 
 State membership_of(const std::vector<std::string>& members, const NeighbourQuestion& question) {
     const auto is_restored = [&](const std::string& member) {
-        return std::ranges::find(question.restored, member) != question.restored.end();
+        return std::ranges::contains(question.restored, member);
     };
     return members.size() == 1 && std::ranges::none_of(members, is_restored) ? State::apart
                                                                              : State::member;
@@ -240,7 +239,7 @@ std::vector<Neighbour> blocking_neighbours(std::vector<Neighbour> neighbours,
     std::erase_if(neighbours, [&](const Neighbour& neighbour) {
         const bool may_be_member = neighbour.state == State::unknown &&
                                    (neighbour.is_running || rules.require_down) &&
-                                   std::ranges::count(rules.assumed_down, neighbour.node) == 0;
+                                   !std::ranges::contains(rules.assumed_down, neighbour.node);
         return rules.beside_cluster || !(neighbour.state == State::member || may_be_member);
     });
     return neighbours;
@@ -252,8 +251,7 @@ std::vector<std::string> nodes_in(std::string_view erlang_text) {
     while (!erlang_text.empty()) {
         const auto end = std::min(erlang_text.find_first_of(between), erlang_text.size());
         const auto word = erlang_text.substr(0, end);
-        if (word.find('@') != std::string_view::npos &&
-            std::ranges::find(nodes, word) == nodes.end()) {
+        if (word.contains('@') && !std::ranges::contains(nodes, word)) {
             nodes.emplace_back(word);
         }
         erlang_text.remove_prefix(std::min(end + 1, erlang_text.size()));

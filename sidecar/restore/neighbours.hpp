@@ -53,7 +53,7 @@ std::vector<Neighbour> ask_neighbours(const std::vector<std::string>& nodes,
 
 struct NeighbourRules {
     bool beside_cluster = false;                 // no node blocks the restore
-    bool require_down = false;                   // an unreachable node blocks it
+    bool require_down = true;                    // an unreachable node blocks it
     std::vector<std::string> assumed_down = {};  // applies only to nodes of unknown state
 };
 

@@ -49,6 +49,7 @@ public:
         recover_classic_queues();
         finish_directories();
         rename_node();
+        add_files();
         finish_disks();
         if (options_.durable) {
             staging_.sync();
@@ -227,9 +228,8 @@ private:
         if (!is_there(directory)) {
             add_directory(directory, 0700);
         }
-        if (summary.part) {
-            write_marker(directory / origin_file, summary.part->cluster_backup);
-        }
+        write_marker(directory / origin_file,
+                     summary.part ? summary.part->cluster_backup : backup_id_);
         // Even an empty one makes the plugin start a new timeline.
         write_marker(directory / restored_identity_file, summary.identity.id);
     }
@@ -309,6 +309,13 @@ private:
         }
     }
 
+    void add_files() const {
+        if (options_.add_files) {
+            options_.add_files(staging_.data(),
+                               [this](const Path& path) { ownership_.give(path); });
+        }
+    }
+
     void finish_disks() {
         for (const Path& path :
              disks_.finish(staging_.data(), staging_.feature_flags(), ownership_)) {
@@ -324,7 +331,7 @@ private:
         const auto known = result_.parts_with_settings();
         for (const auto& [role, path] : backed_up_storage(result_)) {
             const Path moved = relocation_.moved(path);
-            if (std::ranges::find(known, role, &MovedPart::role) == known.end() &&
+            if (!std::ranges::contains(known, role, &MovedPart::role) &&
                 is_within(moved.native(), target_.name().native())) {
                 std::error_code error;
                 const bool stays = std::filesystem::equivalent(path, moved, error);

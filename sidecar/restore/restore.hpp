@@ -48,6 +48,9 @@ struct RestoreOptions {
     std::optional<Renaming> renaming = {};
     bool single_directory = false;  // never write to the node's separate disks
     bool crash_recovery = false;    // leave the recovery of classic queues to RabbitMQ
+    // Adds files to the data directory before it is published, and names each to `created`.
+    using Created = std::function<void(const Path&)>;
+    std::function<void(const Path& data_directory, const Created& created)> add_files = {};
 };
 
 // A file that is not, or not as a whole, in the restored directory (only with `salvage`).

@@ -131,7 +131,7 @@ std::optional<pid_t> machine_with_open_files(const Path& directory) {
 std::optional<pid_t> uninspectable_machine_in_pid_file(const Path& directory) {
     pid_t pid = 0;
     std::ifstream(directory.string() + ".pid") >> pid;
-    if (pid > 0 && std::ranges::count(uninspectable_machines(directory), pid) > 0) {
+    if (pid > 0 && std::ranges::contains(uninspectable_machines(directory), pid)) {
         return pid;
     }
     return std::nullopt;

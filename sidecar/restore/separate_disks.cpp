@@ -65,7 +65,7 @@ SeparateDisks::~SeparateDisks() {
 }
 
 bool SeparateDisks::has(const std::string& role) const {
-    return std::ranges::find(parts_, role, &MovedPart::role) != parts_.end();
+    return std::ranges::contains(parts_, role, &MovedPart::role);
 }
 
 bool SeparateDisks::owns(const MovedPart& part, const std::string& name) const {

@@ -96,7 +96,7 @@ void Staging::clear() {
 void Staging::remove_half_published() const {
     const auto occupied = target_.occupied();
     if (!is_there(directory_ / publishing_name) || !is_there(data()) ||
-        std::ranges::find(occupied, target_.data_directory()) != occupied.end()) {
+        std::ranges::contains(occupied, target_.data_directory())) {
         return;
     }
     for (const auto& [part, suffix] : {std::pair{feature_flags(), feature_flags_suffix},

@@ -53,7 +53,7 @@ public:
 
     std::string node() const {
         const auto name = setting("NODENAME");
-        if (name.find('@') != std::string::npos) {
+        if (name.contains('@')) {
             return name;
         }
         const auto host = this_host();

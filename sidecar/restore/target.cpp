@@ -102,7 +102,7 @@ bool is_mount_point(const Path& path) {
         return false;
     }
     if ((status.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT) == 0) {  // before Linux 5.8
-        return std::ranges::count(mount_points(), path) > 0;
+        return std::ranges::contains(mount_points(), path);
     }
     return (status.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }

@@ -65,7 +65,7 @@ std::uint64_t available_memory(const Path& root) {
     for (std::string number, controllers, path; std::getline(groups, number, ':') &&
                                                 std::getline(groups, controllers, ':') &&
                                                 std::getline(groups, path);) {
-        if (controllers.empty() || controllers.find("memory") != std::string::npos) {
+        if (controllers.empty() || controllers.contains("memory")) {
             available = std::min(
                 available,
                 left_in_hierarchy(root, path, controllers.empty() ? cgroup_v2 : cgroup_v1));

@@ -258,7 +258,7 @@ private:
 }  // namespace
 
 bool ExpectedQueues::is_on(const std::string& node, const ServedQueue& queue) {
-    return std::ranges::find(queue.nodes, node) != queue.nodes.end();
+    return std::ranges::contains(queue.nodes, node);
 }
 
 bool ExpectedQueues::is_out_of_reach(const ServedQueue& queue) const {

@@ -25,7 +25,7 @@ constexpr std::uint64_t scratch_margin = std::uint64_t{256} << 20;
 
 // A sandbox speaks IPv4, on 127.0.0.1.
 void throw_unless_nameable(const std::string& node) {
-    if (node.find(':') != std::string::npos) {
+    if (node.contains(':')) {
         throw Error(ErrorCode::failed,
                     "cannot boot " + node +
                         " in a sandbox: its name has an IPv6 address instead of a host name",
@@ -69,7 +69,7 @@ bool is_ram_node(const RestoredNode& restored) {
     std::string listed =
         "," + nodes.substr(disc_nodes + 1, nodes.rfind(']') - disc_nodes - 1) + ",";
     std::erase_if(listed, [](char c) { return c == '\'' || c == ' ' || c == '\n'; });
-    return listed.find("," + restored.node + ",") == std::string::npos;
+    return !listed.contains("," + restored.node + ",");
 }
 
 // A node that asks a peer for its status exits if the peer is reachable, but not yet configured
@@ -132,6 +132,7 @@ Sandbox::Sandbox(const std::vector<RestoredNode>& restored, const SandboxStart& 
     this->start(scratch);
     watchdog_ = std::jthread([this, &guard](const std::stop_token& stop) { watch(guard, stop); });
     wait_until_serving(options.boot_timeout);
+    open_logins();
     // Khepri leaves it. From a backup of this node, it would reach a node and outlast its reset.
     for (const auto& plan : plans_) {
         std::error_code ignored;
@@ -166,6 +167,7 @@ void Sandbox::plan(const std::vector<RestoredNode>& restored, const SandboxStart
         host.epmd = ports_.emplace_back().number();
     }
     const auto cookie = random_uuid();
+    login_prefix_ = "rabbitmq-hot-backup-" + random_uuid() + '-';
     for (std::size_t number = 0; number < restored.size(); ++number) {
         SandboxPlan plan;
         plan.rabbitmq = options.rabbitmq;
@@ -253,6 +255,14 @@ void Sandbox::wait_until_serving(std::chrono::seconds timeout) {
                         "Large data directories take minutes to recover. Increase --boot-timeout.");
         }
         std::this_thread::sleep_for(poll_interval);
+    }
+}
+
+void Sandbox::open_logins() const {
+    for (std::size_t number = 0; number < size(); ++number) {
+        erlang::NodeConnection node(connection(number));
+        node.call("rabbit_hot_backup_sandbox_login", "open", {erlang::binary(login_prefix_)},
+                  step_timeout);
     }
 }
 

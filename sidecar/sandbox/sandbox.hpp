@@ -63,7 +63,9 @@ public:
     const std::string& node(std::size_t number) const { return plans_.at(number).restored.node; }
     // How to connect to it as a node.
     erlang::NodeOptions connection(std::size_t number) const;
-    // On 127.0.0.1. Its users are those of the backup.
+    // Only users whose names begin with this can log in. It is random, so the backup has none.
+    const std::string& login_prefix() const noexcept { return login_prefix_; }
+    // On 127.0.0.1.
     std::uint16_t amqp_port(std::size_t number) const { return plans_.at(number).ports.amqp; }
 
 private:
@@ -71,9 +73,11 @@ private:
               const ScratchDirectory& scratch, const SandboxOptions& options);
     void start(const ScratchDirectory& scratch);
     void wait_until_serving(std::chrono::seconds timeout);
+    void open_logins() const;
     void keep_running();
     void watch(const ResourceGuard& guard, const std::stop_token& stop);
 
+    std::string login_prefix_;
     std::vector<ClaimedPort> ports_;
     std::vector<SandboxPlan> plans_;
     std::function<void()> interrupt_;

@@ -64,9 +64,11 @@ std::string advanced_taken_over_from(const std::optional<Path>& configuration) {
 // Who reads a queue of the sandbox may have to wait for hours for the broker that the messages go
 // to: no consumer is ended for what it has not acknowledged in thirty days. Queues and policies may
 // have timeouts of their own; a channel looks at them when it ticks.
+// Nobody can log in until rabbit_hot_backup_sandbox_login has been opened.
 std::string settings_of_rabbit(const SandboxPlan& plan) {
     return std::string(
-               "{rabbit,[{consumer_timeout,2592000000},{channel_tick_interval,2592000000}") +
+               "{rabbit,[{auth_backends,[]},"
+               "{consumer_timeout,2592000000},{channel_tick_interval,2592000000}") +
            (plan.revival != Revival::none
                 ? ",{collect_statistics,coarse},{collect_statistics_interval,500},"
                   "{quorum_tick_interval,500}"
@@ -197,7 +199,7 @@ Environment sandbox_environment(const SandboxPlan& plan) {
         {"RABBITMQ_ALLOW_INPUT", "true"},
         {"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", erlang_arguments(plan)},
     };
-    if (host.name.find('.') != std::string::npos) {
+    if (host.name.contains('.')) {
         environment.emplace("RABBITMQ_USE_LONGNAME", "true");
     }
     if (plan.alone) {

@@ -30,7 +30,7 @@ std::string free_address(const std::vector<SandboxHost>& hosts,
     for (auto number = first_host;; ++number) {
         auto address = "127.0.0." + std::to_string(number);
         const bool taken =
-            std::ranges::find(hosts, address, &SandboxHost::address) != hosts.end() ||
+            std::ranges::contains(hosts, address, &SandboxHost::address) ||
             std::ranges::any_of(nodes, [&](const auto& node) { return host_of(node) == address; });
         if (!taken) {
             return address;
@@ -44,7 +44,7 @@ std::vector<SandboxHost> hosts_of(const std::vector<std::string>& nodes) {
     std::vector<SandboxHost> hosts;
     for (const auto& node : nodes) {
         const std::string name(host_of(node));
-        if (std::ranges::find(hosts, name, &SandboxHost::name) != hosts.end()) {
+        if (std::ranges::contains(hosts, name, &SandboxHost::name)) {
             continue;
         }
         // Erlang itself takes "localhost" for 127.0.0.1.

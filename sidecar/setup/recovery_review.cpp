@@ -22,6 +22,7 @@ namespace {
 constexpr std::chrono::days outdated_warning_period{30};
 // A change that is reverted within this time was a mistake or a test.
 constexpr std::chrono::hours reversion_period{1};
+constexpr const char* key_change = "the key";
 
 struct RecoveryRecord {
     std::string identity;
@@ -62,8 +63,8 @@ RecoveryRecord present_recovery(const MemberSettings& member, const StoreVariabl
     record.identity = identity;
     record.location = recovery_location(member);
     record.is_copy = member.chosen.contains("copy_to");
-    if (const auto key = member.chosen.find(local_key_name); key != member.chosen.end()) {
-        record.key = key_name(read_key_file(key->second));
+    if (const auto key = recovery_key_file(member); !key.empty()) {
+        record.key = key_name(read_key_file(key));
     }
     for (const auto& setting : reader_settings(member, variables)) {
         if (setting.is_credentials()) {
@@ -85,7 +86,7 @@ std::set<std::string> recovery_changes(const RecoveryRecord& last, const Recover
     add_if(!is_same_location(last.location, present.location) || last.endpoint != present.endpoint,
            "the destination");
     add_if(last.identity != present.identity, "the broker's identity");
-    add_if(last.key != present.key, "the key");
+    add_if(last.key != present.key, key_change);
     add_if(last.credentials != present.credentials, "the storage credentials");
     return changes;
 }
@@ -131,24 +132,32 @@ std::vector<MemberSettings> members_if_reachable(NodeControl& node) try {
 }
 
 std::string outdated_warning(NodeControl& node, const RecoveryRecord& record) {
-    auto members = members_if_reachable(node);
-    std::ranges::stable_partition(
-        members, [&](const MemberSettings& member) { return member.node == node.name(); });
-    const auto recovery = recovery_instructions(members, node.store_variables(), record.identity);
+    const auto recovery = present_instructions(node, record.identity);
     std::string text = "what you kept for a recovery is outdated by a change of " +
                        joined({record.outdated.begin(), record.outdated.end()}, " and ") + '.';
+    if (record.outdated.contains(key_change)) {
+        text += " The earlier key may open no backup any more.";
+    }
     for (const auto& [what, file] : recovery.keep) {
         if (!file.empty()) {
             text += " Keep " + what + ": `" + file + "`.";
         }
     }
     return text + " Keep this command: `" + recovery.command +
-           "`. Repeating `setup` ends this warning";
+           "`. Repeating `setup` ends this warning, and with --recovery-file NEW_FILE writes all "
+           "of that into one file";
 }
 
 }  // namespace
 
-std::string review_recovery(NodeControl& node, const DataIdentity& data, const Path& record) {
+RecoveryInstructions present_instructions(NodeControl& node, const std::string& identity) {
+    auto members = members_if_reachable(node);
+    std::ranges::stable_partition(
+        members, [&](const MemberSettings& member) { return member.node == node.name(); });
+    return recovery_instructions(members, node.store_variables(), identity);
+}
+
+RecoveryReview review_recovery(NodeControl& node, const DataIdentity& data, const Path& record) {
     const auto member = node.member(node.name());
     const auto variables = node.store_variables();
     auto present = present_recovery(member, variables, data.id);
@@ -160,7 +169,7 @@ std::string review_recovery(NodeControl& node, const DataIdentity& data, const P
         return {};
     }
     // Unless the change was acknowledged, the node has lost its data and needs the old command.
-    if (last->identity != data.id && std::ranges::count(data.supersedes, last->identity) == 0) {
+    if (last->identity != data.id && !std::ranges::contains(data.supersedes, last->identity)) {
         return {};
     }
     add_outdated(*last, present);
@@ -173,13 +182,16 @@ std::string review_recovery(NodeControl& node, const DataIdentity& data, const P
         }
         leave_move_note(last->location, data, present.location);
     }
-    return present.outdated.empty() ? "" : outdated_warning(node, present);
+    if (present.outdated.empty()) {
+        return {};
+    }
+    return {outdated_warning(node, present), present.outdated.contains(key_change)};
 }
 
 void leave_move_note(const std::string& location, const DataIdentity& data,
                      const std::string& destination) try {
     require_responsive(location);
-    const auto repository = Repository::open(storage_of(location), location);
+    const auto repository = open_former_repository(location);
     const auto origins = read_origins(repository);
     for (const BackupOrigin& origin : origins.readable | std::views::reverse) {
         if (origin.identity == data.id && origin.timeline == data.timeline) {

@@ -6,12 +6,21 @@
 
 #include "sidecar/broker/node_control.hpp"
 #include "sidecar/repository/format/data_identity.hpp"
+#include "sidecar/setup/setup_recovery.hpp"
 
 namespace hot_backup {
 
+// Runs on the node: what the operator has to keep now.
+RecoveryInstructions present_instructions(NodeControl& node, const std::string& identity);
+
+struct RecoveryReview {
+    std::string warning;  // empty: what the operator keeps is current
+    bool has_new_key = false;
+};
+
 // Runs on the node. Updates the record, and leaves a note in a destination that it has left.
-// Returns the warning for the operator, or an empty string. `data` is the node's.
-std::string review_recovery(NodeControl& node, const DataIdentity& data, const Path& record);
+// `data` is the node's.
+RecoveryReview review_recovery(NodeControl& node, const DataIdentity& data, const Path& record);
 
 // Records at `location` that newer backups of this data are in `destination`. Does nothing if it
 // has no backup of that data.

@@ -11,10 +11,6 @@
 namespace hot_backup {
 namespace {
 
-bool is_continuous(const SetupPlan& plan) {
-    return plan.value("schedule") == continuous_schedule;
-}
-
 // The most scheduled backups that the rules with this prefix keep; 0 if that is unknown. Continuous
 // ones of the same hour count as one, because they share most of their data.
 std::uint64_t most_retained(const SetupPlan& plan, const std::string& prefix) {
@@ -24,12 +20,14 @@ std::uint64_t most_retained(const SetupPlan& plan, const std::string& prefix) {
     }
     std::uint64_t backups = 0;
     if (const auto period = parse_duration(plan.value(prefix + "keep_within"), {})) {
-        if (plan.value("schedule") != "@hourly" && !is_continuous(plan)) {
+        if (plan.value("schedule") != "@hourly" && !plan.is_continuous()) {
             return 0;
         }
         const auto hours = std::chrono::ceil<std::chrono::hours>(*period);
         backups = static_cast<std::uint64_t>(hours.count());
     }
+    const auto minutes = parse_size(plan.value(prefix + "keep_minutely")).value_or(0);
+    backups += plan.is_continuous() ? (minutes + 59) / 60 : minutes;
     for (const char* rule : {"last", "hourly", "daily", "weekly", "monthly", "yearly"}) {
         backups += parse_size(plan.value(prefix + "keep_" + rule)).value_or(0);
     }
@@ -48,13 +46,13 @@ struct MonthlyCopies {
 std::optional<MonthlyCopies> estimate_monthly_copies(const SetupPlan& plan) {
     // For one node, as docs/benchmarks.md has them.
     constexpr std::uint64_t rounds = std::chrono::days(30) / continuous_interval;
-    const std::uint64_t requests_per_round = plan.members > 1 ? 57 : 43;
-    const std::uint64_t writes_per_round = plan.members > 1 ? 10 : 7;
-    constexpr std::uint64_t idle_requests = 400'000;
+    const std::uint64_t requests_per_round = plan.members > 1 ? 22 : 15;
+    const std::uint64_t writes_per_round = plan.members > 1 ? 8 : 6;
+    constexpr std::uint64_t idle_requests = 350'000;
     constexpr std::uint64_t metadata_per_round = 100'000;
 
     const auto destination = plan.value("copy_to");
-    if (!is_continuous(plan) || destination.empty()) {
+    if (!plan.is_continuous() || destination.empty()) {
         return std::nullopt;
     }
     return MonthlyCopies{.metadata_bytes = plan.members * rounds * metadata_per_round,
@@ -89,7 +87,8 @@ std::string describe_disk_use(const SetupPlan& plan, const NodeDataSize& data) {
         return backups * per_backup + plan.undo_spool_bytes;
     };
     const auto count_of = [&](std::uint64_t backups, const std::string& nodes) {
-        return is_continuous(plan) ? "" : " (" + plural(backups, "backup", "backups") + nodes + ')';
+        return plan.is_continuous() ? ""
+                                    : " (" + plural(backups, "backup", "backups") + nodes + ')';
     };
     std::string growth;
     if (const auto backups = most_retained(plan, "retention."); backups > 0) {
@@ -105,7 +104,7 @@ std::string describe_disk_use(const SetupPlan& plan, const NodeDataSize& data) {
         return text;
     }
     text += " If the backlog stays as it is and all data is replaced ";
-    text += (is_continuous(plan) ? "every hour, " : "between backups, ") + growth;
+    text += (plan.is_continuous() ? "every hour, " : "between backups, ") + growth;
     if (plan.undo_spool_bytes > 0) {
         text += ". That includes " + format_bytes(plan.undo_spool_bytes) +
                 " per node for one purge that fills the undo log";
@@ -116,7 +115,7 @@ std::string describe_disk_use(const SetupPlan& plan, const NodeDataSize& data) {
 std::string describe_unthinned_backups(const SetupPlan& plan) {
     for (const std::string rule : {"retention.keep_within", "copy_to.retention.keep_within"}) {
         const auto period = parse_duration(plan.value(rule), {});
-        if (is_continuous(plan) && period > std::chrono::hours(1)) {
+        if (plan.is_continuous() && period > std::chrono::hours(1)) {
             return "The existing " + rule + " keeps " +
                    std::to_string(*period / continuous_interval) +
                    " continuous backups, which can take far more space. To thin them, run "

@@ -1,11 +1,14 @@
 #include "sidecar/setup/setup_plan.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/interrupt.hpp"
+#include "sidecar/broker/recovery_file.hpp"
 #include "sidecar/repository/encryption/key_ring.hpp"
 #include "sidecar/repository/encryption/key_text.hpp"
 #include "sidecar/repository/format/log_pattern.hpp"
+#include "sidecar/setup/setup_encryption.hpp"
+#include "sidecar/setup/setup_settings.hpp"
 #include "sidecar/setup/setup_survey.hpp"
-#include "sidecar/setup/setup_undo_log.hpp"
 #include "sidecar/storage/store_settings.hpp"
 
 #include <algorithm>
@@ -13,118 +16,43 @@
 namespace hot_backup {
 namespace {
 
-Error already_set(const std::string& message) {
-    return {ErrorCode::usage, message,
-            "Setup keeps existing settings. Omit the option, or add --replace."};
+bool is_about_unencrypted_repository(const Error& error) {
+    return std::string_view(error.what()).find(" is not encrypted") != std::string_view::npos;
 }
 
-// Drops the rules of an earlier setup, which would keep thousands of frequent backups.
-void forget_hourly_retention(const std::string& prefix, const char* days, SettingValues& existing) {
-    SettingValues rules;
-    std::ranges::copy_if(existing, std::inserter(rules, rules.end()), [&](const auto& setting) {
-        return setting.first.starts_with(prefix) && !setting.first.ends_with("keep_tag");
-    });
-    if (rules == SettingValues{{prefix + "keep_within", "1d"}, {prefix + "keep_daily", days}}) {
-        std::erase_if(existing, [&](const auto& setting) { return rules.contains(setting.first); });
-    }
+// Needs a proposed key. The storage test of the whole plan reports any other problem.
+bool has_unencrypted_repository(NodeControl& node, const MemberSettings& member) try {
+    node.test_settings(member.node, {{"repository", member.repository}});
+    return false;
+} catch (const Error& error) {
+    throw_if_interrupted();
+    return is_about_unencrypted_repository(error);
 }
 
-// A runtime setting overrides the files of all members, so a value on any of them is kept.
-SetupPlan choose_settings(const std::vector<MemberSettings>& members, const SetupWishes& wishes) {
-    SettingValues existing;
-    for (const auto& member : members) {
-        existing.insert(member.chosen.begin(), member.chosen.end());
+// A repository cannot be encrypted in place, so a first key is then for the copies alone.
+std::string setting_for_key(NodeControl& node, const std::vector<MemberSettings>& members,
+                            const SetupWishes& wishes, const SetupPlan& plan) {
+    if (plan.changes.contains("repository") || plan.value("copy_to").empty()) {
+        return local_key_name;
     }
-    SetupPlan plan;
-    const auto offer = [&](const std::string& name, const std::string& value) {
-        if (existing.contains(name)) {
-            plan.kept[name] = existing[name];
-        } else if (!value.empty()) {
-            plan.changes[name] = value;
-        }
-        return existing.contains(name) || !value.empty();
+    if (auto existing = existing_key_setting(members); !existing.empty()) {
+        return existing;
+    }
+    auto trial = plan.wanted;
+    trial.files[local_key_name] = wishes.key_text;
+    node.propose_local(trial);
+    const auto is_unencrypted = [&](const MemberSettings& member) {
+        return has_unencrypted_repository(node, member);
     };
-    const auto demand = [&](const std::string& name, const std::string& value) {
-        const auto differs = [&](const SettingValues& settings) {
-            const auto old = settings.find(name);
-            return !value.empty() && old != settings.end() && old->second != value &&
-                   !(name == "copy_to" && is_same_location(old->second, value));
-        };
-        if (wishes.replaces && std::ranges::any_of(members, differs, &MemberSettings::chosen)) {
-            existing.erase(name);
-        } else if (differs(existing)) {
-            throw already_set("hot_backup." + name + " is already set to " + existing[name]);
-        }
-        return offer(name, value);
-    };
-    const auto offer_retention = [&](const std::string& prefix, const char* days) {
-        if (wishes.continuous && wishes.replaces) {
-            forget_hourly_retention(prefix, days, existing);
-        }
-        const auto before = plan.kept.size();
-        std::ranges::copy_if(
-            existing, std::inserter(plan.kept, plan.kept.end()), [&](const auto& setting) {
-                return setting.first.starts_with(prefix) && !setting.first.ends_with("keep_tag");
-            });
-        if (plan.kept.size() > before) {
-            return;
-        }
-        plan.changes.insert({{prefix + "keep_within", "1d"}, {prefix + "keep_daily", days}});
-        if (wishes.continuous) {
-            plan.changes[prefix + "keep_within"] = "15min";
-            plan.changes[prefix + "keep_hourly"] = "25";
-        }
-    };
-    const bool has_log = demand("message_log.queues", wishes.message_log);
-    demand("transient_messages", wishes.transient ? "true" : "");
-    if (wishes.continuous) {
-        demand("schedule", continuous_schedule);
-    } else {
-        offer("schedule", has_log ? "@every 5min" : "@hourly");
-    }
-    offer("schedule.allow_missing", members.size() > 1 ? "true" : "");
-    offer("drill.schedule", "30 3 * * sun");
-    offer("required_settings", "");
-    offer_retention("retention.", "7");
-    if (demand("copy_to", wishes.copy_to)) {
-        offer_retention("copy_to.retention.", "30");
-    }
-    auto undo_log = plan_undo_log(members, !wishes.no_undo_log);
-    plan.changes.merge(undo_log.changes);
-    plan.undo_note = undo_log.note;
-    plan.undo_spool_bytes = undo_log.spool_bytes;
-    plan.members = members.size();
-    for (const auto& [name, value] : existing) {
-        if (name.starts_with("undo_log") && !plan.changes.contains(name)) {
-            plan.kept[name] = value;
-        }
-    }
-    plan.is_before_3_13 = std::ranges::any_of(members, &MemberSettings::is_before_3_13);
-    return plan;
+    return std::ranges::any_of(members, is_unencrypted) ? copy_key_name : local_key_name;
 }
 
-void choose_locations(const std::vector<MemberSettings>& members, const SetupWishes& wishes,
-                      SetupPlan& plan) {
-    for (const auto& member : members) {
-        if (!wishes.repository.empty() && !is_same_location(member.repository, wishes.repository)) {
-            plan.changes["repository"] = wishes.repository;
-            plan.abandoned.insert(member.repository);
-        }
-        const auto copy = member.chosen.find("copy_to");
-        if (plan.changes.contains("copy_to") && copy != member.chosen.end() &&
-            !is_same_location(copy->second, wishes.copy_to)) {
-            plan.abandoned.insert(copy->second);
-        }
-        if (member.has_runtime_repository) {
-            plan.kept["repository"] = member.repository;
-        }
-    }
-}
-
-void choose_local_settings(NodeControl& node, const MemberSettings& member,
+void choose_local_settings(NodeControl& node, const std::vector<MemberSettings>& members,
                            const SetupWishes& wishes, SetupPlan& plan) {
+    const auto& member = members.front();
     auto storage = storage_settings(wishes.storage, member.repository, plan.value("copy_to"));
-    plan.wanted = std::move(storage.settings);
+    plan.wanted.values.merge(storage.settings.values);
+    plan.wanted.files.merge(storage.settings.files);
     plan.sources = std::move(storage.sources);
     if (member.chosen.contains(storage.superseded)) {
         if (!wishes.replaces) {
@@ -132,15 +60,16 @@ void choose_local_settings(NodeControl& node, const MemberSettings& member,
         }
         plan.wanted.removed.insert(storage.superseded);
     }
-    if (!wishes.key_text.empty()) {
-        plan.wanted.files[local_key_name] = wishes.key_text;
-        plan.sources[local_key_name] = wishes.key_file;
-    }
     if (!wishes.notify_url.empty()) {
         check_notification_url(wishes.notify_url);
-        plan.wanted.files["notify.url"] = wishes.notify_url;
+        plan.wanted.files[notify_url_name] = wishes.notify_url;
     }
     plan.wanted.removed.insert(wishes.unset.begin(), wishes.unset.end());
+    if (!wishes.key_text.empty()) {
+        const auto name = setting_for_key(node, members, wishes, plan);
+        plan.wanted.files[name] = wishes.key_text;
+        plan.sources[name] = wishes.key_file;
+    }
     plan.local = node.propose_local(plan.wanted);
     for (const auto& name : plan.local.replaced) {
         if (!wishes.replaces && !plan.wanted.removed.contains(name)) {
@@ -151,7 +80,8 @@ void choose_local_settings(NodeControl& node, const MemberSettings& member,
 }
 
 bool stores_other_key(const SetupPlan& plan, const std::string& written_key) {
-    const auto given = plan.wanted.files.find(local_key_name);
+    const auto given = std::ranges::find_if(
+        plan.wanted.files, [](const auto& file) { return is_key_setting(file.first); });
     return given != plan.wanted.files.end() && !written_key.empty() &&
            key_name(key_from_text(given->second)) != written_key;
 }
@@ -169,11 +99,13 @@ void check_member_machine(NodeControl& node, const MemberSettings& member, const
         }
         const auto pending = "hot_backup." + name + " in the configuration file of " + member.node +
                              " is not in effect";
-        if (name == local_key_name && !plan.local.is_encrypted) {
+        const bool is_encrypted =
+            plan.local.is_encrypted || (name == copy_key_name && plan.local.has_copy_key);
+        if (is_key_setting(name) && !is_encrypted) {
             throw Error(ErrorCode::usage, pending + ", so backups would not be encrypted",
                         "Name that key with --key-file, or restart the node. Nothing was changed.");
         }
-        if (name == local_key_name && stores_other_key(plan, survey.at("written_key"))) {
+        if (is_key_setting(name) && stores_other_key(plan, survey.at("written_keys").at(name))) {
             throw Error(
                 ErrorCode::usage, pending + ", and would replace this key at a restart",
                 "Name that key with --key-file, or remove it from the file. Nothing was changed.");
@@ -190,16 +122,25 @@ void check_member_machine(NodeControl& node, const MemberSettings& member, const
 Error with_setup_hint(const Error& error, const SettingValues& locations,
                       const SetupWishes& wishes) {
     const std::string message = error.what();
-    const bool is_copy = message.find(": copy_to: ") != std::string::npos;
-    if (!is_copy && message.find(": repository: ") == std::string::npos) {
+    const bool is_copy = message.contains(": copy_to: ");
+    if (!is_copy && !message.contains(": repository: ")) {
         return error;
     }
     const auto& location = locations.at(is_copy ? "copy_to" : "repository");
-    if (message.find(" is not encrypted") != std::string::npos) {
+    if (const auto reason = message.find(" need a key: "); reason != std::string::npos) {
+        const auto length = message.find(". ", reason) - reason;
+        return {error, "backups in " + location + message.substr(reason, length),
+                encryption_hint(wishes)};
+    }
+    if (is_about_unencrypted_repository(error)) {
         return {error, location + " is an unencrypted repository, and cannot be encrypted in place",
                 std::string("Name an empty location with ") +
                     (is_copy ? "--copy-to, and add --replace" : "--backup-to") +
-                    ". The old backups stay where they are. Nothing was changed."};
+                    ". The old backups stay where they are. " +
+                    (wishes.recovery_file.empty()
+                         ? ""
+                         : "For a recovery file without a key, add --unencrypted. ") +
+                    "Nothing was changed."};
     }
     if (store_kind(location) && !wishes.storage.has_credentials()) {
         return {error, message,
@@ -260,8 +201,7 @@ std::vector<std::string> SetupPlan::configuration_lines() const {
     std::vector<std::string> lines;
     for (const auto& [name, text] : all) {
         // They begin a comment and a substitution, and older releases have no quoting.
-        const bool is_misread =
-            text.find('#') != std::string::npos || text.find("$(") != std::string::npos;
+        const bool is_misread = text.contains('#') || text.contains("$(");
         lines.push_back((is_misread ? "# needs advanced.config: hot_backup." : "hot_backup.") +
                         name + " = " + text);
     }
@@ -274,7 +214,7 @@ void SetupPlan::withhold_retention() {
                     "continuous backups need their retention, which also applies to the existing "
                     "backups in " +
                         effects.front().location,
-                    "Add --yes to agree. Nothing was changed.");
+                    "Add --yes to agree, or --no-continuous. Nothing was changed.");
     }
     for (const auto& effect : effects) {
         if (effect.prefix.empty()) {
@@ -291,14 +231,29 @@ void SetupPlan::withhold_retention() {
 SetupPlan plan_setup(NodeControl& node, const SetupWishes& wishes, const SetupWarning& warn) {
     auto members = node.members();
     auto plan = choose_settings(members, wishes);
-    plan.is_first_run = std::ranges::none_of(members, [](const MemberSettings& member) {
-        return member.chosen.contains("schedule") && member.chosen.contains("drill.schedule");
-    });
-    choose_locations(members, wishes, plan);
+    for (const auto& member : members) {
+        require_choice_under_lock(plan, wishes, plan.applied_to(member), node.store_variables());
+    }
+    return complete_plan(node, std::move(members), std::move(plan), wishes, warn);
+}
+
+std::vector<MemberSettings> members_after(const SetupPlan& plan, NodeControl& node) {
+    auto members = node.members();
+    std::ranges::stable_partition(
+        members, [&](const MemberSettings& member) { return member.node == node.name(); });
     for (auto& member : members) {
         member = plan.applied_to(member);
     }
-    choose_local_settings(node, members.front(), wishes, plan);
+    return members;
+}
+
+SetupPlan complete_plan(NodeControl& node, std::vector<MemberSettings> members, SetupPlan plan,
+                        const SetupWishes& wishes, const SetupWarning& warn) {
+    for (auto& member : members) {
+        member = plan.applied_to(member);
+    }
+    choose_local_settings(node, members, wishes, plan);
+    const bool ignores_choice = choose_unencrypted(members, wishes, plan);
     std::erase_if(plan.kept, [&](const auto& kept) { return plan.changes.contains(kept.first); });
     for (const auto& member : members) {
         check_member_machine(node, member, plan, warn);
@@ -306,6 +261,9 @@ SetupPlan plan_setup(NodeControl& node, const SetupWishes& wishes, const SetupWa
     for (const auto& member : members) {
         auto values = plan.changes;
         values["repository"] = member.repository;
+        if (ignores_choice) {
+            values["unencrypted"] = "false";
+        }
         if (const auto own = member.chosen.find("copy_to"); own != member.chosen.end()) {
             values.insert(*own);
         }

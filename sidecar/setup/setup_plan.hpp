@@ -5,6 +5,7 @@
 #include "sidecar/setup/setup_storage.hpp"
 
 #include <chrono>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,16 +17,19 @@ inline constexpr std::chrono::seconds continuous_interval{10};
 struct SetupWishes {
     std::string copy_to;
     std::string message_log;  // a pattern
-    bool transient = false;
-    bool continuous = false;
+    // Without a choice, an existing setting stays, and a new one is `true`.
+    std::optional<bool> transient;
+    std::optional<bool> continuous;
     bool no_undo_log = false;
     bool replaces = false;
     std::string repository;
     StorageWishes storage;
     std::string key_file;
     std::string key_text;
+    bool unencrypted = false;
     std::string notify_url;
     std::vector<std::string> unset;
+    std::string recovery_file;
 };
 
 // Existing backups that come under a retention rule.
@@ -53,6 +57,11 @@ struct SetupPlan {
 
     // Of `changes` or `kept`. Empty if neither has it.
     std::string value(const std::string& name) const;
+    bool is_continuous() const { return value("schedule") == continuous_schedule; }
+    // Whether the backups that a recovery uses are: the copies, if there are any.
+    bool is_encrypted() const {
+        return local.is_encrypted || (local.has_copy_key && !value("copy_to").empty());
+    }
     MemberSettings applied_to(MemberSettings member) const;
     // For rabbitmq.conf. Of the stored settings they have only the names, in `required_settings`.
     std::vector<std::string> configuration_lines() const;
@@ -67,5 +76,10 @@ using SetupWarning = std::function<void(const std::string& text)>;
 // Tests the storage from every member, and changes nothing. Error usage: a wish is invalid, or
 // contradicts an existing setting, or a configured key is not in effect.
 SetupPlan plan_setup(NodeControl& node, const SetupWishes& wishes, const SetupWarning& warn);
+// The same for a plan that has its runtime settings already, and perhaps local ones.
+SetupPlan complete_plan(NodeControl& node, std::vector<MemberSettings> members, SetupPlan plan,
+                        const SetupWishes& wishes, const SetupWarning& warn);
+// The members with the plan's runtime settings. The first is the node itself.
+std::vector<MemberSettings> members_after(const SetupPlan& plan, NodeControl& node);
 
 }  // namespace hot_backup

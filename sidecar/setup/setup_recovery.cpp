@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::string_view backup_key = "the key, without which no backup opens";
 constexpr std::string_view storage_credentials = "the storage credentials";
+constexpr const char* storage_access = "access to the storage: the node's role or variables";
 constexpr std::string_view storage_certificate = "the storage's CA certificate";
 
 // A variable that reading needs.
@@ -48,6 +49,10 @@ constexpr auto reader_variables = std::to_array<ReaderVariable>({
     {StoreKind::google, "HOT_BACKUP_GS_CA_FILE", storage_certificate},
 });
 
+constexpr auto writer_variables =
+    std::to_array<std::string_view>({"HOT_BACKUP_S3_SSE", "HOT_BACKUP_S3_KMS_KEY_ID",
+                                     "HOT_BACKUP_S3_STORAGE_CLASS", "HOT_BACKUP_S3_LOCK"});
+
 // The names in the manual, under which the operator has probably kept the originals.
 std::string usual_file_name(std::string_view what) {
     if (what == backup_key) {
@@ -79,7 +84,22 @@ void add_reader_settings(const std::vector<ReaderSetting>& settings,
         recovery.command += std::string(name) + '=' + word + ' ';
     }
     if (std::ranges::none_of(settings, &ReaderSetting::is_credentials)) {
-        recovery.keep.push_back({"access to the storage: the node's role or variables", ""});
+        recovery.keep.push_back({storage_access, ""});
+    }
+}
+
+void keep_directories(const std::vector<std::string>& locations, std::size_t members,
+                      RecoveryInstructions& recovery) {
+    // The same path may be another disk on each node.
+    const std::string mounting =
+        std::string(", to mount at that path") +
+        (locations.size() < members
+             ? ". If each node has its own, keep all, and add the others with --with"
+             : "");
+    for (const auto& location : locations) {
+        if (!store_kind(location)) {
+            recovery.keep.push_back({"the backups in " + location + mounting, ""});
+        }
     }
 }
 
@@ -94,7 +114,34 @@ std::string recovery_location(const MemberSettings& member) {
     return copy != member.chosen.end() ? copy->second : member.repository;
 }
 
+std::string recovery_key_file(const MemberSettings& member) {
+    const auto& settings = member.chosen;
+    const bool has_copy_key = settings.contains("copy_to") && settings.contains(copy_key_name);
+    const auto key = settings.find(has_copy_key ? copy_key_name : local_key_name);
+    return key != settings.end() ? key->second : "";
+}
+
+std::vector<std::string> recovery_locations(const std::vector<MemberSettings>& members) {
+    std::vector<std::string> locations;
+    for (const auto& member : members) {
+        if (const auto location = recovery_location(member);
+            !std::ranges::contains(locations, location)) {
+            locations.push_back(location);
+        }
+    }
+    return locations;
+}
+
 std::vector<ReaderSetting> reader_settings(const MemberSettings& member, StoreVariables variables) {
+    auto settings = destination_settings(member, std::move(variables));
+    std::erase_if(settings, [](const ReaderSetting& setting) {
+        return std::ranges::contains(writer_variables, setting.name);
+    });
+    return settings;
+}
+
+std::vector<ReaderSetting> destination_settings(const MemberSettings& member,
+                                                StoreVariables variables) {
     for (const auto& setting : setting_table::store_settings) {
         const auto found = member.chosen.find(without_plugin_prefix(setting.in_settings));
         if (found != member.chosen.end() && found->second != "false") {
@@ -112,7 +159,11 @@ std::vector<ReaderSetting> reader_settings(const MemberSettings& member, StoreVa
                    has_own(variable);
         });
     std::vector<ReaderSetting> settings;
-    for (const auto& variable : reader_variables) {
+    std::vector all(reader_variables.begin(), reader_variables.end());
+    for (const auto name : writer_variables) {
+        all.push_back({StoreKind::s3, name});
+    }
+    for (const auto& variable : all) {
         const bool inherits =
             !has_own(variable) && !(has_own_credentials && variable.selects_credentials());
         const auto found =
@@ -127,37 +178,38 @@ std::vector<ReaderSetting> reader_settings(const MemberSettings& member, StoreVa
 RecoveryInstructions recovery_instructions(const std::vector<MemberSettings>& members,
                                            const StoreVariables& variables,
                                            const std::string& identity) {
-    std::vector<std::string> locations;
-    for (const auto& member : members) {
-        if (const auto location = recovery_location(member);
-            std::ranges::count(locations, location) == 0) {
-            locations.push_back(location);
-        }
-    }
-    const auto& settings = members.front().chosen;
+    const auto locations = recovery_locations(members);
     RecoveryInstructions recovery;
     std::string key_option;
-    if (const auto key = settings.find(local_key_name); key != settings.end()) {
-        key_option = " --key-file " + keep_file(backup_key, key->second, recovery);
+    if (const auto key = recovery_key_file(members.front()); !key.empty()) {
+        key_option = " --key-file " + keep_file(backup_key, key, recovery);
     }
     if (store_kind(locations.front())) {
         add_reader_settings(reader_settings(members.front(), variables), recovery);
     }
-    recovery.command += "rabbitmq-hot-backup restore latest --everything --keep-deadlines";
-    // The same path may be another disk on each node.
-    const std::string mounting =
-        std::string(", to mount at that path") +
-        (locations.size() < members.size()
-             ? ". If each node has its own, keep all, and add the others with --with"
-             : "");
+    recovery.command += "rabbitmq-hot-backup recover";
     for (const auto& location : locations) {
-        recovery.command += location == locations.front() ? " --repository " : " --with ";
+        recovery.command += location == locations.front() ? " " : " --with ";
         recovery.command += shell_word(location);
-        if (!store_kind(location)) {
-            recovery.keep.push_back({"the backups in " + location + mounting, ""});
-        }
     }
+    keep_directories(locations, members.size(), recovery);
     recovery.command += key_option + (identity.empty() ? "" : " --source " + shell_word(identity));
+    return recovery;
+}
+
+RecoveryInstructions recovery_instructions(const RecoveryFile& file, const std::string& path,
+                                           std::size_t members) {
+    RecoveryInstructions recovery;
+    const auto name = Path(path).filename().string();
+    recovery.keep.push_back(
+        {file.key ? "the recovery file, without whose key no backup opens" : "the recovery file",
+         path});
+    if (store_kind(file.destinations.front()) && !file.has_credentials()) {
+        recovery.keep.push_back({storage_access, ""});
+    }
+    keep_directories(file.destinations, members, recovery);
+    recovery.command = "rabbitmq-hot-backup recover " +
+                       shell_word((name.starts_with('-') || has_scheme(name) ? "./" : "") + name);
     return recovery;
 }
 

@@ -1,14 +1,19 @@
 #include "sidecar/setup/setup_storage.hpp"
 
 #include "sidecar/base/environment.hpp"
+#include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/base/unicode.hpp"
+#include "sidecar/broker/recovery_file.hpp"
+#include "sidecar/broker/setting_table.hpp"
 #include "sidecar/repository/encryption/secret_input.hpp"
 #include "sidecar/storage/azure/connection_string.hpp"
 #include "sidecar/storage/http/http_url.hpp"
 #include "sidecar/storage/s3/profile.hpp"
 
+#include <unistd.h>
 #include <algorithm>
+#include <array>
 
 namespace hot_backup {
 namespace {
@@ -93,8 +98,10 @@ SettingValues caller_of_role(SettingValues profile, const std::string& text,
 }
 
 // Other profiles stay on this machine.
-std::string stored_aws_profile(const std::string& text, const std::string& path) {
-    const auto profile = read_default_profile(text);
+std::string stored_aws_profile(const std::string& text, const std::string& path,
+                               const std::string& name = {}) {
+    const auto profile =
+        name.empty() ? read_default_profile(text) : read_profile_section(text, name);
     auto key = profile.contains("role_arn") ? caller_of_role(profile, text, path) : profile;
     if (key["aws_access_key_id"].empty() || key["aws_secret_access_key"].empty()) {
         throw Error(ErrorCode::usage,
@@ -206,7 +213,87 @@ void check_storage_options(const StorageWishes& wishes, std::optional<StoreKind>
     }
 }
 
+// Empty if the variable has no setting.
+std::string setting_of_variable(std::string_view variable) {
+    const auto* const found =
+        std::ranges::find(setting_table::store_settings, variable,
+                          [](const auto& setting) { return std::string_view(setting.variable); });
+    return found == std::end(setting_table::store_settings)
+               ? ""
+               : without_plugin_prefix(found->in_settings);
+}
+
+// Those in the environment come before any file, as they do for the storage clients.
+SettingValues exported_credentials(StoreKind kind, const StoreConfig& config) try {
+    constexpr std::array secrets{"AWS_SECRET_ACCESS_KEY", "AZURE_STORAGE_KEY",
+                                 "AZURE_STORAGE_SAS_TOKEN", "AZURE_STORAGE_CONNECTION_STRING",
+                                 "GS_SECRET_ACCESS_KEY"};
+    const bool are_in_use = std::ranges::any_of(
+        secrets, [&](const char* name) { return config.value(name).has_value(); });
+    return are_in_use ? wished_credentials({.credentials_from_environment = true}, kind).files
+                      : SettingValues();
+} catch (const Error&) {
+    throw_if_interrupted();
+    return {};  // they are another provider's, or will expire
+}
+
 }  // namespace
+
+LocalSettings portable_storage_settings(
+    const SettingValues& variables, const std::function<std::string(const std::string&)>& read) {
+    const SettingValues aliases{{"AWS_ENDPOINT_URL", "s3.endpoint"},
+                                {"AWS_DEFAULT_REGION", "s3.region"}};
+    LocalSettings settings;
+    for (const auto& [variable, value] : variables) {
+        const auto name = setting_of_variable(variable);
+        if (name.ends_with("_file")) {
+            settings.files[name] = decode_text_file(read(value));
+        } else if (!name.empty()) {
+            settings.values[name] = value;
+        } else if (aliases.contains(variable)) {
+            settings.values.emplace(aliases.at(variable), value);
+        }
+    }
+    if (const auto endpoint = settings.values.find("s3.endpoint");
+        endpoint != settings.values.end() && endpoint->second.starts_with("http://")) {
+        settings.files.erase("s3.ca_file");
+    }
+    const auto profile = settings.values.extract("s3.profile");
+    if (auto file = settings.files.extract("s3.credentials_file")) {
+        try {
+            settings.files[file.key()] =
+                stored_aws_profile(file.mapped(), file.key(), profile ? profile.mapped() : "");
+        } catch (const Error&) {
+            throw_if_interrupted();  // they come from a program or a service
+        }
+    }
+    return settings;
+}
+
+LocalSettings storage_settings_in_use(const std::string& location) {
+    const auto kind = store_kind(location).value();
+    const auto prefix = storage_prefix(kind);
+    const auto config = program_store_config().for_location(location);
+    SettingValues variables;
+    for (const auto& variable : setting_table::store_variables) {
+        const auto name = setting_of_variable(variable.name);
+        const bool applies = name.empty() ? kind == StoreKind::s3 : name.starts_with(prefix);
+        const auto setting = config.setting(variable.name);
+        const bool is_own = setting && !config.is_adopted(setting->name);
+        if (applies && is_own &&
+            (!variable.is_path || ::access(setting->value.c_str(), R_OK) == 0)) {
+            variables[variable.name] = setting->value;
+        }
+    }
+    auto settings = portable_storage_settings(
+        variables, [](const std::string& path) { return read_whole(posix_file_system(), path); });
+    if (const auto exported = exported_credentials(kind, config); !exported.empty()) {
+        std::erase_if(settings.files,
+                      [](const auto& file) { return is_credentials_setting(file.first); });
+        settings.files[prefix + exported.begin()->first] = exported.begin()->second;
+    }
+    return settings;
+}
 
 StorageSettings storage_settings(const StorageWishes& wishes, const std::string& repository,
                                  const std::string& copy_to) {

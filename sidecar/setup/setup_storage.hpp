@@ -32,6 +32,14 @@ struct StorageSettings {
 StorageSettings storage_settings(const StorageWishes& wishes, const std::string& repository,
                                  const std::string& copy_to);
 
+// Turns the variables of a store into settings that work on another machine, by their names for a
+// repository. `read` returns a file's content. AWS credentials without a permanent key are omitted.
+LocalSettings portable_storage_settings(
+    const SettingValues& variables,
+    const std::function<std::string(const std::string& path)>& read);
+// The same for the variables and credentials with which this process reaches the location.
+LocalSettings storage_settings_in_use(const std::string& location);
+
 // The decoded text of a file or pipe, without surrounding white space. Error usage: it is
 // unreadable or empty.
 std::string read_option_file(const std::string& option, const std::string& path);

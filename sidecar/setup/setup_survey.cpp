@@ -21,12 +21,12 @@ std::vector<std::string> written_storage_settings(const SettingsFiles& files) {
         }
     };
     add_if_written(setting_table::encryption_key_file);
+    add_if_written(setting_table::copy_encryption_key_file);
     std::ranges::for_each(setting_table::store_settings, add_if_written);
     return names;
 }
 
-std::string written_key_name(const SettingsFiles& files) {
-    const auto& setting = setting_table::encryption_key_file;
+std::string written_key_name(const SettingsFiles& files, const setting_table::Setting& setting) {
     const auto path = value_in_files(files, setting.in_settings, setting.in_terms);
     std::error_code error;
     if (!std::filesystem::is_regular_file(path, error)) {
@@ -59,8 +59,11 @@ Json survey_machine(NodeInquiry& node, const std::vector<std::string>& locations
         }
     }
     const auto files = find_settings_files(&node);
+    const SettingValues keys{
+        {local_key_name, written_key_name(files, setting_table::encryption_key_file)},
+        {copy_key_name, written_key_name(files, setting_table::copy_encryption_key_file)}};
     return {{"written", written_storage_settings(files)},
-            {"written_key", written_key_name(files)},
+            {"written_keys", keys},
             {"in_data_directory", inside}};
 }
 

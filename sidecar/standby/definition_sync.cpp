@@ -4,7 +4,7 @@
 #include "sidecar/base/rabbitmq_version.hpp"
 #include "sidecar/broker/broker_snapshot.hpp"
 #include "sidecar/broker/fields.hpp"
-#include "sidecar/contents/dead_letter_routes.hpp"
+#include "sidecar/transfer/definitions/links.hpp"
 #include "sidecar/transfer/restore/delayed_messages.hpp"
 
 #include <algorithm>
@@ -46,7 +46,8 @@ public:
 
     void submit(PluginTarget& target, const std::string& operation, RefusedChanges& refused) const {
         for (const auto& refusal : submit_definitions(*target.plugin(), operation, definitions_)) {
-            refused.emplace(keys_.at(refusal.number), refusal.reason);
+            const auto& key = keys_.at(refusal.number);
+            refused.emplace(key, without_credentials(key, refusal.reason));
         }
     }
 
@@ -238,26 +239,6 @@ std::vector<std::string> DefinitionSync::release(HeldBack kind) {
     stand_ins.submit(target_, "standby_remove", refused);
     cap_report(problems);
     return problems;
-}
-
-std::set<QueueName> DefinitionSync::find_dead_ends() const {
-    const bool knows_all_routes = wishes_.exclusion.options().empty() && backup_.skipped.empty();
-    if (!knows_all_routes) {
-        return {};
-    }
-    const auto definitions = plan_from_scratch(true).wanted.definitions;
-    const QueuePolicies policies(definitions);
-    const DeadLetterRoutes routes(backup_.definitions);
-    std::set<QueueName> dead_ends;
-    for (const auto& [key, queue] : in_category(definitions, Category::queues)) {
-        const auto settings = policies.settings_of(key.resource(), queue);
-        const DeadLetterRoute route{settings.dead_letter_exchange, settings.dead_letter_key};
-        if (settings.limits.dead_letters && !settings.at_least_once &&
-            routes.fate(key.resource(), route) == DeadLetterFate::lost) {
-            dead_ends.insert(key.resource());
-        }
-    }
-    return dead_ends;
 }
 
 bool DefinitionSync::may_have_delayed_messages(Snapshot& backup) const {

@@ -47,8 +47,6 @@ public:
     enum class HeldBack { policies, links };
     // After apply(), for a promotion: declares what was held back. Returns the problems.
     std::vector<std::string> release(HeldBack kind);
-    // After apply(): the queues that will drop all dead letters for lack of a route.
-    std::set<QueueName> find_dead_ends() const;
     // After apply(): whether delayed message exchanges may have messages in that backup.
     bool may_have_delayed_messages(Snapshot& backup) const;
 

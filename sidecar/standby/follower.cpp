@@ -34,7 +34,7 @@ void follow_source(StandbyState& state, const BackupOrigin& source, const Standb
 void replace_exclusion(StandbyState& state, Exclusion exclusion) {
     std::erase(exclusion.queues, "");
     std::erase(exclusion.vhosts, "");
-    if (std::ranges::count(exclusion.only_vhosts, "*") > 0) {
+    if (std::ranges::contains(exclusion.only_vhosts, "*")) {
         exclusion.only_vhosts.clear();
     }
     exclusion.probes = state.exclusion.probes;
@@ -79,6 +79,7 @@ StandbyState attach_to_standby(PluginTarget& target, const std::vector<Repositor
     }
     copy.prepare(repositories.front());
     state.repository = repositories.front().directory();
+    state.recovery_file = options.recovery_file;
     state.local_copy = copy.directory();
     if (options.delay) {
         state.delay_ms = static_cast<std::uint64_t>(options.delay->count());

@@ -31,6 +31,7 @@ struct FollowOptions {
     // The node's repositories, if the plugin starts the follower: see throw_if_formerly_promoted().
     std::vector<std::string> own_repositories = {};
     AlarmListener blocked = {};
+    std::string recovery_file = {};  // if one names the repository
 };
 
 class Follower {

@@ -254,7 +254,6 @@ void Promotion::report_late_queues() {
 }
 
 // A TTL began when its message reached the standby, and only another delivery can shorten it.
-// Deadlines does not shorten a TTL that ends in a dead end, so such a queue stays as it is.
 Promotion::FillPlan Promotion::plan_fill(const QueueName& name, bool is_deferred,
                                          std::optional<std::uint64_t> length) {
     const auto& limits = replica_.definitions().queues().at(name).limits;
@@ -262,18 +261,11 @@ Promotion::FillPlan Promotion::plan_fill(const QueueName& name, bool is_deferred
     if (is_deferred) {
         return {.delivers_all = true, .is_late = has_delays && !deadlines_.keeps()};
     }
-    if (!has_delays || length == 0U) {
+    if (!limits.message_ttl || length == 0U) {
         return {};
     }
-    const bool refills = deadlines_.keeps() && may_remove_ && length && !is_dead_end(name);
-    return {.delivers_all = refills, .is_late = !refills};
-}
-
-bool Promotion::is_dead_end(const QueueName& name) {
-    if (!dead_ends_) {
-        dead_ends_ = replica_.definitions().find_dead_ends();
-    }
-    return dead_ends_->contains(name);
+    const bool refills = deadlines_.keeps() && may_remove_ && length;
+    return {.delivers_all = refills, .is_late = !refills && (has_delays || deadlines_.keeps())};
 }
 
 std::vector<QueueName> Promotion::queues_to_fill() {
@@ -339,14 +331,14 @@ void Promotion::fill(const QueueName& name) {
     check_length_limit(name, messages);
     const QueueSync::Subject subject{name, queue, 0, {}, [] {}, blocked_};
     std::vector<TakenMessage> held;
-    deadlines_.begin(name,
-                     queue.limits.dead_letters ? deadlines_.live_settings(name) : QueueSettings(),
-                     messages - wanted->counts().messages);
+    deadlines_.begin(name, deadlines_.live_settings(name), messages - wanted->counts().messages);
     QueueSync(standby_, subject, held, *wanted).fill(deadlines_);
     if (state_.notices.size() < most_promotion_problems) {
         std::ranges::move(deadlines_.warnings(), std::back_inserter(state_.notices));
     }
-    if (const auto found = queue.limits.max_length_bytes ? length() : messages; found < messages) {
+    const bool may_have_dropped = queue.limits.max_length_bytes.has_value();
+    if (const auto found = may_have_dropped ? length() : messages;
+        found + deadlines_.expired() < messages) {
         add_problems({describe(name) + " has " + std::to_string(found) + " of its " +
                       std::to_string(messages) +
                       " messages: its size limit, a TTL or a consumer has removed the others"});
@@ -488,7 +480,7 @@ PromotionForecast Promotion::rehearse() {
     }
     replica_.describe_backup();
     for (auto& notice : source_.choice.notices()) {
-        if (std::ranges::count(state_.notices, notice) == 0) {
+        if (!std::ranges::contains(state_.notices, notice)) {
             state_.notices.push_back(std::move(notice));
         }
     }

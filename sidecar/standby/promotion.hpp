@@ -30,6 +30,7 @@ public:
     std::optional<Round> run(const RestoreDelayed& restore_delayed);
     // Simulates a promotion. Changes only this process's copy of the state.
     PromotionForecast rehearse();
+    const PromotionSource& source() const { return source_; }
 
 private:
     void check_activity();
@@ -46,7 +47,6 @@ private:
     };
     FillPlan plan_fill(const QueueName& name, bool is_deferred,
                        std::optional<std::uint64_t> length);
-    bool is_dead_end(const QueueName& name);
     std::vector<QueueName> queues_to_fill();
     // Returns null if the local copy lacks the backup.
     BackupQueues* open_local(const std::string& backup);
@@ -68,7 +68,6 @@ private:
     Replica replica_;
     Deadlines deadlines_;
     std::vector<std::string> late_queues_;  // their delays start again
-    std::optional<std::set<QueueName>> dead_ends_;
     struct LocalBackup {
         BackupSet set;
         std::optional<BackupQueues> queues;

@@ -12,7 +12,7 @@ struct PromotionRequest {
     bool dry_run = false;
     std::optional<Timestamp> until = {};
     std::function<std::vector<Repository>()> open_sources = {};
-    bool keep_deadlines = false;
+    bool keep_deadlines = true;
 };
 
 struct PromotionSource {

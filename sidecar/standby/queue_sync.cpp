@@ -121,8 +121,8 @@ void QueueSync::fill(Deadlines& deadlines) {
     deliver_once(standby_, subject_.name, subject_.blocked, [&](Delivery& delivery) {
         for (const auto& entry : order_) {
             auto message = wanted_.read(entry.position).value();
-            deadlines.apply(message, delivery);
-            delivery.add(std::move(message));
+            const auto fate = deadlines.apply(message, delivery);
+            deliver_by_fate(fate, std::move(message), delivery);
         }
     });
 }

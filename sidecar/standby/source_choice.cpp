@@ -11,8 +11,10 @@ namespace hot_backup {
 namespace {
 
 std::vector<FollowedTimeline> followed_timelines(const StandbyState& state) {
-    return state.timelines.empty() ? std::vector{FollowedTimeline{std::string(initial_timeline)}}
-                                   : state.timelines;
+    if (state.timelines.empty()) {
+        return {FollowedTimeline{std::string(initial_timeline)}};
+    }
+    return state.timelines;
 }
 
 // Version 1.0 recorded no timelines, so only the name tells its clones apart.

@@ -99,7 +99,8 @@ StandbyState read_standby_state(const Json& json) {
         .counts = json.value("counts", ""),
         .deferred = json.value("deferred", std::set<std::string>()),
         .deferred_messages = json.value("deferred_messages", std::uint64_t{0}),
-        .delivery_rate = json.value("delivery_rate", std::uint64_t{0})};
+        .delivery_rate = json.value("delivery_rate", std::uint64_t{0}),
+        .recovery_file = json.value("recovery_file", "")};
     if (const auto provisional = json.value("provisional", Json()); provisional.is_object()) {
         state.provisional = {provisional.at("problem"), provisional.at("contents")};
     }
@@ -122,7 +123,7 @@ bool StandbyState::is_deferred(const QueueName& queue) const {
 }
 
 void StandbyState::add_problem(std::string problem) {
-    if (std::ranges::find(problems, problem) == problems.end()) {
+    if (!std::ranges::contains(problems, problem)) {
         problems.push_back(std::move(problem));
     }
 }
@@ -171,6 +172,7 @@ std::string to_text(const StandbyState& state) {
         {"probe_queues", encode_queue_set(state.exclusion.probes)},
         {"timelines", std::move(timelines)},
         {"local_copy", state.local_copy},
+        {"recovery_file", state.recovery_file},
         {"failure", state.failure},
         {"notices", state.notices},
         {"counts", state.counts},

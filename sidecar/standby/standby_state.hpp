@@ -79,6 +79,7 @@ struct StandbyState {
     std::uint64_t deferred_messages = 0;  // included in `messages`
     std::uint64_t delivery_rate = 0;      // messages per second; 0: not measured
     std::optional<ProvisionalPromotion> provisional = {};
+    std::string recovery_file = {};  // that names `repository`, on the follower's machine
 
     bool is_deferred(const QueueName& queue) const;
     void add_problem(std::string problem);

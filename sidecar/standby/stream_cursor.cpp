@@ -9,8 +9,7 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::array<std::pair<const char*, std::uint64_t StreamCursor::*>, 5> cursor_notes{{
-    {"base", &StreamCursor::base},
+constexpr std::array<std::pair<const char*, std::uint64_t StreamCursor::*>, 4> cursor_notes{{
     {"next", &StreamCursor::next},
     {"digest", &StreamCursor::digest},
     {"tracked", &StreamCursor::tracked},
@@ -84,6 +83,10 @@ std::string find_divergence(const LiveStream::Tail& standby, BackupQueue& source
     if (counts.end_offset < std::max(cursor.next, cursor.tracked)) {
         return "the backup's stream ends before the standby's";
     }
+    // Earlier releases subtracted this from the offsets of a stream that began far from 0.
+    if (standby.notes.contains("base")) {
+        return "the standby's stream has lower offsets than the backup's";
+    }
     if (cursor.next == 0) {
         return {};
     }
@@ -95,9 +98,6 @@ std::string find_divergence(const LiveStream::Tail& standby, BackupQueue& source
     if (last.offset + 1 != cursor.next || chunk_digest(last) != cursor.digest) {
         return "the backup's stream has different messages from the standby's at offset " +
                std::to_string(cursor.next - 1);
-    }
-    if (cursor.base > 0 && *counts.first_offset <= cursor.base) {
-        return "the backup's stream begins before the standby's";
     }
     return {};
 }

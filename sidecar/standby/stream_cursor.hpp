@@ -15,8 +15,6 @@ namespace hot_backup {
 
 // Offsets are the primary's unless noted.
 struct StreamCursor {
-    // The offset shift. For every message, standby offset >= primary offset - base.
-    std::uint64_t base = 0;
     std::uint64_t next = 0;     // after the last message that was copied; 0: none was
     std::uint64_t digest = 0;   // of that message's chunk
     std::uint64_t tracked = 0;  // the tracking below this offset was copied

@@ -13,10 +13,6 @@
 namespace hot_backup {
 namespace {
 
-// Each offset that is skipped costs the standby a write. One request skips at most this many.
-constexpr std::uint64_t longest_stream_gap = 1000;
-// A stream that retention has cut further than this starts near offset 0.
-constexpr std::uint64_t highest_kept_start = 10'000;
 // More tracking entries do not fit into one request with a chunk.
 constexpr std::size_t most_trailer_entries = 500;
 // Limits joining in a full segment, so that retention truncates about where it does on the primary.
@@ -38,11 +34,6 @@ public:
           stored_(StreamCursor::of(tail.notes)),
           cursor_(stored_),
           reached_(tail.next_offset) {
-        if (cursor_.next == 0) {
-            // A consumer that is to resume at the first message needs an offset before it.
-            const std::uint64_t first = counts_.first_offset.value_or(counts_.end_offset);
-            cursor_.base = first > highest_kept_start ? first - 1 : 0;
-        }
         tracking_ = source.tracking(options.verify ? 0 : std::min(cursor_.tracked, cursor_.next));
     }
 
@@ -57,9 +48,7 @@ public:
             append(copied);
         }
         // The trailer of the last chunk usually has all of this already.
-        const std::uint64_t end = counts_.end_offset - cursor_.base;
-        approach(end, nullptr);
-        live_.update(conclude(0, 0), end);
+        live_.update(conclude(0, 0), counts_.end_offset);
         return counts_.messages - copied;
     }
 
@@ -107,10 +96,8 @@ private:
     }
 
     void send(OutgoingChunk chunk, const StreamPlace& last, Delivery& delivery) {
-        const std::uint64_t first = last.offset + 1 - chunk.records;
-        const std::uint64_t offset = first - cursor_.base;
+        const std::uint64_t offset = last.offset + 1 - chunk.records;
         if (offset > reached_) {
-            approach(offset, &delivery);
             chunk.least_offset = offset;
         }
         reached_ = std::max(reached_, offset) + chunk.records;
@@ -134,32 +121,15 @@ private:
         for (; position < counts_.messages; ++position) {
             auto message = *source_.read(position);
             last = *message.in_stream;
-            if (const std::uint64_t offset = last.offset - cursor_.base; offset > reached_) {
+            if (last.offset > reached_) {
                 delivery.await_confirms();
-                approach(offset, nullptr);
-                live_.update({}, offset);
-                reached_ = offset;
+                live_.update({}, last.offset);
+                reached_ = last.offset;
             }
             ++reached_;
             delivery.add(std::move(message));
         }
         cursor_.advance(last);
-    }
-
-    // Skips offsets until one more request can skip the rest up to `offset`.
-    void approach(std::uint64_t offset, Delivery* delivery) {
-        skipped_ += offset - std::min(offset, reached_);
-        if (skipped_ <= longest_stream_gap) {
-            return;
-        }
-        if (delivery != nullptr) {
-            delivery->await_confirms();
-        }
-        while (reached_ + longest_stream_gap < offset) {
-            reached_ += longest_stream_gap;
-            live_.update({}, reached_);
-        }
-        skipped_ = offset - std::min(offset, reached_);
     }
 
     // Moves the cursor to the end of the backup, and returns the tracking for that. The backup's
@@ -189,7 +159,7 @@ private:
         std::vector<std::uint64_t> from_end;
         for (const auto& [name, offset] : tracking_.offsets) {
             // An offset in a gap stays in that gap.
-            entries.push_back({"offset", name, offset - std::min(offset, cursor_.base)});
+            entries.push_back({"offset", name, offset});
             later.push_back(counts_.messages - messages_up_to(source_, offset));
             if (later.back() >= pending) {
                 from_end.push_back(later.back() - pending);
@@ -216,9 +186,8 @@ private:
     std::size_t filter_size_;
     StreamCursor stored_;  // what the stream has once the delivery is confirmed
     StreamCursor cursor_;
-    StreamTracking tracking_;    // what may have changed
-    std::uint64_t reached_;      // the standby's next offset is then at least this
-    std::uint64_t skipped_ = 0;  // offsets, since the delivery was last awaited
+    StreamTracking tracking_;  // what may have changed
+    std::uint64_t reached_;    // the standby's next offset is then at least this
 };
 
 }  // namespace

@@ -129,8 +129,7 @@ private:
             return !rules_.policy_keys.contains(name) && is_obsolete_key(name);
         });
         if (!obsolete.empty()) {
-            const bool unreplicated =
-                obsolete.find("ha-mode") != std::string::npos && !wishes_.quorum;
+            const bool unreplicated = obsolete.contains("ha-mode") && !wishes_.quorum;
             notice(key, "without " + obsolete + ", which " + rules_.rabbitmq + " no longer has" +
                             (unreplicated ? ". Its classic queues have no replicas; a standby "
                                             "with --queue-type quorum has replicated queues"

@@ -30,8 +30,7 @@ constexpr auto server_prefixes = std::to_array<std::string_view>(
 }  // namespace
 
 bool is_file_server_entry(std::string_view name) noexcept {
-    return name == restore_work_directory ||
-           std::ranges::find(server_names, name) != server_names.end() ||
+    return name == restore_work_directory || std::ranges::contains(server_names, name) ||
            (name.starts_with('.') &&
             std::ranges::any_of(server_prefixes,
                                 [&](std::string_view prefix) { return name.starts_with(prefix); }));

@@ -71,7 +71,7 @@ private:
     void publish() override {
         disk_.rename(temporary_, path_);
         renamed_ = true;
-        disk_.sync_directory(path_.parent_path());
+        disk_.sync_directory(path_.has_parent_path() ? path_.parent_path() : ".");
     }
 
     DiskFileSystem& disk_;
@@ -96,6 +96,12 @@ std::unique_ptr<NewFile> DiskFileSystem::new_file(const Path& path, Writers writ
     auto file = std::make_unique<TemporaryFile>(*this, temporary, path);
     inherit_owner(temporary);
     return file;
+}
+
+void FileSystem::remove_together(std::span<const Path> paths) {
+    for (const Path& path : paths) {
+        remove(path);
+    }
 }
 
 bool FileSystem::is_called(const Path& path, OpenFile& file) {

@@ -194,6 +194,13 @@ public:
     // How many files are best read at once where that is mostly waiting; 0: as many as there are
     // processors to spare.
     virtual unsigned reads_at_once() const noexcept { return 0; }
+    // How many files one step can remove, so that one check of a lock covers them.
+    virtual std::size_t removals_at_once() const noexcept { return 1; }
+    // In any order. After an error, any of them may remain.
+    virtual void remove_together(std::span<const Path> paths);
+    // A hint that these bytes will be read soon. Slow storage fetches them in the background, into
+    // a cache that holds some dozen megabytes. May throw like open().
+    virtual void prefetch(const Path& /*path*/, ByteRange /*range*/) {}
 
     // The file system below any layer that transforms content, such as encryption.
     virtual FileSystem& back_end() noexcept { return *this; }

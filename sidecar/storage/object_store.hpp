@@ -72,6 +72,8 @@ public:
     virtual std::unique_ptr<Upload> begin_upload(const std::string& key) = 0;
     // Deletes the objects. Missing keys are ignored.
     virtual void remove(const std::vector<std::string>& keys) = 0;
+    // Whether that takes one request for many keys.
+    virtual bool removes_together() const noexcept { return false; }
     // Object lock: protects the object's current content from destruction until `until`. The
     // retention can be extended but never shortened.
     virtual void retain(const std::string& key, StoreTime until) = 0;

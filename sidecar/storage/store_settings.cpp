@@ -29,6 +29,10 @@ void StoreConfig::adopt(const std::string& name, const std::string& value) {
     }
 }
 
+void StoreConfig::bind(const std::string& location, std::map<std::string, std::string> variables) {
+    bindings_[location] = std::move(variables);
+}
+
 void StoreConfig::propose_copy_destination(const std::string& location) {
     const auto is_for_copy = [](const std::string& entry) {
         return entry.starts_with(copy_variable_prefix);
@@ -45,6 +49,13 @@ StoreConfig StoreConfig::for_role(StoreRole role) const {
 }
 
 StoreConfig StoreConfig::for_location(std::string_view location) const {
+    for (const auto& [bound_location, variables] : bindings_) {
+        if (is_same_location(bound_location, location)) {
+            auto config = for_role(StoreRole::repository);
+            config.bound_ = variables;
+            return config;
+        }
+    }
     const auto destination = lookup(copy_destination_variable);
     const bool is_copy = destination && is_same_location(*destination, location);
     return for_role(is_copy ? StoreRole::copy : StoreRole::repository);
@@ -86,6 +97,9 @@ std::vector<std::string> StoreConfig::environment() const {
 }
 
 std::optional<std::string> StoreConfig::lookup(const std::string& variable) const {
+    if (const auto bound = bound_.find(variable); bound != bound_.end()) {
+        return bound->second.empty() ? std::nullopt : std::optional(bound->second);
+    }
     if (proposed_destination_ && variable == copy_destination_variable) {
         return proposed_destination_;
     }

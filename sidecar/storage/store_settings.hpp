@@ -44,7 +44,11 @@ public:
     // Uses the node's value, unless the user has set the variable. An adopted value is less
     // trusted, because RabbitMQ's user controls it.
     void adopt(const std::string& name, const std::string& value);
-    bool is_adopted(const std::string& name) const { return adopted_.contains(name); }
+    bool is_adopted(const std::string& name) const {
+        return adopted_.contains(name) && !bound_.contains(name);
+    }
+    // For this location, these replace the user's and the node's values. An empty one is unset.
+    void bind(const std::string& location, std::map<std::string, std::string> variables);
     // For `copy --to`: makes the location the copy destination, if there are variables for one and
     // none of them names it.
     void propose_copy_destination(const std::string& location);
@@ -75,6 +79,8 @@ private:
 
     StoreRole role_ = StoreRole::repository;
     std::map<std::string, std::string> adopted_;
+    std::map<std::string, std::map<std::string, std::string>> bindings_;  // by location
+    std::map<std::string, std::string> bound_;                            // by for_location()
     std::optional<std::string> proposed_destination_;
 };
 

@@ -153,20 +153,8 @@ TEST_CASE("the delayed tasks of Celery, Symfony and NServiceBus survive each kin
     wait_for("tasks to be overdue", [&] { return unix_time() > sent + 13; });
     const Broker restored({.data = image.path(), .node = source.node()});
     std::list<Recovered> all;
-    const std::string overdue = steps.line("summary").at("overdue").at("restore");
-    // In one vhost, a publisher comes too early.
-    require_success(
-        Process(celery_python(), {source_path("tests/applications/nservicebus_topology.py"), "send",
-                                  std::to_string(restored.amqp_port()), "undone", "4096"})
-            .wait());
-    const auto rescheduled = restored.shell(overdue, default_deadline);
     all.emplace_back("node restore", restored, "shop");
-    INFO(rescheduled.output << rescheduled.error_output);
-    CHECK(rescheduled.exit_code == 1);
-    CHECK_THAT(rescheduled.output, Catch::Contains("late messages in delay levels"));
-    CHECK_THAT(rescheduled.error_output,
-               Catch::Contains("in vhost undone: the levels also have messages") &&
-                   !Catch::Contains("vhost shop"));
+    CHECK_THAT(restored.log(), !Catch::Contains("the node restore is not finished"));
 
     run_on(standby, "rabbitmq-hot-backup standby promote --keep-deadlines");
     all.emplace_back("promotion", standby, "shop");

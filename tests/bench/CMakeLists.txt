@@ -1,7 +1,7 @@
 # Benchmarks are a program of their own, not tests: they take minutes and want the machine for themselves.
 find_package(CLI11 2.1 REQUIRED)
 
-add_library(bench_support STATIC load.cpp memory_watch.cpp publisher.cpp steps.cpp)
+add_library(bench_support STATIC delaying_proxy.cpp load.cpp memory_watch.cpp publisher.cpp steps.cpp)
 target_link_libraries(bench_support PUBLIC test_tools)
 optimize(bench_support)
 
@@ -9,6 +9,7 @@ add_executable(bench
     backups.cpp
     changes.cpp
     cluster.cpp
+    commands.cpp
     continuous.cpp
     copies.cpp
     dead_letters.cpp

@@ -1,4 +1,4 @@
-// Measures `setup --continuous` on the ordinary broker with an encrypted bucket: what the loss of
+// Measures a plain `setup` on the ordinary broker with an encrypted bucket: what the loss of
 // all machines would lose, and what the rounds cost over time.
 #include "sidecar/base/file_text.hpp"
 #include "sidecar/base/timestamp.hpp"
@@ -183,7 +183,7 @@ private:
         auto oldest = now();
         for (std::size_t number = 0; number < options_.nodes; ++number) {
             const auto time = site_.nodes().at(number).eval(
-                "{copied, _, Time} = rabbit_hot_backup_last_copy:read(), Time.");
+                "{copied, _, #{time := Time}} = rabbit_hot_backup_last_copy:read(), Time.");
             oldest = std::min(oldest, Timestamp(std::stoll(erlang::to_string(time)) * 1ms));
         }
         return oldest;
@@ -237,7 +237,7 @@ private:
 
 int command(int argc, char** argv) {
     Options options;
-    CLI::App app("Measures the recovery point and the cost of setup --continuous");
+    CLI::App app("Measures the recovery point and the cost of continuous backups");
     app.add_option("--nodes", options.nodes)->capture_default_str();
     app.add_option("--traffic", options.traffic, "A multiple of the ordinary 50 messages a second")
         ->capture_default_str()

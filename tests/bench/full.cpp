@@ -5,6 +5,7 @@
 // Exits with status 1 when the backup is slower than restic, or needs 256 MiB.
 #include "tests/bench/protected_broker.hpp"
 #include "tests/bench/publisher.hpp"
+#include "tests/bench/shop.hpp"
 #include "tests/bench/statistics.hpp"
 #include "tests/bench/steps.hpp"
 #include "tests/harness/cli.hpp"
@@ -12,12 +13,10 @@
 
 #include <CLI/CLI.hpp>
 
-#include <array>
 #include <csignal>
 #include <cstdio>
 #include <filesystem>
 #include <functional>
-#include <random>
 #include <string>
 #include <vector>
 
@@ -34,57 +33,13 @@ struct Options {
     int rounds = 5;
 };
 
-// Writes orders. Its words are made of syllables: some thousands, a few of them frequent.
-class Shop {
-public:
-    std::string order() {
-        std::string text = R"({"event":"order.created","id":")" + digits(32) + R"(","trace":")" +
-                           digits(32) + R"(","customer":{"id":)" + std::to_string(random_()) +
-                           R"(,"name":")" + word() + ' ' + word() + R"(","email":")" + word() +
-                           std::to_string(random_() % 10'000) + R"(@example.org"},"items":[)";
-        for (auto item = 1 + random_() % 8; item > 0; --item) {
-            text += R"({"sku":")" + digits(8) + R"(","text":")" + word();
-            for (auto words = random_() % 12; words > 0; --words) {
-                text += ' ' + word();
-            }
-            text += R"(","price":)" + std::to_string(random_() % 500) + '.' +
-                    std::to_string(10 + random_() % 90) + R"(,"count":)" +
-                    std::to_string(1 + random_() % 9) + (item > 1 ? "}," : "}");
-        }
-        return text + "]}";
-    }
-
-private:
-    std::string digits(unsigned count) {
-        std::string text;
-        while (text.size() < count) {
-            text += "0123456789abcdef"[random_() % 16];
-        }
-        return text;
-    }
-    std::string word() {
-        constexpr std::array syllables{"ba", "ler", "tin", "so",  "ra",   "men", "ku",  "del",
-                                       "vi", "nor", "pa",  "est", "lith", "o",   "gra", "shu"};
-        // The product of two numbers: small ones come more often.
-        auto choice = (random_() % 64) * (random_() % 64);
-        std::string text;
-        do {
-            text += syllables[choice % syllables.size()];
-            choice /= syllables.size();
-        } while (choice > 0);
-        return text;
-    }
-
-    std::mt19937 random_{19};
-};
-
 // Returns when all is confirmed.
 void fill(const Broker& broker, const std::string& type, std::size_t bytes) {
     const std::string queue = "full." + type;
     harness::AmqpClient(broker.amqp_port())
         .declare_queue(queue, {.arguments = {{"x-queue-type", {type}}}});
     bench::Publisher publisher(broker.amqp_port(), 0);
-    Shop shop;
+    bench::Shop shop;
     for (std::size_t sent = 0; sent < bytes;) {
         while (publisher.is_full()) {
             publisher.take_confirms(std::chrono::milliseconds(100));

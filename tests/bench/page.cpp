@@ -1,5 +1,7 @@
 // Measures the requests of each view of the management page, on a node with thousands of backups
 // whose schedule keeps adding and deleting some. Ends with 1 if a view takes more than a second.
+// Optionally also times each command on that node.
+#include "tests/bench/commands.hpp"
 #include "tests/bench/load.hpp"
 #include "tests/bench/replayed_backups.hpp"
 #include "tests/bench/statistics.hpp"
@@ -12,6 +14,7 @@
 #include <cstdio>
 #include <future>
 #include <iostream>
+#include <ranges>
 #include <thread>
 
 namespace page_bench {
@@ -25,7 +28,10 @@ struct Options {
     std::string fixture;
     std::size_t backups = 8640;
     std::size_t queues = 1000;
+    std::size_t messages = 20;
+    std::size_t size = 1024;
     std::size_t seconds = 80;
+    std::size_t command_seconds = 0;
     bool serve = false;
 };
 
@@ -76,7 +82,11 @@ void write_fixture(const harness::Broker& broker, const Options& options) {
                                .changes_every = 40};
     auto classic = bench::numbered_queues("q", options.queues);
     std::erase(classic, replay.queue);
-    bench::fill_in_turns(broker, classic, "classic", 20, replay.body_size);
+    // Turns among thousands of queues would make each message a write of its own.
+    for (const auto group : classic | std::views::chunk(10)) {
+        bench::fill_in_turns(broker, group | std::ranges::to<std::vector>(), "classic",
+                             options.messages, options.size);
+    }
     bench::fill(broker, replay.queue, "quorum", 20, replay.body_size);
     bench::check(harness::create_backup(broker, replay.source), "the backup");
     bench::fill(broker, replay.queue, "quorum", replay.backups + replay.messages_per_backup,
@@ -106,6 +116,9 @@ std::vector<View> views_of(const Json& backup) {
             {"history of a purged queue", {{"history?queue=q2&points=200"}, {"status"}}},
             {"messages", {{path + "/messages", {{"queue", "//q4"}}}}},
             {"dry run", {{path + "/restore/plan", {{"queues", {"//q2"}}, {"missing", true}}}}},
+            {"definitions", {{path + "/definitions"}, {path + "/configuration"}}},
+            {"prune, dry run", {{"prune", {{"keep_last", 100}, {"dry_run", true}}}}},
+            {"recovery", {{"recovery"}, {"protection"}}},
             {"settings", {{"settings"}, {"status"}}},
             {"health check", {{"health/checks/last-verified/within/1/years"}}}};
 }
@@ -143,6 +156,10 @@ bool measure(const harness::Broker& broker, const Options& options) {
     }
     measure_search(broker, "one queue", {{"queues", {"//q4"}}});
     measure_search(broker, "all queues", Json::object());
+    if (options.command_seconds > 0) {
+        bench::time_commands(broker, send(broker, middle).at("items").at(0).at("backup"),
+                             std::chrono::seconds(options.command_seconds));
+    }
     return kept;
 }
 
@@ -179,6 +196,10 @@ int command(int argc, char** argv) {
     app.add_option("--fixture", options.fixture, "keeps the node and its backups for later runs");
     app.add_option("--backups", options.backups)->capture_default_str();
     app.add_option("--queues", options.queues)->capture_default_str();
+    app.add_option("--messages", options.messages, "in each queue")->capture_default_str();
+    app.add_option("--size", options.size, "of a body, in bytes")->capture_default_str();
+    app.add_option("--commands", options.command_seconds,
+                   "also time each command, for so many seconds at most");
     app.add_option("--seconds", options.seconds)->capture_default_str();
     app.add_flag("--serve", options.serve, "only run the node, for a browser");
     CLI11_PARSE(app, argc, argv);

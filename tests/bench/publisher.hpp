@@ -22,11 +22,12 @@ struct Confirmed {
 
 class Publisher {
 public:
-    // Of persistent messages with bodies of this size.
-    Publisher(std::uint16_t port, std::size_t body_size) : client_(port), body_(body_size, 'b') {}
+    // Of persistent messages with bodies of this size, of which `window` may be unconfirmed.
+    Publisher(std::uint16_t port, std::size_t body_size, std::size_t window = 200)
+        : client_(port), body_(body_size, 'b'), window_(window) {}
 
     // So many messages wait for their confirm that no further one should be sent.
-    bool is_full() const noexcept { return sent_.size() >= window; }
+    bool is_full() const noexcept { return sent_.size() >= window_; }
     // Of the messages from now on.
     void set_body(std::string body) { body_ = std::move(body); }
     // Another body of the same size, which neither compresses nor is like any before.
@@ -39,12 +40,12 @@ public:
 
 private:
     using Clock = std::chrono::steady_clock;
-    static constexpr std::size_t window = 200;
 
     void settle(std::uint64_t number, std::vector<Confirmed>* into);
 
     harness::AmqpClient client_;
     std::string body_;
+    std::size_t window_;
     std::mt19937_64 random_{std::random_device()()};
     std::uint64_t first_ = 1;                            // the number of the first in sent_
     std::deque<std::optional<Clock::time_point>> sent_;  // none: confirmed

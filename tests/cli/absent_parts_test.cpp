@@ -148,7 +148,11 @@ TEST_CASE_METHOD(CopiedCluster, "list, show and verify name the parts that a com
     const auto complete = round("abc");
     const auto newest = round("a");
     for (const Texts& command : {Texts{"list", "--latest", "1"}, Texts{"show"}, Texts{"verify"}}) {
-        const auto summary = run(command).line("summary");
+        auto with_json = command;
+        with_json.emplace_back("--json");
+        const auto result = attempt(with_json);
+        CHECK(result.exit_code == (command.front() == "verify" ? 1 : 0));
+        const auto summary = result.line("summary");
         CHECK(summary.at("backup") == newest);
         CHECK(summary.at("absent_parts") == Texts{"b@localhost", "c@localhost"});
         const auto text = attempt(command);
@@ -325,7 +329,12 @@ TEST_CASE("retention keeps each node's last part, and what it would keep of comp
             REQUIRE((reasons.empty() || std::ranges::binary_search(kept, decision.backup.id)));
         }
     }
-    cluster.run({"verify", "--all"});
+    const auto verified = cluster.attempt({"verify", "--all", "--json"});
+    for (const auto& line : verified.lines) {
+        CHECK(line.value("whole", true));
+    }
+    const bool lacks_parts = verified.output.find("absent_parts") != std::string::npos;
+    CHECK(verified.exit_code == (lacks_parts ? 1 : 0));
 }
 
 }  // namespace absent_parts_cases

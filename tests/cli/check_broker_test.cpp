@@ -39,7 +39,8 @@ TEST_CASE("check follows a broker from its first backup to a restart that would 
     const auto check = [&] { return run({"check", "--rabbitmq-home", rabbitmq_home()}); };
 
     const auto first = check();
-    CHECK(first.exit_code == 0);
+    CHECK(first.exit_code == 1);
+    CHECK(first.line("summary")["failed"] == 0);
     CHECK_THAT(check_item(first, "backup"), StartsWith("warning"));
 
     // Also asserts that only a single path or command exceeds the terminal's width.
@@ -192,11 +193,11 @@ TEST_CASE("check probes object storage, which stays empty", "[any_release]") {
     CHECK(server.administer({"ls", "--recursive", "store/backups"}).empty());
 
     REQUIRE(run({"key", "create", "--key-file", files / "key"}).exit_code == 0);
-    CHECK(run({"check", "--offline", "--key-file", files / "key"}).exit_code == 0);
+    CHECK(run({"check", "--offline", "--key-file", files / "key"}).line("summary")["failed"] == 0);
     CHECK(run({"unlock"}).line("summary")["removed"] == 0);
 
     environment["AWS_SECRET_ACCESS_KEY"] = "wrong";
-    CHECK(run({"check", "--offline"}).exit_code == 1);
+    CHECK(run({"check", "--offline"}).line("summary")["failed"] > 0);
 }
 
 }  // namespace check_broker_cases

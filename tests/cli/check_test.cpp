@@ -99,12 +99,15 @@ TEST_CASE("check creates no repository, and rejects an unusable location") {
     const Machine machine;
     const auto before = machine.contents();
     const auto result = machine.check();
-    CHECK(result.exit_code == 0);
+    CHECK(result.exit_code == 1);
+    CHECK(result.line("summary")["verdict"] == "unprotected");
+    CHECK(result.line("summary")["failed"] == 0);
     CHECK_THAT(check_item(result, "repository"), StartsWith("warning"));
     CHECK_THAT(check_item(result, "storage"), StartsWith("ok"));
     CHECK_THAT(check_item(result, "backup"), StartsWith("warning"));
     CHECK(machine.contents() == before);
-    CHECK(machine.check({"--offline", "--max-age", "1d"}).exit_code == 1);
+    CHECK_THAT(check_item(machine.check({"--offline", "--max-age", "1d"}), "backup"),
+               StartsWith("failed"));
 
     const auto at = [&](const std::string& path) {
         return machine.check({"--offline", "-r", path});

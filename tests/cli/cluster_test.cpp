@@ -219,7 +219,8 @@ TEST_CASE("delete removes what is here and says what remains elsewhere") {
 TEST_CASE("prune judges a cluster backup as one, apart from those of nodes") {
     Cluster cluster;
     cluster.publish();
-    const auto single = make_backup(cluster.shared, {.instant = "2026-11-23T07:00:00Z"});
+    const auto single =
+        make_backup(cluster.shared, {.instant = "2026-11-23T07:00:00Z", .node = "rabbit@a"});
     const auto kept = cluster.run({"prune", "--keep-last", "1"}, cluster.shared);
     REQUIRE(kept.exit_code == 0);
     CHECK(kept.line("summary")["kept"] == 2);

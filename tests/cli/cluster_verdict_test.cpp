@@ -15,13 +15,18 @@ BackupSketch numbered(int number) {
     return {std::to_string(number), Timestamp(std::chrono::hours(number))};
 }
 
+RecoveryPoint point_of(int number) {
+    return {numbered(number).id, numbered(number).instant};
+}
+
 // A member that has copied backup `own`, and then found `complete` with the parts of `nodes`.
 MemberFacts having_seen(int own, int complete, const std::string& nodes = "abc") {
     MemberFacts facts;
     facts.backups.last_good = numbered(own);
     facts.own_copy = numbered(own).id;
     for (const char node : nodes) {
-        facts.copied[std::string(1, node)] = numbered(complete);
+        facts.copied[std::string(1, node)] = point_of(complete);
+        facts.backups.part_points[std::string(1, node)] = point_of(own);
     }
     facts.off_site = facts.copied;
     return facts;
@@ -105,7 +110,7 @@ TEST_CASE_METHOD(ThreeMembers, "no copy survives all machines unless it does for
 
 TEST_CASE_METHOD(ThreeMembers, "a member without a report is a warning, and holds back the copy") {
     auto survivor = having_seen(7, 7);
-    survivor.copied["c"] = numbered(5);
+    survivor.copied["c"] = point_of(5);
     reports["a"] = report_of(survivor);
     reports["c"] = "down";
     CHECK(merged()["verdict"] == "warning");
@@ -119,14 +124,38 @@ TEST_CASE_METHOD(ThreeMembers, "a member without a report is a warning, and hold
     CHECK(merged()["problems"][0]["code"] == "member_unchecked");
 }
 
-TEST_CASE_METHOD(ThreeMembers, "a member's failure changes the verdict, but fails no other check") {
+TEST_CASE_METHOD(ThreeMembers, "the loss counts from what a dead member has last copied") {
+    // Only c has seen the first backup complete, and nobody has listed the destination since.
+    auto survivor = having_seen(1, 1, "ab");
+    survivor.appended = {point_of(7), "1"};
+    survivor.of_peers["c"] = {point_of(6), "1"};
+    survivor.accepted_warnings = "member_down";
+    reports = {{"a", report_of(survivor)}, {"b", report_of(survivor)}, {"c", "down"}};
+    CHECK(merged()["last_copy"]["id"] == "6");
+    CHECK(merged()["outcome"]["machine_loss_seconds"] >=
+          (now() - point_of(6).time) / std::chrono::seconds(1));
+
+    // A member that answers speaks for itself.
+    reports["c"] = report_of({});
+    CHECK(merged()["last_copy"].is_null());
+}
+
+TEST_CASE_METHOD(ThreeMembers, "backups of single members do not reduce the cluster's loss") {
+    auto facts = having_seen(5, 5);
+    facts.backups.last_good = {"9", now()};
+    facts.backups.recovery_point = {"9", now()};
+    reports["a"] = reports["b"] = reports["c"] = report_of(facts);
+    CHECK(merged()["outcome"]["queue_loss_seconds"] > 3600);
+}
+
+TEST_CASE_METHOD(ThreeMembers, "a member's failure fails the check on every node") {
     const CheckResult failure{CheckResult::failed, "too old", "Copy.", "copy_too_old"};
     reports["c"] = report_of(having_seen(5, 5), failure);
     CHECK(merged()["verdict"] == "unprotected");
     CHECK(merged()["problems"][0]["message"] == "on c: too old");
 
     const auto item = ClusterVerdict(reports).check_others("a");
-    CHECK(item.status == CheckResult::warning);
+    CHECK(item.status == CheckResult::failed);
     ProtectionVerdict of_check;
     of_check.add("members", item);
     CHECK(std::string(of_check.name()) == "unprotected");
@@ -169,12 +198,14 @@ TEST_CASE_METHOD(ThreeMembers, "an accepted outage is resolved when no member ha
 TEST_CASE("a remote copy counts before a shared volume, which may be on this machine") {
     BackupPlaces places{{{}, "/shared", true, false}, {{}, "s3://bucket", true, true}};
     places.repository.facts.last_good = numbered(5);
+    places.repository.facts.recovery_point = point_of(5);
     CHECK(find_offsite_backup(places).value().volume == "/shared");
     places.copy.facts.last_good = numbered(4);
+    places.copy.facts.recovery_point = places.copy.facts.part_points["a"] = point_of(4);
     CHECK(find_offsite_backup(places).value().volume.empty());
     CHECK(gather_member_facts("a", places).off_site.at("a").id == "4");
     places.repository.is_remote = true;
-    CHECK(find_offsite_backup(places).value().instant == numbered(5).instant);
+    CHECK(find_offsite_backup(places).value().point.id == "5");
 }
 
 TEST_CASE("the age limit of a copy applies to its newest complete backup") {
@@ -185,6 +216,38 @@ TEST_CASE("the age limit of a copy applies to its newest complete backup") {
     facts.parts.last_complete = {"old", now() - 2h};
     CHECK(check_absent_parts("/copy", facts, {3h}).status == CheckResult::warning);
     CHECK(check_absent_parts("/copy", facts, {1h}).status == CheckResult::failed);
+}
+
+TEST_CASE("the stated loss is rounded up") {
+    using namespace std::chrono_literals;
+    CHECK(loss_since({"1", now() - 4001ms}, {}) >= 5s);
+    CHECK(format_loss(59s) == "59 s");
+    CHECK(format_loss(60s) == "1 min");
+    CHECK(format_loss(61s) == "2 min");
+    CHECK(format_loss(59min + 1s) == "1 h");
+    CHECK(format_loss(1h + 1s) == "2 h");
+    CHECK(format_loss(48h + 1s) == "3 d");
+}
+
+TEST_CASE("a clock that was set back makes no backup younger") {
+    using namespace std::chrono_literals;
+    const ClockSteps steps{{"", 240'000}, {"6", 0}};
+    CHECK(loss_since({"5", now() + 200s}, steps) >= 40s);
+    CHECK(loss_since({"5", now() - 10s}, steps) >= 250s);
+    CHECK(loss_since({"6", now() - 10s}, steps) < 240s);
+    CHECK(largest_steps({{"", 0}, {"7", 5}}, steps) ==
+          ClockSteps{{"", 240'000}, {"6", 0}, {"7", 5}});
+
+    OutcomeFacts facts;
+    facts.backups.last_good = {"5", now() + 200s};
+    facts.backups.oldest = now() + 200s;
+    facts.backups.recovery_point = {"5", now() + 200s};
+    facts.elsewhere = {facts.backups.recovery_point, ""};
+    const auto unexplained = describe_protection(facts);
+    CHECK(unexplained["queue_loss_seconds"].is_null());
+    CHECK(unexplained["machine_loss_seconds"].is_null());
+    CHECK_THAT(unexplained["lines"].dump(),
+               Catch::Contains("dated in the future") && !Catch::Contains(" 0 s"));
 }
 
 }  // namespace cluster_verdict_cases

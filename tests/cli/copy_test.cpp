@@ -165,6 +165,48 @@ TEST_CASE("copy says what is wrong with its target") {
     CHECK(copy_to(files / "r", files / "t").exit_code == 11);
 }
 
+TEST_CASE("a destination that was used before is not initialized again") {
+    const harness::TempDir files;
+    make_at(files / "r", "07");
+    for (const char* disk : {"monday", "tuesday"}) {
+        REQUIRE(copy_to(files / "r", files / disk).exit_code == 0);
+    }
+    // Its disk is not mounted.
+    fs::remove_all(files / "monday");
+    fs::create_directory(files / "monday");
+    const auto unmounted = copy_to(files / "r", files / "monday/");
+    CHECK(unmounted.exit_code == 10);
+    CHECK_THAT(unmounted.line("error")["hint"].get<std::string>(),
+               Contains("mounted") && Contains("--new-repository"));
+    CHECK(fs::is_empty(files / "monday"));
+    CHECK(copy_to(files / "r", files / "monday", {"--new-repository", "--existing"}).exit_code ==
+          2);
+    CHECK(copy_to(files / "r", files / "monday", {"--new-repository"}).exit_code == 0);
+    CHECK(list(files / "monday") == list(files / "r"));
+}
+
+TEST_CASE("a later backup stands in for one whose ID another broker has used") {
+    const harness::TempDir files;
+    const auto taken = make_at(files / "r", "07");
+    REQUIRE(make_backup(files / "t", {.instant = "2026-11-22T07:00:00Z", .node = "rabbit@other"}) ==
+            taken);
+    const auto alone = copy_to(files / "r", files / "t", {"--newer"});
+    CHECK(alone.exit_code == 1);
+    CHECK(alone.line("summary")["id_taken"] == std::vector{taken});
+
+    const auto later = make_at(files / "r", "08");
+    const auto replaced = copy_to(files / "r", files / "t", {"--newer"});
+    CHECK(replaced.exit_code == 0);
+    CHECK(replaced.line("summary")["copied"] == std::vector{later});
+    CHECK(replaced.line("summary")["id_taken"] == std::vector{taken});
+    CHECK(run_cli({"verify", "--all", "-r", files / "t"}).exit_code == 0);
+
+    // Not if it is wanted for its own sake.
+    CHECK(copy_to(files / "r", files / "t").exit_code == 1);
+    REQUIRE(run_cli({"protect", taken, "-r", files / "r"}).exit_code == 0);
+    CHECK(copy_to(files / "r", files / "t", {"--newer"}).exit_code == 1);
+}
+
 TEST_CASE("a copy that is killed goes on, and meanwhile nothing half-done is listed") {
     const harness::TempDir files;
     std::vector<std::string> all;

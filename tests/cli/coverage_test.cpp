@@ -127,6 +127,44 @@ TEST_CASE("the verdict prefers the queues' own counts to the statistics") {
     CHECK_FALSE(cluster.included);
 }
 
+TEST_CASE("a node restore fails if requested messages are omitted, and names a backup with them") {
+    const harness::TempDir files;
+    const auto repository = files / "repository";
+    const auto complete = cli_test::make_backup(repository, {.coverage = Coverage{}});
+    Coverage coverage{.transient_requested = true};
+    // A queue that was not counted has 0.
+    coverage.add_omitted({"/", "jobs", GENERATE(0U, 30U)});
+    cli_test::make_backup(repository, {.coverage = coverage});
+    cli_test::make_backup(repository, {.coverage = coverage});
+    const auto restored = harness::run_cli(
+        {"restore", "latest", "--target-dir", files / "rabbit@here", "--repository", repository},
+        {.environment = {{"SYS_PREFIX", files.path()}}});
+    CHECK(restored.exit_code == 1);
+    CHECK_THAT(restored.error_output,
+               Contains("of 1 durable queue: jobs (") && Contains("omits nothing is " + complete));
+    CHECK(std::filesystem::exists(files / "rabbit@here"));
+}
+
+TEST_CASE("a backup is as old as the start of its transient export") {
+    using std::chrono::seconds;
+    const auto started = hot_backup::now();
+    hot_backup::BackupSummary summary;
+    summary.started = started;
+    summary.instant = started + seconds(9);
+    CHECK(oldest_read(summary) == summary.instant);
+    summary.coverage = Coverage{};
+    CHECK(oldest_read(summary) == summary.instant);
+    summary.coverage->transient_requested = true;
+    CHECK(oldest_read(summary) == started);
+    for (const int second : {5, 3, 4}) {
+        summary.coverage->add({.transient_read = started + seconds(second)});
+    }
+    summary.coverage->add({});
+    CHECK(oldest_read(summary) == started + seconds(3));
+    CHECK(Covered(summary.coverage).json("list")["transient_read"] ==
+          hot_backup::to_text(started + seconds(3)));
+}
+
 TEST_CASE("a complete backup has no notices, and an older one claims nothing") {
     const Covered complete(Coverage{});
     CHECK(complete.json("show").at("notices").empty());

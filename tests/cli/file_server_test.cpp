@@ -2,6 +2,7 @@
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/process.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/temp_dir.hpp"
 
 #include <linux/filter.h>
@@ -67,7 +68,7 @@ TEST_CASE("a file server's entries in a repository are ignored, and kept") {
     for (const char* directory : {"manifests", "packs", "marks", "keys"}) {
         add_server_entries(encrypted / directory);
     }
-    CHECK(run_cli({"verify", "-r", encrypted}).exit_code == 0);
+    CHECK(run_cli({"verify", "--json", "-r", encrypted}).line("summary")["whole"] == true);
     for (std::vector<std::string> command :
          std::vector<std::vector<std::string>>{{"verify", "--all"},
                                                {"archive", "--output", files / "it.tar"},
@@ -93,6 +94,41 @@ TEST_CASE("a share that refuses chmod and chown takes backups and restores") {
     });
     CHECK(on_share.get() == std::vector{0, 0, 0});
     CHECK(read_file(files / "node" / "0.rdq") == "messages");
+}
+
+TEST_CASE("a new repository on a share that ignores modes needs a key or --unencrypted") {
+    const harness::TempDir files;
+    make_backup(files / "r");
+    const auto share = files / "share";
+    const auto server = files / "server";
+    fs::create_directory(share);
+    fs::create_directory(server);
+    // The mount and its process end with the namespaces.
+    const auto on_share = [&](const std::string& arguments) {
+        const auto script =
+            R"(bindfs --no-allow-other --perms=a+rX --chmod-ignore "$1/server" "$1/share" && )"
+            R"(cd "$1" && "$0" )" +
+            arguments;
+        return harness::Process("unshare", {"--map-root-user", "--mount", "--pid", "--kill-child",
+                                            "sh", "-c", script, harness::cli_path(), files.path()})
+            .wait();
+    };
+    if (const auto mounted = on_share("--version"); mounted.exit_code != 0) {
+        harness::skip("bindfs cannot mount: " + mounted.error_output);
+    }
+    const auto refused = on_share("copy -r r --to share/plain");
+    CHECK(refused.exit_code == 2);
+    CHECK_THAT(refused.error_output, Catch::Contains("ignores file modes") &&
+                                         Catch::Contains("--to-key-file") &&
+                                         Catch::Contains("--unencrypted"));
+    CHECK(fs::is_empty(server));
+
+    CHECK(on_share("copy -r r --to share/plain --unencrypted").exit_code == 0);
+    CHECK(on_share("copy -r r --to share/plain").exit_code == 0);
+    REQUIRE(on_share("key generate --key-file key").exit_code == 0);
+    CHECK(on_share("copy -r r --to share/encrypted --to-key-file key").exit_code == 0);
+    CHECK(fs::exists(server / "encrypted" / "keys"));
+    CHECK(on_share("copy -r r --to private").exit_code == 0);
 }
 
 TEST_CASE("a restore does not move a mounted disk aside") {

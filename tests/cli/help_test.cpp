@@ -44,7 +44,7 @@ Words commands() {
 
 Words long_options(const std::string& command) {
     Words names;
-    for (const auto& line : lines_of(run_cli({command, "--help"}).output)) {
+    for (const auto& line : lines_of(run_cli({command, "--help", "--verbose"}).output)) {
         std::istringstream words(line.starts_with("  -") ? line : "");
         for (std::string word; words >> word;) {
             const bool has_more = word.ends_with(',');
@@ -165,7 +165,8 @@ TEST_CASE("the help of every command fits 100 columns and has an example") {
     names.insert("");
     for (const auto& name : names) {
         CAPTURE(name);
-        const auto help = name.empty() ? run_cli({"--help"}) : run_cli({name, "--help"});
+        const auto help =
+            name.empty() ? run_cli({"--help"}) : run_cli({name, "--help", "--verbose"});
         CHECK(help.exit_code == 0);
         CHECK_THAT(help.output, Contains("Examples:\n"));
         CHECK_THAT(help.output, !Contains("Excludes:") && !Contains("Needs:") &&
@@ -205,7 +206,7 @@ TEST_CASE("no help repeats an option, shortens a description or hides an argumen
     auto names = commands();
     names.insert("--quiet");  // without a command: the help of the program
     for (const auto& name : names) {
-        const auto help = run_cli({name, "--help"}).output;
+        const auto help = run_cli({name, "--help", "--verbose"}).output;
         CAPTURE(name);
         const auto entries = option_entries(help);
         Words listed;
@@ -241,6 +242,13 @@ TEST_CASE("the help groups the commands, and the short help of restore has the d
                    Contains("\n\nOther commands:\n  completion") && !Contains("relay"));
     CHECK_THAT(run_cli({"-h"}).output, Contains("  restore") && !Contains("  show"));
     CHECK_THAT(run_cli({"restore", "-h"}).output, Contains("\n  --everything "));
+}
+
+TEST_CASE("the help of restore has a dozen options, and says where the others are") {
+    const auto help = run_cli({"restore", "--help"}).output;
+    CHECK(option_entries(help).size() == 12);
+    CHECK_THAT(help, Contains("restore --help --verbose") && Contains("\n  --queue ") &&
+                         !Contains("--owner"));
 }
 
 TEST_CASE("options for programs are hidden, but a mistake with one is still explained") {

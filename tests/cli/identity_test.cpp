@@ -250,7 +250,7 @@ TEST_CASE("latest warns of an unconfirmed succession, and lists concurrent timel
     const auto warned = history.restore("anywhere");
     CHECK_THAT(warned.output, restores(unconfirmed));
     CHECK_THAT(warned.error_output, Contains("WARNING") && Contains(original));
-    CHECK(history.prune({"--keep-last", "1"}) == Ids{original, unconfirmed});
+    CHECK(history.prune({"--keep-last", "1", "--identity", "same"}) == Ids{original, unconfirmed});
 
     branch.succeeds = {{"initial", last, "rabbit@a"}};
     const auto confirmed = history.add(name, branch);

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <catch2/catch.hpp>
+#include <csignal>
 
 namespace key_cases {
 
@@ -118,10 +119,11 @@ TEST_CASE("the environment names the key, and an option goes before it") {
     CHECK(with("none", {"--key-file", place.files / "key"}).exit_code == 0);
 }
 
-TEST_CASE("without its key a repository is verified, and nothing else") {
+TEST_CASE("without its key only the stored bytes of a repository are verified") {
     const Place place;
     const auto verified = place.run({"verify"}, "");
-    CHECK(verified.exit_code == 0);
+    CHECK(verified.exit_code == 1);
+    CHECK_THAT(message(verified), Contains("not verified without their key"));
     CHECK(verified.line("summary")["whole"] == true);
     CHECK(verified.line("summary")["looked_inside"] == false);
     CHECK_THAT(message(place.run({"list"}, "")), Contains("no key was given"));
@@ -432,6 +434,24 @@ TEST_CASE("nothing is written with a key ring from before the removal of a key")
                Contains("is outdated"));
     CHECK(place.run({"restore", place.backup, "--target-dir", place.files / "node"}).exit_code ==
           0);
+}
+
+TEST_CASE("a copy that has waited for a key rotation uses the new master key") {
+    const Place place;
+    const auto source = place.files / "source";
+    fs::copy(place.repository, source, fs::copy_options::recursive);
+    const auto added = make_backup(source, {.instant = "2026-12-24T07:00:00Z"});
+    auto lock = wait_for_lock(posix_file_system(), place.repository, "key", {}, {});
+    harness::Process copy(harness::cli_path(),
+                          {"copy", "-r", source, "--to", place.repository, "--key-file",
+                           place.files / "key", "--retry-lock", "60s"});
+    harness::wait_for("its wait", [&] { return copy.error_output().contains("waiting"); });
+    copy.signal(SIGSTOP);
+    lock.reset();
+    CHECK(place.run({"key", "rotate"}).exit_code == 0);
+    copy.signal(SIGCONT);
+    CHECK(copy.wait().exit_code == 0);
+    CHECK(place.run({"verify", added}).exit_code == 0);
 }
 
 TEST_CASE("a repository that is there is not begun again") {

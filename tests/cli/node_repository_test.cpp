@@ -66,7 +66,7 @@ void check_long_commands_on_terminal(const Broker& broker) {
     CHECK_THAT(shown({"messages", "--queue", "a"}, " > out"), Catch::Contains("2 of 2 messages"));
     CHECK_THAT(shown({"messages", "--queue", "a"}, " | cat"), !Catch::Contains("export"));
     CHECK_THAT(shown({"search", "x"}), Catch::Contains("search: 1 of 2 backups"));
-    CHECK_THAT(shown({"restore", "--vhost", "/"}),
+    CHECK_THAT(shown({"restore", "--vhost", "/", "--append"}),
                Catch::Contains("deliver to 2 queues: 4 of 4 messages"));
     CHECK(run_beside(broker, {"restore", "-n", broker.node(), "--all", "--dry-run"})
               .line("summary")["node"] == broker.node());

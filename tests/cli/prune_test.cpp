@@ -1,6 +1,8 @@
 // prune, as an operator runs it. What it keeps is tested in tests/repository/retention_test.cpp.
+#include "sidecar/repository/maintenance/prune.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "tests/cli/on_terminal.hpp"
+#include "tests/cli/released.hpp"
 #include "tests/cli/samples.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/process.hpp"
@@ -9,6 +11,7 @@
 #include <catch2/catch.hpp>
 
 #include <csignal>
+#include <map>
 
 namespace prune_cases {
 
@@ -77,27 +80,24 @@ TEST_CASE("prune deletes what no rule keeps, and says why the rest stays") {
     const auto repository = files / "r";
     const auto older = make_backup(repository, {.instant = "2026-11-20T07:00:00Z"});
     const auto old = make_backup(repository, {.instant = "2026-11-21T07:00:00Z"});
-    const auto there =
-        make_backup(repository, {.instant = "2026-11-21T08:00:00Z", .node = "rabbit@there"});
     const auto latest = make_backup(repository, {.instant = "2026-11-22T07:00:00Z"});
 
     const auto dry = prune(repository, {"--keep-daily", "2", "--dry-run"});
     REQUIRE(dry.exit_code == 0);
-    CHECK(open(repository).list().size() == 4);
+    CHECK(open(repository).list().size() == 3);
     CHECK(dry.line("summary")["dry_run"] == true);
     CHECK(dry.line("summary")["time_zone"] == "local");
 
     const auto done = prune(repository, {"--keep-daily", "2", "--time-zone", "utc"});
     REQUIRE(done.exit_code == 0);
-    CHECK(open(repository).list() == std::vector<std::string>{old, there, latest});
+    CHECK(open(repository).list() == std::vector<std::string>{old, latest});
     for (const auto& result : {dry, done}) {
         CHECK(decision(result, older)["keep"] == false);
         CHECK(decision(result, older)["reasons"].empty());
         CHECK(decision(result, old)["reasons"] == nlohmann::json{"daily"});
-        CHECK(decision(result, there)["node"] == "rabbit@there");
         CHECK(decision(result, latest)["reasons"] == nlohmann::json({"daily", "newest_readable"}));
         CHECK(result.line("summary")["removed"] == nlohmann::json{older});
-        CHECK(result.line("summary")["kept"] == 3);
+        CHECK(result.line("summary")["kept"] == 2);
         CHECK(result.line("summary")["bytes_freed"] == decision(result, older)["pack_bytes"]);
     }
     CHECK(done.line("summary")["time_zone"] == "utc");
@@ -110,13 +110,74 @@ TEST_CASE("prune spells its period out, and refuses one that may be minutes or m
     const harness::TempDir files;
     const auto repository = files / "r";
     make_backup(repository);
-    CHECK_THAT(run_cli({"prune", "--keep-within", "6m", "-r", repository}).output,
+    CHECK_THAT(run_cli({"prune", "--keep-within", "6min", "-r", repository}).output,
                Contains("the last 6 minutes"));
     CHECK(prune(repository, {"--keep-within", "6mo"}).line("summary")["keep_within"] ==
           "6 months (180 days)");
-    const auto refused = prune(repository, {"--keep-within", "6M"});
+    for (const char* period : {"6m", "6M"}) {
+        const auto refused = prune(repository, {"--keep-within", period});
+        CHECK(refused.exit_code == 2);
+        CHECK_THAT(refused.output, Contains("6min") && Contains("6mo"));
+    }
+}
+
+TEST_CASE("prune leaves other brokers alone, and asks which one is meant if it cannot tell") {
+    const harness::TempDir files;
+    const auto repository = files / "r";
+    std::map<std::string, std::vector<std::string>> ids;
+    for (const char* node : {"a@there", "b@there", "a@there", "b@there"}) {
+        ids[node].push_back(make_backup(repository, {.node = node}));
+    }
+    const auto refused = prune(repository, {"--keep-last", "1"});
     CHECK(refused.exit_code == 2);
-    CHECK_THAT(refused.output, Contains("6min") && Contains("6mo"));
+    CHECK_THAT(refused.output, Contains("a@there, b@there") && Contains("--source"));
+    CHECK(open(repository).list().size() == 4);
+
+    const auto local = run_cli({"prune", "--keep-last", "1", "-r", repository, "--json"},
+                               {{{"RABBITMQ_NODENAME", "a@there"}}});
+    CHECK(local.line("summary")["removed"] == nlohmann::json{ids["a@there"].front()});
+    CHECK(decision(local, ids["b@there"].front())["node"] == "b@there");
+    CHECK(decision(local, ids["b@there"].front())["reasons"] == nlohmann::json{"other_node"});
+
+    CHECK(
+        prune(repository, {"--keep-last", "1", "--source", "b@there"}).line("summary")["removed"] ==
+        nlohmann::json{ids["b@there"].front()});
+}
+
+// retention.tar.xz has eleven backups of RabbitMQ 4.2.5, with the undo log. Before backup
+//
+//   2  three clients have bound exclusive queues
+//   3  they have left
+//   4  a queue in undo_log.exclude has lost its binding
+//   8  the queue `orders` has lost its binding, and a new client makes up for it in the count
+//
+// Backup 5 is manual.
+TEST_CASE("only a deleted binding keeps backups for an undo, and those of clients do not") {
+    const Released sample("retention", "retention");
+    const auto repository = open(sample.path());
+    const auto ids = repository.list();
+    PruneRequest request{
+        .rules = {.within = std::chrono::minutes(15)},
+        .time = repository.read_summary(ids.back()).instant + std::chrono::hours(1)};
+    const auto kept = [&] {
+        std::string letters;
+        for (const auto& decision : plan_prune(repository, request)) {
+            letters += decision.kept() ? name_of(decision.reasons.front()).front() : '-';
+        }
+        return letters;
+    };
+    CHECK(kept() == "u--uu--uu-n");
+    request.undo_exclusion = [](const std::string&) { return "^session"; };
+    CHECK(kept() == "u------uu-n");
+    request.rules.manual = true;
+    CHECK(kept() == "u----m-uu-n");
+    request.time += std::chrono::days(6);
+    CHECK(kept() == "-----m----n");
+    request.time += std::chrono::days(1);
+    CHECK(kept() == "----------n");
+
+    CHECK(sample.summary({"show", ids[5]})["kept_until"] == "2027-01-12T20:47:31.947985Z");
+    CHECK_FALSE(sample.summary({"show", ids[6]}).contains("kept_until"));
 }
 
 TEST_CASE("prune on a terminal shows what it will delete, and asks") {

@@ -35,6 +35,20 @@ TEST_CASE("the message log and timelines of commit ee350c0 read as they did then
     sample.check_recorded_reads(12);
 }
 
+// On RabbitMQ 4.2.5, a consumer held the transient messages job-1 to job-20 during the first
+// backup. Before the second, it acknowledged 1, 2 and 10, and got two more.
+TEST_CASE("a transient export that names its parent's chunk has only the live messages") {
+    const cli_test::Released sample("transient-chunks", "chunks");
+    sample.run({"verify", "--all"});
+    std::string jobs;
+    for (const auto& line : sample.run({"messages", "latest", "--queue", "jobs"}).lines) {
+        if (line.contains("body")) {
+            jobs += line["body"].get<std::string>().substr(3);
+        }
+    }
+    CHECK(jobs == "-3-4-5-6-7-8-9-11-12-13-14-15-16-17-18-19-20-21-22");
+}
+
 TEST_CASE("after a rollback, latest can be protected and annotated, but not deleted") {
     const cli_test::Released sample("ee350c0", "repository-ee350c0/node");
     CHECK(harness::run_cli({"delete", "latest", "-r", sample.path()}).exit_code == 2);

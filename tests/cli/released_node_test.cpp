@@ -74,8 +74,10 @@ struct UpgradedNode {
         std::istringstream lines(output);
         for (std::string text; std::getline(lines, text);) {
             if (auto line = json::parse(text); line.contains("event")) {
-                CHECK_FALSE(line.value("routine", false));
-                line.erase("routine");
+                for (const auto* newer_field : {"routine", "undo_incomplete"}) {
+                    CHECK_FALSE(line.value(newer_field, false));
+                    line.erase(newer_field);
+                }
                 events.push_back(std::move(line));
             }
         }
@@ -92,10 +94,13 @@ struct RestartedNode {
                             .node = "a@localhost",
                             .repository = sample.path() / "repository"}};
 
-    // Without its approval, a setting would not apply.
-    void check_approved_settings() const {
-        CHECK(broker.eval("rabbit_hot_backup_approval:unconfirmed().").is_atom("none"));
-        CHECK(broker.eval("rabbit_hot_backup_settings:transient_messages().").is_atom("true"));
+    // The settings stay, and leave the global parameter.
+    void check_runtime_settings() const {
+        CHECK(broker.eval("rabbit_runtime_parameters:value_global(hot_backup).")
+                  .is_atom("not_found"));
+        CHECK(
+            broker.eval("maps:get(<<\"transient_messages\">>, rabbit_hot_backup_parameter:read()).")
+                .is_atom("true"));
     }
 
     // The record names the repository's original path. A node without a record gives no warning.
@@ -131,7 +136,7 @@ TEST_CASE("a node reads the data files and the recovery record that version 1.4.
         harness::skip("the data directory is of RabbitMQ 4.2.5");
     }
     const RestartedNode node;
-    node.check_approved_settings();
+    node.check_runtime_settings();
     node.check_recovery_record();
     node.check_spooled_purge();
 }

@@ -308,7 +308,10 @@ TEST_CASE("encrypted backups are opened by their key file and by their password"
         CHECK(repository.summary({"show", "latest", option, repository / "key"})["node"] ==
               "rabbit@double");
     }
-    CHECK(repository.summary({"verify"})["looked_inside"] == false);
+    const auto keyless = harness::run_cli({"verify", "--json", "--repository", repository.path()});
+    CHECK(keyless.exit_code == 1);
+    CHECK(keyless.line("summary")["whole"] == true);
+    CHECK(keyless.line("summary")["looked_inside"] == false);
 }
 
 TEST_CASE("backups of RabbitMQ 3.13 and 4.2 are listed, verified, read and restored") {

@@ -1,6 +1,9 @@
-// What setup decides about the undo log, and what `check` says about it; setup's estimate.
+// What setup decides about the schedule, retention and the undo log, and what `check` says about
+// that log; setup's estimate.
 #include "sidecar/diagnostics/check_message_log.hpp"
+#include "sidecar/setup/setup_encryption.hpp"
 #include "sidecar/setup/setup_estimate.hpp"
+#include "sidecar/setup/setup_settings.hpp"
 #include "sidecar/setup/setup_undo_log.hpp"
 
 #include <catch2/catch.hpp>
@@ -12,22 +15,133 @@ using Catch::Contains;
 
 constexpr std::uint64_t mib = 1U << 20U;
 
-TEST_CASE("the undo log's spool fits the disk") {
-    const std::vector<std::pair<std::optional<std::uint64_t>, std::uint64_t>> limits{
-        {0, 0},
-        {256 * mib, 0},
-        {320 * mib - 1, 0},
-        {320 * mib, 16 * mib},
-        {950'000'000, 160 * mib},
-        {1'950'000'000, 400 * mib},  // 2 GB, less the default disk_free_limit
-        {8448 * mib - 1, 2032 * mib},
-        {8448 * mib, 2048 * mib},
-        {UINT64_MAX, 2048 * mib},
-        {std::nullopt, 256 * mib}};
-    for (const auto& [headroom, limit] : limits) {
-        INFO(headroom.value_or(0));
-        CHECK(undo_spool_limit(headroom) == limit);
+MemberSettings member_with(const SettingValues& settings) {
+    MemberSettings member;
+    member.repository = "/backups";
+    member.chosen = settings;
+    return member;
+}
+
+// Without the settings of drills and of the undo log.
+SettingValues changes_of(const SettingValues& existing, const SetupWishes& wishes) {
+    auto changes = choose_settings({member_with(existing)}, wishes).changes;
+    std::erase_if(changes, [](const auto& setting) {
+        return setting.first.starts_with("undo_log") || setting.first == "drill.schedule";
+    });
+    return changes;
+}
+
+SetupWishes wishing(std::optional<bool> continuous, bool replaces = false) {
+    SetupWishes wishes;
+    wishes.continuous = continuous;
+    wishes.replaces = replaces;
+    return wishes;
+}
+
+TEST_CASE("a plain setup is continuous, and keeps a stored schedule with its retention") {
+    const SettingValues hourly{
+        {"schedule", "@hourly"}, {"retention.keep_within", "1d"}, {"retention.keep_daily", "7"}};
+    const SettingValues continuous{{"schedule", "@every 10s"},
+                                   {"retention.keep_within", "15min"},
+                                   {"retention.keep_minutely", "120"},
+                                   {"retention.keep_hourly", "25"},
+                                   {"retention.keep_daily", "7"}};
+    auto continuous_of_1_4 = continuous;
+    continuous_of_1_4.erase("retention.keep_minutely");
+    const SettingValues own{{"schedule", "0 2 * * *"}, {"retention.keep_last", "9"}};
+
+    CHECK(changes_of({}, {}) == continuous);
+    CHECK(changes_of({}, wishing(true)) == continuous);
+    CHECK(changes_of({}, wishing(false)) == hourly);
+    for (const auto& stored : {hourly, continuous, continuous_of_1_4, own}) {
+        CHECK(changes_of(stored, {}).empty());
+        CHECK(changes_of(stored, wishing(std::nullopt, true)).empty());
     }
+    CHECK(changes_of(own, wishing(false, true)).empty());
+    CHECK_THROWS_WITH(changes_of(hourly, wishing(true)), Contains("already set to @hourly"));
+    CHECK_THROWS_WITH(changes_of(continuous, wishing(false)), Contains("already set to @every"));
+    CHECK(changes_of(hourly, wishing(true, true)) == continuous);
+    CHECK(changes_of(own, wishing(true, true)) == SettingValues{{"schedule", "@every 10s"}});
+    CHECK(changes_of(continuous, wishing(false, true)) == SettingValues{{"schedule", "@hourly"}});
+    CHECK(changes_of(continuous_of_1_4, wishing(true, true)) ==
+          SettingValues{{"retention.keep_minutely", "120"}});
+
+    SetupWishes copying;
+    copying.copy_to = "/copies";
+    CHECK(changes_of(hourly, copying).at("copy_to.retention.keep_within") == "1d");
+    CHECK(changes_of(continuous, copying).at("copy_to.retention.keep_minutely") == "120");
+}
+
+TEST_CASE("setup sets transient_messages only to depart from its value") {
+    const auto changed_to = [](const char* stored, std::optional<bool> wish, bool replaces) {
+        auto wishes = wishing(std::nullopt, replaces);
+        wishes.transient = wish;
+        const auto existing =
+            stored != nullptr ? SettingValues{{"transient_messages", stored}} : SettingValues{};
+        return changes_of(existing, wishes)["transient_messages"];
+    };
+    CHECK(changed_to(nullptr, std::nullopt, false).empty());
+    CHECK(changed_to(nullptr, true, false).empty());
+    CHECK(changed_to(nullptr, false, false) == "false");
+    CHECK(changed_to("false", std::nullopt, true).empty());
+    CHECK(changed_to("false", true, true) == "true");
+    CHECK_THROWS_WITH(changed_to("false", true, false), Contains("already set to false"));
+    CHECK_THROWS_WITH(changed_to("true", false, false), Contains("already set to true"));
+}
+
+TEST_CASE("continuous backups under object lock need a choice") {
+    const auto check = [](const SettingValues& existing, std::optional<bool> continuous,
+                          const StoreVariables& variables = {}) {
+        auto wishes = wishing(continuous);
+        wishes.copy_to = "s3://bucket";
+        const auto member = member_with(existing);
+        const auto plan = choose_settings({member}, wishes);
+        require_choice_under_lock(plan, wishes, plan.applied_to(member), variables);
+    };
+    const std::pair<std::string, std::string> lock{"copy_to.s3.lock", "30d"};
+    const auto refusal = Contains("s3://bucket has an object lock of 30d");
+    CHECK_THROWS_WITH(check({lock}, std::nullopt), refusal);
+    CHECK_THROWS_WITH(check({{"s3.lock", "30d"}}, std::nullopt), refusal);
+    CHECK_THROWS_WITH(check({}, std::nullopt, {{"HOT_BACKUP_COPY_S3_LOCK", "30d"}}), refusal);
+    CHECK_THROWS_WITH(check({lock, {"schedule", "@every 10s"}}, std::nullopt), refusal);
+    CHECK_NOTHROW(check({}, std::nullopt));
+    CHECK_NOTHROW(check({lock}, true));
+    CHECK_NOTHROW(check({lock}, false));
+    CHECK_NOTHROW(check({lock, {"schedule", "@hourly"}}, std::nullopt));
+    CHECK_NOTHROW(check({lock, {"schedule", "@every 10s"}, {"copy_to", "s3://bucket"}}, {}));
+    CHECK_NOTHROW(check({{"s3.lock", "30d"}}, {}, {{"HOT_BACKUP_COPY_S3_LOCK", "none"}}));
+}
+
+TEST_CASE("the choice of no encryption does not pass to a new location") {
+    auto member = member_with({{"unencrypted", "true"}, {"copy_to", "s3://old"}});
+    auto wishes = wishing(std::nullopt, true);
+    const auto outcome = [&] {
+        auto plan = choose_settings({member}, wishes);
+        const bool asks_again = choose_unencrypted({plan.applied_to(member)}, wishes, plan);
+        return plan.value("unencrypted") + (asks_again ? ", asks again" : "");
+    };
+    CHECK(outcome() == "true");
+    wishes.copy_to = "s3://old/";
+    CHECK(outcome() == "true");
+    wishes.repository = "s3://repository";
+    CHECK(outcome() == "true, asks again");
+    wishes.repository.clear();
+    wishes.copy_to = "s3://new";
+    CHECK(outcome() == "false, asks again");
+    member.repository = "s3://repository";
+    CHECK(outcome() == "true, asks again");
+    wishes.unencrypted = true;
+    CHECK(outcome() == "true");
+}
+
+TEST_CASE("a key that any member has or requires counts as the broker's key") {
+    const auto with = [](const SettingValues& settings) {
+        return existing_key_setting({member_with({}), member_with(settings)});
+    };
+    CHECK(with({}).empty());
+    CHECK(with({{copy_key_name, "/key"}}) == copy_key_name);
+    CHECK(with({{"required_settings", "copy_to.encryption.key_file,notify.url"}}) == copy_key_name);
+    CHECK(with({{local_key_name, "/key"}, {copy_key_name, "/other"}}) == local_key_name);
 }
 
 TEST_CASE("setup turns on the undo log only if every member can run it") {
@@ -36,26 +150,16 @@ TEST_CASE("setup turns on the undo log only if every member can run it") {
         SettingValues changes;
         const char* note;
     };
-    const auto on_with = [](const char* spool) {
-        return SettingValues{{"undo_log", "true"}, {"undo_log.max_spool", spool}};
-    };
+    const SettingValues on{{"undo_log", "true"}};
     const std::vector<Row> rows{
-        {[](auto&) {}, on_with("2048MiB"), "Purged messages stay in the backups"},
-        {[](auto& b) { b.disk_headroom = 1'950'000'000; }, on_with("400MiB"), "up to 400MiB"},
-        {[](auto& b) { b.chosen["undo_log"] = "true"; }, on_with("2048MiB"), "CPU"},
-        {[](auto& b) { b.chosen["undo_log.max_spool"] = "5GB"; }, {{"undo_log", "true"}}, "5GB"},
-        {[](auto& b) {
-             b.disk_headroom = 320 * mib;
-             b.undo_spool_bytes = 17 * mib;
-         },
-         {{"undo_log", "true"}},
-         "2048MiB"},
+        {[](auto&) {}, on, "Purged messages stay in the backups"},
+        {[](auto& b) { b.undo_spool_limit = 5'000'000'000; }, on, "up to 5.0 GB"},
+        {[](auto& b) { b.chosen["undo_log"] = "true"; }, on, "CPU"},
         {[](auto& b) { b.chosen["undo_log"] = "false"; }, {}, "set to false on b"},
         {[](auto& b) { b.is_before_3_13 = true; }, {}, "older than 3.13. Without it, undo may"},
-        {[](auto& b) { b.can_capture = false; }, {}, "cannot capture"},
-        {[](auto& b) { b.disk_headroom = 300 * mib; }, {}, "too little free space"}};
+        {[](auto& b) { b.can_capture = false; }, {}, "cannot capture"}};
     MemberSettings roomy;
-    roomy.disk_headroom = 100'000 * mib;
+    roomy.undo_spool_limit = 1'000'000'000;
     for (const auto& row : rows) {
         std::vector members(3, roomy);
         members[1].node = "b";
@@ -68,7 +172,7 @@ TEST_CASE("setup turns on the undo log only if every member can run it") {
     CHECK(plan_undo_log({roomy}, false).changes == SettingValues{{"undo_log", "false"}});
     roomy.chosen = {{"undo_log", "false"}};
     CHECK(plan_undo_log({roomy}, false).changes.empty());
-    roomy.chosen = on_with("1GB");
+    roomy.chosen = on;
     CHECK(plan_undo_log({roomy}, true).changes.empty());
     CHECK(plan_undo_log({roomy}, true).spool_bytes == 1'000'000'000);
     CHECK_THROWS_WITH(plan_undo_log({roomy}, false), Contains("already set to true"));
@@ -134,6 +238,15 @@ TEST_CASE("setup estimates from a full write-ahead log, and includes the copy an
              plan.changes["retention.keep_within"] = "15min";
          },
          "every hour, the repository grows to 80.0 MB."},
+        {classic,
+         [](auto& plan) {
+             plan.changes["schedule"] = continuous_schedule;
+             plan.changes["retention.keep_within"] = "15min";
+             plan.changes["retention.keep_minutely"] = "120";
+         },
+         "every hour, the repository grows to 100.0 MB."},
+        {classic, [](auto& plan) { plan.changes["retention.keep_minutely"] = "9"; },
+         "400.0 MB (40 backups of this node)."},
         {classic, [](auto& plan) { plan.changes["message_log.queues"] = "."; }, "only new data."},
         {young_log, [](auto& plan) { plan.changes["schedule"] = "*/5 * * * *"; },
          "up to 500.0 MB each, because the write-ahead log of quorum queues also holds consumed "
@@ -155,9 +268,9 @@ TEST_CASE("setup estimates the uploads of continuous copies, and their requests 
     CHECK(describe_monthly_copies(plan).empty());
     plan.changes["schedule"] = continuous_schedule;
     CHECK_THAT(describe_monthly_copies(plan),
-               Contains("25.9 GB for each 10.0 kB/s") && Contains("7.8 million of them PUT"));
+               Contains("25.9 GB for each 10.0 kB/s") && Contains("6.2 million of them PUT"));
     CHECK(summarize_monthly_copies(plan) ==
-          "Copies upload about 77.8 GB a month plus the messages, in 44.3 million requests.");
+          "Copies upload about 77.8 GB a month plus the messages, in 17.1 million requests.");
     plan.changes["copy_to"] = "/mnt/offsite";
     CHECK_THAT(describe_monthly_copies(plan), Contains("upload") && !Contains("requests"));
 

@@ -113,8 +113,8 @@ TEST_CASE("setup takes exported credentials only on request") {
     CHECK_THROWS_WITH(storage_settings(wishes, "gs://b", ""), Contains("GS_ACCESS_KEY_ID"));
 }
 
-TEST_CASE("the restore command has the settings that the copy has or inherits") {
-    const std::string restore = "rabbitmq-hot-backup restore latest --everything --keep-deadlines";
+TEST_CASE("the recovery command has the settings that the copy has or inherits") {
+    const std::string recover = "rabbitmq-hot-backup recover";
     std::vector<MemberSettings> members(1);
     members[0].chosen = {{"copy_to", "s3://b/p"},
                          {"encryption.key_file", "/etc/my key"},
@@ -125,8 +125,8 @@ TEST_CASE("the restore command has the settings that the copy has or inherits") 
                          {"copy_to.s3.credentials_file", "/etc/far"}};
     const auto bucket =
         recovery_instructions(members, {{"HOT_BACKUP_COPY_AWS_ENDPOINT_URL_S3", "none"}}, "4f2a");
-    CHECK(bucket.command == "AWS_REGION=r AWS_SHARED_CREDENTIALS_FILE=far " + restore +
-                                " --repository s3://b/p --key-file 'my key' --source 4f2a");
+    CHECK(bucket.command == "AWS_REGION=r AWS_SHARED_CREDENTIALS_FILE=far " + recover +
+                                " s3://b/p --key-file 'my key' --source 4f2a");
     REQUIRE(bucket.keep.size() == 2);
     CHECK(bucket.keep[0].file == "/etc/my key");
     CHECK(bucket.keep[1].file == "/etc/far");
@@ -135,16 +135,15 @@ TEST_CASE("the restore command has the settings that the copy has or inherits") 
                          {"encryption.key_file", "/n-backup_secrets/encryption.key_file"},
                          {"s3.credentials_file", "/n-backup_secrets/s3.credentials_file"}};
     const auto repeated = recovery_instructions(members, {}, "");
-    CHECK(repeated.command == "AWS_SHARED_CREDENTIALS_FILE=credentials " + restore +
-                                  " --repository s3://b/p --key-file hot-backup.key");
+    CHECK(repeated.command == "AWS_SHARED_CREDENTIALS_FILE=credentials " + recover +
+                                  " s3://b/p --key-file hot-backup.key");
     CHECK(repeated.keep.size() == 2);
 
     members.resize(3);
     members[0].chosen = {{"copy_to", "/mnt/a"}};
     members[1].chosen = members[0].chosen;
     members[2].repository = "/mnt/c";
-    CHECK(recovery_instructions(members, {}, "").command ==
-          restore + " --repository /mnt/a --with /mnt/c");
+    CHECK(recovery_instructions(members, {}, "").command == recover + " /mnt/a --with /mnt/c");
 }
 
 TEST_CASE("setup prints no configuration line that RabbitMQ would misread") {

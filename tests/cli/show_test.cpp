@@ -235,10 +235,11 @@ TEST_CASE("list shows the pause and the queues, and what nobody knows as such") 
     const harness::TempDir files;
     const auto id = make_backup(files / "r", two_vhosts());
     const auto list = run_cli({"list", "-r", files / "r"});
-    CHECK_THAT(list.output,
-               Contains("ID                    TIME                        AGE     SIZE      NEW   "
-                        "    PAUSE      QUEUES  MESSAGES   "
-                        "VERIFIED                PROTECTED  NODE                  TAGS\n"));
+    CHECK_THAT(
+        list.output,
+        Contains("ID                    TIME                        AGE     SIZE      NEW   "
+                 "    PAUSE      QUEUES  MESSAGES   "
+                 "VERIFIED                KEPT UNTIL  PROTECTED  NODE                  TAGS\n"));
     CHECK_THAT(list.output, Contains(id) && Contains("6.1 ms     0       -          never") &&
                                 Contains("-          rabbit@here\n"));
     CHECK(run_cli({"list", "-r", files / "r", "--json"}).line("summary")["cut"]["hold_us"] == 5200);

@@ -146,6 +146,8 @@ TEST_CASE("latest --tag and list --latest select the newest tagged backups") {
     CHECK(chosen({"list", "--latest", "1"}) == newest);
     CHECK(chosen({"list", "--latest", "9"}) == older);
     CHECK(chosen({"list", "--latest", "2", "--tag", "a"}) == tagged);
+    CHECK(chosen({"list", "--since", "2026-11-20T12:00:00Z", "--tag", "a"}) == tagged);
+    CHECK(chosen({"list", "--latest", "1", "--until", "2026-11-21T00:00:00Z"}) == tagged);
     CHECK(chosen({"show", "latest", "--tag", "a"}) == foreign);
     CHECK(chosen({"verify", "--tag", "a", "--tag", "b"}) == older);
     CHECK(chosen({"show", "--tag", "a", "--at", "2026-11-20T12:00:00Z"}) == older);

@@ -21,9 +21,9 @@ last_event() {  # QUEUE
     rabbitmq-hot-backup undo | awk -v queue="//$1" '$NF == queue {print $1; exit}'
 }
 
-# Runs this build's program, as after a package upgrade. It must skip what was delivered earlier.
+# The command must skip what was delivered earlier.
 resume() {
-    "${THIS_BUILD:?}/sidecar/rabbitmq-hot-backup" "$@" --json > resumed &&
+    hb "$@" > resumed &&
         jq --exit-status --slurp 'last | .earlier == 10 and .doubtful == 0' resumed
 }
 

@@ -6,14 +6,6 @@
 
 namespace compatibility {
 
-// A zone in which it is about 12:05 now, so that no schedule is due and no day ends in the test.
-inline std::string zone_at_noon() {
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    const auto minutes = now / std::chrono::minutes(1) % 1440 - 725;
-    return std::string(minutes < 0 ? "TEST-" : "TEST") + std::to_string(std::abs(minutes) / 60) +
-           ':' + std::to_string(std::abs(minutes) % 60);
-}
-
 inline void use_build(harness::BrokerOptions& options, const std::string& build) {
     options.engine = build + "/sidecar/rabbitmq-hot-backup";
     options.environment["RABBITMQ_PLUGINS_DIR"] =

@@ -11,6 +11,7 @@
 #include "tests/harness/paths.hpp"
 #include "tests/harness/rotation.hpp"
 #include "tests/harness/skip.hpp"
+#include "tests/harness/time_zone.hpp"
 #include "tests/integration/support.hpp"
 
 #include <catch2/catch.hpp>
@@ -36,11 +37,12 @@ std::optional<std::string> recorded_build() {
 
 BrokerOptions machine_options(const std::filesystem::path& files, const std::string& host) {
     std::filesystem::create_directory(files / host);
-    BrokerOptions options{.plugins = {"rabbitmq_management"},
-                          .configuration = "hot_backup.min_free_space = 0\n",
-                          .environment = {{"TZ", zone_at_noon()}, {"TMPDIR", files.string()}},
-                          .cookie = "manuals",
-                          .repository = files / host / "rabbitmq"};
+    BrokerOptions options{
+        .plugins = {"rabbitmq_management"},
+        .configuration = "hot_backup.min_free_space = 0\n",
+        .environment = {{"TZ", harness::zone_at_noon()}, {"TMPDIR", files.string()}},
+        .cookie = "manuals",
+        .repository = files / host / "rabbitmq"};
     if (const auto build = recorded_build()) {
         use_build(options, *build);
         options.release = "4.2.5";

@@ -8,6 +8,7 @@
 #include "tests/compatibility/machine.hpp"
 #include "tests/harness/administration.hpp"
 #include "tests/harness/live_queues.hpp"
+#include "tests/harness/time_zone.hpp"
 #include "tests/ordinary/site.hpp"
 
 #include <catch2/catch.hpp>
@@ -85,7 +86,7 @@ private:
         std::filesystem::create_symlink(required_variable("HOT_BACKUP_TEST_FROM"), build());
         BrokerOptions options{
             .plugins = {"rabbitmq_management", "rabbitmq_shovel"},
-            .environment = {{"TZ", compatibility::zone_at_noon()}, {"TMPDIR", files_.path()}}};
+            .environment = {{"TZ", harness::zone_at_noon()}, {"TMPDIR", files_.path()}}};
         compatibility::use_build(options, build());
         return options;
     }
@@ -105,9 +106,8 @@ private:
 
     Result type(const std::string& command) {
         return node().shell(
-            "PATH=" + shell_word(build()) + "/sidecar:$PATH" +
-                " THIS_BUILD=" + shell_word(this_build_) + " OFFSITE=" + shell_word(offsite_.path) +
-                " AMQP_PORT=" + std::to_string(node().amqp_port()) +
+            "PATH=" + shell_word(build()) + "/sidecar:$PATH" + " OFFSITE=" +
+                shell_word(offsite_.path) + " AMQP_PORT=" + std::to_string(node().amqp_port()) +
                 " HTTP_PORT=" + std::to_string(node().management_port()) + "; . " +
                 shell_word(source_path("tests/compatibility/functions.sh")) + "; " + command,
             10min);

@@ -104,8 +104,9 @@ public:
     void look() {
         for (std::size_t node = 0; node < cluster_.size(); ++node) {
             cluster_.at(node).eval(
-                "{[_ | _], _} = rabbit_hot_backup_catalogue:list(), rabbit_hot_backup:status(),"
-                " rabbit_hot_backup_catalogue:space(), rabbit_hot_backup_monitor:metrics(), ok.",
+                "#{<<\"newest\">> := #{}} = rabbit_hot_backup_catalogue:summary(),"
+                " rabbit_hot_backup:status(),"
+                " rabbit_hot_backup_space:check(), rabbit_hot_backup_status:document([]), ok.",
                 2min);
         }
     }

@@ -115,6 +115,7 @@ const std::vector<Row> rows{
     {"import --queue orders", 0, R"({"body": "second"})"},
     {"import --queue orders --into amqps://guest@unknown", 12, R"({"body": "third"})"},
     {"journals"},
+    {"recover s3://bucket/prefix --rehearse", 1},
     {"recover-cluster --lost b@unknown"},
     {"standby status", 2},
     {"copy --to @/copy"},
@@ -132,20 +133,15 @@ const std::vector<Row> rows{
     {"complete-names backups"},
     {"relay --repository @/copy"},
     {"port", 12},
-    {"survey", 0, R"({"node": "NODE", "locations": []})"},
-    {"probe", 0, R"({"location": "@/probed"})"},
-    {"notify", 1, R"({"url": "https://unknown/hook", "event": {"outcome": "done"}})"},
-    // These end at their empty request.
-    {"protection", 1, "{}"},
-    {"self-check", 1, "{}"},
-    {"health", 1, "{}"},
-    {"acceptance", 1, "{}"},
-    {"review-recovery", 1, "{}"},
-    {"move-note", 1, "{}"},
-    {"sweep", 1, "{}"},
+    {"controller"},
     {"fingerprint", 1, "{}"},
-    {"pending-copies", 1, "{}"},
-    {"append-copies", 1, "{}"},
+    {"worker", 0, R"({"request": "survey", "fields": {"node": "NODE", "locations": []}})"},
+    {"worker", 0,
+     R"({"request": "probe", "fields": {"setting": "copy_to", "location": "@/probed", )"
+     R"("writes": true}})"},
+    {"worker", 1,
+     R"({"request": "notify", "fields": {"url": "https://unknown/hook", )"
+     R"("event": {"outcome": "done"}}})"},
 };
 
 std::string replaced(std::string text, const std::string& from, const std::string& to) {

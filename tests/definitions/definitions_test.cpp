@@ -347,11 +347,11 @@ TEST_CASE("the bindings of a queue that is skipped are skipped, so that the rest
     CHECK(written.skipped.size() == 2);
 }
 
-TEST_CASE("definitions report whether they contain the backup settings") {
-    CHECK(write({runtime_parameter(global_parameter("hot_backup", list({})))})
-              .report.has_backup_settings);
-    CHECK_FALSE(
-        write({runtime_parameter(global_parameter("site", list({})))}).report.has_backup_settings);
+TEST_CASE("definitions omit the backup settings that earlier releases kept in a parameter") {
+    const auto written = write({runtime_parameter(global_parameter("hot_backup", list({}))),
+                                runtime_parameter(global_parameter("site", list({})))});
+    REQUIRE(written.document["global_parameters"].size() == 1);
+    CHECK(written.document["global_parameters"][0]["name"] == "site");
 }
 
 TEST_CASE("a record of an unknown shape is skipped with a reason that keeps its secrets") {

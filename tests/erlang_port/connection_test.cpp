@@ -117,6 +117,35 @@ TEST_CASE("a call returns its reply and no other") {
     CHECK(*session.plugin.sent[1].element(2) == integer(1000));
 }
 
+TEST_CASE("a started call keeps its arguments, and its reply whenever that arrives") {
+    Session session;
+    const Map arguments{{{atom("body"), binary("bytes")}}};
+    auto lent = arguments;
+    session.connection.start_call("deliver", lent, 1s);
+    CHECK(lent == arguments);
+    CHECK(*session.plugin.sent[0].element(4) == Term(arguments));
+    session.plugin.incoming = {reply(1, 10), reply(2, 20)};
+    SECTION("during the wait for it") {}
+    SECTION("during a poll") {
+        session.connection.poll();
+    }
+    SECTION("during another call") {
+        CHECK(*session.connection.call("describe", {}, 1s).find("value") == integer(20));
+    }
+    CHECK(*session.connection.finish_call().find("value") == integer(10));
+}
+
+TEST_CASE("the reply to an abandoned call does not answer the next") {
+    Session session;
+    Map arguments;
+    session.connection.start_call("deliver", arguments, 1s);
+    session.plugin.incoming = {reply(1, 10)};
+    session.connection.poll();
+    session.connection.start_call("deliver", arguments, 1s);
+    session.plugin.incoming = {reply(1, 10), reply(2, 20)};
+    CHECK(*session.connection.finish_call().find("value") == integer(20));
+}
+
 TEST_CASE("a call ends at its deadline") {
     Session session;
     const auto started = Clock::now();

@@ -49,8 +49,9 @@ CliResult run(const std::vector<std::string>& arguments, const harness::ProcessO
 
 // Makes a backup while the load runs, then pauses the load.
 json back_up(const harness::Broker& coordinator, Load& load) {
-    const auto created = run({"create", "--node", coordinator.node(), "--cookie-file",
-                              coordinator.cookie_file(), "--json"},
+    // Its listing is compared with booted brokers, which discard transient messages.
+    const auto created = run({"create", "--no-transient", "--node", coordinator.node(),
+                              "--cookie-file", coordinator.cookie_file(), "--json"},
                              {.environment = coordinator.client_environment()});
     load.run_for(confirms_after);
     load.pause();

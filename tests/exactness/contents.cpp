@@ -64,9 +64,11 @@ std::vector<std::optional<std::uint64_t>> take_all(const harness::Broker& broker
 
 // What the broker itself says about why it did not give them.
 std::string last_crash(const harness::Broker& broker) {
+    // A channel's crash reaches the client before it reaches the log.
+    broker.eval("[catch rabbit_logger_std_h:filesync(Id) || Id <- logger:get_handler_ids()].");
     const std::string log = broker.log();
     const auto crash = log.rfind("crasher:");
-    return crash == std::string::npos ? std::string() : ": " + log.substr(crash, 3000);
+    return ": " + (crash == std::string::npos ? broker.end_of_log() : log.substr(crash, 3000));
 }
 
 }  // namespace

@@ -40,7 +40,8 @@ json definitions_of(const fs::path& repository, const std::string& backup) {
 
 // Makes a backup while the load runs, pauses the load, and returns the backup's ID.
 std::string back_up(const harness::Broker& broker, const fs::path& repository, Load& load) {
-    const CliResult created = harness::create_backup(broker, repository);
+    // Its listing is compared with a booted broker, which discards transient messages.
+    const CliResult created = harness::create_backup(broker, repository, {"--no-transient"});
     INFO(created.output << created.error_output);
     REQUIRE(created.exit_code == 0);
     load.run_for(confirms_after);

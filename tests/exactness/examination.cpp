@@ -47,15 +47,6 @@ void remove_duplicates(Messages::mapped_type& ids) {
     ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
 }
 
-Messages without_repeated_dead_letters(Messages messages, const std::vector<Pipeline>& pipelines) {
-    for (const Pipeline& pipeline : pipelines) {
-        if (pipeline.runs_at_boot) {
-            remove_duplicates(messages[pipeline.to]);
-        }
-    }
-    return messages;
-}
-
 // Empties the queues and gives the verdict.
 void try_messages(const harness::Broker& booted, const Ledger& ledger,
                   const std::vector<Pipeline>& pipelines, const Standstill& standstill,
@@ -85,6 +76,15 @@ void add(tools::StreamReport& sum, tools::StreamReport report) {
 }
 
 }  // namespace
+
+Messages without_repeated_dead_letters(Messages messages, const std::vector<Pipeline>& pipelines) {
+    for (const Pipeline& pipeline : pipelines) {
+        if (pipeline.runs_at_boot) {
+            remove_duplicates(messages[pipeline.to]);
+        }
+    }
+    return messages;
+}
 
 int cut_count(int by_default) {
     if (const char* count = std::getenv("HOT_BACKUP_TEST_CUTS")) {

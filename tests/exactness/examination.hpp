@@ -65,4 +65,7 @@ Examination examine(const tools::Image& image, const harness::Broker& original, 
 Examination examine(const std::vector<tools::Image>& images, const Ledger& ledger,
                     const std::vector<Pipeline>& pipelines, const Standstill& standstill);
 
+// A boot may forward a dead letter again.
+Messages without_repeated_dead_letters(Messages messages, const std::vector<Pipeline>& pipelines);
+
 }  // namespace exactness

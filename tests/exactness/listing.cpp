@@ -189,12 +189,13 @@ Listing examine_listing(const StoredBackup& backup, const Examination& boot, con
     Listing listing;
     listing.time_to_pause =
         std::chrono::ceil<std::chrono::milliseconds>(standstill.begin - standstill.backup_began);
+    const Messages served = without_repeated_dead_letters(boot.served, load.pipelines());
     Messages messages;
     for (const QueueName& queue : established_queues(load.ledger(), standstill)) {
         // Before 3.10, each read of a quorum queue boots a sandbox, so only one is read.
         if (!harness::has_quorum_reader() && boot.type_of(queue) == "quorum") {
             messages[queue] = queue == load.pipelines().front().to ? listed_ids(backup, queue, true)
-                                                                   : boot.served.at(queue);
+                                                                   : served.at(queue);
             continue;
         }
         messages[queue] = listed_ids(backup, queue);

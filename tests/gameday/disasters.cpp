@@ -164,10 +164,15 @@ void GameDay::lose_one_node() {
     const auto with_orders = last_complete_backup(site_, {node_c}, location);
     orders.ledger().allow_loss_since(with_orders.started);
     if (site_.shares_repository()) {
-        const auto too_late =
-            site_.attempt(node_a, "rabbitmq-hot-backup restore latest --queue orders");
-        CHECK(too_late.exit_code == 1);
-        CHECK_THAT(too_late.error_output, Catch::Contains("restore " + with_orders.id));
+        const std::string restore = "rabbitmq-hot-backup restore latest --queue orders";
+        const auto too_early = site_.attempt(node_a, restore);
+        CHECK(too_early.exit_code == 1);
+        CHECK_THAT(too_early.error_output,
+                   Catch::Contains(site_.at(node_c).node() + ", which is down"));
+        // The latest backup lacks the queue's node, so the restore turns to an earlier one.
+        const auto renamed = site_.attempt(node_a, restore + " --as orders.copy --dry-run");
+        CHECK(renamed.exit_code == 1);
+        CHECK_THAT(renamed.error_output, Catch::Contains("from backup " + with_orders.id));
     }
 
     wait_for("new leaders", time_limit, [&] {
@@ -266,12 +271,22 @@ void GameDay::lose_most_of_cluster(const Nodes& lost) {
         }
     }
     constexpr auto heading = "Most of a cluster is lost for good";
+    std::string assume_down;
+    for (const Node node : lost) {
+        assume_down += " --assume-down " + site_.at(node).node();
+    }
     for (const Node node : survivors) {
-        site_.run_all(node, site_
-                                .recipe(heading, node,
-                                        {{" ID ", " " + backup.id + " "},
-                                         {"rabbit@a", site_.at(node).node()}})
-                                .at(0));
+        const tools::Names own{{" ID ", " " + backup.id + " "},
+                               {"rabbit@a", site_.at(node).node()}};
+        const auto steps = site_.recipe(heading, node, own).at(0);
+        for (const auto& step : steps) {
+            // A restore cannot tell a machine that does not respond from one that is cut off.
+            if (const auto result = site_.attempt(node, step); result.exit_code != 0) {
+                REQUIRE_THAT(result.error_output,
+                             Catch::Contains("--assume-down " + site_.at(lost.front()).node()));
+                site_.run(node, step + assume_down);
+            }
+        }
     }
     const auto names =
         includes_node(lost, node_b) ? tools::Names{} : tools::Names{{" --lost rabbit@b", ""}};
@@ -333,13 +348,8 @@ void GameDay::restore_into_new_cluster(const Backup& backup) {
         }
     }
     site_.await(all_nodes);
-    auto names = site_.offsite_names(node_a);
-    names.emplace_back("latest", backup.id);
-    site_.run_all(node_a, site_.recipe(total_loss_recipe, node_a, names).at(0));
-    // "If the new broker reuses the old node names and destination"
-    CHECK_THAT(site_.attempt(node_a, "rabbitmq-hot-backup run-now").output,
-               Catch::Contains("identity_changed"));
-    site_.run(node_a, "rabbitmqctl hot_backup_status --acknowledge-identity");
+    const auto recipe = site_.recipe(total_loss_recipe, node_a, site_.offsite_names(node_a));
+    site_.run(node_a, recipe.at(1).at(0) + " --yes --source " + backup.id);
 }
 
 void GameDay::lose_everything(bool restores_nodes) {
@@ -357,7 +367,7 @@ void GameDay::lose_everything(bool restores_nodes) {
             names.insert(names.end(), {{" ID ", " " + backup.id + " "},
                                        {"rabbit@a", site_.at(node).node()},
                                        {"/etc/rabbitmq", site_.at(node).directory()}});
-            site_.run_all(node, site_.recipe(total_loss_recipe, node, names).at(1));
+            site_.run_all(node, site_.recipe(total_loss_recipe, node, names).at(2));
         }
         for (const Node node : all_nodes) {
             site_.at(node).start();

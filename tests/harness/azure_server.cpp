@@ -69,7 +69,8 @@ Environment AzureServer::environment() const {
     return {{"AZURE_STORAGE_ACCOUNT", account},
             {"AZURE_STORAGE_KEY", key},
             {"HOT_BACKUP_AZURE_ENDPOINT", endpoint()},
-            {"HOT_BACKUP_AZURE_CA_FILE", ca_file_}};
+            {"HOT_BACKUP_AZURE_CA_FILE", ca_file_},
+            {"RABBITMQ_HOT_BACKUP_UNENCRYPTED", "true"}};
 }
 
 void AzureServer::select() const {

@@ -224,7 +224,9 @@ void Broker::await() {
 }
 
 void Broker::wait_until_serving() {
-    wait_for("the AMQP listener", 120s, [this] {
+    // A boot needs up to 20 s of processor time, and may get a sixth of a core beside other suites.
+    constexpr auto boot_deadline = 5min;
+    wait_for("the AMQP listener", boot_deadline, [this] {
         const Visit visit(options_.host);
         if (!process_->running()) {
             throw Error(ErrorCode::failed, "it ended");
@@ -232,9 +234,9 @@ void Broker::wait_until_serving() {
         return accepts_connections(amqp_port());
     });
     // The listener comes before the last boot steps.
-    call("rabbit", "await_startup", {}, 60s);
+    call("rabbit", "await_startup", {}, boot_deadline);
     // The VM ends if RabbitMQ is stopped before its boot has noticed that it is ready.
-    wait_for("the end of the boot", 60s, [this] {
+    wait_for("the end of the boot", boot_deadline, [this] {
         return call("erlang", "whereis", {erlang::atom("rabbit_boot")}).is_atom("undefined");
     });
 }

@@ -2,7 +2,10 @@
 
 #include "tests/harness/wait.hpp"
 
+#include <algorithm>
+#include <array>
 #include <random>
+#include <sstream>
 
 namespace harness {
 namespace {
@@ -12,6 +15,22 @@ using namespace std::chrono_literals;
 std::string common_cookie() {
     std::random_device random;
     return "CLUSTER" + std::to_string(random()) + std::to_string(random());
+}
+
+// They tell a partition from a node that is slow.
+std::string lines_about_members(const Broker& node) {
+    const auto is_about_members = [](const std::string& line) {
+        constexpr std::array words{
+            "partition",      "inconsistent_database",  "' down", "' up", "'global'",
+            "not responding", "Server startup complete"};
+        return std::ranges::any_of(words, [&](const char* word) { return line.contains(word); });
+    };
+    std::istringstream log(node.log());
+    std::string lines;
+    for (std::string line; std::getline(log, line);) {
+        lines += is_about_members(line) ? line + '\n' : "";
+    }
+    return lines;
 }
 
 }  // namespace
@@ -84,8 +103,16 @@ void Cluster::wait_until_whole() const {
     for (const auto& node : nodes_) {
         // With Mnesia, a member counts as running before its plugins have started.
         node->await();
-        wait_for("all nodes of the cluster at " + node->node(), 60s,
-                 [&] { return running_members(*node) == nodes_.size(); });
+        try {
+            wait_for("all nodes of the cluster at " + node->node(),
+                     [&] { return running_members(*node) == nodes_.size(); });
+        } catch (const hot_backup::Error& error) {
+            std::string message = error.what();
+            for (const auto& member : nodes_) {
+                message += '\n' + member->node() + ":\n" + lines_about_members(*member);
+            }
+            throw hot_backup::Error(error.code(), message);
+        }
     }
 }
 

@@ -1,11 +1,11 @@
 #include "tests/harness/process.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/subprocess.hpp"
 #include "tests/harness/cloud_variables.hpp"
 
 // Boost 1.86 moved this API to v1, and 1.88 made another one the default.
 #if __has_include(<boost/process/v1/child.hpp>)
-#include <boost/process/v1/args.hpp>
 #include <boost/process/v1/child.hpp>
 #include <boost/process/v1/env.hpp>
 #include <boost/process/v1/exe.hpp>
@@ -15,7 +15,6 @@
 #include <boost/process/v1/start_dir.hpp>
 namespace bp = boost::process::v1;
 #else
-#include <boost/process/args.hpp>
 #include <boost/process/child.hpp>
 #include <boost/process/env.hpp>
 #include <boost/process/exe.hpp>
@@ -125,13 +124,16 @@ Process::Process(const std::filesystem::path& program, const std::vector<std::st
       started_(std::chrono::steady_clock::now()),
       child_(std::make_unique<Child>()) {
     write_file(files_ / "in", options.input);
-    const auto words = command_line(program, arguments, options.launcher);
+    auto words = command_line(program, arguments, options.launcher);
+    const auto executable = find(words.front());
+    words.front() = executable.string();
+    auto pointers = hot_backup::exec_array(words);
+    const auto pass_words = [&](auto& executor) { executor.cmd_line = pointers.data(); };
     const std::string directory =
         options.directory.empty() ? std::filesystem::current_path() : options.directory;
     try {
         child_->process =
-            bp::child(bp::exe = find(words.front()),
-                      bp::args = std::vector<std::string>(std::next(words.begin()), words.end()),
+            bp::child(bp::exe = executable, bp::extend::on_exec_setup(pass_words),
                       bp::env = environment_of(options.environment), bp::start_dir = directory,
                       bp::std_in<(files_ / "in").string(), bp::std_out>(files_ / "out").string(),
                       bp::std_err > (files_ / "err").string(), EndWithParent());

@@ -95,6 +95,7 @@ Environment S3Server::environment() const {
             {"HOT_BACKUP_S3_PATH_STYLE", std::nullopt},
             {"HOT_BACKUP_S3_LOCK", std::nullopt},
             {"HOT_BACKUP_S3_AS_OF", std::nullopt},
+            {"RABBITMQ_HOT_BACKUP_UNENCRYPTED", "true"},
             {"HTTPS_PROXY", std::nullopt},
             {"https_proxy", std::nullopt}};
 }

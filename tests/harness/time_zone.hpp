@@ -1,12 +1,21 @@
 // The local time of the test itself, for as long as it lives.
 #pragma once
 
+#include <chrono>
 #include <cstdlib>
 #include <ctime>
 #include <optional>
 #include <string>
 
 namespace harness {
+
+// A zone in which it is about 12:05 now, so that no schedule is due and no day ends in the test.
+inline std::string zone_at_noon() {
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    const auto minutes = now / std::chrono::minutes(1) % 1440 - 725;
+    return std::string(minutes < 0 ? "TEST-" : "TEST") + std::to_string(std::abs(minutes) / 60) +
+           ':' + std::to_string(std::abs(minutes) % 60);
+}
 
 // The local time of a zone in the notation of POSIX, which needs no time zone database.
 class TimeZone {

@@ -33,7 +33,7 @@ first_start() {
     run_section $page 'Encrypt the backups'
     run_section $page 'Start and protect the node'
     output_has 'is encrypted'
-    api hot-backup/status | grep -qF '30 2 * * *' || fail "compose.yaml sets no schedule"
+    api hot-backup/status | grep -qF '@every 10s' || fail "compose.yaml sets no schedule"
     [ -n "$(ls /mnt/offsite/copies/manifests)" ] || fail "no backup was copied to the host's mount"
 }
 
@@ -91,7 +91,10 @@ restore_new_volume() {
     expect_working_node
 }
 
+# No backup follows the purge, because the manual's command restores the latest one.
 roll_back() {
+    quietly hot_backup create
+    pause_schedule
     purge_orders
     run_section $page 'Restore the node'
     expect_working_node

@@ -32,18 +32,29 @@ make_debian_image() {
     cp -a "$CACHE/busybox" "$root/root/.cache/rabbitmq-hot-backup/"
     printf '#!/bin/sh\nexec g++ "$@" -O0 -g0\n' | install /dev/stdin "$root/usr/local/bin/c++"
     # ccache recognizes a compiler by its size and time.
-    touch --no-dereference --reference "$root/usr/bin/g++-12" "$root/usr/local/bin/c++"
+    touch --reference "$CACHE/toolchain/g++" "$root/usr/local/bin/c++"
     import_image "$root" $debian --change 'ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin' \
         --change 'ENV CXX=/usr/local/bin/c++' \
         --change 'ENV CCACHE_DIR=/ccache' --change 'ENV CCACHE_MAXSIZE=500M'
     mkdir -p "$CACHE/roots/ccache"
-    sed -i "/^\[containers\]/a volumes = [\"$CACHE/roots/ccache:/ccache\"]" "$CONTAINERS_CONF"
+    volumes="'$CACHE/roots/ccache:/ccache'"
+    for name in "gcc-$(uname -m)" cmake; do
+        volumes="$volumes, '$CACHE/$name:/root/.cache/rabbitmq-hot-backup/$name'"
+    done
+    sed -i "/^\[containers\]/a volumes = [$volumes]" "$CONTAINERS_CONF"
+}
+
+make_micromamba_image() {
+    root=$STATE/micromamba
+    install -D "$(command -v micromamba)" "$root/bin/micromamba"
+    import_image "$root" docker.io/mambaorg/micromamba:2
 }
 
 build_from_source() {
     mkdir "$STATE/build"
     set -- podman run --rm --volume "$PROJECT:/src" --volume "$STATE/build:/src/build" \
-        --workdir /src $debian sh -ec
+        --workdir /src $debian \
+        sh -ec 'PATH=$(sh tests/packages.sh toolchain):$PATH; eval "$0"'
     run_matching docs/install.md 'Install from source' '^(sh|cmake) ' "$@"
     quietly "$@" 'build/release/sidecar/rabbitmq-hot-backup --version'
     output_has "^$version\$"
@@ -83,6 +94,7 @@ make_debian_image
 run_case build_from_source
 make_erlang_image 23
 make_erlang_image 27
+make_micromamba_image
 run_case build_release_files
 run_case build_image
 run_case back_up_and_restore

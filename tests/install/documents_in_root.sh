@@ -20,6 +20,7 @@ why_not() {
         "docker "* | "kubectl "* | "skopeo "*) echo "needs an engine: install.dockerfile" ;;
         *message_log.* | *--as-of*) echo "needs RabbitMQ 3.13: replay.node" ;;
         *erased.txt*) echo "needs messages with that header: schedule.setup" ;;
+        *" recover broker.recovery") echo "needs a lost broker: schedule.tutorial" ;;
         *amqps://*) echo "wants a broker with TLS: transfer.amqp" ;;
         *s3://* | aws_* | "rclone "*) echo "wants a store: storage.s3" ;;
         *azure://* | *gs://*) echo "wants a store: clouds.azurite, clouds.stand_ins" ;;
@@ -46,6 +47,17 @@ fill_in() {
         -e "s/rabbit@\(HOST\|NEW\)/rabbit@$host/" -e 's/COOKIE-OF-NEW/\/var\/lib\/rabbitmq\/.erlang.cookie/' "$2"
 }
 
+# The queues that a command presumes lost. This RabbitMQ records no time of arrival, so a restore
+# cannot tell whether a live message is the backup's.
+presumed_lost() {
+    case $1 in
+        *--as* | *--missing* | *--overdue* | *--definitions-only*) ;;
+        *"backup restore "*"--queue orders"* | *"backup restore "*--everything*) echo orders ;;
+        curl*/restore*//orders*) echo orders ;;
+        *"backup restore "*" --all"*) rabbitmqctl -s list_queues name ;;
+    esac
+}
+
 # Those of the documents whose names begin so.
 run_commands() {
     for file in /tmp/commands/*; do
@@ -59,6 +71,8 @@ run_commands() {
             [ "$reason" = "no command" ] || echo "-- $where: $command: not run: $reason"
             continue
         fi
+        lost=$(presumed_lost "$command")
+        for queue in $lost; do rabbitmqctl -q delete_queue "$queue" > /dev/null; done
         began=$(date +%s%N)
         fill_in "$command" "$file" > /tmp/command
         # curl asks for the password of "admin".
@@ -71,7 +85,16 @@ run_commands() {
             echo "FAILED: $where: exit code $code: $command"
             failures=$((failures + 1))
         fi
+        # A rollback to setup's backup restores its settings, but that destination is gone.
+        case ${previous:-} in
+            *" restore 20261122T"*--target-dir*) rabbitmqctl clear_hot_backup copy_to > /dev/null ;;
+        esac
+        previous=$command
         case $command in *curl*) await "a job does not end" is_idle ;; esac
+        case $lost:$command in
+            orders:*--dry-run* | orders:*/restore/plan*)
+                rabbitmq-hot-backup restore latest --queue orders > /dev/null ;;
+        esac
     done
 }
 is_idle() { curl -u admin:admin http://localhost:15672/api/hot-backup/status | grep '"running":\[\]'; }
@@ -107,8 +130,9 @@ rm -r /mnt/offsite/copies
 # The manual deletes setup's backup, and its health check then needs another verified one.
 rabbitmqctl hot_backup > /dev/null
 
-# The settings that the documents show; the places that they name.
-grep -h '^hot_backup[.].* = ' docs/*.md docs/reference/*.md | grep -v 's3[:.]' >> /etc/rabbitmq/conf.d/hot-backup.conf
+# The settings that the documents show, except those of a bucket and its key; the places that they name.
+grep -h '^hot_backup[.].* = ' docs/*.md docs/reference/*.md |
+    grep -v -e 's3[:.]' -e '^hot_backup[.]encryption[.]key_file' >> /etc/rabbitmq/conf.d/hot-backup.conf
 export HOT_BACKUP_OUTCOME="done" HOT_BACKUP_ID=latest HOT_BACKUP_REPOSITORY=$repository
 mkdir -p /mnt/offsite /srv/backups /released
 ln -s "$repository" /mnt/backups

@@ -40,15 +40,19 @@ expect_working_node() {
     quietly hot_backup verify --all
 }
 
+pause_schedule() {
+    quietly podman exec "$container" rabbitmqctl set_hot_backup schedule none
+    await "the last scheduled backup does not end" \
+        in_container "$container" 'false = rabbit_hot_backup_schedule:is_busy()'
+    await "a job does not end" is_idle
+}
+
 # interrupt_backup COMMAND...: the command must stop the node and start it again.
 interrupt_backup() {
     # A scheduled backup would meet the rate limit first, and not end.
     schedule=$(api hot-backup/settings |
         jq --raw-output '.settings[] | select(.name == "schedule") | .value // "none"')
-    quietly podman exec "$container" rabbitmqctl set_hot_backup schedule none
-    await "the last scheduled backup does not end" \
-        in_container "$container" 'false = rabbit_hot_backup_schedule:is_busy()'
-    await "a job does not end" is_idle
+    pause_schedule
     quietly podman exec --user rabbitmq "$container" sh -c \
         'head -c 20M /dev/urandom > "/var/lib/rabbitmq/mnesia/rabbit@$(hostname)/ballast"'
     quietly podman exec "$container" rabbitmqctl set_hot_backup rate_limit 10kB

@@ -31,6 +31,14 @@ sed -i 's/{vsn, "[^"]*"}/{vsn, "0.9.0"}/' /usr/lib/rabbitmq/plugins/rabbitmq_hot
 rabbitmq-plugins enable rabbitmq_hot_backup > /dev/null
 if rabbitmq-hot-backup create > /tmp/backup.log 2>&1; then fail "the program speaks to another version"; fi
 grep -q "runs version 0.9.0 of the plugin" /tmp/backup.log || fail "the refusal does not say why: $(cat /tmp/backup.log)"
+# But not if preinst has missed the node, and a spool would be lost.
+spool=$(echo /var/lib/rabbitmq/mnesia/*/msg_stores)/hot_backup_spool
+mkdir "$spool"
+if sh /var/lib/dpkg/info/rabbitmq-hot-backup.postinst configure 0.9.0 > /tmp/dpkg.log 2>&1; then
+    fail "the plugin is restarted without a backup of its spool"
+fi
+grep -q "until you restart RabbitMQ" /tmp/dpkg.log || fail "postinst does not say how to go on"
+rmdir "$spool"
 dpkg -i /tmp/package.deb > /tmp/dpkg.log 2>&1 || { cat /tmp/dpkg.log >&2; fail "dpkg -i, over another version"; }
 if grep -q "backing up" /tmp/dpkg.log; then fail "a node without a spool is backed up first"; fi
 rabbitmq-hot-backup create > /dev/null || fail "no backup after the upgrade"

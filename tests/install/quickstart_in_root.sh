@@ -16,7 +16,8 @@ until grep -q '^Enter or' /tmp/output; do
 done
 [ "$(wc -l < /tmp/output)" -lt 80 ] || fail "who shall read all that?"
 if ! grep -Eq '^RabbitMQ 3[.]([89]|1[0-2])[.]' /tmp/output; then
-    for expected in 'the classic queue order' '^verdict *protected' '^The consumer has processed'; do
+    for expected in 'the classic queue order' '^verdict *protected' '^The consumer has processed' \
+        '^The new broker has all 100 invoices'; do
         grep -q "$expected" /tmp/output || fail "the output lacks: $expected"
     done
 fi

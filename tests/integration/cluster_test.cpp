@@ -148,7 +148,8 @@ TEST_CASE("a node that hangs costs the backup, and nothing else") {
     const TempDir files;
     const auto repository = files / "repository";
     ::kill(hanging.pid(), SIGSTOP);
-    const CliResult failed = back_up(cluster.at(0), {"--repository", repository});
+    const CliResult failed =
+        back_up(cluster.at(0), {"--repository", repository, "--no-allow-missing"});
     ::kill(hanging.pid(), SIGCONT);
     CHECK_THAT(check_one_error(failed, 1), Catch::Contains(hanging.node()));
     CHECK((!std::filesystem::exists(repository) || listed(repository).empty()));
@@ -186,9 +187,16 @@ TEST_CASE("a node that is down is missed, unless it may be missing") {
         }
     }
     down.kill9();
-    const CliResult refused = back_up(cluster.at(0), {"--repository", repository});
+    const CliResult refused =
+        back_up(cluster.at(0), {"--repository", repository, "--no-allow-missing"});
     CHECK_THAT(check_one_error(refused, 1), Catch::Contains(down.node()));
     CHECK_THAT(refused.output, Catch::Contains("--allow-missing"));
+
+    // By default the others are backed up, but that is no success.
+    const CliResult incomplete = back_up(cluster.at(0), {"--repository", files / "default"});
+    CHECK(incomplete.exit_code == 1);
+    CHECK(incomplete.line("summary").at("missing").at(0).at("node") == down.node());
+    CHECK(incomplete.line("summary").contains("kept_until"));
 
     const json summary = summary_of(
         back_up(cluster.at(0), {"--repository", repository, "--allow-missing", down.node()}));

@@ -48,7 +48,7 @@ void look_in_vain(const Broker& broker) {
     broker.eval(
         "spawn(fun() -> Look = fun(_, 20) -> rabbit_hot_backup_compat:log(info, \"in vain\", []);"
         " (Again, Failures) -> receive after 50 -> ok end,"
-        " Failed = try rabbit_hot_backup_catalogue:list() of {_, undefined} -> 0; _ -> 1"
+        " Failed = try rabbit_hot_backup_catalogue:summary() of #{error := undefined} -> 0; _ -> 1"
         " catch exit:_ -> 1 end, Again(Again, Failures + Failed) end, Look(Look, 0) end).");
 }
 

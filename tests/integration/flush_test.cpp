@@ -88,7 +88,9 @@ TEST_CASE("a queue that does not respond is named, and does not stop the backup"
     CHECK_THAT(created.at("warnings").dump(), Contains("queue stuck") && !Contains("healthy"));
     CHECK(scene.shown("stuck").at("unflushed") == true);
     CHECK(scene.backed_up("healthy").size() == 3);
-    CHECK_THAT(scene.restore({"--queue", "stuck", "--dry-run"}).output,
+    // Nothing proves that it had no transient messages, which backups include from 3.13.
+    const int status = tested_version() < hot_backup::RabbitmqVersion{3, 13, 0} ? 0 : 1;
+    CHECK_THAT(scene.restore({"--queue", "stuck", "--dry-run"}, status).output,
                Contains("did not respond to the flush"));
     CHECK(drain(scene.broker, "stuck").size() == 3);
 }
@@ -120,7 +122,7 @@ TEST_CASE("a hibernating queue is counted, but not woken") {
             .as_unsigned();
     };
     const auto since = wait_for("the queue to hibernate", 120s, hibernating_since);
-    scene.create();
+    scene.create({"--no-transient"});
     CHECK(hibernating_since() == since);
     CHECK(scene.backed_up("idle").size() == 3);
     CHECK(scene.recorded("idle").expected == 3U);
@@ -167,7 +169,7 @@ TEST_CASE("messages that are dead-lettered between the flush and the pause are i
                       "   || persistent_term:get(gate, shut) =:= shut, register(gate, self())], "
                       "  original_write_all(Items, Sink); "
                       "write_all(Items, Sink) -> original_write_all(Items, Sink).");
-    auto created = std::async([&] { return scene.create(); });
+    auto created = std::async([&] { return scene.create({"--no-transient"}); });
     wait_for("the flush", 60s,
              [&] { return scene.broker.eval("is_pid(whereis(gate)).").is_atom("true"); });
     reject_one(2);

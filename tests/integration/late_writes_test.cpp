@@ -182,6 +182,7 @@ TEST_CASE("a backup under steady light traffic has every kind of deferred write"
     CHECK(AmqpClient(booted.broker.amqp_port()).get("new"));
 
     const auto instant = time_of(backup.at("instant"));
+    const auto started = time_of(backup.at("started"));
     const auto found = nlohmann::json::parse(inspected.output);
     for (const auto& [kind, round] : found.items()) {
         INFO(kind);
@@ -191,13 +192,18 @@ TEST_CASE("a backup under steady light traffic has every kind of deferred write"
         if (kind == "session_qos0" || (kind == "history" && metadata_store(broker) == "mnesia")) {
             CHECK(round == 0);  // a restart loses them too
         } else if (kind == "retained" || kind == "session_from_amqp") {
-            CHECK(round >= rounds_before(traffic, time_of(backup.at("started"))));  // flushed
+            CHECK(round >= rounds_before(traffic, started));  // flushed
         } else {
             CHECK(round >= rounds_before(traffic, instant));
         }
     }
     check_delayed(broker, booted.broker, instant);
-    CHECK_THAT(backup.at("warnings").dump(), Catch::Contains("mqtt-subscription-session_qos0"));
+    // QoS 0 messages are transient, which a backup includes from RabbitMQ 3.13.
+    if (broker.version() >= hot_backup::RabbitmqVersion{3, 13, 0}) {
+        CHECK(backup.at("coverage").at("transient_included") >= rounds_before(traffic, started));
+    } else {
+        CHECK_THAT(backup.at("warnings").dump(), Catch::Contains("mqtt-subscription-session_qos0"));
+    }
 }
 
 TEST_CASE("a backup warns of retained messages that it cannot flush") {

@@ -4,6 +4,7 @@
 #include "sidecar/contents/recorded_counts.hpp"
 #include "sidecar/repository/open.hpp"
 #include "tests/harness/amqp_client.hpp"
+#include "tests/harness/patch.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
 
@@ -59,24 +60,6 @@ inline Bodies drain(const Broker& broker, const std::string& queue) {
     }
     return bodies;
 }
-
-// Replaces a function of the plugin for its lifetime.
-class Patch {
-public:
-    Patch(const Broker& broker, std::string module, const std::string& function)
-        : broker_(broker), module_(std::move(module)) {
-        broker_.eval("rabbit_hot_backup_patch:load([{" + module_ + ", \"" + function + "\"}]).");
-    }
-    Patch(const Patch&) = delete;
-    Patch& operator=(const Patch&) = delete;
-    ~Patch() {
-        broker_.eval("M = " + module_ + ", code:purge(M), code:load_file(M), code:purge(M).");
-    }
-
-private:
-    const Broker& broker_;
-    std::string module_;
-};
 
 // A repository, and queues on the shared broker that are deleted with it.
 class Scene {

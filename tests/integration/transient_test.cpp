@@ -1,7 +1,9 @@
-// Backups with --transient, compared with what the live queues deliver.
+// Backups of transient messages, compared with what the live queues deliver.
 #include "tests/harness/second_act.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/integration/queue_memory.hpp"
+
+#include <ranges>
 
 namespace transient_cases {
 
@@ -32,6 +34,19 @@ void send_mixed(const Broker& broker, const std::string& queue, std::size_t firs
     }
 }
 
+void await_hibernation(const Broker& broker, const std::string& queue) {
+    wait_for(queue + " to hibernate", 120s, [&] {
+        return with_queue(broker, queue, "rabbit_hot_backup_classic_compat:is_hibernating(P)")
+            .is_atom("true");
+    });
+}
+
+std::uint64_t reductions_of(const Broker& broker, const std::string& queue) {
+    return with_queue(broker, queue, "element(2, process_info(P, reductions))")
+        .as_unsigned()
+        .value();
+}
+
 }  // namespace
 
 TEST_CASE("ready and unacknowledged transient messages are backed up and restored in order") {
@@ -54,7 +69,7 @@ TEST_CASE("ready and unacknowledged transient messages are backed up and restore
             }
             await_messages(scene.broker, queue, messages);
         }
-        const auto created = scene.create({"--transient"});
+        const auto created = scene.create();
         CHECK(created.at("warnings").empty());
         CHECK(created.at("coverage").at("transient_included") == 3 * messages * 4 / 5);
         CHECK(scene.restore({"--all", "--missing"}).line("summary").at("messages") == 0);
@@ -72,9 +87,114 @@ TEST_CASE("ready and unacknowledged transient messages are backed up and restore
     }
     scene.run({"verify", "latest", "--boot"});
 
-    CHECK_THAT(scene.restore({"--queue", "version2", "--boot"}, 1).line("error").dump(),
+    CHECK_THAT(scene.restore({"--queue", "version2", "--boot", "--append"}, 1).line("error").dump(),
                Contains("discards the 1280 transient messages"));
     CHECK(drain(scene.broker, "version2").size() == messages / 5);
+}
+
+TEST_CASE("a backup stores only the transient messages that are new") {
+    skip_on_old_release();
+    const Scene scene;
+    AmqpClient client(scene.broker.amqp_port());
+    client.disable_confirms();
+    client.declare_queue("jobs");
+    client.consume("jobs", 5000);
+    std::map<std::uint64_t, std::string> held;  // by delivery tag
+    std::size_t number = 0;
+    const auto publish = [&](std::size_t count) {
+        for (std::size_t sent = 0; sent < count; ++sent) {
+            const auto body = std::to_string(number++) + std::string(1000, '.');
+            client.send("", "jobs", body, {.persistent = false});
+            held[client.next_delivery(60s).value().tag] = without_padding(body);
+        }
+    };
+    const auto back_up = [&] {
+        await_messages(scene.broker, "jobs", held.size());
+        const auto created = scene.create({"--compression", "none"});
+        const auto bodies = held | std::views::values;
+        CHECK(scene.backed_up("jobs") == Bodies(bodies.begin(), bodies.end()));
+        return created.at("new_bytes").get<std::uint64_t>();
+    };
+    publish(2000);
+    CHECK(back_up() > 2'000'000);
+    for (int round = 0; round < 3; ++round) {
+        for (const int position : {0, 1, 700, 1500}) {
+            const auto message = std::next(held.begin(), position);
+            client.acknowledge(message->first);
+            held.erase(message);
+        }
+        publish(20);
+        CHECK(back_up() < 150'000);
+    }
+}
+
+TEST_CASE("an unchanged queue is not woken for its transient messages, but a changed one is") {
+    skip_on_old_release();
+    const Scene scene;
+    const auto& broker = scene.broker;
+    AmqpClient client(broker.amqp_port());
+    client.disable_confirms();
+    client.declare_queue("counted");
+    broker.eval("application:set_env(rabbit, collect_statistics, none).");
+    client.declare_queue("uncounted", {.arguments = {{"x-max-priority", {2}}}});
+    broker.eval("application:set_env(rabbit, collect_statistics, coarse).");
+    const std::vector<std::string> queues{"counted", "uncounted"};
+    for (const auto& queue : queues) {
+        client.send("", queue, "first", {.persistent = false});
+        await_messages(broker, queue, 1);
+    }
+    scene.create();
+    std::map<std::string, std::uint64_t> reductions;
+    for (const auto& queue : queues) {
+        await_hibernation(broker, queue);
+        reductions[queue] = reductions_of(broker, queue);
+    }
+    CHECK(scene.create().at("coverage").at("transient_included") == 2);
+    for (const auto& queue : queues) {
+        CHECK(reductions_of(broker, queue) - reductions[queue] < 100);
+        CHECK(scene.backed_up(queue) == Bodies{"first/5"});
+        // The depth stays the same.
+        REQUIRE(client.get(queue));
+        client.send("", queue, "second", {.persistent = false});
+        await_messages(broker, queue, 1);
+    }
+    for (const auto& queue : queues) {
+        await_hibernation(broker, queue);
+    }
+    scene.create();
+    for (const auto& queue : queues) {
+        CHECK(scene.backed_up(queue) == Bodies{"second/6"});
+    }
+}
+
+TEST_CASE("a queue that is declared again does not inherit the export of its predecessor") {
+    skip_on_old_release();
+    const Scene scene;
+    AmqpClient client(scene.broker.amqp_port());
+    client.disable_confirms();
+    for (const std::string name : {"old", "new"}) {
+        client.declare_queue("jobs");
+        client.send("", "jobs", name + std::string(3000, '.'), {.persistent = false});
+        await_messages(scene.broker, "jobs", 1);
+        scene.create();
+        CHECK(scene.backed_up("jobs") == Bodies{name + "/3003"});
+        client.delete_queue("jobs");
+    }
+}
+
+TEST_CASE("before RabbitMQ 3.13, the default warns of transient messages without degrading") {
+    const Scene scene;
+    AmqpClient(scene.broker.amqp_port()).declare_queue("orders");
+    send_mixed(scene.broker, "orders", 2, 10);
+    await_messages(scene.broker, "orders", 8);
+    const Patch patch(scene.broker, "rabbit_hot_backup_classic_compat",
+                      "can_read_memory() -> false.");
+    const auto created = scene.create();
+    CHECK(created.at("coverage").at("transient_requested") == false);
+    CHECK(created.at("coverage").at("transient_omitted") == 6);
+    CHECK(created.at("warnings").size() == 1);
+    CHECK_THAT(scene.run({"list"}).output, !Contains("degraded"));
+    scene.restore({"--queue", "orders", "--as", "copy"});
 }
 
 TEST_CASE("transient messages that a restart discarded do not come back") {
@@ -87,7 +207,7 @@ TEST_CASE("transient messages that a restart discarded do not come back") {
     scene.broker.start();
     send_mixed(scene.broker, "orders", 100, 150);
     await_messages(scene.broker, "orders", 70);
-    scene.create({"--transient"});
+    scene.create();
     CHECK(scene.backed_up("orders") == drain(scene.broker, "orders"));
 }
 
@@ -102,15 +222,15 @@ TEST_CASE("a standby follows transient messages, and names those that a backup o
     client.declare_queue("orders");
     send_mixed(scene.broker, "orders", 0, 50);
     await_messages(scene.broker, "orders", 50);
-    scene.create();
+    scene.create({"--no-transient"});
     CHECK_THAT(follow().line("summary").at("omissions").dump(), Contains("orders (40)"));
-    scene.create({"--transient"});
+    scene.create();
     CHECK(follow().line("summary").at("omissions").empty());
 
     REQUIRE(client.get("orders"));
     send_mixed(scene.broker, "orders", 50, 60);
     await_messages(scene.broker, "orders", 59);
-    scene.create({"--transient"});
+    scene.create();
     const auto round = follow().line("round");
     CHECK(round.at("appended") == 10);
     CHECK(round.at("removed") == 1);
@@ -134,7 +254,8 @@ TEST_CASE("transient messages that cannot be read are named, and their queue is 
                Contains("transient messages of queue orders") &&
                    Contains(can_back_up_transient() ? "kind of classic queue" : "RabbitMQ 3.13"));
     CHECK(created.at("coverage").at("transient_omitted") == 8);
-    CHECK(scene.backed_up("orders").size() == 2);
+    CHECK(scene.run({"messages", "latest", "--queue", "orders"}, 1).line("summary")["messages"] ==
+          2);
     CHECK(drain(scene.broker, "orders").size() == 10);
 }
 

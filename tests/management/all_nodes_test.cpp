@@ -99,9 +99,11 @@ TEST_CASE_METHOD(SplitBackup, "all nodes: check warns of settings that depend on
     harness::AmqpClient client(a.amqp_port());
     client.declare_queue("only on a");
     const TemporarySetting schedule(a, "schedule", "\"0 0 29 2 *\"");
-    CHECK_THAT(item(), Catch::StartsWith("warning") && Contains("own machine") &&
-                           Contains("any node is down"));
-    const TemporarySetting allowed(a, "schedule_allow_missing", "true");
+    {
+        const TemporarySetting needs_all(a, "schedule_allow_missing", "false");
+        CHECK_THAT(item(), Catch::StartsWith("warning") && Contains("own machine") &&
+                               Contains("any node is down"));
+    }
     const TemporarySetting copies(a, "copy_to", '"' + (files / "copies").string() + '"');
     CHECK_THAT(item(), Catch::StartsWith("ok"));
     client.delete_queue("only on a");

@@ -110,12 +110,15 @@ TEST_CASE("a backup is made, looked at, verified, booted, restored from and dele
     CHECK(find(later, "event", "verified") != nullptr);
     CHECK(later.back()["event"] == "booted");
 
-    SECTION("a queue that is there gets the messages behind its own") {
+    SECTION("a queue that has the messages gets them again only with append") {
         const auto plan =
             call(client, "POST", path + "/restore/plan", 200, {{"queues", {"//orders"}}});
         CHECK(plan["result"]["dry_run"] == true);
         CHECK(find(plan["findings"], "message_type", "queue") != nullptr);
-        const auto restored = run_job(client, path + "/restore", {{"queues", {"//orders"}}});
+        Json request{{"queues", {"//orders"}}};
+        CHECK(run_job(client, path + "/restore", request)["result"]["messages"] == 0);
+        request["append"] = true;
+        const auto restored = run_job(client, path + "/restore", request);
         INFO(restored.dump(2));
         CHECK(restored["state"] == "done");
         CHECK(restored["result"]["messages"] == 20);
@@ -186,6 +189,7 @@ TEST_CASE("only administrators get in") {
         {"POST", "/standby/promote"},
         {"POST", "/standby/resume"},
         {"POST", "/setup"},
+        {"POST", "/setup/key"},
         {"POST", "/run"},
         {"POST", "/identity/acknowledge"}};
 
@@ -384,6 +388,7 @@ TEST_CASE("every action is logged and emitted with who did it") {
     const auto path = "/backups/" + id;
     run_job(client, path + "/verification");
     const auto drill = call(client, "POST", path + "/drill", 201);
+    call(client, "DELETE", path, 409);
     call(client, "DELETE", "/jobs/" + std::to_string(drill["id"].get<int>()), 202);
     run_job(client, path + "/restore", {{"all", true}, {"definitions_only", true}});
     call(client, "PUT", path + "/protection", 204, {{"reason", "one\nline"}});

@@ -46,16 +46,13 @@ TEST_CASE("a backup asked for by the API is one of all nodes, and known on each 
              {"/status", "/jobs", "/health/checks/last-verified/within/1/days"}) {
             call(client, "GET", path, 200);
         }
-        const auto pause = cluster.at(node).eval(
-            "{Backups, _} = rabbit_hot_backup_catalogue:list(),"
-            " {ok, Newest} = rabbit_hot_backup_listing:newest("
-            "rabbit_hot_backup_listing:of_node(Backups)),"
-            " {ok, Pause} = rabbit_hot_backup_listing:pause_us(Newest), Pause.");
+        const auto pause = cluster.at(node).eval(R"(
+            #{<<"newest">> := #{<<"pause_us">> := Pause}} = rabbit_hot_backup_catalogue:summary(),
+            Pause.)");
         CHECK(pause.as_unsigned().value_or(0) > 0);
         // A scheduled drill accepts a backup that has parts on other nodes.
         CHECK(cluster.at(node)
-                  .eval("{Backups, _} = rabbit_hot_backup_catalogue:list(), "
-                        "rabbit_hot_backup_listing:to_drill(Backups) =/= none.")
+                  .eval(R"(map_get(<<"to_drill">>, rabbit_hot_backup_catalogue:summary()) > <<>>.)")
                   .is_atom("true"));
     }
 }
@@ -131,6 +128,7 @@ TEST_CASE("rabbitmqctl backs up the cluster") {
     const std::string said = back_up({});
     const Json newest = call(administrator(cluster.at(1)), "GET", "/backups", 200).at(0);
     CHECK(newest.at("kind") == "cluster");
+    CHECK(newest.contains("kept_until"));
     CHECK(said.find(newest.at("backup").get<std::string>()) != std::string::npos);
     CHECK(back_up({"--this-node"}).find(" completed") != std::string::npos);
     const auto list = cluster.at(0).tool("rabbitmqctl", {"list_hot_backups"},
@@ -146,7 +144,9 @@ TEST_CASE("a cluster backup reports the transient messages of another node") {
     client.send("", "volatile", "x", {.persistent = false});
     REQUIRE(client.next_event(60s));
     const auto names_it = Catch::Contains("1 durable queue: volatile (1)");
-    CHECK_THAT(run_job(ready_administrator(cluster.at(0)), "/backups").at("notices").dump(),
+    CHECK_THAT(run_job(ready_administrator(cluster.at(0)), "/backups", {{"transient", false}})
+                   .at("notices")
+                   .dump(),
                names_it);
 
     const harness::TempDir files;
@@ -156,10 +156,10 @@ TEST_CASE("a cluster backup reports the transient messages of another node") {
         }
         return harness::create_backup(cluster.at(0), files / "shared", options).line("summary");
     };
-    CHECK_THAT(create({}).at("warnings").dump(), names_it);
+    CHECK_THAT(create({"--no-transient"}).at("warnings").dump(), names_it);
     CHECK_THAT(harness::run_cli({"show", "-r", files / "shared"}).output, names_it);
     const bool supported = harness::tested_version() >= hot_backup::RabbitmqVersion{3, 13};
-    CHECK(create({"--transient"}).at("coverage").at("transient_included") == (supported ? 1 : 0));
+    CHECK(create({}).at("coverage").at("transient_included") == (supported ? 1 : 0));
     client.delete_queue("volatile");
 }
 

@@ -134,9 +134,12 @@ TEST_CASE("a failed restore of latest resumes from its backup, by the API and ra
     const auto client = administrator(managed_broker());
     const auto first = make_backup(client);
     const bool by_api = GENERATE(true, false);
+    // The full queue rejects the first message, which interrupts the restore.
+    const Json request{{"queues", {"twice/q"}}, {"append", true}, {"allow_eviction", true}};
     const auto restore = [&] {
-        return by_api ? run_job(client, "/backups/latest/restore", {{"queues", {"twice/q"}}}).dump()
-                      : restore_queue({"--vhost", "twice", "q", "--append"}).output;
+        return by_api ? run_job(client, "/backups/latest/restore", request).dump()
+                      : restore_queue({"--vhost", "twice", "q", "--append", "--allow-eviction"})
+                            .output;
     };
     restore();
     tenant.purge_queue("q");
@@ -161,7 +164,7 @@ TEST_CASE("browsing and restoring over HTTP share the message filter") {
         return filter;
     };
     const Json browse{{"queue", "sieve/q"}};
-    const Json restore{{"queues", {"sieve/q"}}, {"as", "found"}};
+    const Json restore{{"queues", {"sieve/q"}}, {"as", "found"}, {"append", true}};
     for (const auto& filter : Json::parse(R"([
              {"grep": "^BODY -", "regex": true, "ignore_case": true, "routing_key": "#"},
              {"header": ["order=o-b"], "property": ["message_id=-b"]},
@@ -199,7 +202,9 @@ TEST_CASE("the API and rabbitmqctl republish, and the log names the destination"
     CHECK(tenant.get("bound") == "again");
     restore("via_exchange", true);
     CHECK(tenant.get("source") == "again");
-    CHECK(restore_queue({"--vhost", "relay", "source", "--via-exchange", ""}).exit_code == 0);
+    CHECK(
+        restore_queue({"--vhost", "relay", "source", "--via-exchange", "", "--append"}).exit_code ==
+        0);
     CHECK(tenant.get("source") == "again");
     CHECK_THAT(restore("to_origin", true).dump(), Contains("no x-death header"));
     CHECK_THAT(settled_log(managed_broker()),

@@ -3,6 +3,7 @@
 #include "tests/harness/administration.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/paths.hpp"
+#include "tests/harness/plugin_settings.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/management/support.hpp"
 
@@ -31,16 +32,9 @@ std::string text_of(const harness::Broker& broker, const std::string& expression
 }
 
 void clear_all(const harness::Broker& broker) {
-    broker.eval("rabbit_runtime_parameters:clear_global(hot_backup, <<\"test\">>).");
-    harness::wait_for("the settings to be cleared", [&] {
-        return text_of(broker, "map_size(rabbit_hot_backup_parameter:read()).") == "0";
-    });
-}
-
-// As RabbitMQ's HTTP API does it for this user.
-void write_keep_last(const harness::Broker& broker, const std::string& user, int count) {
-    broker.eval("rabbit_runtime_parameters:set_global(hot_backup, [{<<\"retention.keep_last\">>, " +
-                std::to_string(count) + "}], <<\"" + user + "\">>).");
+    broker.eval(
+        "Cleared = maps:map(fun(_, _) -> null end, rabbit_hot_backup_parameter:read()), "
+        "{ok, _} = rabbit_hot_backup_configuration:change(Cleared), ok.");
 }
 
 bool keeps_last(const harness::Broker& broker, int count) {
@@ -153,99 +147,47 @@ TEST_CASE("a change can be checked while somebody types") {
     CHECK(setting(client, "schedule")["value"].is_null());
 }
 
-TEST_CASE("nonsense that RabbitMQ has let into the parameter is told, and not taken") {
-    auto& broker = managed_broker();
-    const auto client = administrator(broker);
-    broker.rabbitmqctl({"set_global_parameter", "hot_backup",
-                        R"({"max_pause": "fast", "retention.keep_last": 3, "secrets": true})"});
-    CHECK(setting(client, "max_pause")["value"] == "250ms");
-    CHECK(setting(client, "secrets")["value"] == false);
-    CHECK(setting(client, "retention.keep_last")["value"] == 3);
-    const auto problems = call(client, "GET", "/settings", 200)["problems"];
-    REQUIRE(problems.size() == 2);
-    CHECK(call(client, "GET", "/status", 200)["problems"] == problems);
-    const std::string sentence = "invalid setting: max_pause must be from 1ms to 10s, not \"fast\"";
-    const auto times = [&] {
-        const auto log = settled_log(broker);
-        int found = 0;
-        for (auto at = log.find(sentence); at != std::string::npos;
-             at = log.find(sentence, at + 1)) {
-            ++found;
-        }
-        return found;
-    };
-    harness::wait_for("the log to say so", [&] { return times() > 0; });
-    // The settings have been looked at again when another problem is told.
-    broker.rabbitmqctl({"set_global_parameter", "hot_backup", R"({"max_pause": "fast", "x": 1})"});
-    harness::wait_for("the next problem", [&] {
-        return settled_log(broker).find("unknown setting x\n") != std::string::npos;
-    });
-    CHECK(times() == 1);
-
-    broker.rabbitmqctl({"set_global_parameter", "hot_backup", "7"});
-    const auto whole = call(client, "GET", "/settings", 200)["problems"];
-    REQUIRE(whole.size() == 1);
-    CHECK(whole[0]["name"].is_null());
-    call(client, "PUT", "/settings", 200, {{"max_pause", "1s"}});
-    CHECK(call(client, "GET", "/settings", 200)["problems"].empty());
-    clear_all(broker);
-}
-
-TEST_CASE("only an administrator changes the global parameter, and the log names each author") {
+TEST_CASE("settings are not in RabbitMQ's metadata, so no policymaker or export has them") {
     auto& broker = managed_broker();
     const auto admin = make_user(broker, "anna", {"administrator"});
-    const std::string path = "/api/global-parameters/hot_backup";
-    const auto body = [](int count) {
-        return Json{{"value", {{"retention.keep_last", count}}}}.dump();
-    };
-    CHECK(admin.request("PUT", path, body(9)).status / 100 == 2);
-    wait_for_log(broker, "user 'anna': configure settings retention.keep_last = 9");
-    CHECK(keeps_last(broker, 9));
+    const auto policymaker = make_user(broker, "pm", {"policymaker", "monitoring"});
+    const auto destination = (broker.directory() / "private-destination").string();
+    call(admin, "PUT", "/settings", 200, {{"retention.keep_last", 9}, {"copy_to", destination}});
+    wait_for_log(broker, "user 'anna' at 127.0.0.1: configure settings copy_to = " + destination);
 
-    // The name under which rabbitmqctl acts gives no rights to a user who has it.
-    for (const std::string name : {"pm", "rmq-cli"}) {
-        const auto policymaker = make_user(broker, name, {"policymaker"});
-        const auto is_reverted = [&](const std::string& change) {
-            CHECK(keeps_last(broker, 9));
-            wait_for_log(broker, "user '" + name + "': configure settings " + change + ": refused");
-            CHECK(keeps_last(broker, 9));
-            CHECK(Json::parse(admin.request("GET", path).body)["value"]["retention.keep_last"] ==
-                  9);
-        };
-        policymaker.request("PUT", path, body(1));
-        is_reverted("retention.keep_last = 1");
-        policymaker.request("DELETE", path);
-        is_reverted("retention.keep_last cleared");
-        admin.request("DELETE", "/api/users/" + name);
-    }
+    const auto parameters = policymaker.request("GET", "/api/global-parameters");
+    CHECK(parameters.status == 200);
+    CHECK_THAT(parameters.body, !Catch::Contains("private-destination"));
+    CHECK(policymaker.request("GET", api + "/settings").status == 401);
+    const auto exported = admin.request("GET", "/api/definitions");
+    CHECK(exported.status == 200);
+    CHECK_THAT(exported.body, !Catch::Contains("private-destination"));
+
+    const auto written = policymaker.request("PUT", "/api/global-parameters/hot_backup",
+                                             R"({"value": {"retention.keep_last": 1}})");
+    CHECK(written.status / 100 == 2);
+    wait_for_log(broker, "the global parameter hot_backup is ignored");
+    CHECK(keeps_last(broker, 9));
+    CHECK(call(admin, "GET", "/settings", 200)["problems"].empty());
+    admin.request("DELETE", "/api/global-parameters/hot_backup");
+    admin.request("DELETE", "/api/users/pm");
     clear_all(broker);
 }
 
-TEST_CASE("a change that the plugin did not see is reported, and applied once it is confirmed") {
+TEST_CASE("definitions of an earlier release bring no settings, and a reset ends them") {
     harness::Broker broker;
-    write_keep_last(broker, "rmq-cli", 9);
-    harness::wait_for("the change", [&] { return keeps_last(broker, 9); });
     enable(broker, "");
-    write_keep_last(broker, "somebody", 1);
+    std::filesystem::remove(broker.data_directory() / "rabbitmq_metadata/hot_backup_settings");
+    broker.eval(R"(ok = rabbit_definitions:import_raw(<<"{\"global_parameters\": [
+        {\"name\": \"hot_backup\", \"value\": {\"copy_to\": \"/mnt/production\"}}]}">>).)");
+    enable(broker, "rabbitmq_hot_backup");
+    wait_for_log(broker, "the global parameter hot_backup is ignored");
+    CHECK(text_of(broker, "rabbit_hot_backup_settings:copy_to().") == "none");
+
+    harness::set_hot_backup(broker, "retention.keep_last", "9");
+    enable(broker, "");
     enable(broker, "rabbitmq_hot_backup");
     CHECK(keeps_last(broker, 9));
-    wait_for_log(broker, "changed by an unknown user");
-
-    write_keep_last(broker, "rmq-cli", 1);
-    harness::wait_for("the confirmation", [&] { return keeps_last(broker, 1); });
-    CHECK(text_of(broker, "rabbit_hot_backup_settings:problems().") == "[]");
-
-    // The management plugin imports its definitions file before any plugin starts.
-    const auto file = broker.directory() / "definitions.json";
-    harness::write_file(
-        file,
-        R"({"global_parameters": [{"name": "hot_backup", "value": {"retention.keep_last": 5}}]})");
-    enable(broker, "");
-    broker.eval("application:set_env(rabbitmq_management, load_definitions, \"" + file.string() +
-                "\").");
-    write_keep_last(broker, "rmq-internal", 5);
-    enable(broker, "rabbitmq_hot_backup");
-    CHECK(keeps_last(broker, 5));
 
     harness::stop_app(broker);
     broker.rabbitmqctl({"reset"});
@@ -364,10 +306,9 @@ TEST_CASE("what is set on one node of a cluster holds on the others") {
         return text_of(cluster.at(0), "rabbit_hot_backup_settings:schedule(backup).") == "none";
     });
 
-    // A node learns from the others what was approved while its plugin did not run.
+    // A node learns from the others what was set while its plugin did not run.
     enable(cluster.at(1), "");
-    write_keep_last(cluster.at(0), "rmq-cli", 4);
-    harness::wait_for("the change", [&] { return keeps_last(cluster.at(0), 4); });
+    harness::set_hot_backup(cluster.at(0), "retention.keep_last", "4");
     enable(cluster.at(1), "rabbitmq_hot_backup");
     CHECK(keeps_last(cluster.at(1), 4));
 }

@@ -8,6 +8,9 @@ root=$project/build/arm64-root
 packages="$(sh "$project/tests/packages.sh" libraries) libc6-dev busybox-static erlang-base erlang-crypto erlang-asn1 erlang-os-mon erlang-runtime-tools"
 
 sh "$project/tests/packages.sh" arm64
+mkdir -p "$project/build"
+ln -sfn "${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/rabbitmq-hot-backup/gcc-aarch64" \
+    "$project/build/arm64-gcc"
 [ "$(cat "$root/.packages" 2> /dev/null)" != "$packages" ] || exit 0
 mirror=$(sh "$project/tests/matrix/mirror.sh")
 rm -rf "$root"

@@ -28,11 +28,12 @@ if [ ! -e "$source/.complete" ]; then
     fi
     in_checkout archive "$commit" | tar -x -C "$source"
     if [ "$kind" = packaged ]; then
-        sh "$source/plugin/release.sh" 27 >&2
+        # With Debian's GCC and CMake, as it was released.
+        PATH=/usr/bin:$PATH sh "$source/plugin/release.sh" 27 >&2
         rm -r "$source/build/release"
     else
         # Unoptimized, Clang needs a third of the time of the release build.
-        cmake -S "$source" -B "$source/build" -G Ninja -DCMAKE_C_COMPILER=clang-19 -DCMAKE_CXX_COMPILER=clang++-19 \
+        cmake -S "$source" -B "$source/build" -G Ninja -DCMAKE_C_COMPILER=clang-22 -DCMAKE_CXX_COMPILER=clang++-22 \
             -DCMAKE_C_FLAGS=-O2 -DCMAKE_CXX_FLAGS=-w >&2
         cmake --build "$source/build" >&2
     fi

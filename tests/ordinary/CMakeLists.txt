@@ -1,6 +1,6 @@
 # The ordinary broker (site.hpp): what users get from the README's commands. Each kind of accident is a suite.
 add_library(ordinary_site STATIC application.cpp history.cpp ledger.cpp nodes.cpp services.cpp shared_site.cpp site.cpp ../s3/stand_in.cpp)
-target_link_libraries(ordinary_site PUBLIC test_tools)
+target_link_libraries(ordinary_site PUBLIC test_tools schedule_support)
 set_source_files_properties(shared_site.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 add_hot_backup_test(ordinary.ledger LABEL unit SOURCES ledger_test.cpp ledger.cpp)
@@ -35,3 +35,26 @@ set_property(TEST ordinary.undo.4.3 ordinary.undo_cluster ordinary.undo_table or
 add_hot_backup_test(ordinary.continuous LABEL integration TIMEOUT 3600 SOURCES continuous_test.cpp)
 add_hot_backup_test(ordinary.continuous_cluster LABEL integration TIMEOUT 3600 WITHOUT other_turn SOURCES continuous_test.cpp undo_test.cpp)
 set_property(TEST ordinary.continuous_cluster APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_CLUSTER=1)
+
+add_hot_backup_test(ordinary.commands LABEL integration TIMEOUT 3600 SOURCES commands_test.cpp)
+set_property(TEST ordinary.commands APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_CLUSTER=1 HOT_BACKUP_TEST_BUCKET=1)
+
+# See machine_faults.hpp. The copy of the program is beside the original, and so finds the sandbox's library.
+add_library(machine_faults MODULE EXCLUDE_FROM_ALL machine_faults.cpp)
+target_link_libraries(machine_faults PRIVATE hot_backup_flags)
+target_link_options(machine_faults PRIVATE -static-libgcc -static-libstdc++)
+get_target_property(program_objects rabbitmq-hot-backup SOURCES)
+add_executable(rabbitmq-hot-backup-with-faults EXCLUDE_FROM_ALL machine_faults.cpp ${program_objects})
+target_link_libraries(rabbitmq-hot-backup-with-faults PRIVATE hot_backup_transfer)
+set_target_properties(rabbitmq-hot-backup-with-faults PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/sidecar)
+
+# A node and a cluster take turns. The soak has 50 seeds.
+add_hot_backup_test(ordinary.stated_loss
+    LABEL integration
+    PROGRAM stated_loss
+    TIMEOUT 3600
+    WITHOUT other_turn
+    SOURCES copy_snapshot.cpp plain_client.cpp troubled_site.cpp stated_loss_test.cpp
+    LIBRARIES ordinary_site)
+add_dependencies(ordinary_stated_loss machine_faults rabbitmq-hot-backup-with-faults)
+suites_need(root ordinary.stated_loss)

@@ -23,10 +23,17 @@ using schedule_tests::page_of;
 using schedule_tests::stated_time;
 namespace fs = std::filesystem;
 
-bool is_upload(pid_t program) {
-    const auto arguments =
-        hot_backup::text_of_file("/proc/" + std::to_string(program) + "/cmdline");
-    return arguments.find("append-copies") != std::string::npos;
+// The worker that uploads holds the destination's lock.
+bool is_upload(pid_t program, const fs::path& copy) {
+    std::error_code has_gone;
+    const fs::path descriptors = "/proc/" + std::to_string(program) + "/fd";
+    for (fs::directory_iterator open(descriptors, has_gone), end; open != end;
+         open.increment(has_gone)) {
+        if (fs::read_symlink(*open, has_gone) == copy / "lock") {
+            return true;
+        }
+    }
+    return false;
 }
 
 // A cluster backup is complete with its own manifest and one for each node.
@@ -75,17 +82,15 @@ protected:
         const auto stated = stated_time(page_of(node));
         const auto deadline = hot_backup::now() + harness::default_deadline;
         while (hot_backup::now() < deadline) {
-            const auto programs = harness::descendants(node.pid());
-            const auto upload = std::ranges::find_if(programs, is_upload);
-            if (upload == programs.end()) {
-                std::this_thread::sleep_for(2ms);
+            const auto packs = names_below(copy_ / "packs");
+            const auto upload = find_upload(node);
+            if (!upload) {
                 continue;
             }
-            const auto packs = names_below(copy_ / "packs");
-            while (is_upload(*upload) && names_below(copy_ / "packs") == packs) {
+            while (is_upload(*upload, copy_) && names_below(copy_ / "packs") == packs) {
                 std::this_thread::yield();
             }
-            if (is_upload(*upload) && ::kill(*upload, SIGSTOP) == 0) {
+            if (is_upload(*upload, copy_) && ::kill(*upload, SIGSTOP) == 0) {
                 auto moment = take_moment(std::max(stated, stated_time(page_of(node))));
                 ::kill(*upload, SIGCONT);
                 return moment;
@@ -112,6 +117,20 @@ protected:
     std::size_t compared_messages = 0;
 
 private:
+    // An upload takes some milliseconds, and listing the processes about as long.
+    std::optional<pid_t> find_upload(const harness::Broker& node) const {
+        const auto programs = harness::descendants(node.pid());
+        for (const auto end = hot_backup::now() + 1s; hot_backup::now() < end;) {
+            for (const auto program : programs) {
+                if (is_upload(program, copy_)) {
+                    return program;
+                }
+            }
+            std::this_thread::sleep_for(500us);
+        }
+        return std::nullopt;
+    }
+
     void record_ledgers() {
         auto settled = holdings_of(site, &Application::settled_backlog);
         ledgers_[hot_backup::now()] = std::move(settled);

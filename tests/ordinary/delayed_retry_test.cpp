@@ -51,8 +51,7 @@ TEST_CASE("delayed retries are counted, so that undo evicts no live message") {
     delay_messages(node, 7);
     incident.back_up();
 
-    CHECK_THAT(incident.type("restore --queue retried --if-empty --dry-run", 1),
-               Contains("7 messages"));
+    CHECK_THAT(incident.type("restore --queue retried --if-empty", 1), Contains("7 messages"));
 
     publish_many(client, "live", 2);
     CHECK_THAT(incident.type("undo retried", 1), Contains("--allow-eviction"));

@@ -47,16 +47,9 @@ void eval_on_all(Site& site, const std::string& expression) {
     }
 }
 
-// While it sends, the notifier is linked to a process besides its supervisor.
 void await_notifier(const harness::Broker& node) {
     harness::wait_for("the notification", [&] {
-        return node
-            .eval(R"(
-            sys:get_state(rabbit_hot_backup_schedule),
-            sys:get_state(rabbit_hot_backup_notifier),
-            {links, Links} = process_info(whereis(rabbit_hot_backup_notifier), links),
-            length(Links) =:= 1.)")
-            .is_atom("true");
+        return node.eval("rabbit_hot_backup_schedule:is_busy().").is_atom("false");
     });
 }
 

@@ -67,7 +67,7 @@ Nodes::Nodes(std::size_t count, Copies copies) : cluster_(count, node_options(co
 }
 
 void Nodes::protect(Schedule schedule) {
-    const std::string option = schedule == Schedule::continuous ? " --continuous" : "";
+    const std::string option = schedule == Schedule::continuous ? "" : " --no-continuous";
     if (bucket_) {
         protect_with_bucket(option);
     } else {
@@ -84,7 +84,7 @@ void Nodes::run_setup(const std::string& command) {
     require_success(command, result);
     std::istringstream output(result.output);
     for (std::string line; std::getline(output, line);) {
-        if (line.find("restore latest --everything") != std::string::npos) {
+        if (line.contains("rabbitmq-hot-backup recover ")) {
             recovery_command_ = line;
         }
     }
@@ -98,15 +98,14 @@ void Nodes::protect_with_bucket(const std::string& option) {
     const auto setup = std::string("rabbitmq-hot-backup setup --copy-to s3://") + S3Server::bucket +
                        "/copies --endpoint " + bucket_->endpoint() + " --ca-file " +
                        bucket_->ca_file().string() +
-                       " --credentials-file credentials --key-file hot-backup.key --generate-key"
-                       " --transient";
+                       " --credentials-file credentials --key-file hot-backup.key --generate-key";
     run_setup(setup + option);
 }
 
 void Nodes::protect_with_directory(const std::string& option) {
     const auto blocks = tools::commands_below(
         "../README.md", "Protect a broker",
-        {{"sudo ", ""}, {"/mnt/offsite", offsite_.path}, {" --continuous", option}});
+        {{"sudo ", ""}, {"/mnt/offsite", offsite_.path}, {" setup ", " setup" + option + ' '}});
     if (blocks.empty()) {
         throw Error(ErrorCode::failed, "README.md has no commands below \"Protect a broker\"");
     }

@@ -23,7 +23,7 @@ std::vector<nlohmann::json> lines_of_command(const harness::Broker& node,
 
 // The README's two forms of setup.
 enum class Copies { in_directory, in_encrypted_bucket };
-// `hourly`: without the README's --continuous.
+// `hourly`: with --no-continuous.
 enum class Schedule { continuous, hourly };
 
 class Nodes {

@@ -39,21 +39,6 @@ std::string last_backup_with(const std::string& node, const std::vector<json>& b
     return id;
 }
 
-// The nodes that were down at the newest backup whose parts have all been copied.
-std::set<std::string> missing_from_last_complete(const std::vector<json>& backups) {
-    std::set<std::string> nodes;
-    for (const auto& backup : backups) {
-        if (backup.contains("absent_parts")) {
-            continue;
-        }
-        nodes.clear();
-        for (const auto& missing : backup.value("missing", json())) {
-            nodes.insert(missing.at("node").get<std::string>());
-        }
-    }
-    return nodes;
-}
-
 // Reads the whole queue or stream, up to a marker that it appends.
 Fingerprints read_to_end(const harness::Broker& broker, const std::string& vhost,
                          const std::string& queue, bool is_stream) {
@@ -114,9 +99,14 @@ std::size_t Replacement::check_recovery(const std::string& copy, const Holdings&
 const Holdings& Replacement::recover_from(const std::string& copy) {
     const auto selection = select(copy);
     if (restored_.contains(selection)) {
-        lines_of_command(broker_, "verify " + selection.latest + " -r " + copy, "summary");
+        // The exit status is 1 if the part of another node is absent.
+        const auto is_intact = [&](const std::string& id) -> bool {
+            return summary_in(type_command(broker_, "verify " + id + " --json -r " + copy))
+                .at("whole");
+        };
+        CHECK(is_intact(selection.latest));
         for (const auto& older : selection.of_missing_nodes) {
-            lines_of_command(broker_, "verify " + older.second + " -r " + copy, "summary");
+            CHECK(is_intact(older.second));
         }
     } else {
         restore(copy, selection);
@@ -129,31 +119,29 @@ const Holdings& Replacement::recover_from(const std::string& copy) {
     return restored_.at(selection);
 }
 
+// A rehearsal, because the old broker lives on.
 std::string Replacement::recipe(const std::string& copy) const {
+    const std::string options = " --rehearse --json";
     if (recipe_ == Recipe::of_setup) {
         auto command = site_.nodes().recovery_command();
         const std::string original = site_.nodes().offsite() / "copies";
-        return command.replace(command.find(original), original.size(), copy) + " --json";
+        return command.replace(command.find(original), original.size(), copy) + options;
     }
-    const tools::Names names{{" --key-file backup.key", ""},
-                             {" --with /mnt/b --with /mnt/c", ""},
-                             {"/mnt/a", copy},
-                             {"rabbit@a", broker_.node()}};
-    return tools::commands_below("restore.md", "Everything is lost", names).at(0).at(0) + " --json";
+    const tools::Names names{
+        {" --key-file backup.key", ""}, {" --with /mnt/b --with /mnt/c", ""}, {"/mnt/a", copy}};
+    return tools::commands_below("restore.md", "Everything is lost", names).at(1).at(0) + options;
 }
 
 Replacement::Selection Replacement::select(const std::string& copy) const {
     Selection selection;
-    selection.latest = summary_in(run_in_shell(broker_, recipe(copy) + " --dry-run")).at("backup");
+    const auto dry_run = "restore latest --everything --dry-run --json -r " + copy;
+    selection.latest = summary_in(type_command(broker_, dry_run)).at("backup");
     const auto backups = lines_of_command(broker_, "list -r " + copy, "summary");
     for (const auto& backup : backups) {
         if (backup.at("backup") != selection.latest) {
             continue;
         }
         for (const auto& node : backup.value("absent_parts", std::vector<std::string>())) {
-            // Skipping this backup would have gained nothing.
-            CAPTURE(backup, node);
-            REQUIRE(missing_from_last_complete(backups).contains(node));
             selection.of_missing_nodes[node] = last_backup_with(node, backups);
         }
         for (const auto& missing : backup.value("missing", json())) {
@@ -172,15 +160,9 @@ void Replacement::restore(const std::string& copy, const Selection& selection) {
         CHECK(result.exit_code == 0);
     }
     for (const auto& [node, backup] : selection.of_missing_nodes) {
-        std::string queues;
-        for (const auto& address : classic_queues_[node]) {
-            queues += " --queue " + address;
-        }
-        if (!queues.empty()) {
+        // The same command has taken these queues from an older backup.
+        if (!classic_queues_[node].empty()) {
             CHECK(result.exit_code == 1);
-            lines_of_command(
-                broker_, "restore " + backup + " --into " + broker_.node() + " -r " + copy + queues,
-                "summary");
         }
     }
 }

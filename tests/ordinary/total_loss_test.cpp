@@ -7,6 +7,7 @@
 #include "tests/harness/wait.hpp"
 #include "tests/ordinary/copy_snapshot.hpp"
 #include "tests/ordinary/replacement.hpp"
+#include "tests/schedule/runs.hpp"
 #include "tests/schedule/verdicts.hpp"
 
 #include <catch2/catch.hpp>
@@ -150,12 +151,10 @@ private:
 
     // The nodes share their mounts, so this node's program is sent to a path that does not exist.
     void unmount_on(const Broker& node) const {
-        const auto script = node.directory() / "unmounted";
-        harness::write_file(script, "#!/bin/bash\nfrom=" + copy_.string() + "\nexec " +
-                                        harness::cli_path().string() +
-                                        " \"${@/$from/$from-unmounted/copies}\"\n");
-        fs::permissions(script, fs::perms::owner_all);
-        set_program(node, script);
+        const auto from = copy_.string();
+        schedule_tests::intercept_programs(node, node.directory() / "unmounted",
+                                           "request=$(printf %s \"$request\" | sed 's|" + from +
+                                               '|' + from + "-unmounted/copies|g')");
     }
 
     void take_down(Broker& node, Site::Ending ending) {

@@ -159,6 +159,22 @@ std::string undo_and_audit(Site& site, Application& victim, const Damage& damage
            result.output + result.error_output;
 }
 
+// The backups then have its bindings, but not its new type and arguments. If the continuous
+// schedule may have seen the queue before it was bound again, another backup has to show the
+// binding.
+void migrate_between_backups(Site& site, Application& application) {
+    const auto& node = site.any_node();
+    const auto newest = [&] {
+        return lines_of_command(node, "list", "summary").back().at("backup");
+    };
+    const auto before = newest();
+    application.migrate(node);
+    const bool is_backing_up = !node.eval("rabbit_hot_backup_jobs:current().").is_atom("none");
+    if (is_backing_up || newest() != before) {
+        site.perform(Routine::backup);
+    }
+}
+
 // Returns the number of accidents that were undone exactly.
 std::size_t play_round(Site& site, std::size_t round, std::size_t accidents) {
     auto& dice = site.dice();
@@ -172,8 +188,7 @@ std::size_t play_round(Site& site, std::size_t round, std::size_t accidents) {
                                   .has_priorities = true});
     site.perform(Routine::backup);
     site.live_through(plan.before_accidents);
-    // The backups have its bindings, but not its new type and arguments.
-    migrated.migrate(site.any_node());
+    migrate_between_backups(site, migrated);
     auto new_queues = deploy_new_queues(site, round);
     new_queues.push_back(&migrated);
     victims.insert(victims.begin(), new_queues.begin(), new_queues.end());

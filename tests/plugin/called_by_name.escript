@@ -1,6 +1,7 @@
 #!/usr/bin/env escript
-%% Checks the plugin functions that the program calls by name, which neither the compiler nor xref
-%% sees: each one in the C++ sources must be exported.
+%% Checks the names that the program sends to the plugin, which neither the compiler nor xref sees.
+%% Each request must be in the table rabbit_hot_backup_calls, and each entry of that must be used.
+%% The few functions that are called by name, mostly in VMs of their own, must be exported.
 %% usage: called_by_name.escript PROJECT EBIN...
 %%
 %% C++ that names a plugin module in an unknown form is an error, so a new helper hides no calls.
@@ -8,10 +9,10 @@
 
 -define(PREFIX, "rabbit_hot_backup").
 -define(QUOTED_MODULE, "\"(?<module>rabbit_hot_backup\\w*)\"").
--define(QUOTED_SUFFIX, "\"(?<module>\\w+)\"").
 -define(QUOTED_NAME, "\"(?<function>\\w+)\"").
-%% C++ functions that supply the module, or the prefix of its name.
--define(HELPERS, "\\b(ask_plugin|call_on|text_setting|call_job_api)\\(").
+%% The C++ functions that send a request. Its name is their first quoted argument.
+-define(REQUEST, "\\b(?:ask_plugin|ask_running|ask_member|call_on|call_plugin|served_call|"
+                 "start_when_idle|link_?\\.(?:ask|require))\\((?:[\\w.()>-]+, )?" ?QUOTED_NAME).
 
 %% The forms of a call: a pattern, the text before the captured module, and the arity. With
 %% `counted`, the argument list follows the match.
@@ -20,10 +21,6 @@ call_forms() ->
      {?QUOTED_MODULE ", " ?QUOTED_NAME, "", counted},
      {"atom\\(" ?QUOTED_MODULE "\\), (erlang::)?atom\\(" ?QUOTED_NAME "\\)", "", counted},
      {"(?<module>rabbit_hot_backup\\w*):(?<function>\\w+)(?=\\()", "", counted},
-     {"\\bask_plugin\\(" ?QUOTED_SUFFIX ", " ?QUOTED_NAME, ?PREFIX "_", counted},
-     {"\\bcall_on\\([^,]+, " ?QUOTED_SUFFIX ", " ?QUOTED_NAME, ?PREFIX "_", counted},
-     {"\\btext_setting\\(" ?QUOTED_NAME, ?PREFIX "_settings", 0},
-     {"\\bcall_job_api\\([^,]+, " ?QUOTED_NAME, ?PREFIX, 1},
      {"\\bsession_module, " ?QUOTED_NAME, ?PREFIX "_session", counted},
      {"\\brelease_module, " ?QUOTED_NAME, ?PREFIX "_release", 4}].
 
@@ -38,7 +35,9 @@ main([Project | Ebins]) ->
     ok = file:set_cwd(Project),
     [_ | _] = Sources = filelib:wildcard("{sidecar,erlang_port}/**/*.{cpp,hpp}"),
     [_ | _] = Uses = [{Source, Use} || Source <- Sources, Use <- uses(read(Source))],
-    Results = [{Place, check(Use, Ebins)} || {Place, Use} <- lists:usort(Uses)],
+    Results = [{Place, check(Use, Ebins)} || {Place, Use} <- lists:usort(Uses)]
+        ++ check_requests([{Source, Name} || Source <- Sources, Name <- requests(read(Source))],
+                          table(Ebins)),
     case [[Place, ": ", Problem, "\n"] || {Place, {error, Problem}} <- Results] of
         [] ->
             io:format("checked ~b calls~n", [length(Results)]);
@@ -55,6 +54,18 @@ check({module, Module}, Ebins) ->
 check({unknown, Text}, _) ->
     {error, ["unknown form of call; write out the names and arguments, or extend call_forms/0: ",
              Text]}.
+
+check_requests(Sent, Table) ->
+    [{Source, require(lists:member(Name, Table), ["the table lacks the request ", Name])}
+     || {Source, Name} <- Sent]
+        ++ [{"the table", require(lists:keymember(Name, 2, Sent), [Name, " is never sent"])}
+            || Name <- Table].
+
+table([Ebin | _]) ->
+    {ok, {_, [{abstract_code, {_, Forms}}]}} =
+        beam_lib:chunks(filename:join(Ebin, "rabbit_hot_backup_calls"), [abstract_code]),
+    [atom_to_list(Name) || {function, _, call, 2, Clauses} <- Forms,
+                           {clause, _, [{atom, _, Name}, _], _, _} <- Clauses].
 
 require(true, _) -> ok;
 require(false, Problem) -> {error, Problem}.
@@ -73,26 +84,28 @@ exports(Module, [Ebin | Ebins]) ->
 %% ------------------------------------------------------------------
 %% The C++ sources
 
+requests(Source) ->
+    case re:run(Source, "plugin|served_call|link|ask_member") of
+        nomatch -> [];
+        {match, _} -> lists:append(matches(code(Source), ?REQUEST, [function]))
+    end.
+
 uses(Source) ->
-    case re:run(Source, ?PREFIX "|" ?HELPERS) of
+    case re:run(Source, ?PREFIX) of
         nomatch -> [];
         {match, _} -> uses_in_code(code(Source))
     end.
 
-%% The source on one line, without comments, and without the helpers' declarations and definitions.
+%% The source on one line, without comments.
 code(Source) ->
-    Rewrites = [{"(?m)(^| )// .*", ""},
-                {"(?ms)^\\w[^\\n(]*" ?HELPERS ".*?^}", ""},
-                {"(Term|string) " ?HELPERS, ""},
-                {"\\s+", " "},
-                {"\\( ", "("}],
+    Rewrites = [{"(?m)(^| )// .*", ""}, {"\\s+", " "}, {"\\( ", "("}],
     lists:foldl(fun({Pattern, New}, Text) -> replace(Text, Pattern, New) end, Source, Rewrites).
 
 %% Each form removes its matches from the code.
 uses_in_code(Code) ->
     {Modules, WithoutModules} = lists:mapfoldl(fun take_modules/2, Code, module_forms()),
     {Calls, Rest} = lists:mapfoldl(fun take_calls/2, WithoutModules, call_forms()),
-    Unknown = matches(Rest, "(" ?PREFIX "|" ?HELPERS ").{0,60}", first),
+    Unknown = matches(Rest, ?PREFIX ".{0,60}", first),
     lists:append(Modules ++ Calls) ++ [{unknown, Text} || [Text] <- Unknown].
 
 take_modules(Pattern, Code) ->

@@ -10,7 +10,7 @@ rules() ->
     [{"\\b(sys|gen|gen_server2|gen_batch_server|delegate|ra_server_proc):[a-z_]+\\(", ["guard"]},
      {"\\bra:(?!key_metrics)[a-z_]+\\(", ["guard"]},
      {"'\\$with_state'|\\{system, |! *\\{'\\$gen_|suspend_process", ["guard", "features"]},
-     {"gen_event:add_", ["parameter_compat"]},
+     {"gen_event:add_", []},
      {"rabbit_registry:register|start_child\\(ra_", ["log_compat"]},
      {"erlang:trace", ["queue_watch"]},
      {"(\\be?rpc:[a-z_]+|(?<!release:)spawn[a-z_]*)\\((?!fun)[^,]*, "

@@ -9,7 +9,7 @@
 %% From the top; docs/internals/architecture.md says what each is for. offline/ never runs in the
 %% operator's broker, so only the loader may refer to it.
 folders() ->
-    ["offline", "src", "cli", "management", "src/schedule", "src/monitoring", "src/api",
+    ["offline", "src", "cli", "management", "src/monitoring", "src/schedule", "src/api",
      "src/cluster", "src/standby", "src/jobs", "src/repository", "src/delivery", "src/undo_log",
      "src/message_log", "src/metadata", "src/session", "src/stop", "src/program", "src/settings",
      "src/compat"].

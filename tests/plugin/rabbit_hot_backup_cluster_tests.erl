@@ -371,10 +371,14 @@ a_node_that_is_gone_is_an_error_or_allowed([First, Second, Third]) ->
     idle([First, Second]),
     ?assertMatch({error, #{message := <<Gone:(byte_size(Gone))/binary, " is down or unreachable",
                                         _/binary>>}},
-                 start_backup(First, #{})),
-    forget_words([First, Second]),
-    _ = done(First, start_backup(First, #{allow_missing => [Gone]})),
-    ?assertMatch(#{parts := [_, _], missing := [#{node := Gone}]}, whole(First)),
+                 start_backup(First, #{allow_missing => []})),
+    lists:foreach(fun(Options) ->
+                          forget_words([First, Second]),
+                          _ = done(First, start_backup(First, Options)),
+                          ?assertMatch(#{parts := [_, _], missing := [#{node := Gone}]},
+                                       whole(First)),
+                          idle([First, Second])
+                  end, [#{allow_missing => [Gone]}, #{}]),
     {left, [First, Second]}.
 
 %% ------------------------------------------------------------------

@@ -29,14 +29,14 @@ processes_that_fail_again_and_again_come_back() ->
     ?assert(First >= 1000),
     ?assert(Second >= 2000),
     ?assertEqual({ok, #{up => true, failures => 2}}, rabbit_hot_backup_uptime:read()),
-    ?assertMatch({[], _}, rabbit_hot_backup_catalogue:list()).
+    ?assertMatch(#{<<"count">> := 0}, rabbit_hot_backup_catalogue:summary()).
 
 %% Ends a child until their supervisor has had enough, and returns how long nothing ran.
 outage() ->
     Supervisor = whereis(rabbit_hot_backup_sup),
     Monitor = monitor(process, Supervisor),
     Gone = end_until_gone(Monitor),
-    eventually(fun() -> is_pid(whereis(rabbit_hot_backup_schedule)) end),
+    eventually(fun() -> is_pid(whereis(rabbit_hot_backup_controller)) end),
     eventually(fun() -> maps:get(up, element(2, rabbit_hot_backup_uptime:read())) end),
     erlang:monotonic_time(millisecond) - Gone.
 
@@ -59,7 +59,7 @@ processes_that_cannot_be_started_are_started_later() ->
     ?assertMatch({ok, #{up := false}}, rabbit_hot_backup_uptime:read()),
     ?assertEqual(undefined, whereis(rabbit_hot_backup_sup)),
     true = unregister(rabbit_hot_backup_tickets),
-    eventually(fun() -> is_pid(whereis(rabbit_hot_backup_schedule)) end).
+    eventually(fun() -> is_pid(whereis(rabbit_hot_backup_controller)) end).
 
 a_keeper_that_is_killed_finds_what_runs() ->
     Supervisor = whereis(rabbit_hot_backup_sup),

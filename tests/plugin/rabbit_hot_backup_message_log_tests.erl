@@ -206,11 +206,8 @@ full_spool() ->
     ?assertMatch([{Stored, 30, _}] when Stored > 0 andalso Stored < 10, runs(<<"a.classic">>)),
     ?assertMatch([_], [Path || #{wal := Path} <- seal()]),
     ?assertMatch(#{dropping := true, problem := none}, ?LOG:status()),
-    %% The requested backup fails, because this broker has no program.
-    eventually(fun() ->
-                       #{backup := #{last := Last}} = rabbit_hot_backup_schedule:status(),
-                       Last =/= null
-               end),
+    %% The controller starts a backup for that.
+    ?assertMatch({ok, #{is_half_full := true}}, rabbit_hot_backup_calls:call(spools, #{})),
     assert_logging(),
     set(max_spool, null).
 
@@ -257,7 +254,9 @@ disabling() ->
     {ok, _, _} = rabbit_plugins:ensure(write_plugins([])),
     publish(<<"a.classic">>, 1),
     ?assertNot(code:is_loaded(rabbit_hot_backup_tap)),
-    assert_off(),
+    assert_not_logging(),
+    %% This broker has no program, so no backup has stored the spool.
+    ?assert(filelib:is_dir(spool(""))),
     {ok, _, _} = rabbit_plugins:ensure(write_plugins([rabbitmq_hot_backup])),
     assert_logging(),
     ?assertEqual(Queue, pid(<<"a.classic">>)).
@@ -283,7 +282,7 @@ reset_while_stalled() ->
 
 change(Name, Value) ->
     Setting = <<"message_log.", (atom_to_binary(Name))/binary>>,
-    rabbit_hot_backup_configuration:change(#{Setting => Value}, <<"test">>).
+    rabbit_hot_backup_configuration:change(#{Setting => Value}).
 
 set(Name, Value) -> {ok, _} = change(Name, Value).
 
@@ -298,8 +297,11 @@ suspend(Name) ->
 spool(Name) -> filename:join([rabbit:data_dir(), "rabbitmq_metadata/hot_backup_spool", Name]).
 
 assert_off() ->
-    ?assertNot(is_tapped(<<"a.classic">>)),
     ?assertNot(filelib:is_file(spool(""))),
+    assert_not_logging().
+
+assert_not_logging() ->
+    ?assertNot(is_tapped(<<"a.classic">>)),
     ?assertEqual({[], undefined, undefined},
                  {rabbit_queue_decorator:list(), whereis(?WRITER), whereis(?SPOOL)}).
 

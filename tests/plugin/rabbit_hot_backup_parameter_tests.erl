@@ -22,14 +22,12 @@ the_parameter_comes_first() ->
     ?assertEqual({parameter, 7, none}, look(<<"retention.keep_daily">>, Parameter)),
     ?assertEqual({default, 0, 0}, look(<<"rate_limit">>, Parameter)).
 
-%% RabbitMQ lets anybody write anything there.
+%% Earlier releases saved whatever an administrator had put into the global parameter.
 nonsense_is_not_taken() ->
     ?assertEqual({default, 250, 250}, look(<<"max_pause">>, #{<<"max_pause">> => <<"fast">>})),
-    ?assertEqual({default, 250, 250}, look(<<"max_pause">>, nonsense)),
     ?assertEqual({default, none, none},
                  look(<<"hook.before">>, #{<<"hook.before">> => <<"/bin/sh">>})),
     ?assertEqual({default, false, false}, look(<<"secrets">>, #{<<"secrets">> => true})),
-    ?assertMatch([{null, _}], rabbit_hot_backup_parameter:problems(nonsense)),
     ?assertEqual([], rabbit_hot_backup_parameter:problems(#{<<"max_pause">> => 40})),
     Problems = rabbit_hot_backup_parameter:problems(
                  #{<<"max_pause">> => <<"fast">>, <<"shedule">> => <<"@daily">>,
@@ -53,7 +51,7 @@ changes_are_checked() ->
     ?assertMatch([_], rabbit_hot_backup_parameter:problems(#{<<"hot_backup.max_pause">> => 40})),
     %% None, whatever the configuration says: not the same as `null`.
     ?assertEqual({#{<<"schedule">> => <<"none">>}, []},
-                 rabbit_hot_backup_parameter:changed(#{<<"schedule">> => <<"none">>}, nonsense)),
+                 rabbit_hot_backup_parameter:changed(#{<<"schedule">> => <<"none">>}, #{})),
     ?assertMatch({_, [{<<"max_pause">>, _}]},
                  rabbit_hot_backup_parameter:changed(#{<<"max_pause">> => 0}, Before)),
     ?assertMatch({_, [{<<"nothing">>, _}]},

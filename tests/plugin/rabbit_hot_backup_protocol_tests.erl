@@ -112,6 +112,12 @@ messages_are_cut_test() ->
     #{message := Message} = rabbit_hot_backup_protocol:error(failed, "~p", [lists:seq(1, 100000)]),
     ?assert(byte_size(Message) < 1100).
 
+a_formatted_message_has_one_full_stop_test() ->
+    [?assertEqual(Expected, iolist_to_binary(rabbit_hot_backup_protocol:format_error(
+                                               #{message => Message, hint => Hint})))
+     || Message <- [<<"it failed">>, <<"it failed.">>],
+        {Hint, Expected} <- [{<<>>, <<"it failed.">>}, {<<"Retry.">>, <<"it failed. Retry.">>}]].
+
 frame(Message) ->
     Bytes = term_to_binary(Message),
     [<<(byte_size(Bytes)):32>>, Bytes].

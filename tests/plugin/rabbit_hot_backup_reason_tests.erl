@@ -65,5 +65,4 @@ is_allowed(rabbit_hot_backup_compat, "~w") -> true;
 %% They quote a term that the user wrote, in advanced.config or with `rabbitmqctl eval`.
 is_allowed(Module, Format) ->
     lists:member({Module, Format}, [{rabbit_hot_backup_settings, "~tp"},
-                                    {rabbit_hot_backup_parameter, "~0tp"},
-                                    {rabbit_hot_backup_parameter_compat, "~0tp"}]).
+                                    {rabbit_hot_backup_parameter, "~0tp"}]).

@@ -107,7 +107,7 @@ periods_are_spelled_out_test() ->
     [begin
          {ok, Period} = here(setting(<<"retention.keep_within">>), Text),
          ?assertEqual(Words, rabbit_hot_backup_quantity:spell_out(Period))
-     end || {Text, Words} <- [{"6m", <<"6 minutes">>}, {"60min", <<"1 hour">>},
+     end || {Text, Words} <- [{"6min", <<"6 minutes">>}, {"60min", <<"1 hour">>},
                               {"6mo", <<"6 months (180 days)">>}, {"1y", <<"1 year (365 days)">>}]].
 
 errors_name_the_setting_test() ->
@@ -138,7 +138,8 @@ what_is_written_is_read_test() ->
                                        {<<"rate_limit">>, <<"1000">>, <<"1000">>},
                                        {<<"min_free_space">>, <<"5%">>, <<"5%">>},
                                        {<<"retention.keep_daily">>, <<"7">>, 7},
-                                       {<<"retention.keep_within">>, <<"120m">>, <<"2h">>},
+                                       {<<"retention.keep_within">>, <<"120min">>, <<"2h">>},
+                                       {<<"retention.keep_within">>, <<"1.5h">>, <<"90min">>},
                                        {<<"retention.keep_within">>, 0, <<"0">>},
                                        {<<"verify_after_backup">>, <<"false">>, false},
                                        {<<"time_zone">>, <<"utc">>, <<"utc">>},

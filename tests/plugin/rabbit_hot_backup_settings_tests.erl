@@ -8,6 +8,7 @@ settings_test_() ->
      fun() -> ok = application:load(rabbitmq_hot_backup) end,
      fun(_) -> ok = application:unload(rabbitmq_hot_backup) end,
      [fun nothing_is_required/0,
+      fun undo_log_follows_the_schedule/0,
       fun what_is_set_is_taken/0,
       fun what_makes_no_sense_is_not_taken/0,
       fun a_key_is_never_forgotten/0,
@@ -22,20 +23,29 @@ a_frequent_schedule_has_other_defaults() ->
     Look = fun(Schedule, Retention) ->
                    set([{schedule, Schedule}, {retention, Retention}]),
                    {rabbit_hot_backup_settings:retention(), rabbit_hot_backup_settings:pacing(),
-                    rabbit_hot_backup_settings:verify_new_options(<<"/r">>),
-                    [rabbit_hot_backup_upkeep:rest(Worked) || Worked <- [20, 5000]]}
+                    rabbit_hot_backup_settings:verify_new_options(<<"/r">>)}
            end,
-    ?assertEqual({[{keep_daily, 7}], 30000, ["--new"], [0, 0]}, Look("@daily", [{keep_daily, 7}])),
-    ?assertEqual({[{keep_daily, 7}], 30000, ["--new"], [0, 0]}, Look("@every 1m", [{keep_daily, 7}])),
-    ?assertEqual({[{keep_within, 600000}, {keep_daily, 7}], 5000, ["--new", "--period=1d"], [1000, 60000]},
+    ?assertEqual({[{keep_daily, 7}], 30000, ["--new"]}, Look("@daily", [{keep_daily, 7}])),
+    ?assertEqual({[{keep_daily, 7}], 30000, ["--new"]}, Look("@every 1m", [{keep_daily, 7}])),
+    ?assertEqual({[{keep_within, 600000}, {keep_daily, 7}], 5000, ["--new", "--period=1d"]},
                  Look("@every 10s", [{keep_daily, 7}])),
-    ?assertMatch({[{keep_last, 3}], _, _, _}, Look("@every 10s", [{keep_last, 3}])),
-    ?assertEqual([0, 3000, 60000],
-                 [rabbit_hot_backup_upkeep:rest_after_backup(Ms) || Ms <- [900, 2000, 90000]]),
-    ?assertEqual(60000, rabbit_hot_backup_upkeep:patience_with_copies()),
-    ?assertMatch({[], _, _, _}, Look("@every 10s", [])),
+    ?assertMatch({[{keep_last, 3}], _, _}, Look("@every 10s", [{keep_last, 3}])),
+    ?assertMatch({[], _, _}, Look("@every 10s", [])),
     ?assertEqual(["--new"], rabbit_hot_backup_settings:verify_new_options(<<"s3://bucket">>)),
-    ?assertEqual({[], 0, ["--new"], [0, 0]}, Look(none, [])).
+    ?assertEqual({[], 0, ["--new"]}, Look(none, [])).
+
+undo_log_follows_the_schedule() ->
+    Schedule = #{<<"schedule">> => <<"@daily">>},
+    On = #{exclude => <<>>, max_spool => none},
+    ?assertEqual(off, rabbit_hot_backup_settings:undo_log(#{})),
+    ?assertEqual(On, rabbit_hot_backup_settings:undo_log(Schedule)),
+    ?assertEqual(On, rabbit_hot_backup_settings:undo_log(#{<<"schedule">> => <<"none">>})),
+    ?assertEqual(On, rabbit_hot_backup_settings:undo_log(#{<<"undo_log">> => true})),
+    ?assertEqual(off, rabbit_hot_backup_settings:undo_log(Schedule#{<<"undo_log">> => false})),
+    set([{schedule, "@daily"}]),
+    ?assertEqual(On, rabbit_hot_backup_settings:undo_log(#{})),
+    set([{undo_log, "flase"}]),
+    ?assertEqual(invalid, rabbit_hot_backup_settings:undo_log(#{})).
 
 nothing_is_required() ->
     ok = rabbit_hot_backup_settings:warn(),
@@ -46,8 +56,8 @@ nothing_is_required() ->
     ?assertEqual({none, none, local}, {rabbit_hot_backup_settings:schedule(backup),
                                        rabbit_hot_backup_settings:schedule(drill),
                                        rabbit_hot_backup_settings:time_zone()}),
-    ?assertEqual({cluster, false}, {rabbit_hot_backup_settings:schedule_scope(),
-                                    rabbit_hot_backup_settings:schedule_allow_missing()}),
+    ?assertEqual({cluster, true}, {rabbit_hot_backup_settings:schedule_scope(),
+                                   rabbit_hot_backup_settings:schedule_allow_missing()}),
     ?assert(rabbit_hot_backup_settings:verify_after_backup()),
     ?assertEqual(zstd, rabbit_hot_backup_settings:compression()),
     ?assertNot(rabbit_hot_backup_settings:secrets()),
@@ -150,15 +160,37 @@ retention_becomes_options() ->
                       {keep_within, 5400000}]}, {time_zone, utc}]),
     ?assertEqual([{keep_within, 5400000}, {keep_last, 3}, {keep_daily, 7}],
                  rabbit_hot_backup_settings:retention()),
-    ?assertEqual(#{keep_within => <<"90m">>, keep_last => 3, keep_daily => 7},
+    ?assertEqual(#{keep_within => <<"90min">>, keep_last => 3, keep_daily => 7},
                  rabbit_hot_backup_settings:written_retention()),
-    ?assertEqual([<<"--keep-within=90m">>, <<"--keep-last=3">>, <<"--keep-daily=7">>, <<"--time-zone=utc">>],
+    ?assertEqual([<<"--keep-within=90min">>, <<"--keep-last=3">>, <<"--keep-daily=7">>,
+                  <<"--time-zone=utc">>],
                  [iolist_to_binary(Option)
                   || Option <- rabbit_hot_backup_settings:retention_options(
                                  rabbit_hot_backup_settings:retention())]).
 
 set(Settings) ->
     [ok = application:set_env(rabbitmq_hot_backup, Name, Value) || {Name, Value} <- Settings].
+
+an_ambiguous_period_deletes_nothing_test() ->
+    Parameter = fun(Period) ->
+                        #{<<"retention.keep_within">> => Period, <<"retention.keep_daily">> => 7}
+                end,
+    Rules = fun(Period) -> rabbit_hot_backup_settings:retention(retention, Parameter(Period)) end,
+    hot_backup_harness:set(#{retention => []}),
+    ?assertEqual([], Rules(<<"6m">>)),
+    ?assertMatch([{<<"retention.keep_within">>, _}],
+                 rabbit_hot_backup_parameter:problems(Parameter(<<"6m">>))),
+    %% What `setup --continuous` of version 1.4.0 stored or printed still applies.
+    ?assertEqual([{keep_within, 900000}, {keep_daily, 7}], Rules(<<"15m">>)),
+    ?assertEqual([], rabbit_hot_backup_parameter:problems(Parameter(<<"15m">>))),
+    try
+        hot_backup_harness:set(#{retention => [{keep_within, "15m"}]}),
+        ?assertEqual([{keep_within, 900000}], rabbit_hot_backup_settings:retention(retention, #{})),
+        hot_backup_harness:set(#{retention => [{keep_within, "6m"}, {keep_daily, 7}]}),
+        ?assertEqual([], rabbit_hot_backup_settings:retention(retention, #{}))
+    after
+        hot_backup_harness:set(#{retention => []})
+    end.
 
 %% With the default in the place of a mistyped delay, an accident would reach the standby at once.
 a_standby_follows_only_with_valid_settings_test() ->

@@ -143,13 +143,14 @@ settings_come_with_the_job() ->
                                                      backup => <<"B">>, bytes => 1}),
                     maps:without([job, published, census, flow, lock_patience], Result)
             end,
+    Transient = rabbit_hot_backup_classic_compat:can_read_memory(),
     Default = #{max_pause => 250, rate_limit => 0, compression => zstd},
-    ?assertEqual(Default#{secrets => false, transient => false}, Begin()),
+    ?assertEqual(Default#{secrets => false, transient => Transient}, Begin()),
     Set = #{max_pause => 40, rate_limit => 1000000, compression => none},
     hot_backup_harness:set(Set),
-    ?assertEqual(Set#{secrets => false, transient => false}, Begin()),
+    ?assertEqual(Set#{secrets => false, transient => Transient}, Begin()),
     hot_backup_harness:set(#{max_pause => 0, rate_limit => "fast", compression => gzip}),
-    ?assertEqual(Default#{secrets => false, transient => false}, Begin()),
+    ?assertEqual(Default#{secrets => false, transient => Transient}, Begin()),
     hot_backup_harness:set(Default).
 
 %% ------------------------------------------------------------------

@@ -14,11 +14,12 @@ program_test_() ->
     {foreach,
      fun() ->
              {ok, Programs} = rabbit_hot_backup_programs:start_link(),
-             unlink(Programs),
-             {hot_backup_harness:temp_dir(), Programs}
+             {ok, Workers} = rabbit_hot_backup_idle_workers:start_link(),
+             lists:foreach(fun erlang:unlink/1, [Programs, Workers]),
+             {hot_backup_harness:temp_dir(), [Programs, Workers]}
      end,
-     fun({Directory, Programs}) ->
-             gen_server:stop(Programs),
+     fun({Directory, Servers}) ->
+             lists:foreach(fun gen_server:stop/1, Servers),
              hot_backup_harness:remove(Directory)
      end,
      [with(fun what_is_printed_is_returned/1),
@@ -29,10 +30,10 @@ program_test_() ->
       with(fun a_program_that_hangs_is_killed/1),
       with(fun a_missing_program_is_an_error/1),
       with(fun a_long_line_comes_whole/1),
-      with(fun the_list_is_kept_until_the_repository_changes/1),
+      with(fun a_worker_stays_for_a_frequent_schedule/1),
+      with(fun private_arguments_reach_only_a_worker/1),
       with(fun object_storage_is_asked_only_after_a_change/1),
       with(fun waiting_requests_share_one_look/1),
-      with(fun of_a_known_list_only_changes_are_told/1),
       with(fun a_repository_that_does_not_answer_is_asked_once/1),
       with(fun a_node_without_descriptors_has_a_list_again_later/1),
       with(fun names_that_are_options_are_no_backups/1),
@@ -129,34 +130,59 @@ a_long_line_comes_whole(Directory) ->
     {ok, [#{<<"text">> := Text}]} = rabbit_hot_backup_program:run(["show"], 10000),
     ?assertEqual(1000000, byte_size(Text)).
 
-the_list_is_kept_until_the_repository_changes(Directory) ->
-    Stamp = filename:join(Directory, "stamp"),
-    use(Directory, ["stamp=$(cat ", Stamp, "); changed=false; [ \"$6\" = $stamp ] || changed=true; "
-                    "echo \"{\\\"message_type\\\":\\\"stamp\\\",\\\"stamp\\\":\\\"$stamp\\\","
-                    "\\\"changed\\\":$changed}\"; ",
-                    "$changed && { echo >> ", Directory, "/runs; "
-                    "echo \"{\\\"message_type\\\":\\\"summary\\\",\\\"of\\\":\\\"$stamp\\\"}\"; }; "
-                    "echo '{\"message_type\":\"repository\",\"free_bytes\":1,\"total_bytes\":2,\"used_bytes\":3}'"]),
-    {ok, Catalogue} = rabbit_hot_backup_catalogue:start_link(),
-    [begin
-         ok = file:write_file(Stamp, Name),
-         [?assertMatch({[#{<<"of">> := Name}], undefined}, rabbit_hot_backup_catalogue:list())
-          || _ <- lists:seq(1, 3)],
-         ?assertEqual(Runs, runs_of(Directory))
-     end || {Runs, Name} <- [{1, <<"first">>}, {2, <<"second">>}]],
-    ?assertEqual({ok, #{free_bytes => 1, total_bytes => 2, used_bytes => 3}},
-                 rabbit_hot_backup_catalogue:space()),
-    gen_server:stop(Catalogue).
+%% A script for a worker that answers with an empty list and its process ID, and counts the
+%% requests.
+worker(Directory) ->
+    ["[ $1 = worker ] || { echo >> ", Directory, "/runs; exit; }; "
+     "while read -r request; do echo \"$request\" > ", Directory, "/request; "
+     "echo >> ", Directory, "/runs; "
+     "echo '{\"message_type\":\"summary\",\"pid\":'$$',\"list\":{\"count\":1,\"error\":null,"
+     "\"repository\":{},\"assessment\":{}}}'; echo '{\"message_type\":\"done\"}'; done"].
+
+a_worker_stays_for_a_frequent_schedule(Directory) ->
+    use(Directory, worker(Directory)),
+    Serve = fun(Lane, Variables) ->
+                    Options = #{lane => Lane, variables => Variables, timeout => 10000},
+                    {ok, #{<<"pid">> := Pid}} =
+                        rabbit_hot_backup_worker:request(test, #{}, Options),
+                    rabbit_hot_backup_os_process:identify(Pid)
+            end,
+    HasExited = fun(Worker) -> rabbit_hot_backup_os_process:wait(Worker, 10000) =:= gone end,
+    Ports = hot_backup_harness:ports(),
+    ?assert(HasExited(Serve(one, []))),
+    hot_backup_harness:set(#{schedule => "@every 10s"}),
+    try
+        First = Serve(one, []),
+        ?assertEqual(First, Serve(one, [])),
+        ?assertNotEqual(First, Serve(other, [])),
+        Second = Serve(one, [{"KEY", "new"}]),
+        ?assert(HasExited(First)),
+        ok = rabbit_hot_backup_os_process:kill(Second),
+        ?assert(HasExited(Second)),
+        eventually(fun() -> length(hot_backup_harness:ports() -- Ports) =:= 1 end),
+        Third = Serve(one, [{"KEY", "new"}]),
+        ok = rabbit_hot_backup_programs:end_all(),
+        ?assert(HasExited(Third))
+    after
+        hot_backup_harness:set(#{schedule => none})
+    end.
+
+private_arguments_reach_only_a_worker(Directory) ->
+    use(Directory, worker(Directory)),
+    Arguments = ["search" | rabbit_hot_backup_program:private(["--grep=secret"])],
+    ?assertMatch({ok, [_]}, rabbit_hot_backup_program:run(Arguments, 10000)),
+    {ok, Line} = file:read_file(filename:join(Directory, "request")),
+    ?assertMatch(#{<<"fields">> := #{<<"arguments">> := [<<"search">>, <<"--grep=secret">>, _]}},
+                 rabbit_hot_backup_compat:decode_json(Line)).
 
 object_storage_is_asked_only_after_a_change(Directory) ->
-    use(Directory, ["echo >> ", Directory, "/runs; echo '{\"message_type\":\"summary\"}'"]),
+    use(Directory, worker(Directory)),
     hot_backup_harness:set(#{repository => "s3://bucket/one"}),
     {ok, Catalogue} = rabbit_hot_backup_catalogue:start_link(),
     Runs = fun() ->
-                   {[#{}], undefined} = rabbit_hot_backup_catalogue:list(),
-                   ok = rabbit_hot_backup_catalogue:view(fun(_) -> ok end),
-                   {none, {[#{}], undefined}} = rabbit_hot_backup_catalogue:index(repository),
-                   unknown = rabbit_hot_backup_catalogue:space(),
+                   #{error := undefined} = rabbit_hot_backup_catalogue:summary(),
+                   {ok, _} = rabbit_hot_backup_catalogue:readable_summary(),
+                   ok = rabbit_hot_backup_space:check(),
                    runs_of(Directory)
            end,
     ?assertEqual([1, 1], [Runs(), Runs()]),
@@ -167,77 +193,55 @@ object_storage_is_asked_only_after_a_change(Directory) ->
     ok = rabbit_hot_backup_catalogue:changed(),
     ?assertEqual(3, Runs()),
     %% The deletion is a run, too.
-    ok = rabbit_hot_backup_catalogue:delete(<<"20261122T073241.512Z">>),
+    ok = rabbit_hot_backup_commands:delete(<<"20261122T073241.512Z">>, this_node),
     ?assertEqual(5, Runs()),
     hot_backup_harness:set(#{repository => "s3://bucket/two"}),
     ?assertEqual(6, Runs()),
     gen_server:stop(Catalogue).
 
 waiting_requests_share_one_look(Directory) ->
-    use(Directory, ["echo >> ", Directory, "/runs; echo '{\"message_type\":\"summary\"}'"]),
+    use(Directory, worker(Directory)),
     {ok, Catalogue} = rabbit_hot_backup_catalogue:start_link(),
     ok = sys:suspend(Catalogue),
     1 = erlang:trace(Catalogue, true, ['receive']),
-    Callers = [spawn_monitor(fun() -> rabbit_hot_backup_catalogue:index(repository) end) || _ <- lists:seq(1, 50)],
+    Callers = [spawn_monitor(fun rabbit_hot_backup_catalogue:summary/0) || _ <- lists:seq(1, 50)],
     [receive {trace, Catalogue, 'receive', {'$gen_call', _, _}} -> ok end || _ <- Callers],
     1 = erlang:trace(Catalogue, false, ['receive']),
     ok = sys:resume(Catalogue),
     [receive {'DOWN', Monitor, _, _, Reason} -> ?assertEqual(normal, Reason) end || {_, Monitor} <- Callers],
     ?assertEqual(1, runs_of(Directory)),
-    _ = rabbit_hot_backup_catalogue:list(),
+    _ = rabbit_hot_backup_catalogue:summary(),
     ?assertEqual(2, runs_of(Directory)),
-    gen_server:stop(Catalogue).
-
-of_a_known_list_only_changes_are_told(Directory) ->
-    Answer = filename:join(Directory, "answer"),
-    use(Directory, ["echo >> ", Directory, "/runs; "
-                    "case $6 in none) cat ", Directory, "/all;; *) cat ", Answer, ";; esac; "
-                    "echo '{\"message_type\":\"repository\",\"free_bytes\":1,\"total_bytes\":2}'"]),
-    Stamp = fun(Name) -> ["{\"message_type\":\"stamp\",\"stamp\":\"", Name, "\",\"changed\":true}\n"] end,
-    Backup = fun(Id, Bytes) ->
-                     ["{\"message_type\":\"summary\",\"backup\":\"", Id, "\",\"bytes\":", Bytes, "}\n"]
-             end,
-    Names = fun(Ids) -> ["{\"message_type\":\"names\",\"backups\":[", lists:join($,, [[$", Id, $"] || Id <- Ids]), "]}\n"] end,
-    Listed = fun() ->
-                     {Backups, undefined} = rabbit_hot_backup_catalogue:list(),
-                     [{Id, Bytes} || #{<<"backup">> := Id, <<"bytes">> := Bytes} <- Backups]
-             end,
-    ok = file:write_file(filename:join(Directory, "all"), [Stamp("1"), Backup("a", "1"), Backup("b", "1")]),
-    {ok, Catalogue} = rabbit_hot_backup_catalogue:start_link(),
-    ?assertEqual([{<<"a">>, 1}, {<<"b">>, 1}], Listed()),
-    %% One went, one was marked, one came.
-    ok = file:write_file(Answer, [Stamp("2"), Names(["b", "c"]), Backup("b", "2"), Backup("c", "2")]),
-    ?assertEqual([{<<"b">>, 2}, {<<"c">>, 2}], Listed()),
-    ?assertEqual(2, runs_of(Directory)),
-    %% One that nothing is known of: all of it is read again.
-    ok = file:write_file(Answer, [Stamp("3"), Names(["b", "d"])]),
-    ?assertEqual([{<<"a">>, 1}, {<<"b">>, 1}], Listed()),
-    ?assertEqual(4, runs_of(Directory)),
     gen_server:stop(Catalogue).
 
 a_repository_that_does_not_answer_is_asked_once(Directory) ->
-    use(Directory, ["echo >> ", Directory, "/runs; echo '{\"message_type\":\"summary\"}'"]),
+    use(Directory, worker(Directory)),
     {ok, Catalogue} = rabbit_hot_backup_catalogue:start_link(),
-    {[#{}], undefined} = rabbit_hot_backup_catalogue:list(),
-    Silent = ["echo >> ", Directory, "/runs; exec sleep 100"],
-    use(Directory, Silent),
-    {[], #{code := stalled}} = rabbit_hot_backup_catalogue:list(),
+    #{error := undefined} = rabbit_hot_backup_catalogue:summary(),
+    Lane = {{list, rabbit_hot_backup_catalogue}, rabbit_hot_backup_settings:repository()},
+    %% Another executable replaces the idle worker.
+    Silent = filename:join(Directory, "silent"),
+    ok = file:make_dir(Silent),
+    Script = ["echo >> ", Directory, "/runs; exec sleep 100"],
+    hot_backup_harness:set(#{executable => hot_backup_harness:program(Silent, Script)}),
+    #{error := #{code := stalled}} = rabbit_hot_backup_catalogue:summary(),
     %% A disk that hangs keeps its program, killed or not: this process stands for one.
     Hanging = open_port({spawn_executable, os:find_executable("sleep")}, [{args, ["100"]}]),
     Process = rabbit_hot_backup_os_process:of_port(Hanging),
-    _ = sys:replace_state(Catalogue, fun(State) -> setelement(tuple_size(State), State, Process) end),
-    [?assertMatch({[], #{code := stalled}}, rabbit_hot_backup_catalogue:list())
+    ok = rabbit_hot_backup_idle_workers:killed({Lane, <<>>}, Process),
+    [?assertMatch(#{error := #{code := stalled}}, rabbit_hot_backup_catalogue:summary())
      || _ <- lists:seq(1, 3)],
-    ?assertEqual(unknown, rabbit_hot_backup_catalogue:space()),
+    #{summary := Published, is_readable := false} = rabbit_hot_backup_catalogue:published(),
+    ?assertEqual(unknown, rabbit_hot_backup_catalogue:space(Published)),
     ?assertEqual(2, runs_of(Directory)),
-    use(Directory, "echo '{\"message_type\":\"summary\"}'"),
+    use(Directory, worker(Directory)),
     ok = rabbit_hot_backup_os_process:kill(Process),
     gone = rabbit_hot_backup_os_process:wait(Process, 10000),
-    ?assertMatch({[#{}], undefined}, rabbit_hot_backup_catalogue:list()),
+    ?assertMatch(#{error := undefined}, rabbit_hot_backup_catalogue:summary()),
     gen_server:stop(Catalogue).
 
 a_node_without_descriptors_has_a_list_again_later(Directory) ->
-    use(Directory, "echo '{\"message_type\":\"summary\"}'"),
+    use(Directory, worker(Directory)),
     {ok, Program} = application:get_env(rabbitmq_hot_backup, executable),
     Paths = [["-pa ", Path, " "] || Path <- code:get_path(), filelib:is_dir(Path)],
     ?assertEqual("well", os:cmd(["ulimit -n 128; exec erl -noinput ", Paths,
@@ -248,13 +252,13 @@ out_of_descriptors([Program]) ->
     hot_backup_harness:set(#{executable => Program, repository => filename:dirname(Program)}),
     {ok, _} = rabbit_hot_backup_programs:start_link(),
     {ok, _} = rabbit_hot_backup_catalogue:start_link(),
-    {[#{}], undefined} = rabbit_hot_backup_catalogue:list(),
+    #{error := undefined} = rabbit_hot_backup_catalogue:summary(),
     %% To load a module takes a descriptor, too: this uses those that the error needs.
     #{code := failed} = rabbit_hot_backup_carrier:cannot_start(Program, emfile),
     Files = take_all(Program),
-    {[], #{code := failed}} = rabbit_hot_backup_catalogue:list(),
+    #{error := #{code := failed}} = rabbit_hot_backup_catalogue:summary(),
     lists:foreach(fun file:close/1, Files),
-    {[#{}], undefined} = rabbit_hot_backup_catalogue:list(),
+    #{error := undefined} = rabbit_hot_backup_catalogue:summary(),
     io:put_chars("well"),
     halt().
 
@@ -267,8 +271,9 @@ take_all(Path) ->
 names_that_are_options_are_no_backups(Directory) ->
     use(Directory, ["echo >> ", Directory, "/runs"]),
     [begin
-         ?assertMatch({error, #{code := not_found}}, rabbit_hot_backup_catalogue:show(Name)),
-         ?assertMatch({error, #{code := not_found}}, rabbit_hot_backup_catalogue:delete(Name)),
+         ?assertMatch({error, #{code := not_found}}, rabbit_hot_backup_commands:show(Name)),
+         ?assertMatch({error, #{code := not_found}},
+                      rabbit_hot_backup_commands:delete(Name, this_node)),
          ?assertMatch({error, #{code := not_found}}, rabbit_hot_backup:plan_restore(Name, #{})),
          ?assertMatch({error, #{code := not_found}},
                       rabbit_hot_backup:start_verification(Name, ?ACTOR))
@@ -398,7 +403,7 @@ dry_runs_queue_and_delay_no_other_read(Directory) ->
                         Plans = [spawn_monitor(Plan) || _ <- [1, 2]],
                         Limiter = whereis(rabbit_hot_backup_plan_limiter),
                         eventually(fun() -> process_info(Limiter, message_queue_len) =:= {message_queue_len, 2} end),
-                        ?assertMatch({ok, _}, rabbit_hot_backup_catalogue:show(<<"latest">>)),
+                        ?assertMatch({ok, _}, rabbit_hot_backup_commands:show(<<"latest">>)),
                         Plans
                 end),
     [?assertMatch({ok, [_]}, receive {'DOWN', Monitor, _, _, Result} -> Result end) || {_, Monitor} <- Waiting].

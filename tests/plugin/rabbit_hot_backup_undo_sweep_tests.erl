@@ -41,3 +41,16 @@ only_what_a_compaction_keeps_needs_a_backup_test() ->
     Left = compacted(400, Overtaken),
     ?assertNot(Needs(#{}, Left)),
     ?assert(Needs(#{}, compacted(460, Left))).
+
+default_limit_is_a_quarter_of_the_spare_space_test_() ->
+    MiB = 1 bsl 20,
+    [?_assertEqual(Limit * MiB, rabbit_hot_backup_undo_spool:default_limit(Headroom, Spooled))
+     || {Limit, Headroom, Spooled} <- [{16, -MiB, 0},
+                                       {16, 320 * MiB, 0},
+                                       {160, 950000000, 0},
+                                       {400, 1950000000, 0},
+                                       {400, 1650000000, 300000000},
+                                       {2032, 8448 * MiB - 1, 0},
+                                       {2048, 8448 * MiB, 0},
+                                       {2048, 1 bsl 60, 0},
+                                       {256, unknown, 0}]].

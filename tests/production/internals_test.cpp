@@ -44,7 +44,16 @@ TEST_CASE("queues on a node without the plugin survive restores and their dry ru
             comparing.emplace_back("--dry-run");
         }
         CHECK_THAT(restore(comparing).output, Contains("where the plugin is not running"));
-        CHECK(restore({}).exit_code == 0);
+        CHECK(restore({}).exit_code == 1);
+        const auto appended = restore({"--append"});
+        INFO(appended.output);
+        if (type == "stream") {
+            // Its offsets are read and set on the leader.
+            CHECK(appended.exit_code == 1);
+            CHECK_THAT(appended.output, Contains("where the plugin is not running"));
+        } else {
+            CHECK(appended.exit_code == 0);
+        }
         CHECK(process() == before);
     }
     CHECK_THAT(peer.log(), !Contains("hot_backup"));
@@ -90,7 +99,7 @@ TEST_CASE("an exception at the plugin's start does not fail the boot") {
     const Broker broker;
     stop_app(broker);
     broker.eval(R"(Test = self(), Owner = spawn(fun() ->
-            ets:new(rabbit_hot_backup_approval, [named_table]), Test ! created, receive stop -> ok end end),
+            ets:new(rabbit_hot_backup_runtime_settings, [named_table]), Test ! created, receive stop -> ok end end),
         receive created -> register(owner, Owner) end.)");
     start_app(broker);
     AmqpClient(broker.amqp_port()).declare_queue("served");

@@ -113,7 +113,10 @@ void Scene::replay() {
     const auto restore = [&](const std::string& name, Words arguments) -> nlohmann::json {
         arguments.insert(arguments.begin(),
                          {"restore", "--vhost", vhost, "--grep", needle, "--to-vhost", "replayed"});
-        return run(name, std::move(arguments))["messages"];
+        const auto messages = run(name, std::move(arguments))["messages"];
+        // The next restore would skip what this one has delivered.
+        delete_vhost("replayed");
+        return messages;
     };
     CHECK(restore("restore --since", {"--since", start_, "--queue", "plain.*"}) ==
           2 * needles * traffic_.groups);
@@ -123,7 +126,6 @@ void Scene::replay() {
                                          "--consumed"}) == needles * traffic_.groups);
     CHECK(restore("restore --as-of", {"--as-of", half_time_, "--queue", "plain.quorum.*"}) ==
           needles / 2 * traffic_.groups);
-    delete_vhost("replayed");
 }
 
 void Scene::restore_node() {

@@ -108,14 +108,21 @@ TEST_CASE("transient messages are exported in bounded memory, or omitted near th
         Sample = fun Sample(Peak) -> receive Asker -> Asker ! {peak, Peak - Base}
                                      after 2 -> Sample(max(Peak, erlang:memory(binary))) end end,
         register(sampler, spawn(fun() -> Sample(Base) end)).)");
-    CHECK(scene.create({"--transient"}).at("coverage").at("transient_included") == 200);
+    CHECK(scene.create().at("coverage").at("transient_included") == 200);
     CHECK(broker.eval("sampler ! self(), receive {peak, Peak} -> Peak end.").as_unsigned().value() <
-          33'000'000);
+          12'000'000);
 
-    const Patch patch(broker, "rabbit_hot_backup_compat", "memory_headroom() -> 1000000.");
-    const auto created = scene.create({"--transient"});
-    CHECK(created.at("coverage").at("transient_omitted") == 200);
+    std::optional<Patch> patch;
+    patch.emplace(broker, "rabbit_hot_backup_compat", "memory_headroom() -> 1000000.");
+    CHECK(scene.create().at("coverage").at("transient_included") == 200);
+    client.send("", "images", "changed", {.persistent = false});
+    await_messages(broker, "images", 201);
+    const auto created = scene.create();
+    CHECK(created.at("coverage").at("transient_omitted") == 201);
     CHECK_THAT(created.at("warnings").dump(), Contains("memory high watermark"));
+
+    patch.emplace(broker, "rabbit_hot_backup_compat", "memory_headroom() -> 8000000.");
+    CHECK(scene.create().at("coverage").at("transient_included") == 201);
 }
 
 TEST_CASE("scheduled backups back off when a hanging file operation makes every pause late") {

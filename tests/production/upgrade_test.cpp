@@ -103,7 +103,7 @@ private:
 hot_backup.transient_messages = true
 hot_backup.message_log.queues = ^phase
 hot_backup.undo_log = true
-hot_backup.retention.keep_within = 1m
+hot_backup.retention.keep_within = 1min
 hot_backup.hook.before = /bin/true
 hot_backup.hook.after = /bin/true
 )";

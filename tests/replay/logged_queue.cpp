@@ -199,6 +199,8 @@ Replay LoggedQueue::restored(Texts options, const std::string& target) const {
     if (target != name) {
         AmqpClient(broker.amqp_port()).delete_queue(target);
         options.insert(options.end(), {"--as", target});
+    } else {
+        options.emplace_back("--append");
     }
     site().await_links();
     auto replay = read_queue(*this, "restore", options);

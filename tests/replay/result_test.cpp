@@ -1,4 +1,5 @@
 // A replay accounts for its whole period: its start, its end, and what it repeats.
+#include "tests/harness/wait.hpp"
 #include "tests/replay/undo_support.hpp"
 
 #include <csignal>
@@ -29,7 +30,7 @@ TEST_CASE("transient messages that were waiting at --since come from the log", "
         REQUIRE(client.get(queue.name) == waiting.front());
         waiting.erase(waiting.begin());
         queue.await_depth(waiting.size());
-        backups.push_back(site().back_up());
+        backups.push_back(site().back_up({"--no-transient"}));
     }
     queue.since = moment();
     const auto entered = queue.publish(2);

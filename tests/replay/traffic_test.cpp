@@ -276,8 +276,7 @@ TEST_CASE("scheduled backups, their retention and their copies keep the log",
     }
     for (const auto& node : site().nodes()) {
         harness::wait_for("the copies and their retention", patience, [&] {
-            return node.eval("element(2, sys:get_state(rabbit_hot_backup_copies)).")
-                .is_atom("none");
+            return node.eval("rabbit_hot_backup_schedule:is_busy().").is_atom("false");
         });
     }
     site().set("copy_to", "none");
@@ -297,6 +296,8 @@ TEST_CASE("scheduled backups, their retention and their copies keep the log",
         });
     });
     site().set("schedule", "none");
+    // A paused schedule keeps it on, and the other cases share these nodes.
+    site().set("undo_log", "false");
     site().set("retention.keep_last", "none");
     site().await_idle_schedule();
     site().run({"prune", "--keep-last", "1", "--retry-lock", "3min"});

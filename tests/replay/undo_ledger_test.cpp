@@ -155,7 +155,7 @@ private:
 
     // Without a time, a drop after an earlier undo is attributed to consumers.
     Texts arguments(Texts options) const {
-        options.push_back(name_);
+        options.insert(options.end(), {name_, "--yes"});
         if (!is_logged() || is_disturbed_) {
             options.insert(options.end(), {"--since", since_});
         }

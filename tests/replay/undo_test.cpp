@@ -93,7 +93,9 @@ TEST_CASE("undo completes a plain restore, which points to it", "[undo]") {
         INFO("consumers have taken the messages of the restore");
         queue.publish(3);
         queue.purge();
-        site().run(restore);
+        auto again = restore;
+        again.emplace_back("--append");
+        site().run(again);
         drain(queue.name);
         CHECK(undo_expecting(1, {queue.name}) == 3);
     }
@@ -177,7 +179,7 @@ TEST_CASE("a drop is not called a purge, and a small one does not hide a large o
     const std::string id = events[0].at("event");
     CHECK_THAT(undo({"dropped", "--no-backup"}).line("error").at("hint"),
                Contains("--event " + id));
-    CHECK(undo_expecting(1, {"dropped", "--event", id, "--no-backup"}) == 30);
+    CHECK(undo_expecting(1, {"dropped", "--event", id, "--no-backup", "--yes"}) == 30);
     site().back_up();
     drain("dropped");
     CHECK(undo_expecting(1, {"dropped"}) == 0);

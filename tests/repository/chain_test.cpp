@@ -2,6 +2,7 @@
 // they were, and nothing stays that nobody needs.
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/archive.hpp"
+#include "sidecar/repository/find_file.hpp"
 #include "sidecar/repository/format/needed_extents.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
 #include "tests/repository/changing_node.hpp"
@@ -82,6 +83,38 @@ TEST_CASE("any backups of a chain may be deleted, in any order") {
             require_as_they_were(repository, backups);
         }
         REQUIRE(disk.list(repository.packs()).empty());
+    }
+}
+
+TEST_CASE("the search for one file agrees with the reader of all files") {
+    std::mt19937 random(1);
+    MemoryFileSystem disk;
+    const Repository repository = Repository::open_or_create(disk, "/r");
+    ChangingNode node("rabbit@a", random);
+    std::set<std::string> paths{"", "absent", "zzz"};
+    for (const auto& [path, content] : node.files()) {
+        paths.insert(path);
+    }
+    // Long names give the first list several extents.
+    for (unsigned number = 0; number < 800; ++number) {
+        const auto path = "data/" + std::to_string(number) + std::string(3000, 'x');
+        node.put(path, "");
+        if (number % 100 == 0) {
+            paths.insert(path);
+        }
+    }
+    for (unsigned step = 0; step < 2 + rounds / 2; ++step, node.change()) {
+        const auto id = node.back_up(repository, sample_time() + std::chrono::minutes(step), false);
+        auto manifest = repository.read_manifest(id);
+        REQUIRE(manifest.lists().front().extents.size() > 1);
+        const auto table = manifest.read_table();
+        for (const auto& path : paths) {
+            CAPTURE(step, path.substr(0, 20));
+            const auto found = find_optional_file(repository, id, path);
+            const auto* expected = table.find(path);
+            REQUIRE(found.has_value() == (expected != nullptr));
+            REQUIRE((!found || found->extents == expected->extents));
+        }
     }
 }
 
@@ -316,15 +349,72 @@ TEST_CASE("backups that are verified in a row read once what they share, and eac
     const Extent shared = repository.find_file(ids[2], "data/new2").extents.at(0);
     disk.punch_holes(repository.pack_path(shared.pack.text()), {{shared.offset, 4}});
 
-    WholeExtents just_read;
+    JustRead just_read;
+    const TrustedExtents trusted{.just_read = &just_read, .is_series = GENERATE(false, true)};
     for (std::size_t n = 0; n < ids.size(); ++n) {
         const auto before = counting.counted();
         const auto alone = verify_backup(repository, ids[n]);
         const auto between = counting.counted();
-        const auto in_a_row = verify_backup(repository, ids[n], {}, {.just_read = &just_read});
+        const auto in_a_row = verify_backup(repository, ids[n], {}, trusted);
         CHECK(in_a_row.findings.size() == (n >= 2 ? 1 : 0));
         CHECK(in_a_row.bytes == alone.bytes);
         CHECK((counting.counted() - between < (between - before) / 2) == (n > 0));
+    }
+}
+
+TEST_CASE("a series finds what each backup finds alone, whichever byte is corrupt", "[plain]") {
+    unsigned corrupt_backups = 0;
+    for (unsigned seed = 0; seed < 5 * rounds; ++seed) {
+        std::mt19937 random(seed);
+        MemoryFileSystem disk;
+        const Repository repository = Repository::open_or_create(disk, "/r");
+        ChangingNode node("rabbit@a", random);
+        for (unsigned step = 0; step < 10; ++step, node.change()) {
+            node.back_up(repository, sample_time() + std::chrono::minutes(step), step == 7);
+        }
+        const auto ids = repository.list();
+        const auto uses = repository.read_manifest(ids[random() % ids.size()]).uses();
+        auto& pack = disk.content(repository.pack_path(uses[random() % uses.size()].pack));
+        pack.at(random() % pack.size()) ^= 1;
+
+        JustRead just_read;
+        for (const auto& id : ids) {
+            CAPTURE(seed, id);
+            const auto alone = verify_backup(repository, id);
+            const auto in_series =
+                verify_backup(repository, id, {}, {.just_read = &just_read, .is_series = true});
+            REQUIRE(in_series.findings.size() == alone.findings.size());
+            REQUIRE(in_series.files == alone.files);
+            REQUIRE(in_series.bytes == alone.bytes);
+            corrupt_backups += alone.whole() ? 0U : 1U;
+        }
+    }
+    CHECK(corrupt_backups > rounds);
+}
+
+TEST_CASE("the changes between two file tables lead from one backup to the other") {
+    std::mt19937 random(2);
+    MemoryFileSystem disk;
+    const Repository repository = Repository::open_or_create(disk, "/r");
+    ChangingNode node("rabbit@a", random);
+    FileTable earlier;
+    std::map<std::string, FileEntry> files;
+    for (unsigned step = 0; step < 10 * rounds; ++step, node.change()) {
+        CAPTURE(step);
+        const auto id = node.back_up(repository, sample_time() + std::chrono::minutes(step), false);
+        const auto table = repository.read_manifest(id).read_table(earlier);
+        for (const auto [before, after] : changes_between(earlier, table)) {
+            REQUIRE((before == nullptr || after == nullptr || *before != *after));
+            REQUIRE((before == nullptr || files.erase(before->path) == 1));
+            REQUIRE((after == nullptr || files.emplace(after->path, *after).second));
+        }
+        std::map<std::string, FileEntry> expected;
+        for (auto manifest = repository.read_manifest(id);
+             const auto file = manifest.next_file();) {
+            expected.emplace(file->path, *file);
+        }
+        REQUIRE((files == expected));
+        earlier = table;
     }
 }
 

@@ -65,6 +65,17 @@ std::string kept(const std::vector<std::string>& times, const RetentionRules& ru
 
 }  // namespace
 
+TEST_CASE("a manual backup is kept until its time, by the schedule's rules alone") {
+    auto backups = backups_at({"2026-11-15T10:00", "2026-11-15T10:01", "2026-11-15T10:02"});
+    const auto until = at("2026-11-22T10:00");
+    backups.front().kept_until = until;
+    const auto before = until - std::chrono::seconds(1);
+    const RetentionRules scheduled{.last = 1, .manual = true};
+    CHECK(apply(backups, scheduled, no_offset, before) == "manual - last+newest_readable");
+    CHECK(apply(backups, scheduled, no_offset, until) == "- - last+newest_readable");
+    CHECK(apply(backups, {.last = 1}, no_offset, before) == "- - last+newest_readable");
+}
+
 TEST_CASE("each rule keeps the newest backup of each of its last periods that have one") {
     struct Row {
         const char* what;
@@ -77,6 +88,10 @@ TEST_CASE("each rule keeps the newest backup of each of its last periods that ha
     const auto row = GENERATE_COPY(values<Row>({
         {"the last ones", day, {.last = 2}, "- - last last"},
         {"more than there are", day, {.last = 9}, "last last last last"},
+        {"minutes",
+         {"2026-11-22T09:59", "2026-11-22T10:14", "2026-11-22T10:14", "2026-11-22T10:17"},
+         {.minutely = 2},
+         "- - minutely minutely"},
         {"hours", day, {.hourly = 2}, "- - hourly hourly"},
         {"all hours", day, {.hourly = 99}, "hourly - hourly hourly"},
         {"days", day, {.daily = 1}, "- - - daily"},

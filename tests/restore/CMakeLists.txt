@@ -48,6 +48,11 @@ add_hot_backup_test(restore.beside_cluster
     TIMEOUT 900
     SOURCES beside_cluster_test.cpp lost_nodes_test.cpp needed_files_test.cpp odd_configuration_test.cpp
     LIBRARIES integration_support)
+add_hot_backup_test(restore.first_start
+    LABEL integration
+    TIMEOUT 900
+    SOURCES first_start_test.cpp
+    LIBRARIES test_harness)
 add_hot_backup_test(restore.fence
     LABEL integration
     TIMEOUT 900

@@ -130,21 +130,21 @@ TEST_CASE("the default node comes from rabbitmq-env.conf") {
     ::unsetenv("RABBITMQ_NODENAME");
 }
 
-TEST_CASE("a node of unknown state blocks a restore, unless it is absent or assumed to be down") {
+TEST_CASE("a node of unknown state blocks a restore, unless it is assumed to be down") {
     using State = Neighbour::State;
     const std::vector<Neighbour> nodes{{"down", State::down, ""},
                                        {"running", State::unknown, "", true},
                                        {"silent", State::unknown, ""},
                                        {"member", State::member, ""}};
-    CHECK(blocking_neighbours(nodes, {}).size() == 2);
+    CHECK(blocking_neighbours(nodes, {.require_down = false}).size() == 2);
     CHECK(blocking_neighbours(nodes, {}).front().node == "running");
-    CHECK(blocking_neighbours(nodes, {.require_down = true}).size() == 3);
+    CHECK(blocking_neighbours(nodes, {}).size() == 3);
     const auto blocking =
         blocking_neighbours(nodes, {false, true, {"running", "silent", "member"}});
     REQUIRE(blocking.size() == 1);
     CHECK(blocking.front().node == "member");
     // An empty host name fails to resolve without a query to a name server.
-    CHECK(blocking_neighbours(ask_neighbours({"a@"}, {}), {}).empty());
+    CHECK(blocking_neighbours(ask_neighbours({"a@"}, {}), {}).size() == 1);
 }
 
 }  // namespace distribution_cases

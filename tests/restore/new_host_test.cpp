@@ -17,11 +17,19 @@ TEST_CASE("a restore names the host names and the key file that a new machine la
     backup.file("data/cluster_nodes.config", "{[rabbit@localhost,rabbit@" + host + "],[]}.")
         .configuration("rabbitmq.conf", "hot_backup.encryption.key_file = " + key + "\n");
     const auto id = backup.write();
+    const auto refused =
+        harness::run_cli({"restore", id, "--repository", backup.repository().directory(),
+                          "--target-dir", files / "node"},
+                         {.environment = {{"HOME", files.path()}}});
+    CHECK(refused.exit_code == 1);
+    CHECK_THAT(refused.error_output, Contains("--assume-down rabbit@" + host));
+    CHECK_FALSE(std::filesystem::exists(files / "node"));
+
     const auto restore = [&] {
         const harness::TempDir machine;
         const auto result =
             harness::run_cli({"restore", id, "--repository", backup.repository().directory(),
-                              "--target-dir", machine / "node"},
+                              "--target-dir", machine / "node", "--assume-down", "rabbit@" + host},
                              {.environment = {{"HOME", files.path()}}});
         INFO(result.error_output);
         REQUIRE(result.exit_code == 0);

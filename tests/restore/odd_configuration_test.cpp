@@ -30,7 +30,7 @@ public:
                    "hot_backup.min_free_space = 0\n"
                    "load_definitions = $(SITE)/etc/definitions.json\n"
                    "ssl_options.keyfile = $(SITE)/tls/key.pem\n");
-        write_definitions(2);
+        write_file(site / "etc/definitions.json", R"({"vhosts": [{"name": "/"}]})");
         const auto port = std::to_string(epmd_port_.number());
         broker.emplace(
             BrokerOptions{.environment = {{"SITE", site.path()},
@@ -47,13 +47,6 @@ public:
         await_boot();
     }
 
-    void write_definitions(int keep_last) const {
-        write_file(site / "etc/definitions.json",
-                   R"({"vhosts": [{"name": "/"}], "global_parameters": [
-                       {"name": "hot_backup", "value": {"retention.keep_last": )" +
-                       std::to_string(keep_last) + "}}]}");
-    }
-
     void await_boot() {
         wait_for("the boot", [&] {
             if (!broker->running()) {
@@ -66,8 +59,8 @@ public:
     void await_keep_last(int count) const {
         const auto value = "[" + std::to_string(count) + "]";
         wait_for("keep_last = " + value, [&] {
-            return eval(value + " = maps:values(rabbit_hot_backup_parameter:stored()), " + value +
-                        " =:= maps:values(rabbit_hot_backup_parameter:read()).") == "{ok, true}";
+            return eval(value + " =:= maps:values(rabbit_hot_backup_parameter:read()).") ==
+                   "{ok, true}";
         });
     }
 
@@ -120,11 +113,9 @@ void follow_lost_machine_recipe(OddNode& node) {
 
 }  // namespace
 
-TEST_CASE("an unusually configured node is found, restored, and keeps its newer settings") {
+TEST_CASE("an unusually configured node is found, restored, and keeps its settings") {
     OddNode node;
-    node.await_keep_last(2);
-    node.eval(R"(rabbit_runtime_parameters:set_global(
-                     hot_backup, [{<<"retention.keep_last">>, 50}], <<"rmq-cli">>).)");
+    node.eval(R"(rabbit_hot_backup_configuration:change(#{<<"retention.keep_last">> => 50}).)");
     node.await_keep_last(50);
 
     // Only the node knows the repository and the value of SITE.
@@ -137,22 +128,6 @@ TEST_CASE("an unusually configured node is found, restored, and keeps its newer 
 
     follow_lost_machine_recipe(node);
     node.await_keep_last(50);
-
-    // An edit of the file applies.
-    node.write_definitions(3);
-    node.broker->kill9();
-    node.broker->start();
-    node.await_boot();
-    node.await_keep_last(3);
-
-    // So does a manual import, even of a replaced value.
-    wait_for("the plugin to notice the end of the boot", [&] {
-        return node.eval("maps:get(phase, sys:get_state(rabbit_hot_backup_settings_guard)).") ==
-               "{ok, running}";
-    });
-    node.write_definitions(2);
-    node.eval("rabbit_definitions:maybe_load_definitions().");
-    node.await_keep_last(2);
 }
 
 }  // namespace odd_configuration_cases

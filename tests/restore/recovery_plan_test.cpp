@@ -1,5 +1,5 @@
 // The planner of `recover-cluster`. Each letter is a node.
-#include "sidecar/recovery/recovery_plan.hpp"
+#include "sidecar/lost_nodes/recovery_plan.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -407,7 +407,8 @@ TEST_CASE("restore: the markers are among the data files, and replace those of t
         .directory("data/rabbitmq_metadata")
         .file("data/rabbitmq_metadata/hot_backup_identity", "earlier")
         .file("data/" + location + "hot_backup_settings", "");
-    backup.restore(backup.write());
+    const auto id = backup.write();
+    backup.restore(id);
 
     std::set<std::string> files;
     for (const auto& entry : fs::recursive_directory_iterator(backup.target())) {
@@ -416,7 +417,9 @@ TEST_CASE("restore: the markers are among the data files, and replace those of t
         }
     }
     const std::string marker = "rabbitmq_metadata/hot_backup_identity";
-    CHECK(files == std::set{marker, location + "hot_backup_settings"});
+    const std::string origin = "rabbitmq_metadata/hot_backup_restored";
+    CHECK(files == std::set{marker, origin, location + "hot_backup_settings"});
+    CHECK(read_file(backup.target() / origin) == id);
     CHECK(read_file(backup.target() / marker) == "restored");
 }
 

@@ -21,7 +21,7 @@ test('every file selects a suite', () => {
 });
 
 for (const [prefix, ...expected] of [
-    ['sidecar/recovery/', 'restore.recovery_plan', 'restore.beside_cluster'],
+    ['sidecar/lost_nodes/', 'restore.recovery_plan', 'restore.beside_cluster'],
     ['sidecar/cli/transfer/', 'transfer.command'],
     ['sidecar/storage/s3/', 's3.parts', 's3.server'],
     ['sidecar/capture/cut.cpp', 'exactness.cuts', 'exactness.cluster'],

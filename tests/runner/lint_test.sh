@@ -30,12 +30,12 @@ expect 77 sh tests/lint.sh --only clang-tidy
 grep -q 'needs the full Git history' output
 
 # A wrapper counts the runs.
-tidy=$(command -v clang-tidy-22 || command -v clang-tidy-19)
+tidy=$(command -v clang-tidy-22)
 wrapper=$work/${tidy##*/}
 printf '#!/bin/sh\n[ "$1" = --version ] || echo >> runs\nexec %s "$@"\n' "$tidy" | install /dev/stdin "$wrapper"
 echo '#include "half.hpp"' > unit.cpp
 echo half.hpp > added
-tidy_unit() { sh tests/runner/tidy_unit.sh "$wrapper" added "$work/unit.cpp" -std=c++20; }
+tidy_unit() { sh tests/runner/tidy_unit.sh "$wrapper" added "$work/unit.cpp" -std=c++23; }
 expect 0 tidy_unit
 expect 0 tidy_unit
 expect 0 test "$(wc -l < runs)" -eq 1

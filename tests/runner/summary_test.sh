@@ -48,7 +48,8 @@ expect() {
 expect skipped 0 1 'Left out:' '  skipped: skips (a reason)' '0 passed, 0 failed, 1 skipped'
 sh "$project/tests/summary.sh" "$log" > /dev/null
 expect partly 0 1 '  partly: skips (a reason)' '1 passed, 0 failed, 0 skipped'
-expect 'failed|late|empty' 1 1 'Failed:' '  late' '0 passed, 3 failed, 0 skipped'
+expect 'failed|late|empty' 1 1 'Failed:' '  empty' '0 passed, 3 failed, 0 skipped'
+grep -q '^  late: .*summary_sample.cpp:[0-9]*: FAILED: ' "$work/summary"
 expect twice 0 0 'Skipped, but run on another broker:' '  twice: needs Debian (another broker)' 'Skipped cases: 1, of which 0 ran nowhere'
 expect 'twice$' 0 1 'Skipped cases: 1, of which 1 ran nowhere'
 expect halves 0 0 '  halves: has two parts: the second (another broker)' 'Skipped cases: 1, of which 0 ran nowhere'

@@ -27,12 +27,19 @@ while read -r file; do
     case $file in
         sidecar/cli/* | sidecar/contents/* | sidecar/repository/* | sidecar/transfer/*) unit=$(echo "$file" | cut -d / -f 1,2) ;;
         sidecar/* | erlang_port/* | *_test.cpp | *.hpp) unit=${file%/*} ;;
-        *) unit=$file ;;
+        # Each fuzzer has the same entry point, and the other file replaces functions of libc.
+        */fuzz_*.cpp | */machine_faults.cpp) unit=$file ;;
+        *) unit=${file%/*}/support ;;
     esac
     echo "#include \"$file\"" >> "$work/$(echo "$unit" | tr / -).cpp"
 done < "$work/added"
 
 # For the generated headers.
 cmake --preset debug -B "$work/build" > /dev/null
-printf '%s\n' "$work"/*.cpp | xargs -P "$(nproc)" -I {} sh tests/runner/tidy_unit.sh "$tidy" "$work/added" {} \
-    -std=c++20 -w -fno-caret-diagnostics -I . -I "$work/build/generated" -isystem /usr/lib/erlang/usr/include -D_REENTRANT "$@"
+set -- -std=c++23 -w -fno-caret-diagnostics -I . -I "$work/build/generated" \
+    -isystem /usr/lib/erlang/usr/include -D_REENTRANT "$@"
+# It halves the time of a small unit.
+"clang++-${tidy##*-}" "$@" -fpch-instantiate-templates -x c++-header tests/precompiled.hpp \
+    -o "$work/precompiled.pch"
+printf '%s\n' "$work"/*.cpp | PRECOMPILED_HEADER=$work/precompiled.pch \
+    xargs -P "$(nproc)" -I {} sh tests/runner/tidy_unit.sh "$tidy" "$work/added" {} "$@"

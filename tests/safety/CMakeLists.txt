@@ -15,3 +15,9 @@ add_hot_backup_test(safety.model
     LABEL unit
     TIMEOUT 7200
     SOURCES model_test.cpp simulated_broker.cpp)
+# Where secrets may appear (docs/reference/production.md), across all commands and routes.
+add_hot_backup_test(safety.canaries
+    LABEL integration
+    TIMEOUT 1200
+    SOURCES canaries_test.cpp canary_search.cpp canary_site.cpp ../s3/stand_in.cpp
+    LIBRARIES management_support)

@@ -31,6 +31,7 @@ public:
         return reach().begin_upload(key);
     }
     void remove(const std::vector<std::string>& keys) override { reach().remove(keys); }
+    bool removes_together() const noexcept override { return store_->removes_together(); }
     void retain(const std::string& key, StoreTime until) override { reach().retain(key, until); }
     void put_retained(const std::string& key, std::string_view bytes, StoreTime until) override {
         reach().put_retained(key, bytes, until);

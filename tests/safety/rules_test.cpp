@@ -79,9 +79,10 @@ TEST_CASE("copy does not write into the pack of another backup with the same ID"
     other.files["data/1"] = sample_bytes(GENERATE(100'000U, 700'000U), 9);
     REQUIRE(other.back_up(elsewhere.open(), scene.time) == own);
     const auto next = other.back_up(elsewhere.open(), scene.time + std::chrono::minutes(1));
-    CHECK(copy_backups(elsewhere.open(), scene.second.open(), {own, next}) == Ids{own, next});
-    CHECK(scene.second.open().list() == Ids{own});
+    CHECK(copy_backups(elsewhere.open(), scene.second.open(), {own, next}) == Ids{own});
+    CHECK(scene.second.open().list() == Ids{own, next});
     CHECK(Scene::verifies(scene.second, own));
+    CHECK(Scene::verifies(scene.second, next));
 }
 
 TEST_CASE("copy does not overwrite the pack that has replaced a lost one of the same name") {
@@ -100,7 +101,8 @@ TEST_CASE("copy does not overwrite the pack that has replaced a lost one of the 
     REQUIRE(copy_backups(elsewhere.open(), scene.second.open(), {foreign}).empty());
 
     const auto incremental = scene.back_up();
-    CHECK(scene.copy({incremental}) == Ids{incremental});
+    CHECK(scene.copy({incremental}).empty());
+    CHECK(scene.restores(scene.second, incremental));
     CHECK(restores(scene.second.open(), foreign, other.files));
 
     const auto full = scene.back_up(true);

@@ -1,6 +1,7 @@
 // Which backups retention keeps for an undo, when it thins the last day.
 #include "sidecar/repository/maintenance/undo_window.hpp"
 #include "sidecar/repository/format/identifier.hpp"
+#include "sidecar/repository/maintenance/lasting_bindings.hpp"
 #include "sidecar/repository/maintenance/prune.hpp"
 #include "sidecar/undo/log/undo_slicer.hpp"
 #include "tests/repository/cluster_sample.hpp"
@@ -36,10 +37,15 @@ struct History {
     }
 
     Indexes needed() {
-        return needed_for_undo(backups, time, [&](std::size_t index) {
+        const auto may_have_table = [&](std::size_t index) {
             ++lists_read;
             return letters[index] == 't';
-        });
+        };
+        const auto has_lost_bindings = [&](std::size_t) {
+            ++comparisons;
+            return proof;
+        };
+        return needed_for_undo(backups, time, {may_have_table, has_lost_bindings});
     }
 
     std::string letters;
@@ -47,6 +53,8 @@ struct History {
     std::deque<BackupOrigin> origins;
     std::vector<UndoCandidate> backups;
     unsigned lists_read = 0;
+    std::optional<bool> proof;  // of every comparison of bindings
+    std::size_t comparisons = 0;
 };
 
 Summary part_with(char letter) {
@@ -108,6 +116,44 @@ TEST_CASE("the backups around a deleted definition are kept") {
     }
     // An excluded queue, and its binding.
     CHECK(needed_after({2, 2, 1, 2, 1, 2}).empty());
+}
+
+TEST_CASE("the metadata decides whether a binding was deleted, and not the count") {
+    History history("....");
+    history.proof = false;
+    history.backups[1].counts.bindings = 5;
+    CHECK(history.needed().empty());
+    CHECK(history.comparisons == 2);
+
+    // Clients hide the deletion: the count rises, or stays.
+    history.proof = true;
+    history.backups[2].counts.bindings = history.backups[3].counts.bindings = 5;
+    CHECK(history.needed() == Indexes{0, 1});
+    history.backups[3].metadata_items = 1;
+    CHECK(history.needed() == Indexes{0, 1, 2, 3});
+}
+
+TEST_CASE("beyond the bound of comparisons, the oldest backups are kept by their counts") {
+    History history(std::string(most_binding_comparisons + 2, '.'));
+    history.proof = false;
+    for (std::uint64_t bindings = 1000; auto& backup : history.backups) {
+        backup.counts.bindings = --bindings;
+    }
+    CHECK(history.needed() == Indexes{0, 1});
+    CHECK(history.comparisons == most_binding_comparisons);
+}
+
+TEST_CASE("only a lost binding of a remaining, recorded queue or of an exchange counts") {
+    const QueueName orders{"/", "orders"};
+    const QueueName session{"/", "mqtt-subscription-1"};
+    const LastingBindings earlier{{{orders, {1, 2}}, {session, {3}}}, {4}};
+    CHECK_FALSE(has_lost_bindings(earlier, earlier, ""));
+    CHECK_FALSE(has_lost_bindings(earlier, {{{orders, {1, 2, 5}}}, {4}}, ""));
+    CHECK(has_lost_bindings(earlier, {{{orders, {1, 5}}}, {4}}, "^mqtt-"));
+    CHECK(has_lost_bindings(earlier, {earlier.of_queues, {}}, ""));
+    const LastingBindings unsubscribed{{{orders, {1, 2}}, {session, {}}}, {4}};
+    CHECK(has_lost_bindings(earlier, unsubscribed, ""));
+    CHECK_FALSE(has_lost_bindings(earlier, unsubscribed, "^mqtt-"));
 }
 
 TEST_CASE("a cluster backup is quiet only if all its parts are") {

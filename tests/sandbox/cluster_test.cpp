@@ -302,10 +302,11 @@ TEST_CASE("a backup without a node that was down boots the others, and says what
 
     // A restore brings the others, and says which it cannot.
     const auto& target = shared_broker();
-    const auto restored = run_cli({"restore", backup, "--into", target.node(), "--cookie-file",
-                                   target.cookie_file(), "--repository", files / "repository",
-                                   "--scratch", files.path(), "--queue", "//classic*", "--json"},
-                                  {target.client_environment()}, 5min);
+    const auto restored =
+        run_cli({"restore", backup, "--into", target.node(), "--cookie-file", target.cookie_file(),
+                 "--repository", files / "repository", "--scratch", files.path(), "--queue",
+                 "//classic*", "--append", "--json"},
+                {target.client_environment()}, 5min);
     CHECK_THAT(error_of(restored, 1), Catch::Contains("classic2") &&
                                           Catch::Contains("rabbit@node-c") &&
                                           Catch::Contains("Of the selected queues, "));

@@ -239,4 +239,31 @@ TEST_CASE("a node whose name has an IPv6 address is refused before anything is r
     CHECK(names_in(scratch.path()).empty());
 }
 
+TEST_CASE("a sandbox admits its own login, and none of the backup's users") {
+    auto& node = backed_up_node();
+    CHECK_NOTHROW(AmqpClient(node.broker.amqp_port()));
+
+    // The sandbox stays for as long as `tail` keeps the program's input open.
+    const TempDir scratch;
+    const TempDir files;
+    const auto queue = node.load.messages.begin()->first;
+    write_file(files / "request", nlohmann::json{{"queue", "//" + queue}}.dump() + '\n');
+    Process program("sh", {"-c", R"(tail -f "$0" | "$@")", files / "request", cli_path(),
+                           "messages", node.backup, "--repository", node.repository(), "--serve",
+                           "--boot", "--scratch", scratch.path(), "--json"});
+    const auto has_page = [&] { return program.output().find(R"("page")") != std::string::npos; };
+    wait_for("a page", 5min, [&] { return has_page() || !program.error_output().empty(); });
+    INFO(program.output() << program.error_output());
+    REQUIRE(has_page());
+
+    const auto sandbox = scratch / names_in(scratch.path()).at(0) / "1";
+    const auto settings = read_file(sandbox / "rabbitmq.conf");
+    const auto port = std::stoi(settings.substr(settings.find(':') + 1));
+    CHECK_THROWS(AmqpClient(static_cast<std::uint16_t>(port)));
+    wait_for("the refusal in the sandbox's log", [&] {
+        const auto log = read_file(sandbox / "log" / (node.broker.node() + ".log"));
+        return log.find("a sandbox admits none of the backup's users") != std::string::npos;
+    });
+}
+
 }  // namespace drill_cases

@@ -199,14 +199,6 @@ TEST_CASE("without a boot: restore --into brings the queues and keeps what the t
     CHECK(client.get("priority") ==
           live_messages("priority").front().at("body").get<std::string>());
     CHECK(target.eval("length(rabbit_policy:list()).").as_unsigned() == 1U);
-
-    // A scheduled drill takes the newest of these.
-    CHECK(target
-              .eval(R"(Own = #{<<"relation">> => <<"own">>,
-                               <<"verified">> => #{<<"outcome">> => <<"intact">>}},
-                       {ok, Own} =:= rabbit_hot_backup_listing:to_drill(
-                                       [Own, Own#{<<"bootable">> => false}]).)")
-              .is_atom("true"));
 }
 
 TEST_CASE("messages --from-directory prints what a backup has, and changes nothing") {

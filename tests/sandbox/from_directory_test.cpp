@@ -173,8 +173,8 @@ TEST_CASE("a dead node's directory becomes a backup like any other, and stays as
     // And back into a node of the same name.
     const auto target = files / "data" / dead.node;
     fs::create_directory(target.parent_path());
-    const auto restored = run_cli(
-        {"restore", id, "--json", "--repository", files / "repository", "--target-dir", target});
+    const auto restored = run_cli({"restore", id, "--json", "--repository", files / "repository",
+                                   "--target-dir", target, "--no-hold-links"});
     INFO(restored.output << restored.error_output);
     REQUIRE(restored.exit_code == 0);
     Broker again({.data = target.parent_path(), .node = dead.node});

@@ -85,7 +85,7 @@ TEST_CASE("neither messages nor queues expire in a sandbox") {
     const auto restored =
         run_cli({"restore", backup, "--json", "--repository", files / "repository", "--scratch",
                  files.path(), "--into", broker.node(), "--cookie-file", broker.cookie_file(),
-                 "--all", "--boot", "--rate-limit", "20kB"},
+                 "--all", "--boot", "--append", "--rate-limit", "20kB"},
                 {broker.client_environment()}, 5min);
     INFO(restored.output << restored.error_output);
     REQUIRE(restored.exit_code == 0);

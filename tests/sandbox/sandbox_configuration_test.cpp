@@ -57,8 +57,8 @@ TEST_CASE("the files of a sandbox are private and say where it listens") {
     CHECK(conf.starts_with("listeners.tcp.1 = 127.0.0.1:21003\n"));
     CHECK(conf.find("classic_queue.default_version = 1\n") != std::string::npos);
     CHECK(read_file(directory / "advanced.config") ==
-          "[{rabbit,[{consumer_timeout,2592000000},{channel_tick_interval,2592000000},{classic_"
-          "queue_default_version,2}]},"
+          "[{rabbit,[{auth_backends,[]},{consumer_timeout,2592000000},"
+          "{channel_tick_interval,2592000000},{classic_queue_default_version,2}]},"
           "{rabbitmq_hot_backup,[{port,false},{parameter,false}]}].\n");
     CHECK(read_file(directory / "home/.erlang.cookie") == "COOKIE");
     const auto mode = std::filesystem::status(directory / "home/.erlang.cookie").permissions();

@@ -37,12 +37,14 @@ Timestamp time_of(const json& backup) {
 }
 
 json metrics_of(const Broker& node) {
-    return json::parse(node.eval("ok = rabbit_hot_backup_monitor:sync(),"
-                                 " {ok, #{readable := Readable, unresolved := Failures, repository "
-                                 ":= Known}} = rabbit_hot_backup_monitor:metrics(),"
-                                 " rabbit_json:encode(#{readable => Readable, copy_fails => "
-                                 "is_map_key(copy, Failures),"
-                                 " verified => maps:get(newest_verified, Known, 0)}).")
+    return json::parse(node.eval(R"(
+        ok = rabbit_hot_backup_monitor:sync(),
+        #{jobs := {ok, #{unresolved := Failures}}, is_readable := Readable,
+          last_readable := #{<<"assessment">> := Known}} = rabbit_hot_backup_status:document([]),
+        Verified = [rabbit_hot_backup_time:milliseconds(Instant) / 1000
+                    || #{<<"last_checked">> := #{<<"instant">> := Instant}} <- [Known]],
+        rabbit_json:encode(#{readable => Readable, copy_fails => is_map_key(copy, Failures),
+                             verified => lists:sum(Verified)}).)")
                            .as<erlang::Binary>()
                            ->bytes);
 }
@@ -56,7 +58,7 @@ public:
         client.declare_queue("quorum", {.arguments = {{"x-queue-type", {std::string("quorum")}}}});
         set_up({"--copy-to", destination_, "--endpoint", store_.endpoint(), "--ca-file",
                 store_.ca_file(), "--credentials-file", issue_credentials(), "--key-file",
-                files_ / "key", "--generate-key", "--notify-url", chat_.url(), "--transient"});
+                files_ / "key", "--generate-key", "--notify-url", chat_.url(), "--no-continuous"});
     }
 
     void repeat_setup() {
@@ -109,7 +111,7 @@ public:
         destination_ = "s3://backups/copies-" + next_number();
         const auto result = run_on(first(), {"setup", "--replace", "--copy-to", destination_});
         REQUIRE(result.exit_code == 0);
-        expect_note_in_old_destination();
+        CHECK_THAT(lose_machine(ledger_.back()), Contains("newer backups are in " + destination_));
         kept_.keep(result.line("summary").at("recovery"));
         has_unanswered_warning_ = false;
     }
@@ -156,10 +158,15 @@ public:
         CHECK(round.exit_code == 0);
         const auto verdict = common_verdict();
         CAPTURE(verdict);
-        REQUIRE(verdict.at("verdict") == "protected");
+        const auto warnings = verdict.at("outcome").at("warnings").dump();
+        if (warnings.contains("The earlier key may open no backup")) {
+            REQUIRE(verdict.at("verdict") == "warning");
+            REQUIRE(codes_in(verdict.at("problems")) == std::set<std::string>{"key_not_kept"});
+        } else {
+            REQUIRE(verdict.at("verdict") == "protected");
+        }
         CHECK(time_of(verdict.at("last_copy")) > ledger_.back());
-        CHECK(kept_.follow_warning(verdict.at("outcome").at("warnings").dump()) ==
-              has_unanswered_warning_);
+        CHECK(kept_.follow_warning(warnings) == has_unanswered_warning_);
         lose_machine(time_of(verdict.at("last_copy")));
     }
 
@@ -279,12 +286,11 @@ private:
     }
 
     // Returns what the command has printed.
-    std::string lose_machine(Timestamp stated) {
-        const auto result = kept_.run_on(replacement_);
+    std::string lose_machine(Timestamp stated, const std::string& options = {}) {
+        const auto result = kept_.run_on(replacement_, "--rehearse" + options);
         INFO(result.output << result.error_output);
         REQUIRE(result.exit_code == 0);
-        CHECK_THAT(result.output.substr(0, result.output.find('\n')),
-                   Contains(", from 20") && Catch::EndsWith(" ago"));
+        CHECK(hot_backup::Pattern("(?m)^backup .*, from 20.* ago$", {}).matches(result.output));
         AmqpClient client(replacement_.amqp_port());
         for (const auto* queue : {"classic", "quorum"}) {
             for (std::size_t number = 0; number < ledger_.size() && ledger_[number] < stated;
@@ -293,12 +299,16 @@ private:
             }
             client.delete_queue(queue);
         }
-        return result.error_output;
+        return result.output;
     }
 
+    // The new destination has no copy yet.
     void expect_note_in_old_destination() {
-        CHECK_THAT(lose_machine(ledger_.back()),
-                   Contains("Its newer backups are in " + destination_));
+        const auto refusal = kept_.run_on(replacement_, "--rehearse").error_output;
+        CHECK_THAT(refusal, Contains("the newer backups are in " + destination_));
+        const auto older = hot_backup::Pattern(R"( --source \S+Z)", {}).find_all(refusal);
+        REQUIRE(older.size() == 1);
+        lose_machine(ledger_.back(), older.front()[0]);
     }
 
     TempDir files_;

@@ -41,8 +41,31 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: a, rabbitmq_cluster: shop, rabbitmq_node: rabbit@a}
             exp_annotations:
-              summary: rabbit@a has no off-site copy from the last 30 hours
+              summary: rabbit@a has no recent off-site copy
               description: The newest one is 1d 11h 0m 0s old. Run `rabbitmqctl hot_backup_status`, and check the destination in hot_backup.copy_to.
+
+  - name: continuous backups have stopped on a, b is in a drill, and c has hourly ones
+    interval: 1m
+    input_series:
+      - {series: 'rabbitmq_hot_backup_up{instance="a"}', values: 1+0x60}
+      - {series: 'rabbitmq_hot_backup_next_run_timestamp_seconds{instance="a", kind="backup"}', values: 10+60x60}
+      - {series: 'rabbitmq_hot_backup_last_verified_age_seconds{instance="a"}', values: 0+60x60}
+      - {series: 'rabbitmq_hot_backup_last_copy_age_seconds{instance="a"}', values: 0+60x60}
+      - {series: 'rabbitmq_hot_backup_up{instance="b"}', values: 1+0x60}
+      - {series: 'rabbitmq_hot_backup_next_run_timestamp_seconds{instance="b", kind="backup"}', values: 10+60x60}
+      - {series: 'rabbitmq_hot_backup_last_verified_age_seconds{instance="b"}', values: 0+60x60}
+      - {series: 'rabbitmq_hot_backup_last_copy_age_seconds{instance="b"}', values: 10+0x60}
+      - {series: 'rabbitmq_hot_backup_running{instance="b", kind="drill"}', values: 1+0x60}
+      - {series: 'rabbitmq_hot_backup_up{instance="c"}', values: 1+0x60}
+      - {series: 'rabbitmq_hot_backup_next_run_timestamp_seconds{instance="c", kind="backup"}', values: 3600+0x60}
+      - {series: 'rabbitmq_hot_backup_last_verified_age_seconds{instance="c"}', values: 0+60x60}
+      - {series: 'rabbitmq_hot_backup_last_copy_age_seconds{instance="c"}', values: 0+60x60}
+    promql_expr_test:
+      - expr: group by (alertname, rabbitmq_node) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="RabbitMQBackupTooOld", rabbitmq_node="a"}', value: 1}
+          - {labels: '{alertname="RabbitMQBackupCopyTooOld", rabbitmq_node="a"}', value: 1}
 
   - name: no backup and no copy
     interval: 5m

@@ -32,20 +32,19 @@ struct Operator {
     }
 
     void set_up() const {
-        const auto setup = "setup --continuous --transient --copy-to " + (disk.path / "c").string();
+        const auto setup = "setup --copy-to " + (disk.path / "c").string();
         CHECK_THAT(on_terminal(setup + " --dry-run"),
                    Contains("keep_daily") && Contains("Disk use") && !Contains("complete"));
 
         const auto first = on_terminal(setup);
         const auto repeated = on_terminal(setup);
         for (const auto& output : {first, repeated}) {
-            CHECK_THAT(output, Contains("Copies upload about") && Contains("NOT encrypted") &&
-                                   Contains("Protected.") && !Contains("Disk use") &&
-                                   !Contains("Losing a queue"));
+            CHECK_THAT(output, Contains("NOT encrypted") && Contains("Protected.") &&
+                                   !Contains("Disk use") && !Contains("Losing a queue"));
             CHECK(std::ranges::count(output, '\n') <= 24);
         }
-        CHECK_THAT(first, Contains("set   schedule") && Contains("Keep these") &&
-                              Contains("--everything"));
+        CHECK_THAT(first, Contains("set   schedule") && Contains("Copies upload about") &&
+                              Contains("Keep these") && Contains(" recover "));
         CHECK_THAT(repeated, Contains("settings are unchanged") && !Contains("schedule =") &&
                                  !Contains("Keep these"));
         CHECK_THAT(on_terminal("setup --verbose"),

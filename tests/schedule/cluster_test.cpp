@@ -3,7 +3,6 @@
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cli.hpp"
 #include "tests/harness/plugin_settings.hpp"
-#include "tests/harness/rotation.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/schedule/runs.hpp"
@@ -14,7 +13,6 @@
 #include <algorithm>
 #include <ctime>
 #include <future>
-#include <iostream>
 
 namespace cluster_cases {
 
@@ -103,22 +101,6 @@ struct CommonCopy {
         return event["outcome"];
     }
 
-    // Each turn waits for the timer of one of the two retries, and fires the other at once.
-    void await_retry(std::size_t number) const {
-        const std::string timers =
-            " || {at, T, _, _} <- tuple_to_list(sys:get_state(rabbit_hot_backup_schedule))]";
-        const auto is_planned = [&] {
-            return conducts.eval("[T" + timers + " =/= [].").is_atom("true");
-        };
-        wait_for("a retry to be planned", is_planned);
-        if (has_turn(number, 2)) {
-            std::cout << "waiting for the timer of retry " << number << '\n';
-            wait_for("the retry", 5min, [&] { return !is_planned(); });
-        } else {
-            conducts.eval("[rabbit_hot_backup_schedule ! {timeout, T, retry}" + timers + ", ok.");
-        }
-    }
-
     void retry_the_backup_and_then_a_copy() {
         mount(conducts);
         const std::string part = "(rabbit_hot_backup_sup, rabbit_hot_backup_part), ok.";
@@ -131,14 +113,12 @@ struct CommonCopy {
         CHECK(ids(conducts).empty());
 
         follows.eval("{ok, _} = supervisor:restart_child" + part);
-        await_retry(0);
-        REQUIRE(next_outcome() == "failed");
+        REQUIRE(next_outcome(3min) == "failed");
         CHECK(ids(conducts).size() == 1);
         CHECK(complete_copies() == 0);
 
         mount(follows);
-        await_retry(1);
-        CHECK(next_outcome() == "done");
+        CHECK(next_outcome(5min) == "done");
         CHECK(ids(conducts).size() == 1);
         CHECK(complete_copies() == 1);
     }
@@ -168,9 +148,8 @@ struct CommonCopy {
         set_hot_backup(conducts, "schedule", "@yearly");
         wait_sparingly("the last round", [&] { return is_idle(conducts) && is_idle(follows); });
         set_hot_backup(conducts, "retention.keep_last", "1");
-        conducts.eval("rabbit_hot_backup_schedule ! {upkeep, 0}, ok.");
         const auto before = ids(conducts).size();
-        follows.eval("sys:suspend(rabbit_hot_backup_schedule).");
+        follows.eval("sys:suspend(rabbit_hot_backup_controller).");
         auto round = std::async(std::launch::async, [&] {
             return conducts.shell("rabbitmq-hot-backup run-now", 3min);
         });
@@ -249,6 +228,7 @@ TEST_CASE("a cluster has one backup by schedule, verified and kept on every node
     set(follows, "min_free_space", "0");
 
     const auto listed = ids(conducts);
+    set(conducts, "schedule_allow_missing", "false");
     follows.kill9();
     CHECK(run_now(conducts) == "failed");
     expect_last_failure(conducts, follows.node() + " is down or unreachable");

@@ -1,11 +1,11 @@
 // The copies of a frequent schedule: they append, skip what is unchanged, and survive whatever
-// happens to the destination. One round a second stands for one in ten.
+// happens to the destination.
 #include "sidecar/repository/lock.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cluster.hpp"
 #include "tests/harness/live_queues.hpp"
 #include "tests/harness/plugin_settings.hpp"
-#include "tests/harness/s3_server.hpp"
+#include "tests/schedule/frequent_copies.hpp"
 #include "tests/schedule/runs.hpp"
 #include "tests/schedule/verdicts.hpp"
 #include "tests/schedule/webhook.hpp"
@@ -24,40 +24,6 @@ using namespace schedule_tests;
 using namespace std::chrono_literals;
 using hot_backup::now;
 namespace fs = std::filesystem;
-
-// As `setup` does, it turns on the undo log where there is one.
-std::string frequent() {
-    return std::string("hot_backup.schedule = @every 1s\nhot_backup.max_pause = 10s\n") +
-           (has_undo_log() ? "hot_backup.undo_log = true\n" : "");
-}
-
-std::string frequent_to(const fs::path& copies) {
-    return frequent() + "hot_backup.copy_to = " + copies.string() + '\n';
-}
-
-// Waits until the verdict states that the copy has all that was confirmed before the call.
-void await_current_copy(const Broker& node) {
-    const auto called = now();
-    wait_sparingly("a current copy", [&] {
-        const auto verdict = page_of(node);
-        UNSCOPED_INFO(verdict.at("last_copy") << verdict.at("problems"));
-        return verdict.at("last_copy").is_object() && stated_time(verdict) > called;
-    });
-}
-
-void publish_and_copy(const Broker& node, const std::string& queue, int rounds) {
-    AmqpClient client(node.amqp_port());
-    client.declare_queue(queue);
-    for (int round = 0; round < rounds; ++round) {
-        client.publish("", queue, std::string(5000, static_cast<char>('a' + round)));
-        await_current_copy(node);
-    }
-}
-
-void await_idle_copier(const Broker& node) {
-    wait_for("the copier",
-             [&] { return node.eval("rabbit_hot_backup_copies:is_busy().").is_atom("false"); });
-}
 
 std::set<fs::path> files_in(const fs::path& directory) {
     std::set<fs::path> files;
@@ -122,9 +88,7 @@ struct Frequent {
     }
     // The script runs before each of the node's programs.
     void intercept(const std::string& script) const {
-        const auto path = site().files / "program";
-        write_hook(path, script + "\nexec '" + cli_path().string() + "' \"$@\"");
-        set(node, "executable", '"' + path.string() + '"');
+        intercept_programs(node, site().files / "program", script);
     }
 
     Broker& node = site().node;
@@ -211,20 +175,35 @@ TEST_CASE_METHOD(Frequent, "a copy that another program has deleted is not built
     set_hot_backup(node, "schedule", "@every 30s");
     await_idle_copier(node);
     for (const auto& manifest : copied()) {
-        REQUIRE(run_cli({"delete", manifest.stem(), "-r", copies, "--yes", "--retry-lock=60"})
-                    .exit_code == 0);
+        REQUIRE(run_cli({"delete", manifest.stem(), "-r", copies, "--yes"}).exit_code == 0);
     }
     set_hot_backup(node, "schedule", "@every 1s");
     publish_and_copy(node, "first", 1);
     CHECK(is_newest_intact());
 }
 
+TEST_CASE_METHOD(Frequent, "once check has missed the newest copy, no view counts from it") {
+    publish_and_copy(node, "first", 1);
+    set_hot_backup(node, "schedule", "@yearly");
+    await_idle_copier(node);
+    const auto newest = copied().rbegin()->stem().string();
+    REQUIRE(run_cli({"delete", newest, "-r", copies, "--yes"}).exit_code == 0);
+    const auto remaining = copied().rbegin()->stem().string();
+
+    run_on(node, {"check"});
+    CHECK(page_of(node).at("last_copy").at("id") == remaining);
+    CHECK(node.eval("#{last_copy := #{backup := Id}} = rabbit_hot_backup_overview:status(), Id.") ==
+          erlang::binary(remaining));
+
+    set_hot_backup(node, "schedule", "@every 1s");
+    wait_for("a new copy", [&] { return copied().rbegin()->stem() > newest; });
+}
+
 // docs/backup.md, "Delete backups".
 TEST_CASE_METHOD(Frequent, "a deleted copy is not copied again, and its backup can be deleted") {
     const auto manifest = *copied().rbegin();
     const auto delete_from = [&](const fs::path& location) {
-        const auto deleted =
-            run_cli({"delete", manifest.stem(), "--retry-lock", "1min", "--repository", location});
+        const auto deleted = run_cli({"delete", manifest.stem(), "--repository", location});
         CAPTURE(location, deleted.output, deleted.error_output);
         REQUIRE(deleted.exit_code == 0);
     };
@@ -332,27 +311,6 @@ TEST_CASE("create waits for the scheduled backup of a cluster, on any member") {
         const auto result = member.shell("rabbitmq-hot-backup create", 2min);
         INFO(result.output << result.error_output);
         CHECK(result.exit_code == 0);
-    }
-}
-
-TEST_CASE("appended copies get the bucket's object lock") {
-    S3Server::skip_unless_installed(S3Product::minio);
-    const S3Server server(S3Product::minio);
-    server.administer({"mb", "--with-lock", "store/locked"});
-    const Broker node(
-        {.configuration = frequent_to("s3://locked/r") + "hot_backup.copy_to.s3.lock = 1d\n",
-         .environment = server.environment()});
-    publish_and_copy(node, "orders", 4);
-    set_hot_backup(node, "schedule", "none");
-    await_idle_copier(node);
-
-    const auto newest = run_cli({"verify", "latest", "-r", "s3://locked/r", "--json"},
-                                {.environment = server.environment()});
-    CHECK(newest.exit_code == 0);
-    for (const std::string directory : {"manifests", "packs"}) {
-        const auto locks = server.administer(
-            {"retention", "info", "--recursive", "store/locked/r/" + directory + "/2"});
-        CHECK_THAT(locks, Catch::Contains("COMPLIANCE") && !Catch::Contains("NO RETENTION"));
     }
 }
 

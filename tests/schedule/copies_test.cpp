@@ -37,10 +37,9 @@ void check_damaged_copy(const Broker& broker, const TempDir& files) {
     const auto intact = backups(files / "copies");
     REQUIRE(intact.back().at("verified").is_object());
 
-    write_hook(files / "program",
-               "case \"$*\" in *verify*/copies*) truncate -s 100 '" + (files / "copies").string() +
-                   "'/packs/*.pack;; esac\nexec '" + cli_path().string() + "' \"$@\"\n");
-    set(broker, "executable", '"' + (files / "program").string() + '"');
+    intercept_programs(broker, files / "program",
+                       "case \"$*\" in *verify*/copies*) truncate -s 100 '" +
+                           (files / "copies").string() + "'/packs/*.pack;; esac");
     REQUIRE(run_now(broker) == "done");
     expect_last_failure(broker, "reason => damaged");
     CHECK(backups(files / "copies").size() == intact.size() + 1);
@@ -57,10 +56,8 @@ void check_damaged_copy(const Broker& broker, const TempDir& files) {
 // It is a failure soon.
 void check_silent_directory(const Broker& broker, const TempDir& files) {
     const auto copies = (files / "silent").string();
-    write_hook(files / "silent-program", "case \"$*\" in \"list --repository " + copies +
-                                             " \"*) exec sleep 1000;; esac; exec '" +
-                                             cli_path().string() + "' \"$@\"");
-    set(broker, "executable", "\"" + (files / "silent-program").string() + "\"");
+    intercept_programs(broker, files / "silent-program",
+                       "[ \"$*\" != 'list " + copies + "' ] || exec sleep 1000");
     set(broker, "copy_to", "\"" + copies + "\"");
     REQUIRE(run_now(broker) == "done");
     wait_for("the failure", 30s,
@@ -75,9 +72,9 @@ void check_silent_directory(const Broker& broker, const TempDir& files) {
               .eval(R"(
         Place = {copies, rabbit_hot_backup_settings:copy_to()},
         {Pid, Watch} = spawn_monitor(fun() ->
-            exit(rabbit_hot_backup_catalogue:view(Place, fun(Listing) -> Listing end)) end),
-        {[_, _, _, _], undefined} = rabbit_hot_backup_catalogue:list(),
-        receive {'DOWN', Watch, process, Pid, {[], #{code := Code}}} -> Code end.)")
+            exit(rabbit_hot_backup_catalogue:query(Place, #{kind => page})) end),
+        #{<<"count">> := 4, error := undefined} = rabbit_hot_backup_catalogue:summary(),
+        receive {'DOWN', Watch, process, Pid, {error, #{code := Code}}} -> Code end.)")
               .is_atom("stalled"));
 }
 
@@ -121,11 +118,9 @@ TEST_CASE("scheduled backups are copied and verified, and the copies have their 
     CHECK(run_cli({"verify", "--all", "-r", files / "copies"}).exit_code == 0);
 
     // A backup is protected between the copy and the retention of the copies.
-    const auto program = "'" + cli_path().string() + "'";
-    write_hook(files / "program", "case \"$*\" in *verify*/copies*) " + program + " protect " +
-                                      id_of(listed[3]) + " -r '" + broker.repository().string() +
-                                      "' > /dev/null;; esac\nexec " + program + " \"$@\"\n");
-    set(broker, "executable", '"' + (files / "program").string() + '"');
+    intercept_programs(broker, files / "program",
+                       "case \"$*\" in *verify*/copies*) $program protect " + id_of(listed[3]) +
+                           " -r '" + broker.repository().string() + "' > /dev/null;; esac");
     made = {id_of(listed[3])};
     for (int i = 0; i < 2; ++i) {
         REQUIRE(run_now(broker) == "done");
@@ -136,18 +131,42 @@ TEST_CASE("scheduled backups are copied and verified, and the copies have their 
     check_damaged_copy(broker, files);
 }
 
+TEST_CASE("a manual backup outlives the schedule's retention, also off-site") {
+    const TempDir files;
+    const Broker broker({.configuration = "hot_backup.copy_to = " + (files / "copies").string() +
+                                          "\nhot_backup.copy_to.retention.keep_last = 1"
+                                          "\nhot_backup.retention.keep_last = 1"
+                                          "\nhot_backup.schedule = 0 0 29 2 *\n"});
+    const auto run = [&](std::vector<std::string> arguments) {
+        arguments.insert(arguments.end(), {"--json", "-n", broker.node()});
+        return run_cli(arguments, broker.client_options()).line("summary");
+    };
+    REQUIRE(run_now(broker) == "done");
+    const std::string manual = run({"create"}).at("backup");
+    for (int i = 0; i < 2; ++i) {
+        REQUIRE(run_now(broker) == "done");
+        const auto listed = backups(broker.repository());
+        REQUIRE(listed.size() == 2);
+        CHECK(id_of(listed.front()) == manual);
+        CHECK_FALSE(listed.back().contains("kept_until"));
+        wait_for_copies(files / "copies", {manual, id_of(listed.back())});
+    }
+    CHECK(run({"prune", "--configured"}).at("removed").empty());
+
+    // Without a schedule, the settings are meant for the backups of `create`.
+    set(broker, "schedule", "none");
+    CHECK(run({"prune", "--configured"}).at("removed") == nlohmann::json{manual});
+}
+
 TEST_CASE("no backup waits for a copy that hangs, or for a directory that does not answer") {
     const TempDir files;
     const Broker broker{BrokerOptions{}};
     // In the place of a server that does not answer: the program hangs as soon as it copies.
-    const auto program =
-        erlang::to_string(broker.eval("rabbit_hot_backup_settings:executable()."), 4000);
-    write_hook(files / "program", "if [ \"$1\" = copy ] && [ -e " + (files / "hang").string() +
-                                      " ]; then echo >> " + (files / "hung").string() +
-                                      "; while [ -e " + (files / "hang").string() +
-                                      " ]; do sleep 0.1; done; fi; exec " + program + " \"$@\"");
     std::ofstream(files / "hang").put('x');
-    set(broker, "executable", "\"" + (files / "program").string() + "\"");
+    intercept_programs(broker, files / "program",
+                       "if [ \"$1\" = copy ] && [ -e " + (files / "hang").string() +
+                           " ]; then echo >> " + (files / "hung").string() + "; while [ -e " +
+                           (files / "hang").string() + " ]; do sleep 0.1; done; fi");
     set(broker, "copy_to", "\"" + (files / "copies").string() + "\"");
     for (int i = 0; i < 3; ++i) {
         REQUIRE(run_now(broker) == "done");

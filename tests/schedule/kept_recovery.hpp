@@ -33,12 +33,12 @@ public:
         return !commands.empty();
     }
 
-    // `prefix`: a program that runs the command.
-    harness::Result run_on(const harness::Broker& replacement,
+    // `answer`: --yes or --rehearse. `prefix`: a program that runs the command.
+    harness::Result run_on(const harness::Broker& replacement, const std::string& answer,
                            const std::string& prefix = "env") const {
-        return replacement.shell(
-            "cd " + hot_backup::shell_word(safe_.path()) + " && " + prefix + ' ' + command_,
-            std::chrono::minutes(4));
+        const auto command = prefix + ' ' + command_ + ' ' + answer;
+        return replacement.shell("cd " + hot_backup::shell_word(safe_.path()) + " && " + command,
+                                 std::chrono::minutes(8));
     }
 
 private:

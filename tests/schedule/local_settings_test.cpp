@@ -85,7 +85,8 @@ struct Site {
         command(first,
                 {"setup", "--copy-to", destination, "--endpoint", store.endpoint(), "--ca-file",
                  store.ca_file(), "--credentials-file", credentials("old", secret), "--key-file",
-                 key_file, "--generate-key", "--notify-url-file", files / "url", option},
+                 key_file, "--generate-key", "--notify-url-file", files / "url", "--no-continuous",
+                 option},
                 exit_code);
     }
 

@@ -261,8 +261,8 @@ TEST_CASE("the age of the newest copy survives a restart, and the documented met
           Approx(static_cast<double>(std::time(nullptr)) - time).margin(30));
     const std::string id = schedule_tests::backups(files / "copies").at(0)["backup"];
 
-    monitored.broker.stop();
     std::filesystem::rename(files / "copies", files / "unmounted");
+    monitored.broker.stop();
     monitored.broker.start();
     monitored.expect(metric, "", time);
 
@@ -273,7 +273,9 @@ TEST_CASE("the age of the newest copy survives a restart, and the documented met
     CHECK_THAT(status_text(monitored.broker), Catch::Contains("Last copy: backup " + id + ", "));
 
     // A node whose copies another member makes reports no age, and neither does a new destination.
-    monitored.broker.eval("rabbit_hot_backup_copies:leave_to('rabbit@other').");
+    monitored.broker.eval(
+        "rabbit_hot_backup_last_copy:left_to('rabbit@other'),"
+        "rabbit_hot_backup_monitor:copy_recorded().");
     monitored.expect("copy_configured", "", 0);
     CHECK_FALSE(monitored.scrape().contains(prefix + metric));
     schedule_tests::set(monitored.broker, "copy_to", "\"" + (files / "other").string() + "\"");
@@ -332,7 +334,8 @@ TEST_CASE("retention and copies keep the message log, and a deleted backup is a 
     client.declare_queue("audit");
     client.publish("", "orders", "one");
     REQUIRE(create_backup(broker, broker.repository()).exit_code == 0);
-    round(2);
+    monitored.expect("completed_total", R"({kind="copy"})", 2);
+    round(3);
     const auto made = schedule_tests::backups(broker.repository());
     REQUIRE(made.size() == 3);
     CHECK(listed(copies) == listed(broker.repository()));
@@ -347,7 +350,7 @@ TEST_CASE("retention and copies keep the message log, and a deleted backup is a 
 
     const auto deleted = run({"delete", made[1]["backup"], "--retry-lock=60"}).line("summary");
     CHECK(deleted.at("message_log_gap").at("from") == made[0]["instant"]);
-    round(3);
+    round(4);
     const auto period = run({"history", "--queue", "orders"}).line("summary").at("message_log");
     REQUIRE(period["gaps"].size() == 1);
     CHECK(period["gaps"][0]["from"] == made[0]["instant"]);

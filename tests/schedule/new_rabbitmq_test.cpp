@@ -92,7 +92,7 @@ TEST_CASE("a node upgrades RabbitMQ as the manual says, and goes back") {
     const OtherDisk disk;
     Broker node(old_machine());
     publish(node, 1, 10);
-    type(node, "setup --continuous --transient --copy-to " + (disk.path / "copies").string());
+    type(node, "setup --copy-to " + (disk.path / "copies").string());
     follow(prepare, node);
     publish(node, 11, 20);
     follow(upgrade_node, node);
@@ -109,7 +109,8 @@ TEST_CASE("a node upgrades RabbitMQ as the manual says, and goes back") {
     // Of the old backup, only the drill needs the old version.
     CHECK_THAT(type(node, "verify latest --tag before-upgrade --boot", 1).error_output,
                Catch::Contains("the backup is from 3.13.7"));
-    type(node, "restore latest --tag before-upgrade --everything");
+    // The undo has already delivered these messages once.
+    type(node, "restore latest --tag before-upgrade --everything --missing");
     expect_all_orders(node, 10);
 
     follow(go_back, node);
@@ -124,7 +125,7 @@ TEST_CASE("a cluster upgrades RabbitMQ node by node, and its backups continue") 
     Cluster cluster(3, old_machine());
     auto& first = cluster.at(0);
     publish(first, 1, 10);
-    type(first, "setup --transient --copy-to " + (disk.path / "copies").string());
+    type(first, "setup --no-continuous --copy-to " + (disk.path / "copies").string());
     follow(prepare, first);
     // This accident is undone only after the upgrade.
     publish(first, 11, 20);
@@ -139,6 +140,8 @@ TEST_CASE("a cluster upgrades RabbitMQ node by node, and its backups continue") 
         const auto page = page_of(other);
         CHECK(page.at("last_backup").at("id") != previous);
         CHECK(codes_in(page.at("problems")).contains("member_down"));
+        // Only the first node has the record of the drill.
+        CHECK_FALSE(codes_in(page.at("problems")).contains("no_drill"));
 
         follow(upgrade_node, node);
         cluster.wait_until_whole();

@@ -2,6 +2,7 @@
 #include "tests/harness/administration.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/http_client.hpp"
+#include "tests/harness/live_queues.hpp"
 #include "tests/harness/paths.hpp"
 #include "tests/harness/skip.hpp"
 #include "tests/harness/wait.hpp"
@@ -121,12 +122,12 @@ TEST_CASE("rabbitmqctl's option and the setting request transient messages") {
     node.ctl({"set_hot_backup", "transient_messages", "true"});
     const auto coverage = node.create().at("coverage");
     node.ctl({"clear_hot_backup", "transient_messages"});
-    CHECK(coverage.at("transient_requested") == true);
     const bool supported = node.broker.version() >= hot_backup::RabbitmqVersion{3, 13};
+    CHECK(coverage.at("transient_requested") == supported);
     CHECK(coverage.at(supported ? "transient_included" : "transient_omitted") == 3);
 }
 
-TEST_CASE("the command that a node restore prints restores the transient messages") {
+TEST_CASE("a node restore announces the transient messages, and the node delivers them") {
     const Node& node = shared_node();
     if (node.broker.version() < hot_backup::RabbitmqVersion{3, 13}) {
         skip("transient messages can be backed up from RabbitMQ 3.13 on");
@@ -141,18 +142,13 @@ TEST_CASE("the command that a node restore prints restores the transient message
     const auto restored = run_cli({"restore", "latest", "--target-dir", base / node.broker.node(),
                                    "--repository", node.broker.repository()});
     INFO(restored.error_output);
-    REQUIRE_THAT(restored.output, Contains("3 transient messages, which RabbitMQ discards"));
-    const auto command =
-        restored.output.substr(restored.output.rfind("rabbitmq-hot-backup restore"));
+    REQUIRE_THAT(restored.output, Contains("3 transient messages at startup"));
 
     const Broker booted({.data = base.path(), .node = node.broker.node()});
     integration::wait_for_streams(booted);
-    const auto followed = run("sh", {"-c", "PATH=$0:$PATH; " + command, cli_path().parent_path()},
-                              booted.client_options(), 3min);
-    INFO(command << followed.output << followed.error_output);
-    CHECK(followed.exit_code == 0);
     for (const auto& type : queue_types()) {
-        CHECK_THAT(followed.output, Contains(" 0 messages into queue " + type));
+        harness::wait_for("one message in the queue " + type,
+                          [&] { return harness::depth_of(booted, type) == 1U; });
     }
     AmqpClient client(booted.amqp_port());
     for (const char* body : {"persistent", "a", "b", "c"}) {

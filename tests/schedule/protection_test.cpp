@@ -61,7 +61,7 @@ struct WatchedNode {
         }
         CHECK(codes == expected);
         CHECK(checked.line("summary")["verdict"] == verdict);
-        CHECK(checked.exit_code == 0);
+        CHECK(checked.exit_code == (verdict == "unprotected" ? 1 : 0));
     }
 
     std::string try_copy_to(const std::string& location) {
@@ -119,26 +119,18 @@ struct WatchedNode {
         expect("warning", {"backup_failing", "notify_failing"});
     }
 
-    // The first, the failure and the newest of the outcomes are delivered.
+    // Rounds go on, and the outcome that has waited is delivered.
     void outlast_a_hanging_server() {
-        const auto end_run = [&](const std::string& id, const std::string& errors) {
-            broker.eval("rabbit_hot_backup_notifier:ended(backup, <<\"" + id + "\">>, [" + errors +
-                        "]).");
-        };
         webhook.answer_with(Webhook::hang);
         REQUIRE(run_now(broker) == "done");
         const auto first = webhook.next().body;
-        end_run("a", "");
-        end_run("b", "rabbit_hot_backup_protocol:error(failed, \"x\")");
-        end_run("c", "");
-        end_run("d", "");
+        REQUIRE(run_now(broker) == "done");
         webhook.answer_with(200);
         auto body = webhook.next().body;
         while (body == first) {
             body = webhook.next().body;
         }
-        CHECK(json::parse(body)["backup"] == "b");
-        CHECK(json::parse(webhook.next().body)["backup"] == "d");
+        CHECK(json::parse(body)["backup"] == backups(broker.repository()).back()["backup"]);
         await_page({});
     }
 
@@ -220,7 +212,8 @@ struct WatchedNode {
         set_hot_backup(broker, "accepted_warnings", choices + ",space_low,member_down");
         CHECK(after_timer() == choices + ",space_low,member_down");
         // The change is no longer recent.
-        broker.eval("rabbit_hot_backup_approval:set({0, rabbit_hot_backup_parameter:read()}).");
+        broker.eval(
+            "rabbit_hot_backup_runtime_settings:set({0, rabbit_hot_backup_parameter:read()}).");
         CHECK(after_timer() == choices + ",space_low");
         set(broker, "accepted_warnings", "none");
     }
@@ -228,6 +221,7 @@ struct WatchedNode {
     void omit_a_transient_message() {
         const std::string queue = "` <!channel> @everyone [a](b)";
         broker.eval("application:set_env(rabbit, collect_statistics, coarse).");
+        set_hot_backup(broker, "transient_messages", "false");
         AmqpClient client(broker.amqp_port());
         client.declare_queue(queue);
         client.publish("", queue, "persistent");

@@ -2,9 +2,9 @@
 
 #include "sidecar/base/pattern.hpp"
 #include "sidecar/base/shell_word.hpp"
-#include "tests/compatibility/machine.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/paths.hpp"
+#include "tests/harness/time_zone.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -67,7 +67,7 @@ bool shows(const std::string& output, const std::string& shown) {
 harness::BrokerOptions readers_machine() {
     return {.environment = {{"AWS_EC2_METADATA_DISABLED", "true"},
                             {"TERM", "dumb"},
-                            {"TZ", compatibility::zone_at_noon()}}};
+                            {"TZ", harness::zone_at_noon()}}};
 }
 
 harness::BrokerOptions readers_machine(const harness::S3Server& store) {

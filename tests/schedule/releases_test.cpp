@@ -68,12 +68,11 @@ TEST_CASE("a member of another release counts as absent, even if it leads the me
     client.declare_queue("orders");
     client.publish("", "orders", "first");
 
-    CHECK_THAT(run_on(node, "rabbitmq-hot-backup create", 1),
+    CHECK_THAT(run_on(node, "rabbitmq-hot-backup create --no-allow-missing", 1),
                Contains(mismatch) && Contains("or pass --allow-missing " + other.node()));
     CHECK_THAT(run_on(node, "rabbitmq-hot-backup setup", 12), Contains(mismatch));
 
     // It comes first or last in the election, and must lose in either case.
-    set_hot_backup(node, "schedule.allow_missing", "true");
     set_hot_backup(node, "schedule", "0 0 1 1 *");
     const auto elected = node.eval("rabbit_hot_backup_election:look().");
     CHECK(elected != erlang::tuple({erlang::atom("left_to"), erlang::atom(other.node())}));
@@ -119,11 +118,11 @@ TEST_CASE("a failed call to the plugin makes the verdict unprotected") {
 
     // It answers the question for a failed notification with an exception.
     node.eval(
-        "unregister(rabbit_hot_backup_notifier),"
-        "register(rabbit_hot_backup_notifier, spawn(fun Serve() ->"
-        " receive {'$gen_call', {From, _}, failure} -> exit(From, planted); _ -> ok end,"
+        "unregister(rabbit_hot_backup_controller),"
+        "register(rabbit_hot_backup_controller, spawn(fun Serve() ->"
+        " receive {'$gen_call', {From, _}, _} -> exit(From, planted); _ -> ok end,"
         " Serve() end)).");
-    const std::string problem = "rabbit_hot_backup_notifier:failure failed on " + node.node();
+    const std::string problem = "the request status failed on " + node.node();
     CHECK_THAT(run_on(node, "rabbitmq-hot-backup check", 1), Contains(problem));
     CHECK_THAT(run_on(node, "rabbitmq-hot-backup status --json", 0),
                Contains(problem) && Contains(R"("verdict":"unprotected")"));

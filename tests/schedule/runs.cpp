@@ -36,13 +36,30 @@ void write_hook(const std::filesystem::path& path, const std::string& script) {
     std::filesystem::permissions(path, std::filesystem::perms::owner_all);
 }
 
+// For a worker, the wrapper stays, and starts a real one for each request.
+void intercept_programs(const Broker& broker, const std::filesystem::path& path,
+                        const std::string& script) {
+    write_hook(path, "program='" + cli_path().string() + "'\nintercept() {\n" + script + R"sh(
+}
+field() { printf '%s\n' "$request" | sed -n "s/.*\"$1\":$2.*/\1/p" | tr -d '\\"' | tr , ' '; }
+if [ "$1" != worker ]; then intercept "$@"; exec "$program" "$@"; fi
+set -f
+while read -r request; do
+    words=$(field arguments '\[\([^]]*\)\]')
+    [ -n "$words" ] || words="$(field request '"\([^"]*\)"') $(field location '"\([^"]*\)"')"
+    set -- $words
+    set +f; intercept "$@"; set -f
+    printf '%s\n' "$request" | "$program" worker --json || exit
+done)sh");
+    set(broker, "executable", '"' + path.string() + '"');
+}
+
 void damage_what_is_verified(const Broker& broker, const std::filesystem::path& path) {
     const auto packs = broker.repository() / "packs";
-    write_hook(path, "if [ \"$1\" = verify ]; then for f in " + packs.string() +
-                         "/*; do printf X | dd of=$f bs=1 seek=100 conv=notrunc 2> /dev/null; "
-                         "done; fi\nexec " +
-                         cli_path().string() + " \"$@\"");
-    set(broker, "executable", "\"" + path.string() + "\"");
+    intercept_programs(broker, path,
+                       "if [ \"$1\" = verify ]; then for f in " + packs.string() +
+                           "/*; do printf X | dd of=$f bs=1 seek=100 conv=notrunc 2> /dev/null; "
+                           "done; fi");
 }
 
 bool is_idle(const Broker& broker) {
@@ -51,7 +68,9 @@ bool is_idle(const Broker& broker) {
 }
 
 std::string last_failure(const Broker& broker) {
-    return erlang::to_string(broker.eval("rabbit_hot_backup_monitor:last_failure()."), 4000);
+    return erlang::to_string(broker.eval("rabbit_hot_backup_monitor:last_failure("
+                                         "rabbit_hot_backup_monitor:metrics())."),
+                             4000);
 }
 
 std::string run_now(const Broker& broker) {

@@ -41,6 +41,12 @@ void miss_scheduled_backup(const std::vector<harness::Broker*>& stopped_nodes);
 
 void write_hook(const std::filesystem::path& path, const std::string& script);
 
+// From now on, `script` runs before each command and each request of the node's programs. It has
+// the command's words as arguments, or the request's name and its location. It may exit, and may
+// change the line of a request, `$request`. The wrapper is written to `path`.
+void intercept_programs(const harness::Broker& broker, const std::filesystem::path& path,
+                        const std::string& script);
+
 // From now on a program is run in the place of the node's, written to `path`, that damages every
 // pack before it verifies one.
 void damage_what_is_verified(const harness::Broker& broker, const std::filesystem::path& path);

@@ -91,7 +91,7 @@ void check_programs_end_with_plugin(const Broker& broker) {
     set(broker, "executable", "\"" + (files / "program").string() + "\"");
     broker.eval(
         "A = #{user => <<\"somebody\">>}, "
-        "[spawn(fun() -> rabbit_hot_backup:prune([], {remove, 0}, A) end), "
+        "[spawn(fun() -> rabbit_hot_backup:prune([], remove, A) end), "
         "spawn(fun() -> rabbit_hot_backup:delete(<<\"latest\">>, A) end), "
         "spawn(fun() -> rabbit_hot_backup:start_verification(<<\"latest\">>, A) end)], ok.");
     std::vector<int> pids;
@@ -257,6 +257,11 @@ TEST_CASE("a schedule below a minute waits for slow backups, and not for other c
 TEST_CASE("a backup that was missed while the node was down is made at its next start") {
     Broker broker;
 
+    // An orderly stop would make a backup of its own.
+    const auto crash = [&] {
+        wait_until_idle(broker);
+        broker.kill9();
+    };
     // No backup at all: nothing was missed, for there is nothing to know it from.
     broker.stop();
     miss_scheduled_backup({&broker});
@@ -264,43 +269,30 @@ TEST_CASE("a backup that was missed while the node was down is made at its next 
     REQUIRE(backups(broker.repository()).empty());
 
     REQUIRE(wait_until_finished(broker, start_backup(broker, broker.repository())).state == "done");
-    broker.stop();
+    crash();
     REQUIRE(backups(broker.repository()).size() == 1);
     miss_scheduled_backup({&broker});
     broker.start();
     wait_for("the missed backup", 60s, [&] { return backups(broker.repository()).size() == 2; });
-    wait_until_idle(broker);
 
     // Once.
-    broker.stop();
+    crash();
     broker.start();
     wait_until_idle(broker);
     CHECK(backups(broker.repository()).size() == 2);
 }
 
-TEST_CASE("a backup that is ordered before the node has booted is the missed one, too") {
+TEST_CASE("a request is answered while the node cannot tell whether it has missed a backup") {
     BrokerOptions options;
     options.configuration = "hot_backup.schedule = 0 0 1 1 *\n";
     const Broker broker(std::move(options));
-    broker.eval(
-        "sys:replace_state(rabbit_hot_backup_schedule, fun(State) -> "
-        "Booted = 6, true = is_boolean(element(Booted, State)), "
-        "setelement(Booted, State, false) end), "
-        "ok = rabbit_hot_backup_schedule:run_now(), rabbit_hot_backup_schedule ! look.");
-    wait_for("the run", 60s, [&] { return is_idle(broker); });
-    CHECK(broker
-              .eval("#{backup := #{last := #{outcome := O}}} = "
-                    "rabbit_hot_backup_schedule:status(), O.")
-              .is_atom("done"));
-    CHECK(backups(broker.repository()).size() == 1);
-
-    // A request is also answered while the node cannot tell whether it has missed a backup.
+    REQUIRE(run_now(broker) == "done");
     const auto marker = broker.repository() / "repository.json";
     const auto intact = read_file(marker);
     write_file(marker, "corrupt");
     broker.eval(
-        "ok = supervisor:terminate_child(rabbit_hot_backup_sup, rabbit_hot_backup_schedule), "
-        "{ok, _} = supervisor:restart_child(rabbit_hot_backup_sup, rabbit_hot_backup_schedule), "
+        "ok = supervisor:terminate_child(rabbit_hot_backup_sup, rabbit_hot_backup_controller), "
+        "{ok, _} = supervisor:restart_child(rabbit_hot_backup_sup, rabbit_hot_backup_controller), "
         "ok.");
     wait_for("the failed listing",
              [&] { return broker.log().find("cannot determine yet") != std::string::npos; });

@@ -239,15 +239,17 @@ TEST_CASE_METHOD(Victim, "a green verdict implies that the repository and the co
     CHECK_THAT(
         erlang::to_string(broker.eval("rabbit_hot_backup_health:last_verified(3600)."), 1000),
         Catch::Contains("Permission denied"));
-    CHECK(
-        broker
-            .eval("ok = rabbit_hot_backup_monitor:sync(),"
-                  " {ok, #{readable := Readable}} = rabbit_hot_backup_monitor:metrics(), Readable.")
-            .is_atom("false"));
+    CHECK(broker
+              .eval("ok = rabbit_hot_backup_monitor:sync(),"
+                    " map_get(is_readable, rabbit_hot_backup_status:document([])).")
+              .is_atom("false"));
     heal();
 
     harm({key}, [](const auto& file) { write_file(file, run_cli({"key", "generate"}).output); });
     CHECK(judge());
+    // Without `check`, the warning about a new key would outlast its reversal by five minutes.
+    write_file(key, originals.at(key));
+    run_on(broker, {"check"});
     heal();
 
     fs::rename(copy, disk.path / "unmounted");

@@ -37,7 +37,7 @@ hot_backup.max_pause = 120ms
 hot_backup.rate_limit = 20MiB
 hot_backup.schedule = "30 2 * * mon-fri"
 hot_backup.schedule.scope = node
-hot_backup.schedule.allow_missing = true
+hot_backup.schedule.allow_missing = false
 hot_backup.time_zone = Europe/Berlin
 hot_backup.verify_after_backup = false
 hot_backup.drill.schedule = @monthly
@@ -58,7 +58,7 @@ hot_backup.hook.timeout = 5m
     CHECK(setting(broker, "rate_limit()") == "20971520");
     CHECK_THAT(setting(broker, "schedule(backup)"), Catch::Contains("30 2 * * mon-fri"));
     CHECK(setting(broker, "schedule_scope()") == "node");
-    CHECK(setting(broker, "schedule_allow_missing()") == "true");
+    CHECK(setting(broker, "schedule_allow_missing()") == "false");
     CHECK_THAT(setting(broker, "schedule(drill)"), Catch::Contains("@monthly"));
     CHECK_THAT(setting(broker, "time_zone()"), Catch::Contains("Europe/Berlin"));
     CHECK(setting(broker, "problems()") == "[]");
@@ -89,7 +89,7 @@ TEST_CASE("not one setting is required") {
     const Broker& broker = shared_broker();
     CHECK(setting(broker, "schedule(backup)") == "none");
     CHECK(setting(broker, "schedule_scope()") == "cluster");
-    CHECK(setting(broker, "schedule_allow_missing()") == "false");
+    CHECK(setting(broker, "schedule_allow_missing()") == "true");
     CHECK(setting(broker, "verify_after_backup()") == "true");
     CHECK(setting(broker, "retention()") == "[]");
     CHECK(setting(broker, "copy_to()") == "none");

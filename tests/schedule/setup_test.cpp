@@ -43,6 +43,11 @@ std::string typed(const Broker& broker, const std::string& line, int exit_code =
     return result.error_output + result.output;
 }
 
+// The recovery command is the last line of `setup`.
+std::string command_in(const std::string& printed) {
+    return std::string(hot_backup::trimmed(printed.substr(printed.rfind("\n  ")), " \n"));
+}
+
 std::string recipe(const std::string& heading, const tools::Names& names = {}) {
     return hot_backup::joined(tools::commands_below("restore.md", heading, names).at(0), " && ");
 }
@@ -67,11 +72,12 @@ struct NewBroker {
     void run_as_cron() const {
         summary_of(broker, {"create"});
         summary_of(broker, {"create"});
-        REQUIRE(run_cli({"copy", "-r", broker.repository(), "--to", copy}).exit_code == 0);
+        const auto manual = copy + "-manual";
+        REQUIRE(run_cli({"copy", "-r", broker.repository(), "--to", manual}).exit_code == 0);
         CHECK(problems_of(broker) == Codes{"no_schedule", "not_verified", "no_drill"});
         CHECK_THAT(run_on(broker, {"check", "--max-age", "1h"}).output,
                    !Catch::Contains("no_schedule") && !Catch::Contains("no_copy"));
-        fs::remove_all(copy);
+        fs::remove_all(manual);
         CHECK(problems_of(broker).contains("no_copy"));
     }
 
@@ -84,7 +90,13 @@ struct NewBroker {
         }
         CHECK_THROWS(set_hot_backup(broker, "copy_to", "s3://KEY:s3/cret@bucket"));
         const auto plan = summary_of(broker, {"setup", "--copy-to", copy, "--dry-run"});
-        CHECK(plan["set"]["schedule"] == "@hourly");
+        CHECK(plan["set"]["schedule"] == "@every 10s");
+        CHECK(plan["set"]["copy_to.retention.keep_minutely"] == "120");
+        CHECK(plan["transient"] == has_undo_log());
+        const auto declined =
+            summary_of(broker, {"setup", "--no-continuous", "--no-transient", "--dry-run"})["set"];
+        CHECK(declined["schedule"] == "@hourly");
+        CHECK(declined["transient_messages"] == "false");
         CHECK(plan["kept"] == json{{"drill.schedule", "0 0 29 2 *"}});
         CHECK(plan["retention"].at(0)["kept"] == 2);
         CHECK(plan["data_bytes"] > 0);
@@ -199,7 +211,10 @@ struct NewBroker {
         const auto has_bad_backup = [&] {
             return broker
                 .eval(
-                    R"([B || #{<<"verdict">> := <<"bad">>} = B <- element(1, rabbit_hot_backup_catalogue:list())] =/= [].)")
+                    R"(
+                    Query = #{kind => page},
+                    {ok, #{<<"text">> := Text}} = rabbit_hot_backup_catalogue:query(repository, Query),
+                    [B || #{<<"verdict">> := <<"bad">>} = B <- rabbit_json:decode(Text)] =/= [].)")
                 .is_atom("true");
         };
         fs::rename(packs, broker.directory() / "packs");
@@ -218,7 +233,7 @@ struct NewBroker {
     }
 };
 
-// A broker with an unencrypted repository and copy.
+// A broker with an unencrypted repository and copy, and without the undo log.
 struct MoveToBucket {
     S3Server server{S3Product::minio};
     Port closed;  // a request that lacks the endpoint must not leave this machine
@@ -242,6 +257,7 @@ struct MoveToBucket {
         AmqpClient client(broker.amqp_port());
         client.declare_queue("salaries");
         client.publish("", "salaries", "confidential");
+        set_hot_backup(broker, "undo_log", "false");
         postpone_schedule(broker);
         set_hot_backup(broker, "copy_to", old_copy);
         summary_of(broker, {"run-now"});
@@ -258,7 +274,8 @@ struct MoveToBucket {
             return text.substr(start, text.find('\n', start) - start);
         };
         CHECK_THAT(advice(broker.repository()), !Catch::Contains("--no-backup"));
-        typed(broker, advice(old_copy), 1);  // without a log, it is not proven complete
+        // Without a log, it is a guess, and not proven complete.
+        typed(broker, advice(old_copy) + " --yes", 1);
     }
 
     void follow_diff_and_erasure_recipes() const {
@@ -300,7 +317,12 @@ struct MoveToBucket {
     void refuse_incomplete_commands() const {
         CHECK_THAT(typed(broker, setup + " --key-file backup.key", 2),
                    Catch::Contains("--generate-key"));
-        CHECK_THAT(typed(broker, setup + encrypted, 2), Catch::Contains("with --backup-to"));
+        CHECK_THAT(typed(broker, setup + encrypted, 2), Catch::Contains("with --copy-to"));
+        CHECK_THAT(typed(broker,
+                         setup + encrypted + " --backup-to " + old_copy.string() +
+                             " --copy-to $PWD/c --replace",
+                         2),
+                   Catch::Contains("with --backup-to"));
         CHECK_THAT(typed(broker, setup + encrypted + moved, 2), Catch::Contains("with --copy-to"));
         CHECK_THAT(typed(broker, complete, 2), Catch::Contains("add --replace"));
         CHECK_THAT(typed(broker, setup + bucket + " --replace", 2),
@@ -309,33 +331,51 @@ struct MoveToBucket {
         CHECK_FALSE(fs::exists(key));
     }
 
-    void restore_as_printed(const std::string& printed, const std::string& configuration) const {
-        const Broker replacement({.configuration = configuration, .environment = offline});
+    // Returns the command that the refusal suggests.
+    std::string refuse_plaintext(const std::string& prefix) const {
+        const auto words = setup + bucket + " --credentials-file credentials --replace --json";
+        auto line = words;
+        line.insert(line.find("/copies") + 1, prefix);
+        const auto before = typed(broker, setup + " --print-config --yes");
+        const auto error = json::parse(typed(broker, line, 2));
+        CHECK(error["message"] == "backups in s3://backups/" + prefix +
+                                      "copies need a key: whoever can read the bucket could read "
+                                      "all messages and passwords");
+        CHECK(typed(broker, setup + " --print-config --yes") == before);
+        const std::string hint = error["hint"];
+        const auto begin = hint.find('`') + 1;
+        return hint.substr(begin, hint.find('`', begin) - begin);
+    }
+
+    void bring_kept_files(const std::string& printed, const Broker& replacement) const {
         for (const auto& file : {key, broker.directory() / "credentials", server.ca_file()}) {
             CHECK_THAT(printed, Catch::Contains(": " + file.string() + '\n'));
             fs::copy(file, replacement.directory());
         }
-        const auto command = printed.substr(printed.rfind("\n  "));
+    }
+
+    void recover_as_printed(const std::string& printed, const Broker& replacement) const {
+        bring_kept_files(printed, replacement);
+        const auto command = command_in(printed);
         const auto without_key = command.substr(0, command.find(" --key-file"));
         CHECK_THAT(replacement.shell(without_key, default_deadline).error_output,
                    Catch::Contains("is encrypted"));
-        typed(replacement, command);
-        AmqpClient client(replacement.amqp_port());
-        CHECK(client.get("salaries") == "confidential");
+        typed(replacement, command + " --yes");
+        CHECK(AmqpClient(replacement.amqp_port()).get("salaries") == "confidential");
+    }
 
-        client.delete_queue("salaries");
+    void rehearse_by_recipe(const std::string& printed, const Broker& replacement) const {
+        bring_kept_files(printed, replacement);
         const tools::Names names{{"https://s3.example.com:9000", server.endpoint()},
                                  {"BUCKET/PREFIX", "backups/copies"}};
-        typed(replacement,
-              "export AWS_CA_BUNDLE=ca.pem && " + recipe("Restore from a bucket", names));
-        CHECK(client.get("salaries") == "confidential");
+        const auto commands = recipe("Restore from a bucket", names);
+        typed(replacement, "export AWS_CA_BUNDLE=ca.pem && " + commands + " --rehearse");
+        CHECK(AmqpClient(replacement.amqp_port()).get("salaries") == "confidential");
     }
 };
 
 void fail_copy_of_member(const Broker& coordinator, const Broker& member) {
-    const auto program = member.directory() / "cannot-copy";
-    write_hook(program, "[ \"$1\" != copy ] && exec " + cli_path().string() + " \"$@\"");
-    set(member, "executable", '"' + program.string() + '"');
+    intercept_programs(member, member.directory() / "cannot-copy", "[ \"$1\" != copy ] || exit 1");
     const auto complete = page_of(coordinator)["last_copy"];
     const auto failed = run_on(coordinator, {"run-now"});
     CHECK(failed.exit_code == 1);
@@ -386,10 +426,11 @@ TEST_CASE("setup moves a broker to an encrypted bucket, and prints the command t
     site.follow_diff_and_erasure_recipes();
     site.refuse_pending_key();
     site.refuse_incomplete_commands();
+    const auto old_copies = backups(site.old_copy).size();
     const auto printed = typed(site.broker, site.complete + " --replace");
     CHECK_THAT(printed, Catch::Contains("local backups are encrypted") &&
                             !Catch::Contains(S3Server::secret_key));
-    CHECK(backups(site.old_copy).size() == 2);
+    CHECK(backups(site.old_copy).size() == old_copies);
     CHECK_THAT(typed(site.broker, site.setup + " --dry-run"), Catch::Contains("Also keep this"));
 
     const auto again = json::parse(typed(site.broker, site.complete + " --dry-run --json"));
@@ -402,7 +443,45 @@ TEST_CASE("setup moves a broker to an encrypted bucket, and prints the command t
                                   Catch::Contains("hot_backup.required_settings = "));
     site.broker.kill9();
     fs::remove_all(site.broker.directory() / "encrypted");
-    site.restore_as_printed(printed, configuration);
+    site.rehearse_by_recipe(printed, Broker({.environment = site.offline}));
+    const Broker replacement({.configuration = configuration, .environment = site.offline});
+    site.recover_as_printed(printed, replacement);
+}
+
+TEST_CASE("a bucket needs a key or a choice, and a later key needs only a new destination") {
+    S3Server::skip_unless_installed(S3Product::minio);
+    MoveToBucket site;
+    const auto& broker = site.broker;
+    site.refuse_plaintext("");
+    CHECK_FALSE(fs::exists(broker.data_directory().string() + "-backup_secrets"));
+    const auto plain = site.setup + site.bucket + " --credentials-file credentials --replace --yes";
+    CHECK_THAT(typed(broker, plain + " --unencrypted"), Catch::Contains("unencrypted = true"));
+    CHECK(summary_of(broker, {"setup", "--dry-run"})["kept"]["unencrypted"] == "true");
+
+    // As after an upgrade: the destination works, and the choice can be recorded.
+    set_hot_backup(broker, "unencrypted", "false");
+    CHECK(summary_of(broker, {"setup", "--dry-run"})["set"].empty());
+    summary_of(broker, {"run-now"});
+    CHECK(summary_of(broker, {"setup", "--unencrypted"})["set"] == json{{"unencrypted", "true"}});
+
+    const auto suggested = site.refuse_plaintext("new-");
+    const auto printed = typed(broker, suggested);
+    CHECK_THAT(printed, Catch::Contains("store copy_to.encryption.key_file") &&
+                            Catch::Contains("unencrypted = false") &&
+                            Catch::Contains("Copies are encrypted. Local backups are not."));
+    CHECK_FALSE(backups(broker.repository()).empty());  // without a key
+    const auto again = json::parse(typed(broker, suggested + " --dry-run --json"));
+    CHECK(again["set"].empty());
+    CHECK(again["stored"].empty());
+    CHECK_THAT(typed(broker, site.setup + " --dry-run"),
+               Catch::Contains("--key-file hot-backup.key"));
+    CHECK_THAT(typed(broker, site.setup + site.encrypted + " --copy-to $PWD/c --replace", 2),
+               Catch::Contains("already has a key"));
+    site.broker.kill9();
+    const Broker replacement({.environment = site.offline});
+    fs::copy(broker.directory() / "broker.recovery", replacement.directory());
+    typed(replacement, command_in(printed) + " --yes");
+    CHECK(AmqpClient(replacement.amqp_port()).get("salaries") == "confidential");
 }
 
 TEST_CASE("setup on one node protects a cluster, which is restored from the copy alone") {
@@ -419,12 +498,12 @@ TEST_CASE("setup on one node protects a cluster, which is restored from the copy
         }
     }
     postpone_schedule(cluster.at(0));
-    std::vector<std::string> words{"setup", "--copy-to", disk.path, "--transient"};
+    std::vector<std::string> words{"setup", "--copy-to", disk.path};
     if (tested_version() >= hot_backup::RabbitmqVersion{3, 13, 0}) {
         words.insert(words.end(), {"--message-log", "."});
     }
     const auto summary = summary_of(cluster.at(1), words);
-    CHECK(summary["set"]["schedule.allow_missing"] == "true");
+    CHECK_FALSE(summary["set"].contains("schedule.allow_missing"));
     CHECK(summary["protection"]["problems"] == json::array());
     for (std::size_t node = 0; node < cluster.size(); ++node) {
         CHECK(page_of(cluster.at(node))["problems"] == json::array());
@@ -441,8 +520,9 @@ TEST_CASE("setup on one node protects a cluster, which is restored from the copy
     CHECK(AmqpClient(cluster.at(0).amqp_port()).get("classic") == "first");
     cluster.kill9();
     const Broker replacement;
-    CHECK_THAT(typed(replacement, summary["recovery"]["command"]),
-               Catch::Contains("with all its options"));
+    const std::string recover = summary["recovery"]["command"];
+    CHECK_THAT(typed(replacement, recover + " --yes"), Catch::Contains("schedule has resumed"));
+    set_hot_backup(replacement, "schedule", "none");
     for (const auto* queue : {"classic", "quorum"}) {
         CHECK(AmqpClient(replacement.amqp_port()).get(queue) == "first");
     }

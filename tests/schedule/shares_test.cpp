@@ -1,6 +1,7 @@
 // Copies on a network share: one that squashes root, loses a file, or stops responding.
 #include "sidecar/base/descriptor.hpp"
 #include "tests/harness/amqp_client.hpp"
+#include "tests/harness/time_zone.hpp"
 #include "tests/schedule/kept_recovery.hpp"
 #include "tests/schedule/other_disk.hpp"
 #include "tests/schedule/verdicts.hpp"
@@ -44,8 +45,8 @@ struct SharedCopies {
         AmqpClient client(broker.amqp_port());
         client.declare_queue("orders");
         client.publish("", "orders", "old");
-        const auto result = run_on(
-            broker, {"setup", "--copy-to", copies, "--key-file", files / "key", "--generate-key"});
+        const auto result = run_on(broker, {"setup", "--no-continuous", "--copy-to", copies,
+                                            "--key-file", files / "key", "--generate-key"});
         REQUIRE(result.exit_code == 0);
         kept.keep(result.line("summary").at("recovery"));
     }
@@ -83,19 +84,21 @@ struct SharedCopies {
     // Automation has set up the new machine before the operator arrives.
     void recover_as_squashed_root() {
         broker.kill9();
-        const Broker replacement({.configuration = "hot_backup.min_free_space = 0\n"});
+        const Broker replacement({.configuration = "hot_backup.min_free_space = 0\n",
+                                  .environment = {{"TZ", harness::zone_at_noon()}}});
         AmqpClient client(replacement.amqp_port());
         client.declare_queue("orders");
         client.publish("", "orders", "new");
-        const auto set_up =
-            run_on(replacement, {"setup", "--copy-to", copies, "--key-file", files / "key"})
-                .line("summary");
+        const auto set_up = run_on(replacement, {"setup", "--no-continuous", "--copy-to", copies,
+                                                 "--key-file", files / "key"})
+                                .line("summary");
         CHECK(set_up.at("retention").empty());
         CHECK(set_up.at("set").contains("copy_to.retention.keep_daily"));
 
         REQUIRE(run("chown", {"-R", "daemon:daemon", copies}).exit_code == 0);
-        const auto result = kept.run_on(
-            replacement, "setpriv --bounding-set=-dac_override,-dac_read_search,-chown,-fowner");
+        const auto result =
+            kept.run_on(replacement, "--yes",
+                        "setpriv --bounding-set=-dac_override,-dac_read_search,-chown,-fowner");
         INFO(result.output << result.error_output);
         CHECK(result.exit_code == 0);
         CHECK(client.get("orders") == "new");
@@ -106,8 +109,8 @@ struct SharedCopies {
     TempDir files;
     OtherDisk disk;
     fs::path copies = disk.path / "copies";
-    Broker broker{
-        {.configuration = "collect_statistics = coarse\nhot_backup.min_free_space = 0\n"}};
+    Broker broker{{.configuration = "collect_statistics = coarse\nhot_backup.min_free_space = 0\n",
+                   .environment = {{"TZ", harness::zone_at_noon()}}}};
     KeptRecovery kept;
 };
 

@@ -206,7 +206,9 @@ TEST_CASE("the nodes' own repositories are complete, and their common copy store
     const auto complete = hot_backup::open_repository(copies).clusters().back();
     scene().round();
     succeed({"copy", "--to", copies}, scene().cluster.at(0).repository());
-    succeed({"verify", "--all"}, copies);
+    const auto verified = harness::run_cli({"verify", "--all", "-r", copies});
+    CHECK(verified.exit_code == 1);
+    CHECK_THAT(verified.error_output, Catch::Contains("because parts are absent"));
     succeed({"prune", "--keep-last", "1"}, copies);
     CHECK(hot_backup::open_repository(copies).has_cluster(complete));
 }

@@ -48,7 +48,7 @@ void fill_queues(const Broker& node) {
 std::pair<std::string, std::string> recipe() {
     const auto text =
         passage("restore.md", "Clone production into staging", "One node of a cluster is lost");
-    const auto own_backups = text.find("Delete `production.key`");
+    const auto own_backups = text.find("Delete `production.recovery`");
     REQUIRE(own_backups != std::string::npos);
     return {text.substr(0, own_backups), text.substr(own_backups)};
 }
@@ -61,7 +61,6 @@ struct Sites {
                                                       "s3:DeleteObject", "s3:AbortMultipartUpload"};
         issue_credentials("production-credentials", policy_for("rabbitmq", read_and_write));
         issue_credentials("staging-credentials", policy_for("staging", read_and_write));
-        issue_credentials("read-only", policy_for("rabbitmq", {"s3:GetObject"}));
         reader.examples = {{"https://s3.example.com:9000", store.endpoint()}};
         fill_production();
         protect_production();
@@ -94,11 +93,12 @@ struct Sites {
     }
 
     void protect_production() {
-        const auto result = run_on(
-            production, {"setup", "--copy-to", "s3://backups/rabbitmq", "--endpoint",
-                         store.endpoint(), "--ca-file", store.ca_file(), "--credentials-file",
-                         home / "production-credentials", "--key-file", home / "production.key",
-                         "--generate-key", "--notify-url", chat.url(), "--transient"});
+        const auto result =
+            run_on(production,
+                   {"setup", "--copy-to", "s3://backups/rabbitmq", "--endpoint", store.endpoint(),
+                    "--ca-file", store.ca_file(), "--credentials-file",
+                    home / "production-credentials", "--recovery-file",
+                    home / "production.recovery", "--notify-url", chat.url(), "--no-continuous"});
         INFO(result.output << result.error_output);
         REQUIRE(result.exit_code == 0);
         compatibility::await_jobs(production);
@@ -164,13 +164,10 @@ TEST_CASE("a clone for staging leaves production and its copies unchanged") {
     expect_orders(sites.production, "orders", 100);
     expect_orders(sites.production, "invoices", 50);
 
-    // The control: without the recipe's two precautions, staging reaches both.
+    // The control: with the same file, a restore that starts the links reaches both.
     const auto careless = staging.shell(
-        "AWS_ENDPOINT_URL_S3=" + sites.store.endpoint() +
-            " AWS_SHARED_CREDENTIALS_FILE=" + (sites.home / "production-credentials").string() +
-            " rabbitmq-hot-backup restore latest --everything --repository s3://backups/rabbitmq"
-            " --key-file " +
-            (sites.home / "production.key").string(),
+        "rabbitmq-hot-backup restore latest --everything --definitions-only --no-hold-links -r " +
+            (sites.home / "production.recovery").string(),
         std::chrono::minutes(4));
     INFO(careless.output << careless.error_output);
     REQUIRE(careless.exit_code == 0);
@@ -196,7 +193,7 @@ TEST_CASE("a clone for staging is restored from a read-only mount") {
     REQUIRE(::mount("", disk.path.c_str(), "", MS_REMOUNT | MS_BIND | MS_RDONLY, "") == 0);
     const Broker staging(readers_machine());
     Reader reader;
-    reader.examples = {{"s3://backups/rabbitmq", copies}, {R"(AWS_\S+ )", ""}};
+    reader.examples = {{"production.recovery", copies + " --key-file " + key}};
     reader.follow(recipe().first, staging, home.path());
     expect_orders(staging, "orders", 100);
     expect_orders(staging, "invoices", 50);

@@ -36,9 +36,8 @@ Ids ids_in(const fs::path& repository) {
 // Returns the new backup, after the retention of its copies.
 std::string run_round(const Broker& broker, const fs::path& repository) {
     REQUIRE(run_now(broker) == "done");
-    wait_for("the copy", [&] {
-        return broker.eval("element(2, sys:get_state(rabbit_hot_backup_copies)).").is_atom("none");
-    });
+    wait_for("the copy",
+             [&] { return broker.eval("rabbit_hot_backup_schedule:is_busy().").is_atom("false"); });
     return ids_in(repository).back();
 }
 
@@ -89,9 +88,8 @@ void check_health_follows_verdict(const Broker& broker) {
         repository, newest, CheckKind::booted,
         finished_check(began, 1, 1, repository.read_manifest(newest).summary().rabbitmq_version));
     CHECK_THAT(health_of(broker), Contains("failed its restore drill"));
-    CHECK(broker.eval("{Backups, _} = rabbit_hot_backup_catalogue:list(),"
-                      " {ok, Next} = rabbit_hot_backup_listing:to_drill(Backups),"
-                      " maps:get(<<\"backup\">>, Next).") == erlang::binary(newest));
+    CHECK(broker.eval(R"(map_get(<<"to_drill">>, rabbit_hot_backup_catalogue:summary()).)") ==
+          erlang::binary(newest));
 
     auto summary = repository.read_manifest(newest).summary();
     summary.stamp = {};
@@ -108,18 +106,11 @@ TEST_CASE("a rollback and a staging restore delete nothing until a succession is
     const auto shared = files / "shared";
     const auto copies = files / "copies";
     Broker broker;
-    const nlohmann::json settings{{"repository", shared},
-                                  {"copy_to", copies},
-                                  {"retention.keep_last", 1},
-                                  {"retention.keep_tag", "audit, legal"},
-                                  {"copy_to.retention.keep_last", 2}};
-    broker.call(
-        "rabbit_runtime_parameters", "parse_set_global",
-        {erlang::binary("hot_backup"), erlang::binary(settings.dump()), erlang::binary("rmq-cli")});
-    wait_for("the settings", [&] {
-        return broker.eval("rabbit_hot_backup_settings:repository().") ==
-               erlang::binary(shared.string());
-    });
+    set_hot_backup(broker, "repository", shared);
+    set_hot_backup(broker, "copy_to", copies);
+    set_hot_backup(broker, "retention.keep_last", "1");
+    set_hot_backup(broker, "retention.keep_tag", "audit, legal");
+    set_hot_backup(broker, "copy_to.retention.keep_last", "2");
     const auto first = run_round(broker, shared);
     REQUIRE(run_on(broker, {"tag", "latest", "--add", "legal"}).exit_code == 0);
     set_hot_backup(broker, "retention.keep_last", "100");
@@ -157,7 +148,10 @@ TEST_CASE("a rollback and a staging restore delete nothing until a succession is
             0);
     const Broker staging({.data = volume.path(), .node = broker.node()});
     CHECK(run_on(staging, {"delete", "latest"}).exit_code == 10);
+    const auto copied = ids_in(copies);
     run_round(staging, shared);
+    CHECK(ids_in(copies) == copied);
+    CHECK_THAT(staging.log(), Contains("does not copy its backups to " + copies.string()));
     const auto real = run_round(broker, shared);
     const auto test = run_round(staging, shared);
     CHECK(ids_in(shared) == Ids{first, real, test});

@@ -30,7 +30,7 @@ std::string steps(const std::string& first, const std::string& next = {}) {
 
 // The recovery command that `setup` prints in this text.
 std::string kept_line(const std::string& text) {
-    return Pattern(R"((?m)^  (\S.* --source .*))", {}).find_all(text).at(0)[1];
+    return Pattern(R"((?m)^  (rabbitmq-hot-backup recover .*))", {}).find_all(text).at(0)[1];
 }
 
 }  // namespace

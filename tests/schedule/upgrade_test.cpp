@@ -7,7 +7,6 @@
 #include "tests/harness/plugin_settings.hpp"
 #include "tests/harness/second_act.hpp"
 #include "tests/harness/wait.hpp"
-#include "tests/schedule/runs.hpp"
 #include "tests/tools/traffic.hpp"
 
 #include <catch2/catch.hpp>
@@ -291,7 +290,7 @@ private:
             const auto before = last_run();
             wait_for("a scheduled run", 5min, [&] { return last_run() != before; });
         }
-        INFO(schedule_tests::last_failure(node(coordinator)) << logs());
+        INFO(logs());
         REQUIRE_THAT(last_run(), Catch::Contains("done"));
         auto listed = backups(node(coordinator).repository());
         // With Mnesia, a member of the other version backs itself up.
@@ -355,6 +354,10 @@ TEST_CASE("a cluster is backed up throughout its upgrade from a released version
     site.install(0, "HOT_BACKUP_TEST_INTO");
     site.remove_old_plugin(0);
     site.node(0).start();
+    // As the changelog says. Version 1.4.0 has stored this period as the ambiguous "1m".
+    if (has_message_log()) {
+        set_hot_backup(site.node(0), "message_log.keep", "1min");
+    }
     stages.push_back(site.expect_backup("all nodes are upgraded"));
     traffic.stop();
     CHECK(traffic.failure().empty());

@@ -104,7 +104,8 @@ TEST_CASE("a standby is inert, and is promoted from its local copy") {
     const auto before_promotion = integration::exported_definitions(standby);
     const auto rehearsed = expect_standby(standby, {"promote", "--dry-run"});
     CHECK(rehearsed.at("backup") == last);
-    CHECK(rehearsed.at("to_deliver") == 14);
+    // The backlog has a TTL, so it is delivered again with its deadlines.
+    CHECK(rehearsed.at("to_deliver") == 14 + 3);
     CHECK(expect_standby(standby, {"status"}).at("state") == "following");
 
     INFO("the periodic check repairs the local copy");
@@ -136,7 +137,7 @@ TEST_CASE("a standby is inert, and is promoted from its local copy") {
     second_act(standby, {.quorum_queue = "leased", .classic_queue = "backlog"});
 }
 
-TEST_CASE("--keep-deadlines refills only where that keeps a due time, as its dry run announces") {
+TEST_CASE("a promotion refills each queue with a TTL, as its dry run announces") {
     skip_without_standby();
     const Broker primary;
     const Broker standby;
@@ -166,14 +167,15 @@ TEST_CASE("--keep-deadlines refills only where that keeps a due time, as its dry
     };
     const auto before = arrivals();
 
-    CHECK(expect_standby(standby, {"promote", "--dry-run"}).at("to_deliver") == 0);
-    const auto rehearsed = expect_standby(standby, {"promote", "--keep-deadlines", "--dry-run"});
-    const auto promoted = expect_standby(standby, {"promote", "--keep-deadlines"});
-    CHECK(rehearsed.at("to_deliver") == 20);
-    CHECK(arrivals() - before == 20);
+    const auto restarting =
+        expect_standby(standby, {"promote", "--no-keep-deadlines", "--dry-run"});
+    CHECK(restarting.at("to_deliver") == 0);
+    const auto rehearsed = expect_standby(standby, {"promote", "--dry-run"});
+    const auto promoted = expect_standby(standby, {"promote"});
+    CHECK(rehearsed.at("to_deliver") == 90);
+    CHECK(arrivals() - before == 90);
     for (const auto& summary : {rehearsed, promoted}) {
-        CHECK_THAT(summary.at("notices").dump(),
-                   Contains("queue unrouted") && !Contains("queue routed"));
+        CHECK_THAT(summary.at("notices").dump(), !Contains("routed") && !Contains("dropping"));
     }
     for (const auto& [queue, length] : lengths) {
         CHECK(drain(standby, queue) == numbers(1, length));

@@ -67,7 +67,8 @@ void follow_and_judge(const std::vector<const Broker*>& primary, const Broker& s
         const auto ledger = rules.step();
         load.resume();
         load.run_for(600);
-        const auto summary = back_up(coordinator);
+        // The verdict is that of a restarted broker, which has no transient messages.
+        const auto summary = back_up(coordinator, {"--no-transient"});
         if (number >= backups - 1) {
             candidates[summary.at("backup")] = {summary, ledger};
         }

@@ -194,7 +194,7 @@ TEST_CASE("a standby's stream keeps offsets and tracking, and is rebuilt if it i
     CHECK_THAT(scene.sync(scene.back_up()).rebuilt, Contains("different messages"));
     CHECK(standby.read("m20") == primary.read("m20"));
 
-    // A longer gap and more tracking than fit into one request.
+    // A long gap, and more tracking than fits into one request.
     primary.store_many();
     primary.publish(21, 21);
     scene.extend(1);
@@ -252,13 +252,16 @@ TEST_CASE("a standby's stream resumes after a kill, across segments and retentio
     CHECK_THAT(scene.sync(scene.back_up()).rebuilt, Contains("begins after"));
     CHECK(standby.resume("slow", "m115") == standby.bodies("m115"));
     CHECK(standby.resume("fast", "m115") == std::vector<std::string>{"m114", "m115"});
-    // The standby's offsets now begin near 0.
+    CHECK(standby.read("m115").front() == primary.read("m115").front());
     primary.publish(116, 117);
     primary.store_at("fast", "m116");
     scene.extend(2);
-    CHECK(standby.last_offset() < 100);
-    CHECK(scene.sync(scene.back_up()).offset_shift < -10'000);
+    CHECK(scene.sync(scene.back_up()).offset_shift >= 0);
     CHECK(standby.resume("fast", "m117") == std::vector<std::string>{"m117"});
+
+    // The note of an earlier release, which began such a stream near 0.
+    standby.store("timestamp", "hot_backup.base", (std::uint64_t{1} << 62U) + 11'000);
+    CHECK_THAT(scene.sync(scene.back_up()).rebuilt, Contains("lower offsets"));
 }
 
 }  // namespace

@@ -6,7 +6,8 @@ add_hot_backup_test(storage.objects
     LABEL unit
     OPTIMIZED
     SOURCES store_lock_test.cpp file_system_test.cpp repair_test.cpp object_lock_test.cpp repository_test.cpp
-        object_cache_test.cpp shared_lock_test.cpp
+        object_cache_test.cpp shared_lock_test.cpp shared_destination_test.cpp
+        destination_lease_test.cpp
     LIBRARIES storage_test_support Threads::Threads)
 
 add_hot_backup_test(storage.encrypted_shared_lock

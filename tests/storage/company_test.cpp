@@ -2,6 +2,7 @@
 // behind rclone. The policy and the rclone command are read from the manual.
 #include "sidecar/storage/s3/s3_client.hpp"
 #include "sidecar/storage/s3/s3_listing.hpp"
+#include "tests/harness/amqp_client.hpp"
 #include "tests/harness/programs.hpp"
 #include "tests/harness/s3_server.hpp"
 #include "tests/harness/wait.hpp"
@@ -125,6 +126,28 @@ TEST_CASE("the manual's policy is enough, also after a program was killed") {
                Contains("NoSuchBucket"));
 }
 
+TEST_CASE("a lock leaves no delete marker if the policy allows that, and works in any case") {
+    const S3Server& server = use_minio();
+    const bool may_delete_versions = GENERATE(false, true);
+    const std::string bucket = may_delete_versions ? "tidy" : "marked";
+    server.administer({"mb", "--with-versioning", "store/" + bucket});
+    json policy = policy_of_manual(bucket, "mq");
+    // MinIO allows it unless it is denied.
+    policy["Statement"].push_back(
+        {{"Effect", may_delete_versions ? "Allow" : "Deny"},
+         {"Action", json::array({"s3:DeleteObjectVersion"})},
+         {"Resource", json::array({"arn:aws:s3:::" + bucket + "/mq/*.claims/*"})}});
+    const Broker& broker = shared_broker();
+    const Environment user = with_node(server.add_user(bucket, policy.dump()), broker);
+    const std::string place = "s3://" + bucket + "/mq";
+    run_with(user, create_arguments(broker, place));
+    run_with(user, {"prune", "--keep-last", "1", "-r", place});
+    CHECK(keys_in(place, "lock.claims/").empty());
+    const auto versions = server.administer({"ls", "--versions", "-r", "store/" + bucket});
+    CAPTURE(versions);
+    CHECK(versions.contains("lock.claims/") != may_delete_versions);
+}
+
 TEST_CASE("a policy that demands server-side encryption is met") {
     const S3Server& server = use_minio();
     const std::string place = "s3://backups/sse";
@@ -146,7 +169,19 @@ TEST_CASE("a policy that demands server-side encryption is met") {
     const std::string pack = keys_in(place, "packs/").at(0);
     CHECK_THAT(header_of(place, pack, "x-amz-server-side-encryption-aws-kms-key-id"),
                Contains(S3Server::kms_key));
-    CHECK(header_of(place, pack, "x-amz-storage-class") == "REDUCED_REDUNDANCY");
+    // The cheaper classes bill 128 KiB for a smaller object.
+    CHECK(header_of(place, pack, "x-amz-storage-class").empty());
+    {
+        AmqpClient client(broker.amqp_port());
+        client.declare_queue("large");
+        client.publish("", "large", std::string(200'000, 'x'));
+        auto uncompressed = create;
+        uncompressed.insert(uncompressed.end(), {"--compression", "none"});
+        const std::string id = run_with(user, uncompressed).line("summary").at("backup");
+        client.delete_queue("large");
+        CHECK(header_of(place, "packs/" + id + ".0001.pack", "x-amz-storage-class") ==
+              "REDUCED_REDUNDANCY");
+    }
     CHECK(header_of(place, "repository.json", "x-amz-storage-class").empty());
 
     const Variables as_user{{"AWS_ENDPOINT_URL_S3", server.endpoint()},
@@ -233,7 +268,7 @@ TEST_CASE("copies go to another provider, with their own endpoint, role and lock
     wait_for("the copy, its verification and the retention", 2min, [&] {
         return (!keys_in(copies, "manifests/").empty() ||
                 schedule_tests::last_failure(broker) != "none") &&
-               broker.eval("element(2, sys:get_state(rabbit_hot_backup_copies)).").is_atom("none");
+               broker.eval("rabbit_hot_backup_schedule:is_busy().").is_atom("false");
     });
     REQUIRE(schedule_tests::last_failure(broker) == "none");
     const std::string pack = keys_in(copies, "packs/").at(0);
@@ -247,7 +282,7 @@ TEST_CASE("copies go to another provider, with their own endpoint, role and lock
     auto asking = environment;
     asking["RABBITMQ_NODENAME"] = broker.node();
     asking["RABBITMQ_ERLANG_COOKIE"] = read_file(broker.cookie_file());
-    CHECK(run_with(asking, {"copy", "--all", "--to", copies}).line("summary").at("there") == 1);
+    CHECK(run_with(asking, {"copy", "--all", "--to", copies}).line("summary").at("there") == 2);
 
     // Without the node: to another destination, and back.
     environment["HOT_BACKUP_COPY_AWS_ENDPOINT_URL_S3"] = far.endpoint();

@@ -114,6 +114,34 @@ TEST_CASE("one who reads a long object to its end asks for large pieces") {
     CHECK(*store.calls - before < 20);
 }
 
+TEST_CASE("prefetched bytes are read without another request, and never from an older object") {
+    const auto contents = std::make_shared<Contents>();
+    ObjectFileSystem files(std::make_unique<MemoryStore>(contents), root);
+    const Path path = root / "packs/large";
+    const auto read = [&](std::uint64_t offset, std::size_t size) {
+        std::string bytes(size, '\0');
+        bytes.resize(files.open(path)->read_at(offset, bytes));
+        return bytes;
+    };
+    const auto content = sample_bytes(9'000'001);
+    contents->put("packs/large", content);
+    files.prefetch(path, {3'000'000, 1000});
+    files.prefetch(path, {1'000'000, 20'000'000});
+    files.prefetch(path, {30'000'000, 1});
+    CHECK((read(1'000'000, 20'000'000) == content.substr(1'000'000)));
+    CHECK(std::ranges::count(contents->requests, "GET packs/large") == 3);
+    CHECK(error_of([&] {
+              files.prefetch(root / "packs/absent", {0, 1});
+          }).code() == ErrorCode::not_found);
+
+    const std::string replacement(content.size(), 'x');
+    const auto file = files.new_file(path);
+    file->append(replacement);
+    file->commit();
+    files.prefetch(path, {0, content.size()});
+    CHECK((read(0, content.size()) == replacement));
+}
+
 TEST_CASE("many questions about many files take few requests") {
     Fixture store;
     for (int number = 0; number < 1000; ++number) {

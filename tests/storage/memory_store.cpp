@@ -149,6 +149,7 @@ std::unique_ptr<Upload> MemoryStore::begin_upload(const std::string& key) {
 void MemoryStore::remove(const std::vector<std::string>& keys) {
     pass();
     const std::lock_guard lock(contents_->mutex);
+    ++contents_->removals;
     for (const auto& key : keys) {
         contents_->requests.push_back("DELETE " + key);
         if (contents_->undeletable && contents_->undeletable(key)) {

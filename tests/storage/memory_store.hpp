@@ -35,6 +35,7 @@ struct Contents {
     std::function<bool(const std::string& key)> undeletable;
     // "PUT key", "LIST prefix" and so on; a listing once for each page of 1,000 keys.
     std::vector<std::string> requests;
+    unsigned removals = 0;  // calls, each of which is one request
     unsigned last_number = 0;
     std::chrono::milliseconds clock{1'000'000'000};  // tests move it
     std::chrono::milliseconds response_skew{0};      // added to StoredObject::observed
@@ -58,6 +59,7 @@ public:
     std::uint64_t part_size() const noexcept override { return part_size_; }
     std::unique_ptr<Upload> begin_upload(const std::string& key) override;
     void remove(const std::vector<std::string>& keys) override;
+    bool removes_together() const noexcept override { return true; }
     void retain(const std::string& key, StoreTime until) override;
     void put_retained(const std::string& key, std::string_view bytes, StoreTime until) override;
     Listing list(const std::string& prefix, std::string_view delimiter) override;

@@ -2,6 +2,7 @@
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/copy/copy.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
+#include "sidecar/storage/object/cache_control.hpp"
 #include "sidecar/storage/object/object_file_system.hpp"
 #include "tests/repository/changing_node.hpp"
 #include "tests/repository/cluster_sample.hpp"
@@ -415,6 +416,92 @@ TEST_CASE("an undeletable manifest does not keep other backups from being delete
                       Catch::Contains(ids[0]));
     CHECK(repository.list() == std::vector{ids[0]});
     require_clean(*contents, repository);
+}
+
+TEST_CASE("backups are deleted in batches, but each is proven deletable by itself") {
+    const auto contents = std::make_shared<Contents>();
+    Process process(contents);
+    const auto repository = process.open();
+    std::vector<std::string> ids;
+    for (int number = 0; number < 30; ++number) {
+        ids.push_back(write_sample(repository, first_time + std::chrono::seconds(number)));
+    }
+    const HeldListing listing(process.files);
+    const Lock lock(process.files, root, "prune");
+    Removal removal(repository, lock);
+    repository.list();
+    // No listing shows this protection.
+    protect(Process(contents).open(), ids[7], {});
+    contents->falsify = [](const std::string&, ObjectStore::Listing& found) {
+        std::erase_if(found.objects, [](const auto& one) { return one.key.contains("protected"); });
+    };
+    contents->removals = 0;
+    CHECK(removal.delete_manifests(ids).size() == 29);
+    CHECK(removal.finish().packs >= 29);
+    contents->falsify = {};
+    // The manifests, the claim for the marks, and the packs.
+    CHECK(contents->removals <= 4);
+    CHECK(repository.list() == std::vector{ids[7]});
+    require_whole(repository);
+}
+
+TEST_CASE("the retention of continuous copies trims only what is worth the time and the requests") {
+    const auto contents = std::make_shared<Contents>();
+    const auto age = GENERATE(1h, 25h);
+    contents->clock = std::chrono::floor<std::chrono::milliseconds>(now().time_since_epoch() - age);
+    Process process(contents);
+    const auto repository = process.open();
+    // Each of these has a pack of its own, of which the last backup needs only a few bytes.
+    const std::vector<std::uint64_t> unused{100'000, 3'000'000, 2'000'000};
+    std::vector<std::string> ids;
+    std::vector<Extent> needed;
+    const auto publish = [&](std::uint64_t unused_bytes) {
+        const Lock lock(process.files, root, "create");
+        BackupWriter writer(repository, lock, first_time + 1s * ids.size(), {});
+        if (!ids.empty()) {
+            build_upon_newest(repository, writer, sample_summary().node);
+        }
+        for (auto left = unused_bytes; left > 0; left -= 100'000) {
+            writer.store(sample_bytes(100'000, static_cast<unsigned>(left)));
+        }
+        needed.push_back(writer.store(sample_bytes(100, static_cast<unsigned>(ids.size()))));
+        FileEntry entry;
+        entry.path = "data/file";
+        entry.kind = "data";
+        entry.size = 100 * needed.size();
+        entry.extents = needed;
+        writer.add_entry(std::move(entry));
+        writer.publish(sample_summary());
+        return writer.id();
+    };
+    for (const auto bytes : unused) {
+        ids.push_back(publish(bytes));
+    }
+    const auto last = publish(0);
+    const auto trimmed_with = [&](const TrimLimits& limits) {
+        const Lock lock(process.files, root, "prune");
+        Removal removal(repository, lock);
+        removal.delete_manifests(ids);
+        removal.finish(limits);
+        CHECK(verify_backup(repository, last).whole());
+        std::vector<bool> is_trimmed;
+        for (std::size_t index = 0; index < ids.size(); ++index) {
+            const auto status =
+                process.files.status(repository.pack_path(needed[index].pack.text()));
+            is_trimmed.push_back(status.value().size < unused[index]);
+        }
+        return is_trimmed;
+    };
+    SECTION("a user's deletion trims all") {
+        CHECK(trimmed_with({}) == std::vector{true, true, true});
+    }
+    SECTION("a small gain counts after a day") {
+        const TrimLimits limits{.least_gain_if_recent = between_copies.least_gain_if_recent};
+        CHECK(trimmed_with(limits) == std::vector{age > 24h, true, true});
+    }
+    SECTION("without time, only the largest gain is taken") {
+        CHECK(trimmed_with({.time = 0ms}) == std::vector{false, true, false});
+    }
 }
 
 TEST_CASE("a repository without directory markers survives the deletion of its last backup") {

@@ -3,10 +3,12 @@
 #include "sidecar/storage/s3/s3_client.hpp"
 #include "tests/harness/amqp_client.hpp"
 #include "tests/harness/cluster.hpp"
+#include "tests/harness/plugin_settings.hpp"
 #include "tests/harness/s3_server.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/support.hpp"
 #include "tests/schedule/runs.hpp"
+#include "tests/schedule/verdicts.hpp"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -161,10 +163,12 @@ TEST_CASE("a node backs itself up into a store, as it is set") {
     const Operator user(broker, server);
     CHECK(user.list(its_own).size() == 2);
     // The node's own list is renewed by the round.
-    CHECK(erlang::to_string(
-              broker.eval("[Outcome || #{<<\"verified\">> := #{<<\"outcome\">> := Outcome}} <- "
-                          "element(1, rabbit_hot_backup_catalogue:list())] "
-                          "=:= [<<\"intact\">>, <<\"intact\">>].")) == "true");
+    CHECK(broker
+              .eval(R"(
+        {ok, #{<<"text">> := Text}} = rabbit_hot_backup_catalogue:query(repository, #{kind => page}),
+        [Outcome || #{<<"verified">> := #{<<"outcome">> := Outcome}} <- rabbit_json:decode(Text)]
+            =:= [<<"intact">>, <<"intact">>].)")
+              .is_atom("true"));
     user.run({"verify", "--all", "-r", its_own});
     wait_for("the copies", 60s, [&] { return user.list("s3://backups/copies").size() == 3; });
     schedule_tests::expect_last_failure(broker, "none");
@@ -178,6 +182,58 @@ TEST_CASE("a node backs itself up into a store, as it is set") {
     INFO(created.output << created.error_output);
     REQUIRE(created.exit_code == 0);
     CHECK(created.line("summary").at("repository") == its_own);
+}
+
+TEST_CASE("a new location in a store needs a key or the choice to do without") {
+    S3Server::skip_unless_installed();
+    const S3Server& server = shared_server();
+    BrokerOptions options;
+    options.environment = server.environment();
+    options.environment["RABBITMQ_HOT_BACKUP_UNENCRYPTED"] = std::nullopt;
+    const Broker broker(std::move(options));
+    Operator user(broker, server);
+    user.environment["RABBITMQ_HOT_BACKUP_UNENCRYPTED"] = std::nullopt;
+    const auto needs_choice = [&](std::vector<std::string> command, const std::string& location) {
+        command.push_back(location);
+        CHECK_THAT(user.run(command, 2).line("error").at("hint").get<std::string>(),
+                   Catch::Contains("key-file") && Catch::Contains("--unencrypted"));
+        user.run({"list", "-r", location}, 10);
+        auto chosen = command;
+        chosen.emplace_back("--unencrypted");
+        user.run(chosen);
+        user.run(command);
+    };
+    REQUIRE(schedule_tests::run_now(broker) == "done");
+    needs_choice({"copy", "-r", broker.repository(), "--to"}, "s3://backups/choice/copied");
+    needs_choice({"create", "--node", broker.node(), "-r"}, "s3://backups/choice/created");
+
+    const std::string fresh = "s3://backups/choice/scheduled";
+    for (const char* setting : {"copy_to", "repository"}) {
+        CHECK_THROWS_WITH(set_hot_backup(broker, setting, fresh), Catch::Contains("usage"));
+    }
+    // The configuration file cannot be refused.
+    schedule_tests::set(broker, "copy_to", '"' + fresh + '"');
+    REQUIRE(schedule_tests::run_now(broker) == "done");
+    schedule_tests::expect_last_failure(broker, "job => copy");
+    user.run({"list", "-r", fresh}, 10);
+
+    set_hot_backup(broker, "copy_to", "s3://backups/choice/copied");
+    REQUIRE(schedule_tests::run_now(broker) == "done");
+    const auto is_warned = [&] {
+        const auto verdict = schedule_tests::page_of(broker);
+        return schedule_tests::codes_in(verdict.at("problems")).contains("not_encrypted");
+    };
+    schedule_tests::wait_sparingly("the warning", is_warned);
+    schedule_tests::expect_last_failure(broker, "none");
+
+    set_hot_backup(broker, "unencrypted", "true");
+    schedule_tests::wait_sparingly("the end of the warning", [&] { return !is_warned(); });
+    set_hot_backup(broker, "copy_to", fresh);
+    REQUIRE(schedule_tests::run_now(broker) == "done");
+    wait_for("the copies",
+             [&] { return !broker.eval("rabbit_hot_backup_schedule:is_busy().").is_atom("true"); });
+    schedule_tests::expect_last_failure(broker, "none");
+    CHECK(user.list(fresh).size() == 4);
 }
 
 TEST_CASE("a cluster's backups under object lock outlive whoever has the key") {

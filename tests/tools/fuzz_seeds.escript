@@ -13,7 +13,7 @@ main([Directory]) ->
                {fuzz_classic_recovery, classic_segments()},
                {fuzz_backup_listing, [[json("[['/','q','quorum']]\n"), <<0:256, 2, 500:64>>]]},
                {fuzz_node_configuration, configuration_files()}, {fuzz_message_log, spools()},
-               {fuzz_undo_log, undo_spools()},
+               {fuzz_undo_log, undo_spools()}, {fuzz_recovery_file, recovery_files()},
                {fuzz_wal_index, [<<0:At/unit:8, 1>> || At <- [0, 9, 14, 32, 40, 66, 69, 500]]}],
     [write(filename:join([Directory, Target, integer_to_list(erlang:phash2(Seed))]), Seed)
      || {Target, Seeds} <- Targets, Seed <- Seeds],
@@ -22,6 +22,11 @@ main([Directory]) ->
 write(Path, Bytes) ->
     ok = filelib:ensure_dir(Path),
     ok = file:write_file(Path, Bytes).
+
+recovery_files() ->
+    Sample = filename:join(filename:dirname(escript:script_name()), "../recover/2.0.0.recovery"),
+    {ok, Text} = file:read_file(Sample),
+    [Text, "format = 1\r\ndestination = /a\r\ndestination = gs://b/c"].
 
 %% ---- The message log
 

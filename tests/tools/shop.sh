@@ -38,33 +38,34 @@ start_broker() {
     # shellcheck disable=SC2046
     set -- "$1" "$2" $(free_ports 4)
     amqp_port=$3 page_port=$4
-    mkdir "$work/home" "$work/log"
-    cat > "$work/rabbitmq.conf" << END
+    machine=$(mktemp -d "$work/machine.XXXXXX")
+    mkdir "$machine/home" "$machine/log"
+    cat > "$machine/rabbitmq.conf" << END
 listeners.tcp.default = 127.0.0.1:$amqp_port
 management.tcp.ip = 127.0.0.1
 management.tcp.port = $page_port
 END
-    echo "[{rabbitmq_hot_backup, [{executable, \"$1\"}, {repository, \"$work/backups\"}]}]." > "$work/advanced.config"
-    echo "[rabbitmq_management, rabbitmq_hot_backup]." > "$work/enabled_plugins"
+    echo "[{rabbitmq_hot_backup, [{executable, \"$1\"}, {repository, \"$machine/backups\"}]}]." > "$machine/advanced.config"
+    echo "[rabbitmq_management, rabbitmq_hot_backup]." > "$machine/enabled_plugins"
 
     PATH=$server/sbin:$PATH
     # What the caller has of these is of another broker.
     for variable in $(env | sed -n 's/^\(\(RABBITMQ\|ERL\)_[A-Z_]*\)=.*/\1/p'); do unset "$variable"; done
-    export HOME="$work/home" ERL_EPMD_PORT="$6" RABBITMQ_NODENAME="shop@localhost" RABBITMQ_DIST_PORT="$5" \
-        RABBITMQ_MNESIA_BASE="$work/data" RABBITMQ_LOG_BASE="$work/log" RABBITMQ_CONF_ENV_FILE="$work/none" \
-        RABBITMQ_CONFIG_FILE="$work/rabbitmq.conf" RABBITMQ_ADVANCED_CONFIG_FILE="$work/advanced.config" \
-        RABBITMQ_GENERATED_CONFIG_DIR="$work/generated" RABBITMQ_ENABLED_PLUGINS_FILE="$work/enabled_plugins" \
-        RABBITMQ_PLUGINS_DIR="$2:$server/plugins" RABBITMQ_HOT_BACKUP_REPOSITORY="$work/backups"
+    export HOME="$machine/home" ERL_EPMD_PORT="$6" RABBITMQ_NODENAME="shop@localhost" RABBITMQ_DIST_PORT="$5" \
+        RABBITMQ_MNESIA_BASE="$machine/data" RABBITMQ_LOG_BASE="$machine/log" RABBITMQ_CONF_ENV_FILE="$machine/none" \
+        RABBITMQ_CONFIG_FILE="$machine/rabbitmq.conf" RABBITMQ_ADVANCED_CONFIG_FILE="$machine/advanced.config" \
+        RABBITMQ_GENERATED_CONFIG_DIR="$machine/generated" RABBITMQ_ENABLED_PLUGINS_FILE="$machine/enabled_plugins" \
+        RABBITMQ_PLUGINS_DIR="$2:$server/plugins" RABBITMQ_HOT_BACKUP_REPOSITORY="$machine/backups"
     # On a busy machine, a VM whose schedulers spin or are bound to a core starts slowly.
     export ERL_AFLAGS="+sbwt none +sbwtdcpu none +sbwtdio none" RABBITMQ_SCHEDULER_BIND_TYPE=u
     epmd -port "$ERL_EPMD_PORT" -address 127.0.0.1 &
     epmd=$!
     # The script becomes the VM instead of waiting for it.
     RABBITMQ_ALLOW_INPUT=true RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-noinput -kernel inet_dist_use_interface {127,0,0,1}" \
-        rabbitmq-server > "$work/log/output" 2>&1 &
+        rabbitmq-server > "$machine/log/output" 2>&1 &
     broker=$!
-    until rabbitmqctl await_startup --timeout 60 > "$work/log/startup" 2>&1; do
-        kill -0 "$broker" 2> /dev/null || { cat "$work/log/output" "$work/log/startup" >&2; return 1; }
+    until rabbitmqctl await_startup --timeout 60 > "$machine/log/startup" 2>&1; do
+        kill -0 "$broker" 2> /dev/null || { cat "$machine/log/output" "$machine/log/startup" >&2; return 1; }
     done
 }
 
@@ -123,6 +124,13 @@ start_consumer() {
 finish_consumer() {
     : > "$work/hurry"
     until rabbitmqctl --silent list_queues name messages | grep -x "$1.0" > /dev/null; do kill -0 "$consumer"; done
+}
+
+# Kills the broker, and moves its data and its local backups out of reach.
+lose_machine() {
+    kill -KILL "$broker"
+    end_broker
+    mv "$machine" "$work/lost"
 }
 
 end_broker() {

@@ -4,9 +4,13 @@
 // For scripts: once everything is there, a file with shell assignments that say how to reach it
 // appears. With several nodes, which are a cluster, there is one for each: the names of the others'
 // end with .2, .3, ...
+//
+// With --bucket, the nodes can copy to s3://backups on a MinIO server. SIGUSR1 kills that server,
+// and SIGUSR2 starts it again.
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
 #include "tests/harness/cluster.hpp"
+#include "tests/harness/s3_server.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/tools/topology.hpp"
 #include "tests/tools/traffic.hpp"
@@ -17,8 +21,10 @@
 #include <csignal>
 
 #include <filesystem>
+#include <format>
 #include <iostream>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,6 +35,7 @@ struct Options {
     tools::TopologySize size{3000, 10000};
     double rate = 500;
     bool plugin = true;
+    bool bucket = false;
     std::vector<std::string> enabled;
     std::vector<std::string> configuration;
     std::string ready_file;
@@ -57,10 +64,47 @@ void write_ready_file(const std::string& file, const harness::Broker& broker) {
     std::filesystem::rename(file + ".tmp", file);
 }
 
-void serve(const Options& options, const sigset_t& ending) {
+struct Bucket {
+    Bucket() {
+        harness::write_file(
+            credentials,
+            std::format("[default]\naws_access_key_id = {}\naws_secret_access_key = {}\n",
+                        harness::S3Server::access_key, harness::S3Server::secret_key));
+        std::filesystem::permissions(credentials, std::filesystem::perms::owner_read);
+    }
+
+    std::string configuration() const {
+        return std::format(
+            "hot_backup.copy_to.s3.endpoint = {}\nhot_backup.copy_to.s3.ca_file = {}\n"
+            "hot_backup.copy_to.s3.credentials_file = {}\n",
+            server.endpoint(), server.ca_file().string(), credentials.string());
+    }
+
+    harness::S3Server server{harness::S3Product::minio};
+    harness::TempDir files;
+    std::filesystem::path credentials = files / "credentials";
+};
+
+void await_end(const sigset_t& signals, std::optional<Bucket>& bucket) {
+    for (int signal = 0; sigwait(&signals, &signal) == 0;) {
+        if (bucket && signal == SIGUSR1) {
+            bucket->server.kill();
+        } else if (bucket && signal == SIGUSR2) {
+            bucket->server.start();
+        } else {
+            return;
+        }
+    }
+}
+
+void serve(const Options& options, const sigset_t& signals) {
     harness::BrokerOptions wanted{.hot_backup = options.plugin, .plugins = options.enabled};
     for (const auto& line : options.configuration) {
         wanted.configuration += line + '\n';
+    }
+    std::optional<Bucket> bucket;
+    if (options.bucket) {
+        wanted.configuration += bucket.emplace().configuration();
     }
     harness::Cluster cluster(options.nodes, wanted);
     harness::Broker& broker = cluster.at(0);
@@ -74,8 +118,7 @@ void serve(const Options& options, const sigset_t& ending) {
         write_ready_file(options.ready_file + "." + std::to_string(number), cluster.at(number - 1));
     }
     write_ready_file(options.ready_file, broker);
-    int signal = 0;
-    sigwait(&ending, &signal);
+    await_end(signals, bucket);
     if (traffic) {
         traffic->stop();
         std::cout << "confirmed=" << traffic->confirmed() << "\nconsumed=" << traffic->consumed()
@@ -93,22 +136,23 @@ int main(int argc, char** argv) {
     app.add_option("--bindings", options.size.bindings);
     app.add_option("--rate", options.rate, "messages a second, 0 for no traffic");
     app.add_flag("!--no-plugin", options.plugin, "a broker without RabbitMQ Hot Backup");
+    app.add_flag("--bucket", options.bucket, "with a server for s3://backups");
     app.add_option("--enable", options.enabled, "further plugins");
     app.add_option("--configuration", options.configuration, "lines for rabbitmq.conf");
     app.add_option("--ready-file", options.ready_file, "made once all is there")->required();
     CLI11_PARSE(app, argc, argv);
 
     // Blocked before the first thread starts, so that only sigwait() gets them.
-    sigset_t ending;
-    sigemptyset(&ending);
-    sigaddset(&ending, SIGINT);
-    sigaddset(&ending, SIGTERM);
-    sigaddset(&ending, SIGHUP);
-    sigprocmask(SIG_BLOCK, &ending, nullptr);
+    sigset_t signals;
+    sigemptyset(&signals);
+    for (const int signal : {SIGINT, SIGTERM, SIGHUP, SIGUSR1, SIGUSR2}) {
+        sigaddset(&signals, signal);
+    }
+    sigprocmask(SIG_BLOCK, &signals, nullptr);
     // A script that is killed cannot say goodbye.
     prctl(PR_SET_PDEATHSIG, SIGTERM);
     try {
-        serve(options, ending);
+        serve(options, signals);
     } catch (const std::exception& error) {
         std::cerr << "throwaway_broker: " << error.what() << '\n';
         return 1;

@@ -14,6 +14,7 @@ add_hot_backup_test(transfer.parts
         definition_events_test.cpp
         delay_levels_test.cpp
         delayed_count_test.cpp
+        earlier_restores_test.cpp
         foreign_storage_test.cpp
         missing_definitions_test.cpp
         missing_messages_test.cpp
@@ -30,12 +31,14 @@ add_hot_backup_test(transfer.parts
         read_ahead_test.cpp
         scratch_cache_test.cpp
         selection_test.cpp
+        shards_test.cpp
         ${PROJECT_SOURCE_DIR}/tests/definitions/snapshot_builder.cpp
     LIBRARIES hot_backup_transfer)
 add_hot_backup_test(transfer.undo_rules
     LABEL unit
-    SOURCES discard_rules_test.cpp undo_evidence_test.cpp undo_joining_test.cpp undo_rules_test.cpp
-    LIBRARIES hot_backup_transfer)
+    SOURCES discard_rules_test.cpp undo_evidence_test.cpp undo_joining_test.cpp undo_outage_test.cpp
+        undo_rules_test.cpp
+    LIBRARIES hot_backup_transfer repository_test_support)
 add_fuzzer(fuzz_content_filter hot_backup_transfer)
 add_fuzzer(fuzz_message_input hot_backup_transfer)
 add_hot_backup_test(transfer.messages
@@ -86,6 +89,16 @@ add_hot_backup_test(transfer.deadlines
     LABEL integration
     SOURCES deadlines_test.cpp
     LIBRARIES transfer_support)
+add_hot_backup_test(transfer.defaults
+    LABEL integration
+    SOURCES defaults_test.cpp
+    LIBRARIES transfer_support)
+
+add_hot_backup_test(transfer.ledger
+    LABEL integration
+    SOURCES restore_ledger_test.cpp
+    LIBRARIES transfer_support)
+
 add_hot_backup_test(transfer.model
     LABEL integration
     TIMEOUT 600
@@ -112,6 +125,15 @@ add_hot_backup_test(transfer.streams
     LIBRARIES transfer_support)
 # That installs the client of the stream protocol.
 set_tests_properties(transfer.streams PROPERTIES FIXTURES_REQUIRED ui_packages)
+add_hot_backup_test(transfer.stream_offsets
+    LABEL integration
+    TIMEOUT 600
+    SOURCES stream_offsets_test.cpp
+    LIBRARIES transfer_support)
+# A restore skips offsets inside the stream's writer, whose state differs between releases.
+also_on_debian(transfer.stream_offsets)
+repeat_suite(transfer.stream_offsets transfer.stream_offsets.4.3 WITHOUT any_release)
+only_on_4_3(transfer.stream_offsets.4.3)
 add_hot_backup_test(transfer.delayed
     LABEL integration
     TIMEOUT 900

@@ -67,7 +67,7 @@ class Scene {
 public:
     Scene() {
         fill_source();
-        const auto created = harness::create_backup(source, repository);
+        const auto created = harness::create_backup(source, repository, {"--no-transient"});
         INFO(created.output << created.error_output);
         REQUIRE(created.exit_code == 0);
         source.stop();
@@ -169,7 +169,7 @@ private:
             consume_all(source, "/", "seen." + type, stream ? std::optional(sent) : std::nullopt);
         client.delete_queue("seen." + type);
         if (type == "classic") {
-            // A transient message is in no backup.
+            // The backup omits it, because some restores boot.
             std::erase_if(seen[type], [](const harness::Delivery& delivery) {
                 return delivery.routing_key == "orders.transient";
             });
@@ -267,7 +267,7 @@ TEST_CASE("queues come into a later RabbitMQ with all that they held") {
             .request("POST", "/api/hot-backup/backups/latest/restore/plan", R"({"vhosts":["/"]})");
     CHECK(over_http.status == 200);
     CHECK(changed_queues(over_http.json()["findings"]) == changed_queues(planned.lines));
-    const auto restored = scene().restore({"--vhost", "/"});
+    const auto restored = scene().restore({"--vhost", "/", "--no-keep-deadlines"});
     INFO(restored.output << restored.error_output);
     REQUIRE(restored.exit_code == 0);
     // Both say it.
@@ -334,9 +334,9 @@ TEST_CASE("what cannot come into a later RabbitMQ is named") {
 }
 
 TEST_CASE("a later RabbitMQ boots a backup of an earlier one where it upgrades from that") {
-    const auto booted = scene().restore(
-        {"--queue", "//orders.classic", "--as", "upgraded", "--boot", "--any-version"},
-        into_launcher);
+    const auto booted = scene().restore({"--queue", "//orders.classic", "--as", "upgraded",
+                                         "--boot", "--any-version", "--no-keep-deadlines"},
+                                        into_launcher);
     INFO(booted.output << booted.error_output);
     if (!scene().loses_mirrors()) {
         REQUIRE(booted.exit_code == 0);

@@ -209,7 +209,8 @@ TEST_CASE("queues of every type come back over AMQP, and the plan says what does
                                           "protocol_fields", "routing", "times"});
     CHECK(finding_of(planned, "cap")["state"] == "withheld");
 
-    const auto restored = scene.restore(scene.url("all"), {"--queue", "shop.*"});
+    const auto restored =
+        scene.restore(scene.url("all"), {"--queue", "shop.*", "--no-keep-deadlines"});
     CHECK(restored.line("summary")["declared"] == 6);
     CHECK(restored.line("summary")["messages"] == 603);
     CHECK(restored.line("queue")["renamed"] == 2);
@@ -222,7 +223,7 @@ TEST_CASE("queues of every type come back over AMQP, and the plan says what does
     REQUIRE(orders.size() == 3);
     CHECK(orders[0].properties ==
           consume_all(source_broker(), "/", "shop.orders").at(0).properties);
-    CHECK(orders[0].routing_key == "shop.orders");
+    CHECK(orders[0].routing_key == "order.1");
     CHECK_THAT(orders[1].properties, Contains("x-original-CC"));
     CHECK_THAT(orders[2].properties, Contains("x-original-user-id"));
 
@@ -259,7 +260,10 @@ TEST_CASE("what exists is left alone over AMQP, and needs no configure permissio
     CHECK(finding_of(planned, "shop.orders")["state"] == "differs");
     CHECK(finding_of(planned, "shop")["state"] == "differs");
 
-    const auto restored = scene.restore(scene.url("there", "writer"), {"--queue", "shop.orders"});
+    CHECK_THAT(error_of(scene.restore(scene.url("there", "writer"), {"--queue", "shop.orders"}, 1)),
+               Contains("the exchange that keeps the routing keys was refused"));
+    const auto restored = scene.restore(scene.url("there", "writer"),
+                                        {"--queue", "shop.orders", "--default-exchange"});
     CHECK_THAT(finding_of(restored, "shop.orders")["detail"], Contains("not compared"));
     CHECK(count(scene.target(), "there", "shop.orders") == 3);
     CHECK_THAT(error_of(scene.restore(scene.url("there", "writer"), {"--queue", "large"}, 1)),
@@ -288,7 +292,9 @@ TEST_CASE("a restore over AMQP goes on exactly behind what a full queue accepted
         .declare_queue("backlog", {.arguments = {{"x-queue-type", {std::string("classic")}},
                                                  {"x-max-length", {std::int32_t{1500}}},
                                                  {"x-overflow", {std::string("reject-publish")}}}});
-    const Words part{"--queue", "backlog", "--message", "1-2500"};
+    Words part{"--queue", "backlog", "--message", "1-2500"};
+    CHECK_THAT(error_of(scene.restore(scene.url("full"), part, 1)), Contains("gets nothing"));
+    part.emplace_back("--allow-eviction");
     CHECK_THAT(error_of(scene.restore(scene.url("full"), part, 1)), Contains("rejects messages"));
     check_bodies(consume_all(scene.target(), "full", "backlog"), 0, 0, 1500);
     const auto summary = scene.restore(scene.url("full"), part, 1).line("summary");
@@ -313,7 +319,13 @@ TEST_CASE("a restore over AMQP that was cut off goes on, and names what may be t
     REQUIRE(first.wait().exit_code != 0);
     CHECK_THAT(harness::read_file(scene.file(vhost)), !Contains(password));
 
-    const auto outcome = scene.restore(scene.url(vhost), queue).line("queue");
+    auto resuming = queue;
+    if (signal == SIGKILL) {
+        CHECK_THAT(scene.restore(scene.url(vhost), queue, 1).line("error").at("hint"),
+                   Contains("--append"));
+        resuming.emplace_back("--append");
+    }
+    const auto outcome = scene.restore(scene.url(vhost), resuming).line("queue");
     auto messages = consume_all(scene.target(), vhost, "backlog");
     const std::size_t earlier = outcome["earlier"];
     const std::size_t doubtful =
@@ -330,7 +342,7 @@ TEST_CASE("a restore over AMQP that was cut off goes on, and names what may be t
 
 TEST_CASE("a restore over AMQP waits during an alarm, and notices that its queue is deleted") {
     const auto& scene = scene_with_vhost("alarm");
-    const auto arguments = scene.arguments(scene.url("alarm"), {"--queue", "backlog"});
+    const auto arguments = scene.arguments(scene.url("alarm"), {"--queue", "backlog", "--append"});
     const bool deleted = GENERATE(false, true);
     scene.target().eval("rabbit_alarm:set_alarm({{resource_limit, disk, node()}, []}).");
     harness::Process restore(harness::cli_path(), arguments, Scene::options());
@@ -346,7 +358,7 @@ TEST_CASE("a restore over AMQP waits during an alarm, and notices that its queue
     REQUIRE(result.exit_code == (deleted ? 1 : 0));
     if (deleted) {
         CHECK_THAT(result.output, Contains("the broker returned its messages"));
-        scene.restore(scene.url("alarm"), {"--queue", "backlog"});
+        scene.restore(scene.url("alarm"), {"--queue", "backlog", "--append"});
     }
     check_bodies(consume_all(scene.target(), "alarm", "backlog"), 0, 0, backlog);
 }

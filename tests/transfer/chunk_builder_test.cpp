@@ -46,14 +46,17 @@ std::string tracked(char type, const std::string& name, std::uint64_t value) {
 
 TEST_CASE("chunks keep their bytes, and are joined except across a gap in a new stream") {
     std::vector chunks{chunk_of(0, 0, 2), chunk_of(2, 2, 1), chunk_of(4, 3, 2)};
-    chunks[2].gaps = {16};
     ChunkBuilder into_new({.new_stream = true, .stored_offsets = {3}});
     const auto built = build(into_new, chunks);
     REQUIRE(built.size() == 2);
     CHECK(built[0].entries == chunks[0].entries + chunks[1].entries);
     CHECK(built[0].marks == decltype(built[0].marks){{0, 0}, {2, 2}});
-    CHECK(built[1].gaps == chunks[2].gaps);
+    CHECK(built[0].least_offset == 0U);
+    CHECK(built[1].least_offset == 4U);
     CHECK(built[1].marks == decltype(built[1].marks){{5, 1}});
+
+    ChunkBuilder selected({.new_stream = true});
+    CHECK_FALSE(build(selected, {chunk_of(100, 0, 2)}, 1).at(0).least_offset);
 
     ChunkBuilder into_live({});
     CHECK(build(into_live, chunks).at(0).records == 5);
@@ -90,8 +93,14 @@ TEST_CASE("a stored offset is translated so that its consumer gets the same mess
     CHECK(translate_offset(50, marks, false) == 0);
     CHECK(translate_offset(104, marks, false) == 3);
     CHECK(translate_offset(105, marks, false) == 3);
-    CHECK(translate_offset(105, marks, true) == 4);
     CHECK(translate_offset(500, marks, false) == 7);
+
+    // The gap after 104 has absorbed the shift.
+    const StreamMarks kept{{100, 100}, {104, 105}, {110, 110}};
+    CHECK(translate_offset(50, kept, true) == 50);
+    CHECK(translate_offset(104, kept, true) == 105);
+    CHECK(translate_offset(105, kept, true) == 105);
+    CHECK(translate_offset(500, kept, true) == 500);
 }
 
 TEST_CASE("tracking has the last value of each name, and no sequences of channels") {

@@ -89,17 +89,16 @@ void check_occupied(const Scene& scene) {
     CHECK_THAT(refused.line("error")["message"].get<std::string>(),
                Catch::Contains("queue shop.classic in vhost / has 6000 messages already"));
 
-    // On a terminal it asks. `script` gives it one, and passes what is typed on.
+    // A person gets no question, because nothing would be duplicated. `script` gives it a terminal.
     std::string command = harness::cli_path();
     for (const auto& argument : scene.arguments({"--queue", "//shop.classic"})) {
         command += argument == "--json" ? "" : " '" + argument + "'";
     }
-    const auto asked = cli_test::on_terminal(
-        command, {.environment = {scene.broker.client_environment()}, .input = "n\n"});
-    INFO(asked.output);
-    CHECK(asked.exit_code == 1);
-    CHECK_THAT(asked.output, Catch::Contains("Restore anyway?") &&
-                                 Catch::Contains("cancelled: nothing was restored"));
+    const auto repeated =
+        cli_test::on_terminal(command, {.environment = {scene.broker.client_environment()}});
+    INFO(repeated.output);
+    CHECK(repeated.exit_code == 0);
+    CHECK_THAT(repeated.output, Catch::Contains("6000 already there"));
     CHECK(count(scene.broker, "/", "shop.classic") == many);
 }
 
@@ -135,7 +134,8 @@ TEST_CASE("lost queues come back from a backup, and a killed restore goes on") {
         CHECK(stream["estimated"] == false);
     }
 
-    const auto restored = scene.run({"--queue", "//shop.*", "--queue", "//expiring"});
+    const auto restored =
+        scene.run({"--queue", "//shop.*", "--queue", "//expiring", "--no-keep-deadlines"});
     INFO(restored.output << restored.error_output);
     REQUIRE(restored.exit_code == 0);
     CHECK(restored.line("summary")["messages"] == types.size() * many + 1);

@@ -69,7 +69,7 @@ struct Shop {
     harness::CliResult check_replay(const std::string& since, const Texts& expected,
                                     int status) const {
         auto result = run({"restore", "--into", broker.node(), "--queue", "orders", "--as",
-                           "replay", "--consumed", "--since", since, "--scratch", directory.path()},
+                           "replay", "--append", "--since", since, "--scratch", directory.path()},
                           status);
         Texts bodies;
         for (const auto& message : consume_all(broker, "/", "replay")) {
@@ -110,13 +110,14 @@ TEST_CASE("every confirmed message is replayed once and in order, or is in a nam
     AmqpClient(shop.broker.amqp_port()).declare_queue("orders", of_type("quorum"));
     shop.publish_and_drop(20);
     const auto last = shop.back_up();
-    shop.check_replay(start, ledger, 0);
     const auto found = shop.run({"search", "order 3;", "--consumed"});
     CHECK(found.line("summary").at("messages") == 1);
     CHECK(found.line("match").at("first_backup") == first);
     CHECK(found.line("match").at("last_backup") == last);
     CHECK_THAT(found.line("summary").at("warnings").dump(),
                Contains("plain in vhost / is a classic queue"));
+
+    shop.check_replay(start, ledger, 0);
 
     const auto stored = ledger;
     shop.publish_and_drop(20);

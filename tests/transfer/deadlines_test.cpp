@@ -78,9 +78,9 @@ TEST_CASE_METHOD(DelayScene, "a message keeps its due time through repeated rest
     for (int round = 0; round < 2; ++round) {
         back_up();
         client().delete_queue(type);
-        CHECK_THAT(restore({"--dry-run"}), Contains("delays start again"));
-        CHECK_THAT(restore({"--keep-deadlines"}), !Contains("again"));
-        CHECK_THAT(restore({"--keep-deadlines", "--missing"}), Contains("2 already there"));
+        CHECK_THAT(restore({"--no-keep-deadlines", "--dry-run"}), Contains("delays start again"));
+        CHECK_THAT(restore(), !Contains("again"));
+        CHECK_THAT(restore({"--missing"}), Contains("2 already there"));
     }
     const auto restored = consume_all(broker, vhost, type);
     REQUIRE(restored.size() == 2);
@@ -109,10 +109,11 @@ TEST_CASE_METHOD(DelayScene,
     client().declare_queue(
         "other", {.arguments = {{"x-max-length", {0}}, {"x-overflow", {"reject-publish"}}}});
     client().bind_queue("other", "out", "another key");
-    CHECK_THAT(restore({"--keep-deadlines", "--queue", "classic"}),
-               Contains("starts again") && Contains("has no route"));
+    CHECK_THAT(restore({"--append", "--queue", "classic"}),
+               Contains("1 message has expired, and stays in the backup"));
+    CHECK(count(broker, vhost, "classic") == 0);
     client().bind_queue("other", "out", "key");
-    CHECK_THAT(restore({"--keep-deadlines", "--queue", "quorum"}),
+    CHECK_THAT(restore({"--append", "--queue", "quorum"}),
                Contains("queue other, is full or down"));
 }
 
@@ -129,7 +130,7 @@ TEST_CASE_METHOD(DelayScene,
     client().bind_queue("work", "out", "unrouted");
     restore({"--keep-deadlines"});
     await_count("work", 1);
-    CHECK_THAT(restore({"--keep-deadlines"}), Contains("may be late"));
+    CHECK_THAT(restore({"--append"}), Contains("may be late"));
 }
 
 TEST_CASE_METHOD(DelayScene, "--overdue gives each target exactly the dead letters that it lacks") {
@@ -175,7 +176,7 @@ TEST_CASE_METHOD(DelayScene,
     broker.eval(
         R"(ok = rabbit_auth_backend_internal:set_permissions(<<"narrow">>, <<"scene">>, <<"^[^h]">>, <<".*">>, <<".*">>, <<>>).)");
     use_amqp("narrow");
-    CHECK_THAT(restore({}, 1), Contains("^hot-backup-restore-"));
+    CHECK_THAT(restore({"--append"}, 1), Contains("^hot-backup-restore-"));
     CHECK(count(broker, vhost, "classic") == 0);
 
     // The keys are not needed where all take the same path.
@@ -185,7 +186,8 @@ TEST_CASE_METHOD(DelayScene,
     publish("in", "key");
     back_up();
     client().purge_queue("classic");
-    CHECK_THAT(restore({"--queue", "classic"}), Contains("keeps the keys was refused"));
+    CHECK_THAT(restore({"--append", "--default-exchange", "--queue", "classic"}),
+               Contains("keeps the keys was refused"));
     CHECK(count(broker, vhost, "classic") == 1);
 }
 

@@ -60,9 +60,11 @@ void run_steps(RandomTraffic& traffic, int steps) {
     }
 }
 
+// Without transient messages, which the booted broker would discard.
 CliResult back_up_under_traffic(const Broker& broker, RandomTraffic& traffic) {
-    auto created =
-        std::async(std::launch::async, [&] { return create_backup(broker, broker.repository()); });
+    auto created = std::async(std::launch::async, [&] {
+        return create_backup(broker, broker.repository(), {"--no-transient"});
+    });
     for (int step = 0; step < 500 && created.wait_for(2ms) != std::future_status::ready; ++step) {
         traffic.step();
     }
@@ -262,7 +264,7 @@ TEST_CASE("the files of a busy node's backups give the messages that a boot serv
     // Backups in quick succession share most of their files.
     for (int round = 0; round < 4; ++round) {
         run_steps(traffic, 30);
-        REQUIRE(create_backup(broker, broker.repository()).exit_code == 0);
+        REQUIRE(create_backup(broker, broker.repository(), {"--no-transient"}).exit_code == 0);
     }
     check_period_reader(broker.repository());
 }
@@ -282,13 +284,13 @@ TEST_CASE("the files of a cluster's backup give the messages that a boot serves"
     run_steps(traffic, 250);
     change_leaders(first);
     run_steps(traffic, 100);
-    const auto parent = create_backup(first, first.repository(), {"--cluster"});
+    const auto parent = create_backup(first, first.repository(), {"--cluster", "--no-transient"});
     INFO(parent.line("error"));
     REQUIRE(parent.exit_code == 0);
     run_steps(traffic, 50);
     traffic.settle();
     wait_until_logs_rest(first);
-    const auto created = create_backup(first, first.repository(), {"--cluster"});
+    const auto created = create_backup(first, first.repository(), {"--cluster", "--no-transient"});
     cluster.kill9();
     compare_backup(first, created, traffic);
     check_period_reader(first.repository());

@@ -71,8 +71,9 @@ struct Scene {
     }
 
     void check_refused(const std::string& queue, const Words& words = {}) const {
-        CHECK_THAT(restore(queue, words, 1).line("error").dump(),
-                   Contains("would evict live messages") && Contains("--allow-eviction"));
+        CHECK_THAT(restore(queue, words, 1).line("error").dump(), Contains("gets nothing") &&
+                                                                      Contains("would exceed") &&
+                                                                      Contains("--allow-eviction"));
     }
 };
 
@@ -112,10 +113,11 @@ TEST_CASE("harm: a restore stops before it evicts live messages") {
         scene.check_refused(queue);
         CHECK(scene.length(queue) == 8);
         scene.restore(queue, {"--message", "1-2"});
-        CHECK(scene.restore(queue, {"--allow-eviction"}).line("queue").at("evicted") == 10);
+        CHECK(scene.restore(queue, {"--append", "--allow-eviction"}).line("queue").at("evicted") ==
+              10);
     }
-    scene.check_refused("log");
-    scene.restore("log", {"--message", "1"});
+    scene.check_refused("log", {"--append"});
+    scene.restore("log", {"--append", "--message", "1"});
 }
 
 TEST_CASE("harm: a resumed restore needs room only for the remaining messages") {
@@ -128,7 +130,8 @@ TEST_CASE("harm: a resumed restore needs room only for the remaining messages") 
         harness::set_policy(scene.broker, {scene.vhost, "cap", "^orders", definition});
     };
     limit(R"({"max-length":4,"overflow":"reject-publish"})");
-    scene.restore("orders", {}, 1);
+    scene.check_refused("orders");
+    scene.restore("orders", {"--allow-eviction"}, 1);
     limit(R"({"max-length":9})");
     scene.check_refused("orders", {"--dry-run"});
     scene.check_refused("orders");
@@ -150,8 +153,8 @@ TEST_CASE("harm: over AMQP, a known limit stops a restore and a hidden one fails
     scene.declare("argument", "classic", {{"x-max-length", {3}}});
     scene.publish("argument", 1);
     scene.into = "amqp://guest:guest@127.0.0.1:" + std::to_string(scene.broker.amqp_port());
-    scene.check_refused("argument");
-    CHECK_THAT(scene.restore("hidden", {}, 1).line("error").dump(),
+    scene.check_refused("argument", {"--append"});
+    CHECK_THAT(scene.restore("hidden", {"--append"}, 1).line("error").dump(),
                Contains("dropped 3 messages") && !Contains("--missing"));
 }
 
@@ -182,7 +185,7 @@ TEST_CASE("harm: a copy keeps its messages, and a retry queue may pass them on")
                Contains("dead-lettered to queue work") && !Contains("--missing"));
     harness::wait_for("the dead letters", 30s, [&] { return scene.length("work") == 3; });
     scene.client().delete_queue("work");
-    CHECK_THAT(scene.restore("delay", {"--as", "copy.live"}, 1).output,
+    CHECK_THAT(scene.restore("delay", {"--as", "copy.live", "--append"}, 1).output,
                Contains("is missing or has no bindings") && Contains("dropped 3 messages"));
 }
 
@@ -207,15 +210,15 @@ TEST_CASE("harm: the recipe for lost definitions keeps messages and passwords") 
     scene.publish("orders", 5);
 
     const auto recipe = definitions_recipe(broker.node());
-    CHECK_THAT(scene.run(recipe, 1).line("error").dump(),
-               Contains("operator policy of the same name"));
     auto elsewhere = recipe;
     elsewhere.insert(elsewhere.end(), {"--exclude-vhost", scene.vhost});
     scene.run(elsewhere, 0);
     CHECK_THROWS(scene.client().bind_queue("orders", "lost", "key"));
+    CHECK_THAT(scene.run(recipe, 1).line("error").dump(),
+               Contains("operator policy of the same name"));
+    CHECK_NOTHROW(scene.client().bind_queue("orders", "lost", "key"));
     set_operator_limit("50");
     scene.run(recipe, 0);
-    CHECK_NOTHROW(scene.client().bind_queue("orders", "lost", "key"));
     CHECK(scene.length("orders") == 5);
     CHECK_NOTHROW(broker.eval(R"(
         {ok, _} = rabbit_access_control:check_user_pass_login(<<"harm">>, <<"new">>),
@@ -230,11 +233,11 @@ TEST_CASE("harm: a restore that cannot leave a receipt for undo delivers nothing
     const auto receipts = scene.broker.data_directory().string() + "-backup_receipts";
     std::filesystem::remove(receipts);
     std::filesystem::create_directory(receipts);
-    const auto refused = scene.restore("orders", {}, 1);
+    const auto refused = scene.restore("orders", {"--append"}, 1);
     std::filesystem::remove(receipts);
     CHECK_THAT(refused.output, Contains("cannot access " + receipts));
     CHECK(scene.length("orders") == 3);
-    scene.restore("orders", {});
+    scene.restore("orders", {"--append"});
     CHECK(scene.length("orders") == 6);
 }
 
@@ -249,10 +252,11 @@ TEST_CASE("harm: excluded queues are skipped, and --messages-only declares nothi
     scene.back_up();
     scene.client().delete_exchange("removed");
     scene.client().delete_queue("reply.1");
-    CHECK_THAT(scene.restore("*", {"--messages-only"}, 2).output, Contains("--exclude-queue"));
+    CHECK_THAT(scene.restore("*", {"--messages-only"}, 1).output,
+               Contains("queue reply.1 in vhost harm does not exist"));
     scene.restore("*", {"--exclude-queue", "harm/*"}, 2);
-    const auto result = scene.restore(
-        "*", {"--messages-only", "--exclude-queue", "reply.*", "--exclude-queue", "har*"});
+    const auto result = scene.restore("*", {"--messages-only", "--append", "--exclude-queue",
+                                            "reply.*", "--exclude-queue", "har*"});
     CHECK(result.line("left_out").at("queue") == "reply.1");
     CHECK(result.line("summary").at("declared") == 0);
     CHECK_THAT(result.output, Contains("matches --exclude-queue 'har*'"));

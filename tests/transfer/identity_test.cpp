@@ -189,8 +189,9 @@ TEST_CASE("restricted AMQP access: a publish-only user, and a connection limit")
     scene.broker.eval(R"(U = <<"publisher">>, M = rabbit_auth_backend_internal,
         ok = M:add_user(U, <<"guest">>, <<>>),
         ok = M:set_permissions(U, <<"restricted">>, <<"^$">>, <<"^amq.default$">>, <<"^$">>, <<>>).)");
-    CHECK_THAT(scene.restores(1, "orders", {"latest", "--into", scene.url("publisher:guest")}),
-               Contains("check that it exists"));
+    CHECK_THAT(
+        scene.restores(1, "orders", {"latest", "--append", "--into", scene.url("publisher:guest")}),
+        Contains("check that it exists"));
     scene.broker.eval(R"(ok = rabbit_auth_backend_internal:delete_user(<<"publisher">>, <<>>),
         ok = rabbit_vhost_limit:set(<<"restricted">>, [{<<"max-connections">>, 0}], <<>>).)");
     CHECK_THAT(scene.run("orders", {"latest", "--into", scene.url()}).output,

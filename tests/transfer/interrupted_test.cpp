@@ -19,6 +19,7 @@
 #include <iostream>
 #include <memory>
 #include <optional>
+#include <regex>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -125,7 +126,7 @@ TEST_CASE("a transfer that was cut off goes on where it was, and nothing comes t
     }
 }
 
-TEST_CASE("where the target has forgotten, what may have come twice is said") {
+TEST_CASE("where the target has forgotten, --append says what may have come twice") {
     const harness::TempDir directory;
     const auto journal = directory.path() / "journal";
     fill(source_broker(), "/", "forgotten", "classic", many);
@@ -133,9 +134,13 @@ TEST_CASE("where the target has forgotten, what may have come twice is said") {
         transfer({"//forgotten"}, {.journal = journal, .callbacks = cut_off_after(9000)}), CutOff);
     forget_deliveries();
     // The run that finds the doubt does not come to say so.
-    CHECK_THROWS_AS(transfer({"//forgotten"}, {.journal = journal, .callbacks = cut_off_after(7)}),
-                    CutOff);
-    const auto outcome = transfer({"//forgotten"}, {.journal = journal}).outcomes.at(0);
+    const auto append = hot_backup::NonEmptyPolicy::append;
+    CHECK_THROWS_AS(
+        transfer({"//forgotten"},
+                 {.journal = journal, .callbacks = cut_off_after(7), .non_empty = append}),
+        CutOff);
+    const auto outcome =
+        transfer({"//forgotten"}, {.journal = journal, .non_empty = append}).outcomes.at(0);
     CHECK(outcome.doubtful_begin == outcome.earlier);
     CHECK(outcome.doubtful_end > outcome.doubtful_begin);
     CHECK(outcome.doubtful_end <= 9000 + 1000);
@@ -176,6 +181,11 @@ TEST_CASE("a source that has different messages than in the first attempt is not
     std::getline(std::ifstream(journal), text, '\0');
     const std::string id = hot_backup::Json::parse(text.substr(0, text.find('\n'))).at("backup");
     std::ofstream(journal) << text.replace(text.find(id), id.size(), back_up_source());
+    CHECK_THROWS_WITH(transfer({"//other"}, {.journal = journal}), Catch::Contains("gets nothing"));
+    CHECK(count(target_broker(), "/", "other") == 1000);
+    // A journal of 1.4.0 does not name its selection.
+    std::ofstream(journal) << std::regex_replace(text, std::regex(R"("selection":"\w+")"),
+                                                 R"("selection":"")");
     CHECK_THROWS_WITH(transfer({"//other"}, {.journal = journal}),
                       Catch::Contains("has different messages than in the first attempt"));
 }
@@ -325,7 +335,7 @@ TEST_CASE("a queue that rejects is one clear error, and nothing is lost or doubl
             .pattern = "^full",
             .definition = R"({"max-length":2000,"overflow":"reject-publish"})"};
         harness::set_policy(target_broker(), limit);
-        CHECK_THROWS_WITH(transfer({"//" + queue}, {.journal = journal}),
+        CHECK_THROWS_WITH(transfer({"//" + queue}, {.journal = journal, .allow_eviction = true}),
                           Catch::Contains("rejected a message"));
         harness::clear_policy(target_broker(), limit);
         const auto done = transfer({"//" + queue}, {.journal = journal});

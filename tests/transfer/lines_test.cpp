@@ -141,8 +141,8 @@ TEST_CASE("messages become lines, and the lines the same messages") {
     for (auto& original : originals) {
         CAPTURE(original.type);
         original.seen = consume_all(scene.broker, "/", original.queue, original.stream);
-        if (original.type == "classic") {
-            // The transient one is in no backup.
+        if (original.type == "classic" &&
+            harness::tested_version() < hot_backup::RabbitmqVersion{3, 13}) {
             std::erase_if(original.seen, [](const harness::Delivery& message) {
                 return message.routing_key == "orders.transient";
             });

@@ -1,6 +1,7 @@
 // Restores that declare and deliver several queues at once.
 #include "sidecar/transfer/target/live_definitions.hpp"
 #include "tests/harness/administration.hpp"
+#include "tests/harness/skip.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/transfer/two_brokers.hpp"
 
@@ -57,7 +58,9 @@ TEST_CASE("overlap: queues that awaited their confirms at an interruption get no
     std::vector<std::string> queues;
     for (int n = 10; n < 30; ++n) {
         queues.push_back("several." + std::to_string(n));
-        fill(source_broker(), "/", queues.back(), n % 4 == 0 ? "quorum" : "classic", messages);
+        // A queue that needs a sandbox would be restored after the others.
+        const bool is_quorum = n % 4 == 0 && harness::has_quorum_reader();
+        fill(source_broker(), "/", queues.back(), is_quorum ? "quorum" : "classic", messages);
     }
     const harness::TempDir directory;
     const auto attempt = [&](const Callbacks& callbacks) {
@@ -117,8 +120,9 @@ TEST_CASE("overlap: batches that share a sync of the journal resume in order") {
         forget_deliveries();
     }
 
-    const auto outcome =
-        transfer({"//" + queue}, {.journal = directory / "journal"}).outcomes.at(0);
+    const auto outcome = transfer({"//" + queue}, {.journal = directory / "journal",
+                                                   .non_empty = hot_backup::NonEmptyPolicy::append})
+                             .outcomes.at(0);
     if (!forget) {
         CHECK(outcome.earlier == held);
         CHECK(outcome.doubtful_begin == outcome.doubtful_end);
@@ -135,6 +139,32 @@ TEST_CASE("overlap: batches that share a sync of the journal resume in order") {
     for (std::size_t n = 0; n < received.size(); ++n) {
         REQUIRE((received[n].body == large_body(n < held ? n : n - held + outcome.earlier)));
     }
+}
+
+TEST_CASE("order: small queues are restored first, but after those that may get dead letters") {
+    harness::skip_without_quorum_reader();
+    fill(source_broker(), "/", "order.a_long", "quorum", 3000);
+    fill(source_broker(), "/", "order.b_heavy", "classic", 0);
+    fill(source_broker(), "/", "order.c_medium", "classic", 1500);
+    fill(source_broker(), "/", "order.d_small", "quorum", 20);
+    fill(source_broker(), "/", "order.e_small", "classic", 2);
+    harness::AmqpClient client(source_broker().amqp_port());
+    for (int n = 0; n < 20; ++n) {
+        client.publish("", "order.b_heavy", std::string(1'000'000, '.'));
+    }
+    client.declare_queue(
+        "order.a_retry",
+        {.arguments = {{"x-dead-letter-exchange", {std::string()}},
+                       {"x-dead-letter-routing-key", {std::string("order.a_long")}}}});
+    client.publish("", "order.a_retry", "waiting");
+
+    std::vector<std::string> order;
+    for (const auto& outcome : transfer({"//order.*"}).outcomes) {
+        order.push_back(outcome.move.to.name);
+    }
+    CHECK(order == std::vector<std::string>{"order.d_small", "order.e_small", "order.c_medium",
+                                            "order.b_heavy", "order.a_long", "order.a_retry"});
+    CHECK(count(target_broker(), "/", "order.a_long") == 3000);
 }
 
 TEST_CASE("overlap: concurrent declarations name the refused ones, and obey a vhost's limit") {

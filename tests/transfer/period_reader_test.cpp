@@ -26,7 +26,9 @@ std::string stored_message(const std::string& body) {
 }
 
 // The index of the queue "q" names the messages a, b and c. The shared store has those in `stored`.
-void add_backup(const Repository& repository, int minute, const std::string& stored) {
+// The idle queues are named "0", "1" and so on, and are empty.
+void add_backup(const Repository& repository, int minute, const std::string& stored,
+                int idle_queues = 0) {
     using namespace snapshot_builder;
     const Lock lock(posix_file_system(), repository.directory(), "create");
     const auto time =
@@ -37,10 +39,15 @@ void add_backup(const Repository& repository, int minute, const std::string& sto
         file.append(text);
         file.close();
     };
-    const auto definition = with(queue("/", "q", erlang::list({})), 6, some_pid());
-    add_file(snapshot_path, "metadata",
-             chunk({in_table("rabbit_vhost", vhost("/")),
-                    in_table("rabbit_durable_queue", definition)}));
+    const auto definition = [](const std::string& name) {
+        return in_table("rabbit_durable_queue",
+                        with(queue("/", name, erlang::list({})), 6, some_pid()));
+    };
+    std::vector records{in_table("rabbit_vhost", vhost("/")), definition("q")};
+    for (int number = 0; number < idle_queues; ++number) {
+        records.push_back(definition(std::to_string(number)));
+    }
+    add_file(snapshot_path, "metadata", chunk(records));
 
     FileEntry directory;
     directory.path = "data/" + queue_files::vhost_directory;
@@ -85,6 +92,34 @@ TEST_CASE("a period follows the shared store while a queue's index stays the sam
     CHECK(reader.last_seen(name, 0).backup == 2);
     CHECK(reader.last_seen(name, 2).backup == 4);
     CHECK(reader.last_seen(name, 2).position == 1);
+}
+
+TEST_CASE("an idle classic queue costs a period nothing for each backup") {
+    constexpr int backups = 20;
+    constexpr int idle_queues = 50;
+    const harness::TempDir files;
+    const std::vector repositories{Repository::open_or_create(posix_file_system(), files / "r")};
+    for (int minute = 0; minute < backups; ++minute) {
+        add_backup(repositories.front(), minute, minute % 2 == 0 ? "ab" : "bc", idle_queues);
+    }
+    std::set<QueueName> names{{"/", "q"}};
+    for (int number = 0; number < idle_queues; ++number) {
+        names.insert({"/", std::to_string(number)});
+    }
+    int steps = 0;
+    PeriodReader reader(
+        repositories, {.backups = repositories.front().list()},
+        {[&](Snapshot&, const auto&) { return std::vector(names.begin(), names.end()); },
+         {},
+         [](const Error& error) { FAIL(error.what()); },
+         [&](std::uint64_t bytes) { steps += bytes == 0 ? 1 : 0; }});
+    std::string bodies;
+    while (const auto message = reader.next()) {
+        bodies += message->body;
+    }
+    CHECK(bodies == "abc");
+    CHECK(reader.last_seen({"/", "q"}, 0).backup == backups - 2);
+    CHECK(steps <= idle_queues + 4 * backups);
 }
 
 }  // namespace period_reader_cases

@@ -110,11 +110,12 @@ struct Scene {
         return run(concatenated({{"search", "--json"}, arguments}), exit_code);
     }
 
+    // Without the logs, which consumed_test.cpp covers.
     Texts restoring(const std::string& type, const Texts& more) const {
-        return concatenated(
-            {{"restore", "--into", broker.node(), "--cookie-file", broker.cookie_file(),
-              "--scratch", directory.path(), "--json", "--queue", "//" + prefix + type},
-             more});
+        return concatenated({{"restore", "--into", broker.node(), "--cookie-file",
+                              broker.cookie_file(), "--scratch", directory.path(), "--json",
+                              "--no-consumed", "--queue", "//" + prefix + type},
+                             more});
     }
 
     void check_queue(const std::string& type, const std::string& name, const Texts& bodies) const {
@@ -169,7 +170,8 @@ void check_other_broker(const Scene& scene, const std::string& since, std::size_
     REQUIRE(harness::create_backup(target_broker(), scene.repository).exit_code == 0);
     CHECK(scene.search({"order"}, 2).line("candidate").is_object());
     CHECK(matches(scene.search({"order 105;", "--source", target_broker().node()})).empty());
-    const auto planned = scene.run(scene.restoring("quorum", {"--since", since, "--dry-run"}));
+    const auto planned =
+        scene.run(scene.restoring("quorum", {"--since", since, "--append", "--dry-run"}));
     CHECK(planned.line("queue")["expected_messages"] == own);
 }
 
@@ -212,7 +214,7 @@ TEST_CASE("search and restore --since give what any backup of a period had, each
     scene.check_restore(
         "quorum", {"--since", since, "--until", gap_begin, "--grep", "order 15", "--as", "chosen"},
         concatenated({orders(15, 16), orders(150, 160)}));
-    scene.run(scene.restoring("quorum", {"--since", gap_end, "--until", until}));
+    scene.run(scene.restoring("quorum", {"--since", gap_end, "--until", until, "--append"}));
     const Texts missing{"--since", since, "--until", until, "--missing"};
     CHECK(scene.run(scene.restoring("quorum", concatenated({missing, {"--dry-run"}})))
               .line("queue")["expected_messages"] == kept.size() - 10);

@@ -226,11 +226,11 @@ TEST_CASE("the eviction check counts the bytes of each protocol as the queue doe
                                               nlohmann::json{{"max-length-bytes", limit}}.dump()});
         };
         limit_to(2 * bytes - 1);
-        CHECK_THAT(backup.restore({"--queue", "//" + queue}, 1).output,
-                   Contains("would evict live messages"));
+        CHECK_THAT(backup.restore({"--queue", "//" + queue, "--append"}, 1).output,
+                   Contains("would exceed its max-length-bytes"));
         // The converted properties of an MQTT message are larger than its own.
         limit_to((queue == "mqtt.quorum" ? 4 : 2) * bytes);
-        backup.restore({"--queue", "//" + queue, "--dry-run"});
+        backup.restore({"--queue", "//" + queue, "--append", "--dry-run"});
     }
     harness::clear_policy(node.broker, {"/", "cap", "", ""});
     delete_queues(queues);
@@ -392,15 +392,18 @@ TEST_CASE("a queue that drops restored messages fails the restore, and a consume
     client.declare_queue("fleeting", {.arguments = {{"x-message-ttl", {std::int32_t{0}}}}});
 
     for (const std::string queue : {"limited.classic", "limited.quorum"}) {
-        const auto result = backup.restore({"--queue", "//" + queue}, 1);
+        CHECK_THAT(backup.restore({"--queue", "//" + queue}, 1).output, Contains("gets nothing"));
+        const auto result = backup.restore({"--queue", "//" + queue, "--allow-eviction"}, 1);
         CHECK(result.line("queue").at("lost") == 15);
         CHECK_THAT(result.line("error").at("message").get<std::string>(),
                    Contains("queue " + queue + " in vhost / dropped 15 messages") &&
                        Contains("max-length of 5"));
     }
-    CHECK_THAT(
-        backup.restore({"--queue", "//fleeting"}, 1).line("error").at("message").get<std::string>(),
-        Contains("dropped 20 messages") && Contains("message-ttl of 0 ms"));
+    CHECK_THAT(backup.restore({"--queue", "//fleeting", "--no-keep-deadlines"}, 1)
+                   .line("error")
+                   .at("message")
+                   .get<std::string>(),
+               Contains("dropped 20 messages") && Contains("message-ttl of 0 ms"));
     const auto imported = import_into("limited.classic", "{\"body\":\"one more\"}\n");
     INFO(imported.output << imported.error_output);
     CHECK(imported.exit_code == 1);

@@ -79,7 +79,7 @@ TEST_CASE("--via-exchange follows the live bindings, and names unroutable messag
     client.bind_queue("via.west", "via", "asia.*");
     CHECK_THAT(scene.restore(1, "via.old", {"--via-exchange"}).output,
                Catch::Contains("bindings have changed"));
-    scene.restore(0, "via.old", {"--via-exchange", "--message", "4"});
+    scene.restore(0, "via.old", {"--via-exchange", "--message", "4", "--missing"});
     CHECK(scene.take("via.eu") == Words{"via eu.1 m", "via eu.3 m"});
     CHECK(scene.take("via.west") ==
           Words{"via eu.1 m", "via us.2 m", "via eu.3 m", "via asia.4 m"});
@@ -160,7 +160,7 @@ TEST_CASE("--to-origin returns each dead letter to its queue, and to no other") 
         CHECK(scene.take("origin." + type) == Words{"origin key " + job});
     }
     scene.into = "amqp://guest:guest@127.0.0.1:" + std::to_string(scene.broker.amqp_port());
-    scene.restore(0, "origin.dead", {"--to-origin", "--message", "2"});
+    scene.restore(0, "origin.dead", {"--to-origin", "--default-exchange", "--message", "2"});
     CHECK(scene.take("origin.quorum") == Words{" origin.quorum " + job});
 
     // The hint names the backup's number, not the position among one destination's messages.
@@ -171,7 +171,8 @@ TEST_CASE("--to-origin returns each dead letter to its queue, and to no other") 
                                  "persistent_term:put(max_message_size, New), Old.");
     };
     const auto size_limit = set_size_limit("500");
-    const auto refused = scene.restore(1, "origin.dead", {"--to-origin", "--message", "2-3"});
+    const auto refused =
+        scene.restore(1, "origin.dead", {"--to-origin", "--append", "--message", "2-3"});
     set_size_limit(std::to_string(*size_limit.as<std::int64_t>()));
     CHECK_THAT(refused.output, Catch::Contains("all but message 2 of the backup"));
 

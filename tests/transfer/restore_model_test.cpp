@@ -47,7 +47,8 @@ struct Attempt final : RestoreListener {
 
     std::optional<std::uint64_t> interrupt_at;
     std::uint64_t messages = 0;  // predicted or sent
-    enum class End { complete, incomplete, interrupted, refused } end = End::complete;
+    enum class End { complete, incomplete, interrupted } end = End::complete;
+    std::size_t full_queues = 0;
     std::string hint;
 };
 
@@ -206,18 +207,18 @@ private:
         const auto interrupt_at = below(5) == 0 ? 0 : below(2500);
         const auto real = run(false, may_interrupt ? std::optional(interrupt_at) : std::nullopt);
         CAPTURE(before, real.messages, real.hint);
-        REQUIRE((dry.end == Attempt::End::refused) == (real.end == Attempt::End::refused));
-        if (real.end == Attempt::End::refused) {
-            REQUIRE_THAT(real.hint, Catch::Contains("--allow-eviction"));
-            REQUIRE(total_length() == before);
-            make_room();
-            return false;
-        }
         for (auto& queue : queues_) {
             queue.exists = true;
         }
         if (real.end == Attempt::End::interrupted) {
             disturb();
+            return false;
+        }
+        REQUIRE(dry.full_queues == real.full_queues);
+        if (real.full_queues > 0) {
+            REQUIRE_THAT(real.hint, Catch::Contains("--allow-eviction"));
+            REQUIRE((real.full_queues < queues_.size() || total_length() == before));
+            make_room();
             return false;
         }
         REQUIRE(dry.messages == total_length() - before);
@@ -273,13 +274,11 @@ private:
         try {
             for (const auto& failure : restore_queues(request_, environment, result).failures) {
                 result.end = Attempt::End::incomplete;
+                result.full_queues += failure.cause() == ErrorCause::eviction ? 1U : 0U;
                 result.hint += failure.what() + (": " + failure.hint());
             }
         } catch (const Interruption&) {
             result.end = Attempt::End::interrupted;
-        } catch (const Error& error) {
-            result.end = Attempt::End::refused;
-            result.hint = error.what() + (": " + error.hint());
         }
         for (const auto& queue : queues_) {
             await_deliveries(broker_, queue.name);

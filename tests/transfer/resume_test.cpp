@@ -90,9 +90,10 @@ TEST_CASE("resume: --match-by keeps the journal, and another filter warns of it"
     fill(source_broker(), "/", "refiltered", "classic", total);
     back_up_source();
     interrupt("refiltered", "refiltered", wishes);
-    const auto other =
-        transfer({"refiltered"},
-                 {.messages = {.text = "message"}, .dry_run = true, .scratch = scratch.path()});
+    const auto other = transfer({"refiltered"}, {.messages = {.text = "message"},
+                                                 .non_empty = NonEmptyPolicy::append,
+                                                 .dry_run = true,
+                                                 .scratch = scratch.path()});
     CHECK_THAT(other.warnings.at(0), Contains("This command does not resume it"));
     wishes.non_empty = NonEmptyPolicy::only_missing;
     wishes.messages.match_by = hot_backup::MessageKey();
@@ -194,7 +195,8 @@ TEST_CASE("resume: a relative time keeps its backup, and nothing overtakes a rej
     back_up_source();
     AmqpClient client(target_broker().amqp_port());
     client.publish("", "ordered", "filler");
-    const Words command{"restore", "--at", "now", "--repository", source_repository()};
+    const Words command{"restore",          "--at",         "now",
+                        "--allow-eviction", "--repository", source_repository()};
     CHECK_THAT(target.run(command, 1).output, Contains("rejected a message"));
     publisher.delete_queue("ordered");
     back_up_source();

@@ -46,8 +46,10 @@ void declare_random_topology(const VhostScene& scene, std::mt19937& random) {
         client.declare_queue(name, options);
     }
     for (int binding = 0; binding < 10; ++binding) {
-        const auto arguments =
-            random() % 3 == 0 ? harness::AmqpTable{{"n", {std::int16_t{1}}}} : harness::AmqpTable();
+        harness::AmqpTable arguments;
+        if (random() % 3 == 0) {
+            arguments = {{"n", {std::int16_t{1}}}};
+        }
         if (random() % 3 == 0) {
             client.bind_queue(one_of(queues), one_of(exchanges), one_of({"", "a.#"}), arguments);
         } else {
@@ -100,7 +102,7 @@ TEST_CASE_METHOD(VhostScene, "every difference in a vhost is named, and nothing 
                               Contains("of member in vhost scene: --permissions restores it") &&
                               Contains("cap in vhost scene: --parameters restores it") &&
                               Contains("NOT declared: limits"));
-    CHECK_THAT(restore({"--everything"}),
+    CHECK_THAT(restore({"--everything", "--restore-access"}),
                Contains("to declare: user member") &&
                    Contains("to declare: parameter operator_policy cap") && !Contains("stranger"));
 }

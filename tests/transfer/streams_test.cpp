@@ -135,13 +135,13 @@ TEST_CASE("a stream comes back with its offsets and tracking, or with these tran
 
     // After other messages.
     transfer_tests::fill(scene.broker, "/", "later", "stream", 3);
-    const auto later = scene.restore("tracked", {"--as", "later"});
+    const auto later = scene.restore("tracked", {"--as", "later", "--append"});
     CHECK(resumes_at(scene.read("later", "m6")) == "m5");
     CHECK_THAT(later["warnings"].dump(), Contains("have shifted by +1 to +3"));
 
     // What a live stream tracks stays as it is.
     scene.client("fill", {{"stream", "live"}, {"count", 2}, {"step", 1}, {"stores", {1}}});
-    const auto live = scene.restore("tracked", {"--as", "live"});
+    const auto live = scene.restore("tracked", {"--as", "live", "--append"});
     const auto seen = scene.read("live", "m6");
     CHECK(seen["reader"] == 0);
     CHECK(seen["billing"] == 2);
@@ -152,7 +152,7 @@ TEST_CASE("a stream comes back with its offsets and tracking, or with these tran
                Contains("Not restored: their offsets"));
 }
 
-TEST_CASE("a restored stream fills its segments as before, and stays within its retention") {
+TEST_CASE("a restored stream keeps its offsets across segments, and stays within its retention") {
     auto& scene = shared_scene();
     const auto fill = [&](const std::string& stream, int limit, bool gzip) {
         scene.client(
@@ -180,15 +180,12 @@ TEST_CASE("a restored stream fills its segments as before, and stays within its 
         CHECK((scene.read(stream, "m5000") == before));
     }
 
-    // Osiris begins a stream at offset 0.
     const auto before = scene.read("kept.truncated", "m5000");
     scene.remove("kept.truncated");
     const auto said = scene.restore("kept.truncated");
-    const auto after = scene.read("kept.truncated", "m5000");
-    CHECK(after["messages"].size() >= before["messages"].size());
-    CHECK(resumes_at(after) == "m4801");
-    CHECK(said["min_shift"] == said["max_shift"]);
-    CHECK(said["max_shift"] == after["reader"].get<int>() - before["reader"].get<int>());
+    CHECK((scene.read("kept.truncated", "m5000") == before));
+    CHECK(said["min_shift"] == 0);
+    CHECK(said["max_shift"] == 0);
 }
 
 TEST_CASE("filters and super streams work as before a restore") {

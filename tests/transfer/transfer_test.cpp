@@ -70,14 +70,14 @@ TEST_CASE("messages arrive as a consumer of the source would have seen them") {
         if (boot) {
             to_boot.push_back("//" + queue);
         } else {
-            const auto done = transfer({"//" + queue});
+            const auto done = transfer({"//" + queue}, {.keep_deadlines = false});
             CHECK(done.booted == (type == "quorum" && !harness::has_quorum_reader()));
             REQUIRE(done.outcomes.size() == 1);
             outcomes.push_back(done.outcomes[0]);
         }
     }
     if (boot) {
-        auto done = transfer(to_boot, {.boot = true});
+        auto done = transfer(to_boot, {.boot = true, .keep_deadlines = false});
         CHECK(done.booted);
         outcomes = std::move(done.outcomes);
     }
@@ -129,14 +129,20 @@ TEST_CASE("the policy decides what a non-empty queue receives") {
     transfer({"backlog"}, {.messages = {{{1, 4}}, ""}, .non_empty = refuse});
     CHECK_THROWS_WITH(transfer({"backlog"}, {.non_empty = refuse}),
                       "queue backlog in vhost / has 4 messages already");
-    CHECK_THROWS_WITH(transfer({"backlog"}, {.non_empty = ask}), "cancelled: nothing was restored");
     CHECK(length() == 4);
     transfer({"backlog"}, {.non_empty = only_missing});
     CHECK(length() == 10);
-    transfer({"backlog"}, {.non_empty = ask, .confirms_append = true});
-    CHECK(length() == 20);
+    const auto restore_new = [] {
+        transfer({"backlog"}, {.non_empty = only_new, .throws_if_incomplete = false});
+    };
+    if (harness::tested_version() >= hot_backup::RabbitmqVersion{3, 13, 0}) {
+        restore_new();
+    } else {
+        CHECK_THROWS_WITH(restore_new(), Catch::Contains("no time of arrival"));
+    }
+    CHECK(length() == 10);
     transfer({"backlog"}, {.non_empty = append});
-    CHECK(length() == 30);
+    CHECK(length() == 20);
 }
 
 TEST_CASE("chosen messages come alone, by their places and by a text") {
@@ -166,6 +172,12 @@ TEST_CASE("chosen messages come alone, by their places and by a text") {
         CHECK_THROWS_WITH(bring({{{2, 2}, {51, 51}}, ""}),
                           Catch::Contains("has 50 messages, and no message 51"));
     }
+}
+
+// Before RabbitMQ 3.13, a restore may be unable to tell which messages it has delivered already.
+hot_backup::TransferPlan plan_again(const std::vector<std::string>& queues) {
+    return transfer(queues, {.non_empty = hot_backup::NonEmptyPolicy::append, .dry_run = true})
+        .plan;
 }
 
 TEST_CASE("what is missing is declared, vhosts too, and what exists is left alone") {
@@ -198,7 +210,7 @@ TEST_CASE("what is missing is declared, vhosts too, and what exists is left alon
     AmqpClient target(target_broker().amqp_port(), vhost);
     target.publish("in", "a.c", "new");
     CHECK(target.get(queue) == "new");
-    const auto again = make_plan({vhost + "/" + queue});
+    const auto again = plan_again({vhost + "/" + queue});
     std::vector<std::string> kinds;
     for (const auto& finding : again.difference.findings) {
         CAPTURE(finding.kind, finding.name, finding.detail);
@@ -272,7 +284,9 @@ TEST_CASE("batches of a stream arrive as messages, and compressed ones are no si
 TEST_CASE("a plan changes nothing") {
     fill(source_broker(), "/", "planned", "quorum", 10);
     const auto before = target_definitions();
-    const auto plan = make_plan({"//planned", "//faithful.*"});
+    const auto plan = transfer({"//planned", "//faithful.*"},
+                               {.non_empty = hot_backup::NonEmptyPolicy::append, .dry_run = true})
+                          .plan;
     CHECK(plan.queues.size() > 1);
     CHECK_FALSE(plan.difference.missing.empty());
     CHECK((target_definitions() == before));
@@ -362,7 +376,7 @@ TEST_CASE("queues keep their types and arguments whatever the target's defaults 
             10000);
     };
     CHECK(records(target_broker()) == records(source_broker()));
-    CHECK(make_plan({"//typed.classic", "//typed.plain"}).difference.missing.empty());
+    CHECK(plan_again({"//typed.classic", "//typed.plain"}).difference.missing.empty());
     CHECK(target_queue_type("/", "typed.classic") == "rabbit_classic_queue");
     CHECK(target_queue_type("/", "typed.plain") == "rabbit_classic_queue");
     // Both exchanges route as before.
@@ -460,15 +474,18 @@ TEST_CASE("users, permissions and parameters come when they are asked for") {
     CHECK_NOTHROW(target_broker().eval(matches));
 }
 
-TEST_CASE("a target queue of another type is refused before anything is written") {
-    fill(source_broker(), "/", "typed", "quorum", 10);
-    fill(source_broker(), "/", "typed.other", "classic", 10);
-    AmqpClient(target_broker().amqp_port()).declare_queue("typed", of_type("classic"));
+TEST_CASE("a target queue of another type is left alone, and stops no other") {
+    fill(source_broker(), "/", "retyped", "quorum", 10);
+    fill(source_broker(), "/", "retyped.other", "classic", 10);
+    AmqpClient(target_broker().amqp_port()).declare_queue("retyped", of_type("classic"));
     const auto before = target_definitions();
-    CHECK_THROWS_WITH(
-        transfer({"//typed*"}),
-        "queue typed in vhost / is a classic queue, but in the backup it is a quorum queue");
+    const std::string conflict =
+        "queue retyped in vhost / is a classic queue, but in the backup it is a quorum queue";
+    CHECK_THROWS_WITH(transfer({"//retyped"}), conflict);
     CHECK((target_definitions() == before));
+    CHECK_THROWS_WITH(transfer({"//retyped*"}), conflict);
+    CHECK(count(target_broker(), "/", "retyped") == 0);
+    CHECK(count(target_broker(), "/", "retyped.other") == 10);
 }
 
 }  // namespace

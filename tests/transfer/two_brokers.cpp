@@ -49,7 +49,6 @@ struct Recorder final : hot_backup::RestoreListener {
 
     void planned(const hot_backup::TransferPlan& plan) override { result.plan = plan; }
     void resuming(const std::string&) override { result.resumed = true; }
-    bool confirm_append(const hot_backup::Poll&) override { return wishes.confirms_append; }
     void declared(const hot_backup::TransferPlan&, std::uint64_t) override { wishes.declared(); }
     void progress(const hot_backup::PlannedQueue&, std::uint64_t messages, std::uint64_t) override {
         wishes.callbacks.progress(messages);
@@ -110,7 +109,7 @@ void forget_deliveries() {
 std::string back_up_source(bool with_transient) {
     const auto created = harness::create_backup(
         source_broker(), source_repository(),
-        with_transient ? std::vector<std::string>{"--transient"} : std::vector<std::string>{});
+        with_transient ? std::vector<std::string>{} : std::vector<std::string>{"--no-transient"});
     if (created.exit_code != 0) {
         throw std::runtime_error(created.output + created.error_output);
     }
@@ -157,7 +156,9 @@ Transferred transfer(const std::vector<std::string>& queues, const Wishes& wishe
         .boot = wishes.boot,
         .scratch = wishes.scratch.empty() ? scratch.path() : wishes.scratch,
         .journal = wishes.journal.empty() ? std::nullopt : std::optional(wishes.journal.string()),
-        .selector = "latest"};
+        .allow_eviction = wishes.allow_eviction,
+        .selector = "latest",
+        .keep_deadlines = wishes.keep_deadlines ? std::nullopt : std::optional(false)};
     RestoreResult result;
     // The plugin notices the end of a session asynchronously.
     const auto await_session_end = [&] {

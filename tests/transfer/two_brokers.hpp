@@ -46,14 +46,15 @@ struct Wishes {
     bool delayed = false;
     bool delayed_only = false;
     hot_backup::MessageChoice messages = {};
-    hot_backup::NonEmptyPolicy non_empty = hot_backup::NonEmptyPolicy::append;
-    bool confirms_append = false;
+    hot_backup::NonEmptyPolicy non_empty = hot_backup::NonEmptyPolicy::only_new;
     bool boot = false;  // the backup then omits transient messages, which a sandbox discards
     bool dry_run = false;
     // A directory that outlives the attempts. With it, the transfer is `restore latest`: it creates
     // no backup, so call back_up_source() first.
     std::filesystem::path scratch = {};
     bool throws_if_incomplete = true;
+    bool allow_eviction = false;
+    bool keep_deadlines = true;
 };
 
 struct Transferred {

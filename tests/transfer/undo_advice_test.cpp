@@ -166,7 +166,7 @@ TEST_CASE("an earlier purge does not hide the messages that a client took") {
     back_up(node());
     const auto taken = take(client, kind, 12);
 
-    const auto answer = type(node(), "undo " + kind, kind == "quorum" ? 0 : 1);
+    const auto answer = type(node(), "undo --yes " + kind, kind == "quorum" ? 0 : 1);
     CAPTURE(answer);
     const auto command = suggestion(answer);
     // No policy has changed, so undo has restored the purge.
@@ -184,7 +184,7 @@ TEST_CASE("undo names the transient messages that a backup omitted") {
     client.declare_queue("sms");
     client.send("", "sms", "text", {.persistent = false});
     REQUIRE(client.next_event(harness::default_deadline));
-    back_up(node());
+    type(node(), "create --no-transient", 0);
     client.purge_queue("sms");
     CHECK_THAT(type(node(), "undo sms", 1),
                Contains("omitted 1 transient message") && Contains("transient_messages true"));

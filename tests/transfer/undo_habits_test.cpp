@@ -98,7 +98,7 @@ TEST_CASE_METHOD(Unlogged, "a queue gets its routes through non-durable exchange
 
     SECTION("by an undo, while the exchange exists") {
         // Without a log, a deletion is never proven complete.
-        CHECK_THAT(type("undo basket", 1), !Contains("lacks a binding"));
+        CHECK_THAT(type("undo basket --yes", 1), !Contains("lacks a binding"));
     }
     SECTION("by a restore, which declares it") {
         application.delete_exchange("bus");
@@ -244,7 +244,7 @@ TEST_CASE_METHOD(Logged,
     CHECK(depth("unlimited") == backlog / 10 * 9);
     const auto list = type("undo" + since);
     CHECK_THAT(list, Contains("//sms, transient messages at a restart"));
-    CHECK_THAT(type("undo sms", 1), Contains("after the restart"));
+    CHECK_THAT(type("undo sms --yes", 1), Contains("after the restart"));
     CHECK(depth("sms") == 30U);
 }
 

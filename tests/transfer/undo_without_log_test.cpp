@@ -217,7 +217,7 @@ TEST_CASE("consumers just before the backup, or after the purge, do not hide a p
         }
         consumer.cancel();
     }
-    undo(1, {before.name});
+    undo(1, {before.name, "--yes"});
     // Messages that go straight to such a consumer never enter the queue, so this one is proven.
     undo(0, {after.name, "--no-backup"});
     CHECK(before.drain() == first);
@@ -273,7 +273,7 @@ TEST_CASE("the purge of an idle queue is restored, as a drop if the queue has no
     dormant.purge();
     dormant.await_hibernation();
 
-    const auto result = undo(has_idle_counters() ? 0 : 1, {dormant.name});
+    const auto result = undo(has_idle_counters() ? 0 : 1, {dormant.name, "--yes"});
     CHECK(result.line("event").at("kind") == (has_idle_counters() ? "purge" : "drop"));
     CHECK(dormant.drain() == purged);
 }
@@ -293,7 +293,7 @@ TEST_CASE("a consumer that holds the last message does not hide a purge") {
     back_up();
     overtaken.purge();
 
-    CHECK(undo(1, {overtaken.name}).line("event").at("kind") == "drop");
+    CHECK(undo(1, {overtaken.name, "--yes"}).line("event").at("kind") == "drop");
     consumer.acknowledge(held.tag);
     CHECK(overtaken.drain() == purged);
 }
@@ -341,7 +341,7 @@ TEST_CASE("only the dead letters that reached no queue come back") {
     harness::await_depth(node(), dead.name, 2);
     harness::clear_policy(node(), cap);
     const bool has_all_routes = node().eval("catch rabbit_khepri:is_enabled().").is_atom("true");
-    undo(has_all_routes ? 0 : 1, {source.name});
+    undo(has_all_routes ? 0 : 1, {source.name, "--yes"});
     CHECK(source.drain() == Texts{"kept", "lost.1", "lost.2"});
 }
 
@@ -359,7 +359,8 @@ TEST_CASE("after a hole in a Raft log, undo uses the surviving publications") {
         REQUIRE(deleted.client.get(deleted.name));
     }
     deleted.remove();
-    CHECK_THAT(undo(1, {deleted.name}).output, Contains("no backup has all its log entries"));
+    CHECK_THAT(undo(1, {deleted.name, "--yes"}).output,
+               Contains("no backup has all its log entries"));
     CHECK(deleted.drain() == surviving);
 }
 
@@ -374,7 +375,8 @@ TEST_CASE("a backlog that consumers took in a hole of the Raft log does not come
     REQUIRE(orders.client.get(orders.name));
     orders.purge();
     orders.work_until_snapshot();
-    CHECK_THAT(undo(1, {orders.name}).output, Contains("no backup has all its log entries"));
+    CHECK_THAT(undo(1, {orders.name, "--yes"}).output,
+               Contains("no backup has all its log entries"));
     CHECK(orders.drain() == surviving);
 }
 
@@ -393,8 +395,8 @@ TEST_CASE("messages that a consumer returned in a hole of the Raft log come back
     roll_over();
     returned.purge();
     returned.work_until_snapshot();
-    const auto result =
-        harness::run_cli(undo_arguments({returned.name, "--json"}), node().client_options());
+    const auto result = harness::run_cli(undo_arguments({returned.name, "--json", "--yes"}),
+                                         node().client_options());
     CAPTURE(result.output, result.error_output);
     const bool has_hole = Contains("no backup has all its log entries").match(result.output);
     // Later releases may keep these entries despite the snapshot.
@@ -416,7 +418,7 @@ TEST_CASE("a queue that was replaced by one of another type gets its bindings ba
         queue.remove();
         const Queue replacement(queue.name, new_type);
         // Nothing shows what else happened to the classic one of the two.
-        undo(1, {queue.name});
+        undo(1, {queue.name, "--yes"});
         queue.client.publish("amq.direct", queue.name, "routed");
         CHECK(queue.drain() == Texts{"1", "routed"});
     }
@@ -468,7 +470,7 @@ TEST_CASE("running clients do not make an undo incomplete, but an eviction does"
 
     Queue shorter(full.name, "quorum", {{"x-max-length", {5}}});
     shorter.client.consume(full.name, 1);
-    CHECK_THAT(undo(1, {full.name, "--no-backup"}).output, Contains("reached its length limit"));
+    CHECK_THAT(undo(1, {full.name, "--no-backup"}).output, Contains("would exceed its max-length"));
 }
 
 TEST_CASE("undo asks only a person, and only about a guess", "[any_release]") {
@@ -500,8 +502,50 @@ TEST_CASE("undo asks only a person, and only about a guess", "[any_release]") {
     CHECK(guess.drain().size() == 3);
     CHECK_THAT(run(typed, "guess --again --yes", "n\n"), !Contains("[y/N]"));
     CHECK(guess.drain().size() == 3);
-    CHECK_THAT(run("", "guess --again", "n\n"), !Contains("[y/N]"));
+    CHECK_THAT(run("", "guess --again", "n\n"), !Contains("[y/N]") && Contains("needs --yes"));
+    CHECK(guess.drain().empty());
+    CHECK_THAT(run("", "guess --again --yes", "n\n"), !Contains("[y/N]"));
     CHECK(guess.drain().size() == 3);
+}
+
+TEST_CASE("a script gets a guess only with --yes, and the exact events anyway", "[any_release]") {
+    skip_without_idle_counters();
+    Queue deleted("script-deleted");
+    Queue dropped("script-dropped");
+    Queue first("script-first");
+    Queue second("script-second");
+    for (auto* queue : {&deleted, &dropped, &first, &second}) {
+        queue->publish(3);
+    }
+    const Texts all{"1", "2", "3"};
+    back_up();
+    REQUIRE(dropped.client.get(dropped.name));
+    for (auto* queue : {&dropped, &first, &second}) {
+        queue->purge();
+    }
+    deleted.remove();
+    const auto paste = [](const harness::CliResult& result) {
+        const std::string command = result.line("not_undone").at("command");
+        CHECK_THAT(command, Contains(" --yes"));
+        CHECK(node().shell("TMPDIR=$HOME " + command, patience).exit_code == 1);
+    };
+
+    const auto plan = undo(1, {deleted.name, "--dry-run"});
+    CHECK(plan.line("event").at("guess") == true);
+    CHECK(plan.line("not_undone").is_null());
+    const auto alone = undo(1, {deleted.name});
+    CHECK_THAT(alone.line("not_undone").at("line"), Contains("would restore 3 messages"));
+    CHECK(alone.line("summary").at("declared") == 0);
+    CHECK_THROWS(AmqpClient(node().amqp_port()).queue_length(deleted.name));
+    paste(alone);
+    CHECK(deleted.drain() == all);
+
+    const auto mixed = undo(1, {first.name, dropped.name, second.name, "--no-backup"});
+    CHECK(first.drain() == all);
+    CHECK(second.drain() == all);
+    CHECK(dropped.drain().empty());
+    paste(mixed);
+    CHECK(dropped.drain() == all);
 }
 
 // As the last case, it also compares the events of all others.

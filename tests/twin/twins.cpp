@@ -23,14 +23,8 @@ constexpr std::int64_t idle_binaries = 4 * mebibyte;
 constexpr std::int64_t idle_memory = 32 * mebibyte;
 constexpr std::int64_t idle_memory_per_queue = 16 * kibibyte;
 constexpr std::int64_t idle_processes = 60;
-constexpr std::int64_t idle_programs = 2;
+constexpr std::int64_t idle_programs = 2 + 12;  // with the workers of a continuous schedule
 constexpr std::int64_t idle_disk_use = 4 * mebibyte;
-
-// The entries that the plugin may add to the metadata store.
-constexpr std::array own_entries{
-    // The settings of `setup`, which all members share.
-    "{runtime_parameters,hot_backup,",
-};
 
 // Waits for the condition, and leaves the failure to the caller's assertions.
 template <class Condition>
@@ -54,11 +48,7 @@ std::string lines_only_in(const Facts& these, const Facts& others, const std::st
 
 std::string state_differences(const harness::Broker& plain, const harness::Broker& with_plugin) {
     const auto expected = state_of(plain);
-    auto found = state_of(with_plugin);
-    std::erase_if(found, [](const std::string& fact) {
-        return std::ranges::any_of(
-            own_entries, [&](const char* entry) { return fact.find(entry) != std::string::npos; });
-    });
+    const auto found = state_of(with_plugin);
     return lines_only_in(expected, found, "only without the plugin: ") +
            lines_only_in(found, expected, "only with the plugin: ");
 }

@@ -20,12 +20,16 @@ set_tests_properties(ui.packages PROPERTIES
     WORKING_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR} FIXTURES_SETUP ui_packages)
 
 set(launcher_of_screenshots unshare --mount sh ${CMAKE_CURRENT_SOURCE_DIR}/with_offsite_disk.sh)
-foreach(name compiler page messages history undo timeline settings setup copies cluster trouble strict screenshots)
+# Without root's privileges, but with access to the build.
+set(launcher_of_outage unshare --user --map-user=1000 --map-group=1000)
+foreach(name compiler page messages history undo timeline settings setup copies cluster trouble
+        administrators outage strict screenshots)
     add_watched_test(ui.${name} ui 1200
         ${CMAKE_COMMAND} -E env
             NODE_PATH=${CMAKE_CURRENT_BINARY_DIR}/node_modules
             HOT_BACKUP_CHROMIUM=${CHROMIUM_EXECUTABLE}
             HOT_BACKUP_THROWAWAY_BROKER=$<TARGET_FILE:throwaway_broker>
+            HOT_BACKUP_REPEAT_BACKUP=$<TARGET_FILE:repeat_backup>
             ${launcher_of_${name}}
             ${NODE_EXECUTABLE} --test --test-reporter=tap ${CMAKE_CURRENT_SOURCE_DIR}/${name}.test.js)
     set_tests_properties(ui.${name} PROPERTIES FIXTURES_REQUIRED ui_packages)
@@ -33,7 +37,7 @@ foreach(name compiler page messages history undo timeline settings setup copies 
         set_property(TEST ui.${name} APPEND PROPERTY ENVIRONMENT "HOT_BACKUP_TEST_SKIP=Chromium is not installed")
     endif()
 endforeach()
-suites_need(root ui.screenshots)
+suites_need(root ui.screenshots ui.outage)
 # RabbitMQ's own pages work under this policy from 4.3.4 on. The suite precompiles those of 3.10 (stock_templates.js).
 only_on_debian(ui.strict)
 suites_cover("^plugin/page/" ui.compiler ui.page)

@@ -27,7 +27,8 @@ class Broker {
 
     // `queues`: besides some dozen of all kinds. `configuration`: lines for rabbitmq.conf.
     // `nodes`: of one cluster; the further ones are in `others`.
-    static async start({queues = 20, configuration = [], nodes = 1} = {}) {
+    // `bucket`: s3://backups is a possible destination.
+    static async start({queues = 20, configuration = [], nodes = 1, bucket = false} = {}) {
         const broker = new Broker();
         broker.directory = fs.mkdtempSync(path.join(os.tmpdir(), 'hot-backup-ui-'));
         const ready = path.join(broker.directory, 'ready');
@@ -35,7 +36,8 @@ class Broker {
         broker.process = spawn(
             ...launched(process.env.HOT_BACKUP_THROWAWAY_BROKER,
                         ['--nodes', String(nodes), '--queues', String(queues), '--bindings', '20', '--rate', '0',
-                         '--ready-file', ready, '--enable', 'rabbitmq_management', ...lines]),
+                         '--ready-file', ready, '--enable', 'rabbitmq_management', ...lines,
+                         ...bucket ? ['--bucket'] : []]),
             {env: {...process.env, TMPDIR: broker.directory},
              stdio: ['ignore', 'ignore', 'inherit']});
         broker.ended = new Promise(resolve => broker.process.on('exit', resolve));
@@ -51,6 +53,14 @@ class Broker {
         }
         await broker.addUsers();
         return broker;
+    }
+
+    killBucket() {
+        this.process.kill('SIGUSR1');
+    }
+
+    startBucket() {
+        this.process.kill('SIGUSR2');
     }
 
     get url() {

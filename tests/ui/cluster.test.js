@@ -90,21 +90,15 @@ test('the backup of all is on every page, with the pause of each and their overl
 test('a node that is missing is named, with the queues that it matters for', async () => {
     const known = (await broker.backups()).map(each => each.backup);
     await other.eval('ok = rabbit:stop().');
-    // The error brings what can be done about it, and no option of a command.
     await admin.openList();
     await admin.page.fill('#hb-tags', 'partial');
     await admin.button('create').click();
-    const remedy = admin.page.locator('button[data-action=create_without]').first();
-    await remedy.waitFor();
-    assert.equal(await remedy.innerText(), `Back up without ${other.settings.NODE}`);
-    assert.equal(await admin.page.getByText('--allow-missing').count(), 0);
-    await remedy.click();
-    assert.match(admin.dialogs.pop(), new RegExp(`^Back up without ${other.settings.NODE}\\?`));
     const backup = await until('the backup', patience, async () =>
         (await broker.backups()).map(each => each.backup).find(id => !known.includes(id)));
     await admin.openBackup(backup);
     await admin.see(other.settings.NODE);
     assert.match(await admin.text(), /Tags\s+partial/);
+    assert.match(await admin.text(), /Retention\s+keeps it until/);
     const row = name => admin.page.locator('.hb-affected tr', {hasText: name});
     assert.match(await row('far').innerText(), /0 of 1\s+lost/);
     assert.match(await row('both').innerText(), /1 of 2\s+no quorum/);

@@ -65,7 +65,7 @@ test('three clicks undo a purge, although the statistics of the backup after it 
     assert.equal(await admin.page.locator('#hb-queue path.hb-depth-fall').count(), 1);
     await admin.button('plan_queue').click();
     await admin.button('restore').waitFor();
-    assert.equal(await admin.page.locator('#hb-missing').count(), 0);
+    assert.equal(await admin.page.locator('#hb-missing, #hb-append').count(), 0);
     await screenshot('ui-queue', '#hb-queue');
     assert.match(await admin.text('[data-explains=undo]'), /^Undo returns .* Restore returns /);
     await admin.assertAccessible('#hb-queue');
@@ -89,7 +89,10 @@ test('a refresh asks nothing and keeps the choice; a queue that is not empty get
 
     await admin.page.selectOption('#hb-backup', backups[2]);
     await admin.button('plan_queue').click();
-    assert.equal(await admin.page.isChecked('#hb-missing'), true);
+    assert.equal(await admin.page.isChecked('#hb-append'), false);
+    // The earlier restore has delivered those that were consumed.
+    await admin.see(/^0 messages\s+into/);
+    await admin.page.check('#hb-missing');
     await admin.see(/^4 messages\s+into/);
     await restore_now(4);
     assert.equal(await broker.messagesIn('/', 'orders'), 24);
@@ -141,7 +144,7 @@ test('deleted and emptied queues are on the first screen, two clicks from their 
 
     await open_queue(admin, odd);
     await admin.button('plan_queue').click();
-    await admin.page.waitForSelector('#hb-missing');
+    await admin.page.waitForSelector('#hb-append');
     assert.equal(await admin.page.locator('#hb-queue img').count(), 0);
     assert_no_complaints(admin);
 });
@@ -249,12 +252,15 @@ log_test('a search finds consumed messages, and restores the selected one', asyn
     await admin.page.fill('#hb-grep', 'invoice');
     await admin.page.fill('#hb-search-queue', 'log*');
     await admin.button('search').click();
-    await admin.page.locator('.hb-hits tr', {hasText: 'invoice 2'}).getByRole('checkbox').check();
-    await admin.page.fill('#hb-messages-as', 'replayed');
+    const hit = admin.page.locator('.hb-hits tr', {hasText: 'invoice 2'});
+    await hit.getByText('Open').click();
+    assert.match(await hit.locator('details').innerText(), /delivery_mode.*invoice 2/s);
+    await hit.getByRole('checkbox').check();
+    await admin.page.fill('#hb-messages-as', 'found');
     await admin.button('plan_ticked').click();
     await admin.restoreAsPlanned();
     await admin.outcome('restore', 'done').waitFor();
-    assert.deepEqual(await consume('replayed'), ['invoice 2']);
+    assert.deepEqual(await consume('found'), ['invoice 2']);
 });
 
 log_test('a quorum queue is restored as it was after the last backup', async () => {

@@ -6,7 +6,7 @@ node=$1 npm=$2
 
 for program in "$@"; do
     [ -x "$program" ] || {
-        echo "Node.js or npm is missing: sh tests/packages.sh installs them." >&2
+        echo "Node.js or npm is missing. Install Node.js 26." >&2
         echo "To do without these tests: cmake -DHOT_BACKUP_UI_TESTS=OFF" >&2
         exit 1
     }
@@ -14,7 +14,7 @@ done
 
 # What is there is known by a copy of the lock file that it came from.
 if ! cmp -s package-lock.json node_modules/.installed; then
-    "$npm" ci --no-audit --no-fund
+    "$npm" ci --engine-strict --no-audit --no-fund
     cp package-lock.json node_modules/.installed
 fi
 "$node" -e 'require(process.cwd() + "/node_modules/playwright-core")'

@@ -280,6 +280,16 @@ test('queues are filtered and sorted', async () => {
     assert_no_complaints(admin, refused(400));
 });
 
+// Before RabbitMQ 3.13, a dry run cannot tell that a queue's messages are those of the backup.
+async function see_present_messages(text) {
+    if (await broker.isBefore('3.13')) {
+        await admin.see(/no time of arrival/);
+        assert_no_complaints(admin, refused(500));
+    } else {
+        await admin.see(text);
+    }
+}
+
 test('names are shown as they are and never become markup', async () => {
     const [{backup}] = await broker.backups();
     await admin.visit('#/');
@@ -300,7 +310,7 @@ test('names are shown as they are and never become markup', async () => {
             .nth(shown.indexOf(name));
         await row.locator('a:text-is("Restore...")').click();
         assert.equal(await admin.page.textContent('h1:has-text("Restore queue") bdi'), name);
-        await admin.see(/^2 messages are already in the queue/);
+        await see_present_messages(/^2 messages are already in the queue/);
         await admin.page.goBack();
         await names.first().waitFor();
     }
@@ -313,8 +323,8 @@ test('a restore of one queue leads through a dry run', async () => {
     const link = '.hb-queues tr:has(bdi:text-is("orders")) a:text-is("Restore...")';
     await admin.page.click(link);
     // The queue lacks nothing.
-    await admin.see(/^0 messages\s+into/);
-    await admin.page.uncheck('#hb-missing');
+    await see_present_messages(/^0 messages\s+into/);
+    await admin.page.check('#hb-append');
     await admin.see(/^12 messages\s+into/);
     await admin.page.fill('#hb-as', 'orders.rescue');
     await admin.page.fill('#hb-rate', 'much');
@@ -337,6 +347,22 @@ test('a restore of one queue leads through a dry run', async () => {
     await admin.page.waitForURL('**/#/queues/%2F/orders.rescue');
     await admin.openList();
     admin.complaints.length = 0;
+});
+
+test('a refused dry run offers the choices that it names', async () => {
+    await broker.api('DELETE', '/queues/%2F/orders.rescue/contents');
+    const [{backup}] = await broker.backups();
+    await admin.openBackup(backup);
+    await admin.page.click('.hb-queues tr:has(bdi:text-is("orders")) a:text-is("Restore...")');
+    await admin.page.fill('#hb-as', 'orders.rescue');
+    await admin.see(/orders\.rescue in vhost \/ gets nothing/);
+    await admin.page.locator('#hb-append').waitFor();
+    await admin.page.check('#hb-missing');
+    await admin.see(/^12 messages\s+into/);
+    await admin.restoreAsPlanned();
+    await admin.outcome('restore', 'done').waitFor();
+    assert.equal(await broker.messagesIn('/', 'orders.rescue'), 12);
+    assert_no_complaints(admin, refused(500));
 });
 
 // What a dry run would deliver, a line for each queue.
@@ -364,7 +390,8 @@ test('several queues are restored from beside their backup', async () => {
     await admin.see(/2 queues selected/);
     await admin.button('plan').click();
     await admin.page.waitForSelector('.hb-plan');
-    await admin.page.uncheck('#hb-missing');
+    await see_present_messages(/messages are already in the queue/);
+    await admin.page.check('#hb-append');
     await admin.page.waitForSelector('.hb-plan');
     const lines = await planned();
     assert.equal(lines.length, 2);

@@ -144,7 +144,7 @@ test('messages of a queue, and a search', async () => {
 });
 
 test('the status after a continuous setup, for the README', async () => {
-    const {job} = await broker.api('POST', '/hot-backup/setup', {continuous: true, transient: true, replace: true, yes: true});
+    const {job} = await broker.api('POST', '/hot-backup/setup', {continuous: true, replace: true, yes: true});
     await broker.finished(job);
     // Times in UTC are short enough for the narrow tiles.
     await admin.close();

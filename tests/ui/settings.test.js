@@ -16,6 +16,7 @@ before(async () => {
     await new Promise(resolve => webhook.listen(0, '127.0.0.1', resolve));
     broker = await Broker.start({configuration: [
         'hot_backup.schedule = 30 2 * * *', 'hot_backup.retention.keep_last = 7',
+        'hot_backup.transient_messages = false',
         'hot_backup.time_zone = utc', `hot_backup.notify.url = http://127.0.0.1:${webhook.address().port}/secret-token`
     ]});
     fs.mkdirSync(broker.settings.REPOSITORY, {recursive: true});
@@ -119,7 +120,9 @@ test('Save sets what was changed, and no more', async () => {
 
 test('the way back is to what is configured', async () => {
     admin.answer = null;
+    admin.dialogs.length = 0;
     await admin.page.getByRole('button', {name: 'Reset to config file'}).click();
+    await until('the question', patience, async () => admin.dialogs.length > 0);
     const question = admin.dialogs.pop();
     assert.match(question, /^This turns off: scheduled restore drills, off-site copies, off-site retention\.$/m);
     assert.match(question, /^schedule: 15 5 \* \* \* \u2192 30 2 \* \* \*$/m);
@@ -141,7 +144,7 @@ test('no empty field shows a placeholder that looks like a value', async () => {
 });
 
 test('durations and sizes are spelled out, and sent as they are typed', async () => {
-    await field('retention.keep_within').fill('6m');
+    await field('retention.keep_within').fill('6min');
     await admin.see('Keeps all backups from the last 6 minutes.');
     await field('retention.keep_within').fill('7 days');
     await field('min_free_space').fill('20Gi');

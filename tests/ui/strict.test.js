@@ -100,12 +100,13 @@ test('a restore is planned', async () => {
 test('a restore is planned on the page of a queue', async () => {
     await broker.addQueue('/', 'strict', 2);
     await broker.backUp();
+    await broker.api('DELETE', '/queues/%2F/strict/contents');
     await admin.visit('#/queues/%2F/strict');
     await admin.section('Backups').waitFor();
     admin.complaints.length = 0;
     await admin.section('Backups').click();
     await admin.page.click('#hb-queue [data-backup]');
     await admin.button('plan_queue').click();
-    await admin.page.waitForSelector('#hb-missing');
+    await admin.page.waitForSelector('#hb-queue .hb-plan');
     assert.deepEqual(admin.complaints, []);
 });

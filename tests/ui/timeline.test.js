@@ -2,6 +2,7 @@
 'use strict';
 
 const assert = require('node:assert/strict');
+const {execFileSync} = require('node:child_process');
 const {after, before, test} = require('node:test');
 const {Broker} = require('./broker.js');
 const {assert_no_complaints, launch, patience, refused, Session} = require('./browser.js');
@@ -81,20 +82,11 @@ test('a request that gets no answer delays no other part of the page', async () 
     await session.close();
 });
 
-// What the broker knows of the repository, as if there had been a backup each minute.
+// As if there had been a backup each minute before the real ones.
 async function pretend(count) {
-    await broker.backups();
-    await broker.eval(`sys:replace_state(rabbit_hot_backup_catalogue, fun(State) ->
-        {Backups, Error} = element(3, State),
-        Newest = lists:last(Backups),
-        Now = os:system_time(second),
-        Made = [begin
-                    Text = calendar:system_time_to_rfc3339(Now - 60 * Age, [{offset, "Z"}]),
-                    Id = re:replace(Text, "[-:Z]", "", [global, {return, binary}]),
-                    Newest#{<<"backup">> := <<Id/binary, ".000Z">>, <<"instant">> := list_to_binary(Text)}
-                end || Age <- lists:seq(${count}, 1, -1)],
-        setelement(6, setelement(3, State, {Made, Error}), undefined)
-    end, infinity), ok.`);
+    const missing = count - (await broker.backups()).length;
+    const {repository} = await broker.api('GET', '/hot-backup/status');
+    execFileSync(process.env.HOT_BACKUP_REPEAT_BACKUP, [repository.path, String(missing), '60']);
 }
 
 test('ten thousand backups make a short page, with labelled axes and a filter by date', async () => {
@@ -112,7 +104,8 @@ test('ten thousand backups make a short page, with labelled axes and a filter by
 
     const {items: [{instant}]} = await broker.api('GET', '/hot-backup/backups?page=100&page_size=1');
     await admin.page.fill('#hb-since', in_field(new Date(instant) - 6 * 60_000));
-    await admin.page.fill('#hb-until', in_field(instant));
+    // The field has whole seconds.
+    await admin.page.fill('#hb-until', in_field(Date.parse(instant) + 1000));
     await until('seven minutes', patience, async () => await count('tr[data-backup]') === 7 && await count('.hb-bar') === 7);
     await admin.page.getByRole('button', {name: 'All', exact: true}).click();
     await admin.see(/Displaying 20 items of 10,000/);
@@ -122,6 +115,6 @@ test('ten thousand backups make a short page, with labelled axes and a filter by
     await admin.button('find_moment').click();
     await admin.page.getByRole('button', {name: 'Zoom in'}).click();
     await admin.see(/Displaying 20 items of (999|1,00\d)\b/);
-    // The invented backup has no queues to load.
-    assert_no_complaints(admin, refused(404));
+    // The invented backup has no packs from which to load its queues.
+    assert_no_complaints(admin, refused(500));
 });

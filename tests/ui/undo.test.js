@@ -40,14 +40,17 @@ async function submit(hash, button) {
     return form;
 }
 
-async function accept_offer(state) {
+async function accept_offer(state, {is_guess = false} = {}) {
     await admin.page.locator('#hb-undo-offer').waitFor();
     assert.equal(await admin.page.locator('img[src=x]').count(), 0);
     await admin.page.click('#hb-undo-offer a');
     await admin.button('restore').waitFor();
     assert.equal(await admin.page.locator('.form-popup-info').count(), 0);
     assert.doesNotMatch(await admin.text('.hb-plan'), time_without_zone);
+    assert.equal(/this is a guess/i.test(await admin.text('.hb-plan')), is_guess);
+    const sent = admin.page.waitForRequest(/\/hot-backup\/undo$/);
     await admin.button('restore').click();
+    assert.equal((await sent).postDataJSON().yes, is_guess || undefined);
     await admin.outcome('restore', state).waitFor();
     assert.doesNotMatch(await admin.outcome('restore', state).innerText(), time_without_zone);
     return admin.outcome('restore', state);
@@ -87,7 +90,7 @@ test('a deleted classic queue comes back with its transient messages, but not in
     const form = await submit('#/queues/%2F/classic', 'Delete Queue');
     const omits = await broker.isBefore('3.13');
     if (omits) await form.getByText('Continue anyway').click();
-    const outcome = await accept_offer('failed');
+    const outcome = await accept_offer('failed', {is_guess: true});
     assert.equal(await outcome.locator('.status-yellow').innerText(), 'incomplete');
     assert.equal(await broker.messagesIn('/', 'classic'), omits ? 2 : 3);
     assert_no_complaints(admin);

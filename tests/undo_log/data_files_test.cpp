@@ -49,7 +49,7 @@ struct PurgedNode {
 
     fs::path files() const { return node.data_directory() / "rabbitmq_metadata"; }
     erlang::Term approved_settings() const {
-        return node.call("rabbit_hot_backup_approval", "current", {});
+        return node.call("rabbit_hot_backup_runtime_settings", "current", {});
     }
     bool has_fence() const {
         return node.eval("erlang:get_cookie(lost@localhost) =/= erlang:get_cookie().")

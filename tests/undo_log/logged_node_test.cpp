@@ -114,7 +114,7 @@ struct Logged {
         return node
             .eval(harness::lookup_queue("/", queue) +
                   "{_, _, _, [_, _, _, Debug, _]} = sys:get_status(amqqueue:get_pid(Q)),"
-                  "Debug =/= [].")
+                  "proplists:delete(rabbit_hot_backup_activity, Debug) =/= [].")
             .is_atom("true");
     }
 
@@ -269,6 +269,31 @@ TEST_CASE_METHOD(Logged,
     CHECK_NOTHROW(client().declare_queue(queue, options));
 }
 
+// RabbitMQ removes a queue's record last. The test puts it back for the time of one backup.
+TEST_CASE("a deletion is undone although a backup has met it half done") {
+    Logged logged(GENERATE("classic", "quorum"));
+    CAPTURE(logged.queue);
+    logged.publish(20);
+    logged.node.eval(harness::lookup_queue("/", logged.queue) + "persistent_term:put(record, Q).");
+    logged.client().delete_queue(logged.queue);
+    logged.node.eval("ok = rabbit_db_queue:set(persistent_term:get(record)).");
+    logged.run("create");
+    logged.node.eval("rabbit_amqqueue:internal_delete(persistent_term:get(record), <<>>).");
+    CHECK_THAT(logged.run("undo --verbose " + logged.queue), Contains("from the undo log"));
+    logged.expect(0, 20);
+}
+
+TEST_CASE_METHOD(Logged, "a deleted queue does not hide the deletion of a stream with its name") {
+    publish(3);
+    client().delete_queue(queue);
+    client().declare_queue(queue, {.arguments = {{"x-queue-type", {std::string("stream")}}}});
+    client().publish("", queue, "in the stream");
+    run("create");
+    client().delete_queue(queue);
+    CHECK_THAT(run("undo --yes " + queue, 1), Contains("no backup has the end of the stream"));
+    client().delete_queue(queue);
+}
+
 TEST_CASE_METHOD(Logged, "a queue that expires is undone") {
     publish(7);
     const harness::Policy policy{"/", "expiry", '^' + queue + '$', R"({"expires": 100})"};
@@ -387,11 +412,11 @@ TEST_CASE_METHOD(Logged, "transient messages that a backup has omitted are named
     await_status("#{spool_bytes := B} when B < 1000000");
     publish(1, 1'000'000, false);
     await_status("#{spool_bytes := B} when B > 1000000");
-    run("create");
+    run("create --no-transient");
     await_status("#{spool_bytes := B} when B < 1000000");
     publish(2, 20, false);
     purge();
-    CHECK_THAT(run("undo " + queue, 1), Contains("hot_backup.transient_messages was off"));
+    CHECK_THAT(run("undo " + queue, 1), Contains("1 transient message"));
     expect(1, 3);
 }
 
@@ -477,10 +502,10 @@ TEST_CASE("dropped messages are counted and reported, and one backup closes the 
     const auto backups = logged.backups();
     const auto drop = [&](std::size_t messages) {
         logged.exhaust_memory();
-        broker.eval("sys:suspend(rabbit_hot_backup_schedule).");
+        broker.eval("sys:suspend(rabbit_hot_backup_controller).");
         logged.publish(messages / 2);
         logged.publish(messages - messages / 2, large);
-        broker.eval("job ! done, sys:resume(rabbit_hot_backup_schedule).");
+        broker.eval("job ! done, sys:resume(rabbit_hot_backup_controller).");
     };
     drop(7);
     logged.await_log("the undo log is incomplete: it drops messages");
@@ -493,7 +518,7 @@ TEST_CASE("dropped messages are counted and reported, and one backup closes the 
     drop(5);
     logged.await_status("#{gap := ended}");
     // Makes the schedule look now.
-    broker.eval("rabbit_hot_backup_schedule ! look, sys:get_state(rabbit_hot_backup_schedule).");
+    broker.eval("rabbit_hot_backup_schedule:status().");
     CHECK_THAT(logged.shell("rabbitmq-hot-backup check || true"),
                Contains("the undo log is dropping records (5 messages so far)"));
     const auto log = broker.log();
@@ -548,7 +573,7 @@ TEST_CASE_METHOD(Logged, "a purge that a killed writer has lost is not mistaken 
     purge();
     node.eval("exit(whereis(rabbit_hot_backup_undo_writer), kill).");
     await_working();
-    CHECK_THAT(run("undo " + queue, 1), Contains("stopped unexpectedly"));
+    CHECK_THAT(run("undo --yes " + queue, 1), Contains("stopped unexpectedly"));
     expect(0, 3);
     require_exact_undo();
 }

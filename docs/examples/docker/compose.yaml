@@ -1,4 +1,4 @@
-# A node that backs itself up every night: docker compose up --build --detach
+# A node that backs itself up every ten seconds: docker compose up --build --detach
 services:
   rabbitmq:
     build: .
@@ -37,11 +37,15 @@ volumes:
 configs:
   hot-backup:
     content: |
-      hot_backup.schedule = 30 2 * * *
+      hot_backup.schedule = @every 10s
       hot_backup.drill.schedule = 0 4 * * sun
-      hot_backup.retention.keep_within = 1d
+      hot_backup.retention.keep_within = 15min
+      hot_backup.retention.keep_minutely = 120
+      hot_backup.retention.keep_hourly = 25
       hot_backup.retention.keep_daily = 7
       hot_backup.retention.keep_weekly = 5
       hot_backup.copy_to = /mnt/offsite/copies
-      hot_backup.copy_to.retention.keep_within = 1d
+      hot_backup.copy_to.retention.keep_within = 15min
+      hot_backup.copy_to.retention.keep_minutely = 120
+      hot_backup.copy_to.retention.keep_hourly = 25
       hot_backup.copy_to.retention.keep_daily = 30

@@ -1,4 +1,4 @@
-# A cluster that backs itself up every night, for RabbitMQ's cluster operator. An init container copies the plugin into the
+# A cluster that backs itself up every ten seconds, for RabbitMQ's cluster operator. An init container copies the plugin into the
 # official image. Replace registry.example.com with the registry that has your image: see kubernetes.md.
 # The PVC hot-backups is defined in backups.yaml.
 apiVersion: rabbitmq.com/v1beta1
@@ -17,9 +17,10 @@ spec:
   rabbitmq:
     additionalPlugins: [rabbitmq_hot_backup]
     additionalConfig: |
-      hot_backup.schedule = 30 2 * * *
-      hot_backup.schedule.allow_missing = true
-      hot_backup.retention.keep_within = 1d
+      hot_backup.schedule = @every 10s
+      hot_backup.retention.keep_within = 15min
+      hot_backup.retention.keep_minutely = 120
+      hot_backup.retention.keep_hourly = 25
       hot_backup.retention.keep_daily = 7
   override:
     statefulSet:

@@ -16,9 +16,10 @@ spec:
     additionalPlugins: [rabbitmq_hot_backup]
     additionalConfig: |
       hot_backup.encryption.key_file = /etc/hot-backup/key
-      hot_backup.schedule = 30 2 * * *
-      hot_backup.schedule.allow_missing = true
-      hot_backup.retention.keep_within = 1d
+      hot_backup.schedule = @every 10s
+      hot_backup.retention.keep_within = 15min
+      hot_backup.retention.keep_minutely = 120
+      hot_backup.retention.keep_hourly = 25
       hot_backup.retention.keep_daily = 7
   override:
     statefulSet:

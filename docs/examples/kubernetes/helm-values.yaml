@@ -9,9 +9,11 @@ additionalPlugins: [rabbitmq_hot_backup]
 config:
   extraConfiguration: |
     hot_backup.repository = s3://backups/hot
-    hot_backup.schedule = 30 2 * * *
-    hot_backup.schedule.allow_missing = true
-    hot_backup.retention.keep_within = 1d
+    hot_backup.encryption.key_file = /etc/hot-backup/key
+    hot_backup.schedule = @every 10s
+    hot_backup.retention.keep_within = 15min
+    hot_backup.retention.keep_minutely = 120
+    hot_backup.retention.keep_hourly = 25
     hot_backup.retention.keep_daily = 7
 extraEnvVars:
   - name: AWS_ACCESS_KEY_ID
@@ -40,6 +42,12 @@ customScripts:
 extraVolumeMounts:
   - name: hot-backup-plugin
     mountPath: /opt/rabbitmq/plugins/rabbitmq_hot_backup
+  - name: hot-backup-key
+    mountPath: /etc/hot-backup
+    readOnly: true
 extraVolumes:
+  - name: hot-backup-key
+    secret:
+      secretName: hot-backup-key
   - name: hot-backup-plugin
     emptyDir: {}

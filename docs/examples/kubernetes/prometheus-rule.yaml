@@ -19,11 +19,21 @@ spec:
             or on (instance)
             label_replace(group by (instance) (max_over_time(rabbitmq_hot_backup_up[1d])), "rabbitmq_node", "$1", "instance", "(.*)")
 
+        # Nodes with continuous backups: for half an hour, the next one was always due within two minutes.
+        - record: instance:rabbitmq_hot_backup:continuous
+          expr: |
+            max_over_time((rabbitmq_hot_backup_next_run_timestamp_seconds{kind="backup"} - time())[30m:1m]) < 120
+
         # A standby creates no backups.
         - alert: RabbitMQBackupTooOld
           expr: |
             (
-              rabbitmq_hot_backup_last_verified_age_seconds > 26 * 3600
+              (
+                rabbitmq_hot_backup_last_verified_age_seconds > 26 * 3600
+                or rabbitmq_hot_backup_last_verified_age_seconds > 30 * 60
+                  and on (instance) instance:rabbitmq_hot_backup:continuous
+                  unless on (instance) rabbitmq_hot_backup_running{kind="drill"} == 1
+              )
               unless on (instance) rabbitmq_hot_backup_standby_state{state!="promoted"} == 1
             )
             * on (instance) group_left (rabbitmq_cluster, rabbitmq_node) instance:rabbitmq_node:info
@@ -31,7 +41,7 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: "{{ $labels.rabbitmq_node }} has no verified backup from the last 26 hours"
+            summary: "{{ $labels.rabbitmq_node }} has no recent verified backup"
             description: "The newest one is {{ $value | humanizeDuration }} old. Run `rabbitmqctl hot_backup_status` to see the last failure."
 
         # Without a backup there is no age metric.
@@ -54,7 +64,11 @@ spec:
         - alert: RabbitMQBackupCopyTooOld
           expr: |
             (
-              rabbitmq_hot_backup_last_copy_age_seconds > 30 * 3600
+              (
+                rabbitmq_hot_backup_last_copy_age_seconds > 30 * 3600
+                or rabbitmq_hot_backup_last_copy_age_seconds > 30 * 60
+                  and on (instance) instance:rabbitmq_hot_backup:continuous
+              )
               unless on (instance) rabbitmq_hot_backup_standby_state{state!="promoted"} == 1
             )
             * on (instance) group_left (rabbitmq_cluster, rabbitmq_node) instance:rabbitmq_node:info
@@ -62,7 +76,7 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: "{{ $labels.rabbitmq_node }} has no off-site copy from the last 30 hours"
+            summary: "{{ $labels.rabbitmq_node }} has no recent off-site copy"
             description: "The newest one is {{ $value | humanizeDuration }} old. Run `rabbitmqctl hot_backup_status`, and check the destination in hot_backup.copy_to."
 
         - alert: RabbitMQBackupNeverCopied
@@ -78,7 +92,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ $labels.rabbitmq_node }} has no off-site copy"
-            description: "hot_backup.copy_to is set, but no backup was copied there. Only scheduled backups trigger a copy."
+            description: "hot_backup.copy_to is set, but no backup was copied there. Run `rabbitmq-hot-backup run-now`."
 
         - alert: RabbitMQBackupPluginFails
           expr: |
@@ -132,7 +146,7 @@ spec:
             severity: critical
           annotations:
             summary: "The data of {{ $labels.rabbitmq_node }} was replaced since an earlier backup; the node may have lost its volume"
-            description: "Restore the backup that `rabbitmqctl hot_backup_status` names. If the change is intended, add `--acknowledge-identity`."
+            description: "If the node has lost its data, run `rabbitmq-hot-backup recover`. If the change is intended, run `rabbitmqctl hot_backup_status --acknowledge-identity`."
 
         - alert: RabbitMQBackupTimelineChanged
           expr: |

@@ -1,5 +1,5 @@
-# Like cluster.yaml, with the backups in S3. The Secret holds AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION, and for
-# S3-compatible object storage also AWS_ENDPOINT_URL_S3.
+# Like encrypted.yaml, with the backups in S3. The Secret hot-backup-s3 holds AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION,
+# and for S3-compatible object storage also AWS_ENDPOINT_URL_S3.
 apiVersion: rabbitmq.com/v1beta1
 kind: RabbitmqCluster
 metadata:
@@ -16,9 +16,11 @@ spec:
     additionalPlugins: [rabbitmq_hot_backup]
     additionalConfig: |
       hot_backup.repository = s3://backups/hot
-      hot_backup.schedule = 30 2 * * *
-      hot_backup.schedule.allow_missing = true
-      hot_backup.retention.keep_within = 1d
+      hot_backup.encryption.key_file = /etc/hot-backup/key
+      hot_backup.schedule = @every 10s
+      hot_backup.retention.keep_within = 15min
+      hot_backup.retention.keep_minutely = 120
+      hot_backup.retention.keep_hourly = 25
       hot_backup.retention.keep_daily = 7
   override:
     statefulSet:
@@ -47,6 +49,12 @@ spec:
                 volumeMounts:
                   - name: hot-backup-plugin
                     mountPath: /opt/rabbitmq/plugins/rabbitmq_hot_backup
+                  - name: hot-backup-key
+                    mountPath: /etc/hot-backup
+                    readOnly: true
             volumes:
+              - name: hot-backup-key
+                secret:
+                  secretName: hot-backup-key
               - name: hot-backup-plugin
                 emptyDir: {}

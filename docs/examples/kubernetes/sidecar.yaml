@@ -1,4 +1,4 @@
-# A single-node broker with a sidecar container that creates, verifies and prunes backups every hour, within its own resource limits.
+# A single-node broker with a sidecar container that creates, verifies and prunes backups continuously, within its own resource limits.
 # The plugin still runs in the broker, where it pauses the node and exports the metrics. The PVC hot-backups is defined in backups.yaml.
 apiVersion: rabbitmq.com/v1beta1
 kind: RabbitmqCluster
@@ -11,6 +11,9 @@ spec:
     storage: 10Gi
   rabbitmq:
     additionalPlugins: [rabbitmq_hot_backup]
+    # The node has no schedule of its own, which would turn this on.
+    additionalConfig: |
+      hot_backup.undo_log = true
   override:
     statefulSet:
       spec:
@@ -94,8 +97,9 @@ spec:
                             --cookie-file /var/lib/rabbitmq/.erlang.cookie; do sleep 30; done
                         # Old backups are deleted only after the new one was verified.
                         rabbitmq-hot-backup verify latest --new &&
-                            rabbitmq-hot-backup prune --source "$node" --keep-hourly 48 --keep-daily 7
-                        sleep 3600
+                            rabbitmq-hot-backup prune --source "$node" --keep-within 15min \
+                                --keep-minutely 120 --keep-hourly 48 --keep-daily 7
+                        sleep 10
                     done &
                     wait
                 resources:

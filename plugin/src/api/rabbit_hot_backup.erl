@@ -32,12 +32,14 @@
                      rate_limit => non_neg_integer(),
                      compression => zstd | none,
                      secrets => true,
-                     transient => true}.
+                     manual => true,
+                     transient => boolean()}.
 %% `repository`: the directory that the backup goes to, on each node. The default is the setting
 %% `repository` of the application. `lock_patience`: how long another writer of it is waited for, in
 %% milliseconds. `new_repository`: also where the one that the node had there is gone. `full`: all is
-%% read and stored anew, whatever earlier backups have. `this_node`: not the whole cluster. `allow_missing`: nodes that it may lack.
-%% The others replace settings of the nodes.
+%% read and stored again, whatever earlier backups have. `this_node`: not the whole cluster.
+%% `allow_missing`: nodes that it may lack; by default any. `manual`: a person asked for it, so
+%% retention keeps it for a week. The others replace settings of the nodes.
 
 -type selection() :: rabbit_hot_backup_restore_options:selection().
 %% The options of `restore --into`, by the keys of that module's table; and `repository`, which
@@ -144,7 +146,8 @@ start_cluster_backup(Given) ->
                   #{} -> Given
               end,
     Actor = maps:get(actor, Options, ?NODE_ITSELF),
-    Start = fun() -> rabbit_hot_backup_cluster:start(Options#{actor => Actor}) end,
+    Complete = maps:merge(#{allow_missing => any}, Options#{actor => Actor}),
+    Start = fun() -> rabbit_hot_backup_cluster:start(Complete) end,
     rabbit_hot_backup_audit:record(back_up, Actor, maps:with([repository], Options),
                                    rabbit_hot_backup_contention:start(backup, Actor, Start)).
 
@@ -237,7 +240,11 @@ start_task(Kind, Selection, Backup, Actor, Arguments) ->
     Repository = repository(Selection),
     Order = #{kind => Kind, backup => Backup, actor => Actor, repository => Repository},
     Words = Arguments ++ ["--repository", Repository],
-    Start = fun() -> rabbit_hot_backup_task:start(Order, Words) end,
+    Command = case Kind =:= verify andalso Actor =:= rabbit_hot_backup_jobs:scheduler() of
+                  true -> {{verify, Repository}, Words};
+                  false -> Words
+              end,
+    Start = fun() -> rabbit_hot_backup_task:start(Order, Command) end,
     Started = case check_request(Backup, Selection) of
                   ok when Kind =:= restore -> Start();
                   ok -> rabbit_hot_backup_contention:start(check, Actor, Start);
@@ -294,33 +301,44 @@ ask_for_end(Id) ->
 %% Keeps a backup from being deleted, on all nodes that have a part of it. The reason may be empty.
 protect(Backup, Reason, Actor) ->
     rabbit_hot_backup_audit:record(protect, Actor, #{backup => Backup, reason => Reason},
-                                   rabbit_hot_backup_catalogue:protect(Backup, Reason)).
+                                   rabbit_hot_backup_commands:protect(Backup, Reason)).
 
 -spec unprotect(Backup :: binary(), rabbit_hot_backup_jobs:actor()) -> ok | {error, error()}.
 unprotect(Backup, Actor) ->
     rabbit_hot_backup_audit:record(unprotect, Actor, #{backup => Backup},
-                                   rabbit_hot_backup_catalogue:unprotect(Backup)).
+                                   rabbit_hot_backup_commands:unprotect(Backup)).
 
 -spec delete(Backup :: binary(), rabbit_hot_backup_jobs:actor()) -> ok | {error, error()}.
 delete(Backup, Actor) ->
     rabbit_hot_backup_audit:record(delete, Actor, #{backup => Backup},
-                                   rabbit_hot_backup_catalogue:delete(Backup)).
+                                   delete_unless_drilled(Backup, this_node)).
 
 -spec delete_on_all_nodes(Backup :: binary(), rabbit_hot_backup_jobs:actor()) -> ok | {error, error()}.
 delete_on_all_nodes(Backup, Actor) ->
     rabbit_hot_backup_audit:record(delete, Actor, #{backup => Backup, scope => <<"all nodes">>},
-                                   rabbit_hot_backup_catalogue:delete(Backup, all_nodes)).
+                                   delete_unless_drilled(Backup, all_nodes)).
 
--spec prune(Rules :: [iodata()], rabbit_hot_backup_catalogue:pruning(),
+-spec delete_unless_drilled(Backup :: binary(), this_node | all_nodes) -> ok | {error, error()}.
+delete_unless_drilled(Backup, Scope) ->
+    case rabbit_hot_backup_jobs:running_in(check) of
+        {ok, #{kind := drill, backup := Backup}} ->
+            {error, rabbit_hot_backup_protocol:error(
+                      busy, "a restore drill is reading backup ~ts", [Backup],
+                      "Wait until it has finished, or cancel it.")};
+        _ ->
+            rabbit_hot_backup_commands:delete(Backup, Scope)
+    end.
+
+-spec prune(Rules :: [iodata()], rabbit_hot_backup_commands:pruning(),
             rabbit_hot_backup_jobs:actor()) ->
           {ok, [rabbit_hot_backup_program:object()]} | {error, error()}.
-%% See rabbit_hot_backup_catalogue:prune/2. One that only looks is nobody's action.
+%% See rabbit_hot_backup_commands:prune/2. One that only looks is nobody's action.
 prune(Rules, dry_run, _) ->
-    rabbit_hot_backup_catalogue:prune(Rules, dry_run);
+    rabbit_hot_backup_commands:prune(Rules, dry_run);
 prune(Rules, Pruning, Actor) ->
     rabbit_hot_backup_audit:record(prune, Actor,
                                    #{repository => rabbit_hot_backup_settings:repository()},
-                                   rabbit_hot_backup_catalogue:prune(Rules, Pruning)).
+                                   rabbit_hot_backup_commands:prune(Rules, Pruning)).
 
 -spec download(Backup :: binary(), rabbit_hot_backup_jobs:actor()) ->
           {ok, rabbit_hot_backup_archive:description(), rabbit_hot_backup_archive:archive()}
@@ -367,10 +385,10 @@ search(Question, Actor) ->
 %% On all nodes of the cluster, at once. Names and values are those of rabbitmq.conf without
 %% `hot_backup.`; `null` is as configured. All of them are changed, or none. Returns what
 %% rabbit_hot_backup_configuration:look/0 has then.
-change_settings(Changes, #{user := User} = Actor) ->
+change_settings(Changes, Actor) ->
     rabbit_hot_backup_audit:record(configure, Actor,
                                    #{settings => rabbit_hot_backup_parameter:describe(Changes)},
-                                   rabbit_hot_backup_configuration:change(Changes, User)).
+                                   rabbit_hot_backup_configuration:change(Changes)).
 
 -spec status() -> status().
 status() ->

@@ -7,7 +7,7 @@
 %% routing key `hot.backup.restore.started`.
 -module(rabbit_hot_backup_audit).
 
--export([record/4, reported/1]).
+-export([record/4, reported/1, log/3]).
 
 -export_type([action/0, subject/0]).
 
@@ -16,12 +16,15 @@
 
 -type action() :: back_up | verify | drill | restore | cancel | protect | unprotect | delete | prune
                 | download | read | search | configure | see | acknowledge | confirm_succession
-                | import | read_configuration | read_definitions | promote | resume | run_now.
+                | import | read_configuration | read_definitions | promote | resume | run_now
+                | tag | note | copy | unlock | upgrade | initialize
+                | add_key | remove_key | rotate_key | replace_key | keep_recovery.
 
 -type subject() :: #{backup => binary(), repository => binary(), job => pos_integer(),
                      queue => binary(), reason => binary(), settings => binary(), failure => binary(),
                      identity => binary(), timeline => binary(), options => binary(),
-                     file => binary(), scope => binary()}.
+                     file => binary(), scope => binary(), key => binary(), tags => binary(),
+                     source => binary()}.
 %% What it was done to. `reason`: that of a protection. `settings`: with their new values.
 
 -spec record(action(), rabbit_hot_backup_jobs:actor(), subject(), Result) -> Result
@@ -60,6 +63,7 @@ reported(_) ->
     bad_arguments.
 
 -spec log(action(), rabbit_hot_backup_jobs:actor(), subject()) -> ok.
+%% Without an event, for an action that has one elsewhere.
 log(Action, Actor, Subject) ->
     rabbit_hot_backup_compat:log(rabbit_hot_backup_jobs:level(Actor), "~ts: ~ts",
                                  [who(Actor), wish(Action, Subject)]).
@@ -70,11 +74,15 @@ follows_backup(Action) ->
 
 -spec wish(action(), subject()) -> iodata().
 wish(Action, Subject) ->
-    [string:replace(atom_to_list(Action), "_", " "), " "
+    [verb(Action, Subject), " "
     | lists:join(", ", [[atom_to_list(Key), " ", text(maps:get(Key, Subject))]
-                        || Key <- [backup, file, queue, scope, repository, job, options, reason,
-                                   settings, failure, identity, timeline],
+                        || Key <- [backup, file, queue, key, scope, source, repository, job,
+                                   options, reason, tags, settings, failure, identity, timeline],
                            maps:is_key(Key, Subject)])].
+
+-spec verb(action(), subject()) -> unicode:chardata().
+verb(Action, #{key := _}) -> string:replace(atom_to_list(Action), "_key", "");
+verb(Action, _) -> string:replace(atom_to_list(Action), "_", " ").
 
 -spec text(binary() | pos_integer()) -> iodata().
 text(Number) when is_integer(Number) -> integer_to_list(Number);
@@ -116,6 +124,17 @@ event(acknowledge) -> hot_backup_identity_acknowledged;
 event(confirm_succession) -> hot_backup_succession_confirmed;
 event(promote) -> hot_backup_standby_promoted;
 event(resume) -> hot_backup_standby_resumed;
+event(tag) -> hot_backup_tagged;
+event(note) -> hot_backup_note_added;
+event(copy) -> hot_backup_copy_started;
+event(unlock) -> hot_backup_unlocked;
+event(upgrade) -> hot_backup_repository_upgraded;
+event(initialize) -> hot_backup_repository_initialized;
+event(add_key) -> hot_backup_key_added;
+event(remove_key) -> hot_backup_key_removed;
+event(rotate_key) -> hot_backup_key_rotated;
+event(replace_key) -> hot_backup_key_replaced;
+event(keep_recovery) -> hot_backup_recovery_kept;
 event(see) -> hot_backup_failure_seen.
 
 -spec properties(rabbit_hot_backup_jobs:actor(), subject()) -> [{atom(), term()}].

@@ -110,6 +110,8 @@ options([], Options) ->
     {ok, Options};
 options([{repository, Repository} | Others], Options) when is_binary(Repository) ->
     options(Others, Options#{repository => Repository});
+options([{allow_missing, any} | Others], Options) ->
+    options(Others, Options#{allow_missing => any});
 options([{Key, Texts} | Others], Options)
   when Key =:= allow_missing, is_list(Texts); Key =:= tags, is_list(Texts) ->
     case lists:all(fun is_binary/1, Texts) of
@@ -122,18 +124,20 @@ options([{rate_limit, Limit} | Others], Options) when is_integer(Limit), Limit >
     options(Others, Options#{rate_limit => Limit});
 options([{lock_patience, Time} | Others], Options) when is_integer(Time), Time >= 0 ->
     options(Others, Options#{lock_patience => Time});
-options([{new_repository, IsNew} | Others], Options) when is_boolean(IsNew) ->
-    options(Others, Options#{new_repository => IsNew});
-options([{full, IsFull} | Others], Options) when is_boolean(IsFull) ->
-    options(Others, Options#{full => IsFull});
+options([{Key, Value} | Others], Options)
+  when is_boolean(Value), Key =:= new_repository orelse Key =:= full orelse Key =:= transient ->
+    options(Others, Options#{Key => Value});
 options([{compression, Compression} | Others], Options)
   when Compression =:= zstd; Compression =:= none ->
     options(Others, Options#{compression => Compression});
-options([{Flag, true} | Others], Options) when Flag =:= secrets; Flag =:= transient ->
+options([{actor, #{user := User, address := Address}} | Others], Options)
+  when is_binary(User), is_binary(Address) ->
+    options(Others, Options#{actor => #{user => User, address => Address}});
+options([{Flag, true} | Others], Options) when Flag =:= secrets; Flag =:= manual ->
     options(Others, Options#{Flag => true});
 options([{Known, _} | _], _)
   when Known =:= repository; Known =:= allow_missing; Known =:= max_pause; Known =:= rate_limit;
-       Known =:= lock_patience; Known =:= new_repository; Known =:= tags;
+       Known =:= lock_patience; Known =:= new_repository; Known =:= tags; Known =:= manual;
        Known =:= full; Known =:= compression; Known =:= secrets; Known =:= transient ->
     error;
 options([_ | Others], Options) ->

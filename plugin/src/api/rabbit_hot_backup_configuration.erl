@@ -1,7 +1,7 @@
 %% Settings API: reports and changes settings at runtime. Results follow docs/openapi.json.
 -module(rabbit_hot_backup_configuration).
 
--export([look/0, sources/0, problems/0, check/2, test/2, change/2]).
+-export([look/0, check/2, test/2, change/1]).
 
 -type json() :: #{atom() => term()}.
 
@@ -62,13 +62,6 @@ time(Seconds, Ahead) ->
              end,
     list_to_binary(calendar:system_time_to_rfc3339(Seconds, [{unit, second}, {offset, Offset}])).
 
--spec sources() -> #{Name :: binary() => rabbit_hot_backup_settings:source()}.
-%% Where the value of each setting comes from.
-sources() ->
-    maps:from_list([{Name, Source} || {#{name := Name}, Source, _, _}
-                                          <- rabbit_hot_backup_settings:all(
-                                               rabbit_hot_backup_parameter:read())]).
-
 -spec problems() -> [json()].
 %% Describes the setting values that are rejected.
 problems() ->
@@ -76,7 +69,8 @@ problems() ->
 
 -spec sentences([rabbit_hot_backup_parameter:problem()]) -> [json()].
 sentences(Problems) ->
-    [#{name => Name, reason => <<Reason/binary, ".">>} || {Name, Reason} <- Problems].
+    [#{name => Name, reason => <<(string:trim(Reason, trailing, "."))/binary, ".">>}
+     || {Name, Reason} <- Problems].
 
 -spec check(rabbit_hot_backup_parameter:changes(), TestsStorage :: boolean()) -> json().
 %% Validates and previews changes without applying them. An invalid schedule has no runs.
@@ -117,27 +111,29 @@ check(Changes, Stored, TestsStorage) ->
                                     is_integer(Value), Value > 0]),
       tested => Tested, problems => sentences(Problems ++ Unusable)}.
 
--spec change(rabbit_hot_backup_parameter:changes(), User :: binary()) ->
+-spec change(rabbit_hot_backup_parameter:changes()) ->
           {ok, json()} | {error, rabbit_hot_backup_protocol:error()}.
-%% Applies all changes or none, cluster-wide. Concurrent calls on this node are serialized.
-change(Changes, User) ->
-    global:trans({?MODULE, self()}, fun() -> write(Changes, User) end, [node()]).
-
--spec write(rabbit_hot_backup_parameter:changes(), User :: binary()) ->
-          {ok, json()} | {error, rabbit_hot_backup_protocol:error()}.
-write(Changes, User) ->
-    case rabbit_hot_backup_parameter:changed(Changes, rabbit_hot_backup_parameter:read()) of
-        {_, [{_, Reason} | _]} ->
-            {error, rabbit_hot_backup_protocol:error(usage, "~ts", [Reason])};
-        {Changed, []} ->
-            case rabbit_hot_backup_settings_guard:write(Changed, User) of
-                ok -> {ok, look(Changed)};
-                error -> {error, not_written()}
-            end
+%% Applies all changes or none, cluster-wide.
+change(Changes) ->
+    case check_privacy(Changes) of
+        ok -> store(Changes);
+        {error, Error} -> {error, Error}
     end.
 
--spec not_written() -> rabbit_hot_backup_protocol:error().
-not_written() ->
-    rabbit_hot_backup_protocol:error(
-      failed, "no settings were changed: cannot write to the cluster's metadata store", [],
-      "Check that a majority of the nodes is running, and try again.").
+-spec check_privacy(rabbit_hot_backup_parameter:changes()) ->
+          ok | {error, rabbit_hot_backup_protocol:error()}.
+%% Invalid changes are rejected when they are stored.
+check_privacy(Changes) ->
+    Old = rabbit_hot_backup_parameter:read(),
+    case rabbit_hot_backup_parameter:changed(Changes, Old) of
+        {Changed, []} -> rabbit_hot_backup_storage_test:check_privacy(Old, Changed);
+        {_, _} -> ok
+    end.
+
+-spec store(rabbit_hot_backup_parameter:changes()) ->
+          {ok, json()} | {error, rabbit_hot_backup_protocol:error()}.
+store(Changes) ->
+    case rabbit_hot_backup_settings_sync:change(Changes) of
+        {ok, Changed} -> {ok, look(Changed)};
+        {error, Error} -> {error, Error}
+    end.

@@ -22,9 +22,9 @@ run(Action, Options, Actor) ->
 flags(Options) ->
     Switches = [{dry_run, "--dry-run"},
                 {as_is, "--as-is"},
-                {new_source, "--new-source"},
-                {keep_deadlines, "--keep-deadlines"}],
-    Flags = [Flag || {Key, Flag} <- Switches, maps:get(Key, Options, false)],
+                {new_source, "--new-source"}],
+    Flags = [Flag || {Key, Flag} <- Switches, maps:get(Key, Options, false)]
+        ++ ["--no-keep-deadlines" || #{keep_deadlines := false} <- [Options]],
     case Options of
         #{at := Time} -> Flags ++ [["--at=", Time]];
         #{} -> Flags
@@ -40,7 +40,16 @@ work(Action, Options, Actor) ->
                                         maps:filter(fun(_, Text) -> Text =/= <<>> end, Subject),
                                         Result)
          || not maps:get(dry_run, Options, false)],
+    _ = [start_proof(Actor) || {ok, #{<<"recovery">> := #{<<"resumed">> := true}}} <- [Result]],
     exit({shutdown, Result}).
+
+-spec start_proof(rabbit_hot_backup_jobs:actor()) ->
+          {ok, rabbit_hot_backup_jobs:id()} | {error, rabbit_hot_backup_protocol:error()}.
+%% The first backup, copy and drill, for which the clients need not wait.
+start_proof(#{user := User} = Actor) ->
+    Order = #{kind => setup, repository => rabbit_hot_backup_settings:repository(), actor => Actor},
+    rabbit_hot_backup_task:start(
+      Order, ["run-now", "--as-job", ["--node=", atom_to_binary(node())], ["--user=", User]]).
 
 -spec result(rabbit_hot_backup_program:result()) -> result().
 result({ok, Objects}) ->

@@ -1,13 +1,11 @@
 %% Tests and stores changes to this node's local settings (rabbit_hot_backup_local_settings).
 %%
-%% Only the command line passes changes, with the Erlang cookie; no HTTP route may. They hold
+%% Only the program passes changes, with the Erlang cookie; over HTTP, only a first key. They hold
 %% secrets, so they go to no other process, and no exception leaves this module with them.
 -module(rabbit_hot_backup_local_changes).
 
 -export([with_trial/2, remove_trials/0]).
-
-%% Called by the command line.
--export([describe/0, content/1, store/2]).
+-export([describe/0, content/1, store/2, replace_key/1]).
 
 -export_type([changes/0]).
 
@@ -16,7 +14,6 @@
 
 -type failure() :: {error, rabbit_hot_backup_protocol:error()}.
 
--define(KEY, <<"encryption.key_file">>).
 -define(TRIAL, ".trial-").
 
 -spec describe() -> #{configured := [binary()], stored := [binary()], required := [binary()],
@@ -94,6 +91,20 @@ store(Changes, Destination) ->
     global:trans({?MODULE, self()},
                  fun() -> apply_stored(attempt(Write), maps:keys(Changes)) end, [node()]).
 
+-spec replace_key(Content :: binary()) -> ok | failure().
+%% For `key rotate`. The old keys stay beside the new one, because earlier locations may need them.
+replace_key(Content) ->
+    Directory = rabbit_hot_backup_local_settings:directory(),
+    Stored = rabbit_hot_backup_local_settings:read(Directory),
+    Keys = maps:with([<<"encryption.key_file">>, <<"copy_to.encryption.key_file">>], Stored),
+    Suffix = <<".replaced-", (integer_to_binary(os:system_time(microsecond)))/binary>>,
+    Replace = fun({Name, Path}) ->
+                      ok = write_file(<<Path/binary, Suffix/binary>>, content(Name, Path)),
+                      write_file(Path, Content)
+              end,
+    Write = fun() -> lists:foreach(Replace, maps:to_list(Keys)) end,
+    global:trans({?MODULE, self()}, fun() -> apply_stored(attempt(Write), []) end, [node()]).
+
 -spec apply_stored(Result, Names :: [binary()]) -> Result when Result :: ok | failure().
 %% Also after a failure, so that a restart changes nothing.
 apply_stored(Result, Names) ->
@@ -157,12 +168,13 @@ storable(Name) ->
     end.
 
 -spec validate(rabbit_hot_backup_setting:setting(), binary() | null) -> ok.
-validate(#{name := ?KEY}, _) ->
-    Path = filename:join(rabbit_hot_backup_local_settings:directory(), ?KEY),
+validate(#{name := Name, key := Key}, _)
+  when Key =:= encryption_key_file; Key =:= copy_encryption_key_file ->
+    Path = filename:join(rabbit_hot_backup_local_settings:directory(), Name),
     case file:read_link_info(Path, [raw]) of
         {error, enoent} -> ok;
         {error, Reason} -> file_failure("read", Path, Reason);
-        {ok, _} -> refuse("~ts already has a key, which is never replaced", [node()])
+        {ok, _} -> refuse("~ts already has a key, which only `key rotate` replaces", [node()])
     end;
 validate(_, null) ->
     ok;

@@ -5,7 +5,7 @@
 
 -behaviour(gen_server).
 
--export([boot/0, cleanup/0, start_link/0, refresh/0, stored_in/1]).
+-export([boot/0, keep_spools/1, cleanup/0, start_link/0, refresh/0, stored_in/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 -type problem() :: binary() | {exception, Reason :: term()} | none.
@@ -31,22 +31,35 @@ boot(Log) ->
              true -> rabbit_hot_backup_log:forget(module(Log));
              false -> ok
          end,
-    case IsBoot andalso rabbit_hot_backup_approval:applies() andalso settings(Log, approved()) of
+    Applies = IsBoot andalso rabbit_hot_backup_runtime_settings:applies(),
+    case Applies andalso settings(Log, saved()) of
         #{} = Settings -> configure(Log, Settings);
         _ -> ok
     end.
 
--spec approved() -> rabbit_hot_backup_parameter:parameter().
-approved() ->
-    case rabbit_hot_backup_approval:load() of
+-spec saved() -> rabbit_hot_backup_parameter:parameter().
+saved() ->
+    case rabbit_hot_backup_runtime_settings:load() of
         [{_, Parameter} | _] -> Parameter;
         [] -> #{}
     end.
 
+-spec keep_spools(boolean()) -> ok.
+%% Tells cleanup/0 whether the spools have messages that no backup has.
+keep_spools(Keeps) ->
+    persistent_term:put(?MODULE, Keeps).
+
 -spec cleanup() -> ok.
 %% Runs when the plugin is disabled, but not at a shutdown.
 cleanup() ->
-    ok = for_each_log(fun(Log) -> configure(Log, off) end),
+    Keeps = persistent_term:get(?MODULE, false),
+    _ = persistent_term:erase(?MODULE),
+    ok = for_each_log(fun(Log) ->
+                              case Keeps andalso status(Log) =/= off of
+                                  true -> rabbit_hot_backup_log:suspend(module(Log));
+                                  false -> configure(Log, off)
+                              end
+                      end),
     rabbit_hot_backup_memory:close(jobs).
 
 -spec for_each_log(fun((log()) -> term())) -> ok.
@@ -64,7 +77,7 @@ stored_in(Repository) ->
 
 -spec start_link() -> {ok, pid()} | ignore | {error, term()}.
 start_link() ->
-    case rabbit_hot_backup_approval:applies() of
+    case rabbit_hot_backup_runtime_settings:applies() of
         true -> gen_server:start_link({local, ?MODULE}, ?MODULE, [], []);
         false -> ignore
     end.

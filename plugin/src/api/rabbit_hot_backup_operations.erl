@@ -89,7 +89,7 @@ job_begun({ok, Id}, Repository) ->
                  rate_limit => rabbit_hot_backup_settings:rate_limit(),
                  compression => rabbit_hot_backup_settings:compression(),
                  secrets => rabbit_hot_backup_settings:secrets(),
-                 transient => rabbit_hot_backup_settings:transient_messages(),
+                 transient => rabbit_hot_backup_transient:is_default(),
                  lock_patience => rabbit_hot_backup_contention:lock_patience(),
                  published => rabbit_hot_backup_jobs:published()},
     {ok, with_schedule(Id, maps:merge(Settings#{job => Id}, maps:merge(Log, wishes(Id, Part)))),
@@ -204,9 +204,14 @@ plan(census_stream, #{stream := Stream, flush := Flush, timeout := Timeout}, _)
                              rabbit_hot_backup_census:run(Flush, min(Timeout, ?LONGEST_INQUIRY),
                                                           HandOver)
                      end};
-plan(transient_stream, #{stream := Stream, vhost := VHost, queue := Queue}, _)
+plan(transient_stream, #{stream := Stream, vhost := VHost, queue := Queue} = Request, _)
   when is_integer(Stream), Stream >= 0, is_binary(VHost), is_binary(Queue) ->
-    {stream, Stream, fun(HandOver) -> rabbit_hot_backup_transient:run({VHost, Queue}, HandOver) end};
+    Held = case Request of
+               #{run := Run, held := ByLane} -> {Run, ByLane};
+               #{} -> none
+           end,
+    {stream, Stream,
+     fun(HandOver) -> rabbit_hot_backup_transient:run({VHost, Queue}, Held, HandOver) end};
 plan(message_log_seal, #{stream := Stream}, _)
   when is_integer(Stream), Stream >= 0 ->
     {stream, Stream, fun rabbit_hot_backup_message_log:seal/1};
@@ -280,7 +285,7 @@ plan(stream_info, #{vhost := VHost, queue := Queue}, _) when is_binary(VHost), i
 plan(store_tracking, #{vhost := VHost, queue := Queue, entries := Entries, until := Until}, _)
   when is_binary(VHost), is_binary(Queue) ->
     Update = fun() -> rabbit_hot_backup_osiris:update_tracking(VHost, Queue, Entries, Until) end,
-    case is_offset(Until) of
+    case is_reachable(Until) of
         true -> if_valid(store_tracking, fun is_tracking/1, Entries, Update);
         false -> bad_arguments(store_tracking)
     end;
@@ -480,23 +485,27 @@ is_tracking(_) ->
 -spec is_offset(term()) -> boolean().
 is_offset(Number) -> is_between(0, Number, 1 bsl 62 - 1).
 
+-spec is_reachable(term()) -> boolean().
+%% Limits the fillers that take a stream to this offset to 5 MB.
+is_reachable(Offset) -> is_between(0, Offset, 1 bsl 48).
+
 -spec is_between(integer(), term(), integer()) -> boolean().
 is_between(Least, Number, Most) ->
     is_integer(Number) andalso Least =< Number andalso Number =< Most.
 
 -spec is_message(term()) -> boolean().
+is_message({<<>>, <<>>, skipped, <<>>}) ->
+    true;
+is_message({Exchange, RoutingKey, {overdue, Form}, Bytes}) ->
+    is_message({Exchange, RoutingKey, Form, Bytes});
 is_message({Exchange, RoutingKey, {Received, Form}, Bytes})
   when is_integer(Received), Received >= 0, is_binary(Form) orelse tuple_size(Form) =:= 5 ->
     is_message({Exchange, RoutingKey, Form, Bytes});
-is_message({<<>>, <<>>, {chunk, _, _, Trailer, _, _} = Chunk, Bytes}) when is_list(Trailer) ->
-    lists:all(fun is_tracking/1, Trailer)
-        andalso is_message({<<>>, <<>>, setelement(4, Chunk, 0), Bytes});
-is_message({<<>>, <<>>, {chunk, _, _, _, {until, Offset}, _} = Chunk, Bytes}) ->
-    is_offset(Offset) andalso is_message({<<>>, <<>>, setelement(5, Chunk, []), Bytes});
-is_message({<<>>, <<>>, {chunk, Records, FiltersSize, Padding, Gaps, Marks}, Bytes})
-  when is_list(Gaps), is_list(Marks), is_binary(Bytes), is_integer(FiltersSize) ->
+is_message({<<>>, <<>>, {chunk, Records, FiltersSize, Trailer, LeastOffset, Marks}, Bytes})
+  when is_list(Trailer), is_list(Marks), is_binary(Bytes), is_integer(FiltersSize) ->
     is_between(1, Records, 1 bsl 31)
-        andalso lists:all(fun(Size) -> is_between(0, Size, 1 bsl 24) end, [Padding | Gaps])
+        andalso (LeastOffset =:= none orelse is_reachable(LeastOffset))
+        andalso lists:all(fun is_tracking/1, Trailer)
         andalso lists:all(fun({Key, Record}) -> is_integer(Key) andalso is_between(0, Record, Records - 1);
                              (_) -> false
                           end, Marks);

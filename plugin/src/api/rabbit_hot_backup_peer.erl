@@ -8,7 +8,10 @@
 -export([run_here/1]).
 
 -type request() :: #{caller := pid(), repository := binary(), path := binary(),
-                     arguments := [binary()], timeout := pos_integer()}.
+                     arguments := [binary()], timeout := pos_integer(), audit := audit() | none}.
+
+-type audit() :: #{action := rabbit_hot_backup_audit:action(), backup := binary(),
+                   actor := rabbit_hot_backup_jobs:actor()}.
 
 -type answer() :: #{output := Json :: binary(), error => rabbit_hot_backup_protocol:error()}
                 | down | no_plugin.
@@ -40,8 +43,11 @@ run_here(Request) ->
     end.
 
 -spec execute(request()) -> answer().
-execute(#{arguments := Arguments, timeout := Timeout} = Request) ->
-    Result = rabbit_hot_backup_program:run_all(Arguments ++ ["--repository", location(Request)],
+execute(#{arguments := Arguments, timeout := Timeout, audit := Audit} = Request) ->
+    Location = location(Request),
+    _ = [rabbit_hot_backup_audit:log(Action, Actor, #{backup => Backup, repository => Location})
+         || #{action := Action, actor := Actor, backup := Backup} <- [Audit]],
+    Result = rabbit_hot_backup_program:run_all(Arguments ++ ["--repository", Location],
                                                Timeout, Timeout),
     ok = rabbit_hot_backup_catalogue:changed_on_all(),
     case Result of
@@ -51,11 +57,13 @@ execute(#{arguments := Arguments, timeout := Timeout} = Request) ->
     end.
 
 -spec location(request()) -> binary().
-%% The path comes from a backup, so it is used only if this node has written to it.
+%% The path may come from a backup, so it is used only if this node writes or has written to it.
 location(#{repository := Id, path := Path}) ->
     Configured = rabbit_hot_backup_settings:repository(),
     HasId = fun(Location) -> rabbit_hot_backup_repositories:known(Location) =:= {ok, Id} end,
-    case lists:search(HasId, [Configured, Path]) of
+    case Path =:= rabbit_hot_backup_settings:copy_to()
+        orelse lists:search(HasId, [Configured, Path]) of
+        true -> Path;
         {value, Known} -> Known;
         false -> Configured
     end.

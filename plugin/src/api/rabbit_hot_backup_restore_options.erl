@@ -13,7 +13,7 @@
 
 -type row() :: {Key :: atom(), Type :: atom(), Option :: string()}.
 
-%% A filter for browsing is one argument of the program, which Linux limits to 128 KiB.
+%% In bytes. The broker keeps the filter of each waiting request in memory.
 -define(LARGEST_FILTER, 100000).
 
 -spec scope() -> [row()].
@@ -38,6 +38,9 @@ scope() ->
      {parameters, boolean, "--parameters"},
      {if_empty, boolean, "--if-empty"},
      {missing, boolean, "--missing"},
+     {append, boolean, "--append"},
+     {consumed, boolean, "--consumed"},
+     {restore_access, boolean, "--restore-access"},
      {definitions_only, boolean, "--definitions-only"},
      {messages_only, boolean, "--messages-only"},
      {allow_eviction, boolean, "--allow-eviction"},
@@ -78,6 +81,7 @@ undo() ->
      {exchange, text, "--exchange"},
      {event, text, "--event"},
      {again, boolean, "--again"},
+     {yes, boolean, "--yes"},
      {no_backup, boolean, "--no-backup"}]
         ++ Shared
         ++ [{events, texts, "--event"}].
@@ -100,8 +104,9 @@ undo_types() ->
     types(undo()).
 
 -spec undo_arguments(selection()) -> [iodata()].
+%% An undo starts all links unless it is told otherwise, so `false` needs no option.
 undo_arguments(Selection) ->
-    arguments(undo(), Selection).
+    arguments(undo(), maps:filter(fun(_, Value) -> Value =/= false end, Selection)).
 
 -spec types() -> #{atom() => atom()}.
 %% The option types, for rabbit_hot_backup_mgmt_body:fields/2.
@@ -143,8 +148,10 @@ check_filter(Selection) ->
 
 -spec arguments(selection()) -> [iodata()].
 %% `was_latest`: the caller resolved `latest`, so an interrupted restore keeps its own backup.
+%% Filter values may be message contents.
 arguments(Selection) ->
-    arguments([{was_latest, boolean, "--was-latest"} | scope()] ++ filter(), Selection).
+    arguments([{was_latest, boolean, "--was-latest"} | scope()], Selection)
+        ++ rabbit_hot_backup_program:private(arguments(filter(), Selection)).
 
 -spec describe(selection()) -> binary().
 %% Formats a selection for the audit log, without filter values, which may be message contents.
@@ -154,9 +161,14 @@ describe(Selection) ->
 
 -spec arguments([row()], selection()) -> [iodata()].
 arguments(Rows, Selection) ->
-    lists:append([words(Option, maps:get(Key, Selection, false)) || {Key, _, Option} <- Rows]).
+    lists:append([words(Option, maps:get(Key, Selection)) || {Key, _, Option} <- Rows,
+                                                             is_map_key(Key, Selection)]).
 
 -spec words(Option :: string(), value()) -> [iodata()].
+words("--keep-deadlines", false) -> ["--no-keep-deadlines"];
+words("--hold-links", false) -> ["--no-hold-links"];
+words("--consumed", false) -> ["--no-consumed"];
+words("--skip-retries", false) -> ["--no-skip-retries"];
 words(_, false) -> [];
 words("--grep", <<>>) -> [];
 words(Option, true) -> [Option];

@@ -17,7 +17,7 @@
 run(#{limit := Limit, seconds := Seconds} = Question) ->
     Arguments = ["search", "--repository", rabbit_hot_backup_settings:repository(),
                  "--hits", integer_to_list(Limit), "--seconds", integer_to_list(Seconds)
-                 | rabbit_hot_backup_catalogue:own_backups()]
+                 | rabbit_hot_backup_commands:own_backups()]
         ++ rabbit_hot_backup_restore_options:arguments(Question),
     case rabbit_hot_backup_read_limiter:pass(
            fun() -> rabbit_hot_backup_program:run(Arguments, Seconds * 1000 + ?OVERHEAD) end) of

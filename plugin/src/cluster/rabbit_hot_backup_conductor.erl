@@ -89,16 +89,10 @@ callback_mode() ->
 init(Options) ->
     {_, Checker} = spawn_monitor(fun() -> exit({checked, rabbit_hot_backup_members:plan(Options)})
                                  end),
-    {ok, checking, #cluster{id = new_id(), options = Options, checker = Checker,
+    {ok, checking, #cluster{id = rabbit_hot_backup_cluster_id:new(),
+                            options = Options, checker = Checker,
                             attempts = rabbit_hot_backup_attempts:new(distribution()),
                             pause_until = erlang:monotonic_time(millisecond)}}.
-
--spec new_id() -> rabbit_hot_backup_part:id().
-%% As those of all backups: docs/internals/format.md.
-new_id() ->
-    Now = os:system_time(millisecond),
-    Text = calendar:system_time_to_rfc3339(Now, [{unit, millisecond}, {offset, "Z"}]),
-    list_to_binary([Letter || Letter <- Text, Letter =/= $-, Letter =/= $:]).
 
 -spec distribution() -> plain | tls.
 distribution() ->

@@ -1,5 +1,5 @@
 %% Keeps out the nodes that `recover-cluster` has fenced, also after a restart:
-%% sidecar/recovery/fence.hpp.
+%% sidecar/lost_nodes/fence.hpp.
 %%
 %% While a node is fenced, this server has the program *review* the fence: admit the nodes that are
 %% empty, and tell new members of it. The program sends `changed` when it has written the file.

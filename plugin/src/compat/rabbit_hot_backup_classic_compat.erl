@@ -2,7 +2,7 @@
 %% rules stated in rabbit_hot_backup_compat apply here too.
 -module(rabbit_hot_backup_classic_compat).
 
--export([is_hibernating/1, count/2, sync/2, sync_stores/2, with_lanes/3]).
+-export([is_hibernating/1, count/2, count_state/1, sync/2, sync_stores/2, with_lanes/3]).
 -export([can_read_memory/0, list_memory/2, read_memory/4, encode/1, store_id/1]).
 -export([contents/1, next_sequences/1, sizes/1, added/2, may_hold/1, inventory/3, omits_lanes/2]).
 -export([departures/3, persistent/1, keys_before_head/1]).
@@ -10,8 +10,10 @@
 -export_type([count/0, lane/0, contents/0, key/0, range/0, answered/0, inventory_kind/0]).
 
 -type count() :: #{process := non_neg_integer(), messages := non_neg_integer(),
-                   persistent := non_neg_integer(), arrivals := non_neg_integer()}.
+                   persistent := non_neg_integer(), arrivals := non_neg_integer(),
+                   run => non_neg_integer()}.
 %% `arrivals` grows by at least one with each new message, as long as `process` is the same.
+%% `run` is added by rabbit_hot_backup_activity.
 
 -type sequence() :: non_neg_integer().
 
@@ -36,7 +38,7 @@
 
 %% The depth of wrappers around a backing queue: priorities, mirroring, plugins.
 -define(WRAPPERS, 4).
--define(PAGE_BYTES, (4 bsl 20)).
+-define(PAGE_BYTES, (512 bsl 10)).
 %% The inventory of a backlog has no lanes if it would have to sort more entries than this.
 -define(MOST_ENTRIES, 10000).
 
@@ -57,6 +59,11 @@ count(Queue, Timeout) ->
                       {Count, Reductions}
               end,
     with_lanes(Queue, Measure, Timeout).
+
+-spec count_state(QueueState :: tuple()) -> count().
+%% In the queue's process.
+count_state(State) ->
+    count([_ | _] = lanes(State, ?WRAPPERS)).
 
 -spec count([tuple()]) -> count().
 count(Lanes) ->
@@ -106,23 +113,29 @@ list_memory(Queue, Timeout) ->
                end, Timeout).
 
 -spec list_lane(tuple()) -> lane().
+%% It runs in the queue, and so allocates little more than its result.
 list_lane(Lane) ->
     {Ready, Unacknowledged, First} = fields(Lane),
-    {First,
-     [Sequence || Status <- Ready ++ maps:values(Unacknowledged),
-                  {Sequence, _} <- only_in_memory(Status)]}.
+    Add = fun(Sequence, Status, Sequences) ->
+                  case is_only_in_memory(Status) of
+                      true -> [Sequence | Sequences];
+                      false -> Sequences
+                  end
+          end,
+    {First, maps:fold(Add, [element(2, Status) || Status <- Ready, is_only_in_memory(Status)],
+                      Unacknowledged)}.
 
 -spec read_memory(pid(), Lane :: pos_integer(), Ascending :: [sequence(), ...], timeout()) ->
           [{sequence(), Message :: term()}].
-%% Reads the first few megabytes, skipping messages removed or written meanwhile. Bodies are shared.
-read_memory(Queue, Lane, [First | _] = Sequences, Timeout) ->
-    Last = lists:last(Sequences),
+%% Reads about half a megabyte, skipping messages removed or written meanwhile. Bodies are shared.
+read_memory(Queue, Lane, Sequences, Timeout) ->
+    Wanted = maps:from_list([{Sequence, true} || Sequence <- Sequences]),
     Read = fun(Lanes) ->
                    {Ready, Unacknowledged, _} = fields(lists:nth(Lane, Lanes)),
-                   Statuses = maps:values(maps:with(Sequences, Unacknowledged)) ++ Ready,
-                   Found = [Message || Status <- Statuses,
-                                       {Sequence, _} = Message <- only_in_memory(Status),
-                                       First =< Sequence, Sequence =< Last],
+                   Statuses = maps:values(maps:with(Sequences, Unacknowledged))
+                       ++ [Status || Status <- Ready, is_map_key(element(2, Status), Wanted)],
+                   Found = [{element(2, Status), element(4, Status)}
+                            || Status <- Statuses, is_only_in_memory(Status)],
                    take_bytes(lists:keysort(1, Found), ?PAGE_BYTES)
            end,
     with_lanes(Queue, Read, Timeout).
@@ -148,11 +161,10 @@ fields(Lane) ->
     {_, Threshold, _, Head, _, Unacknowledged, _} = lane_contents(Lane),
     {lqueue:to_list(Head), Unacknowledged, Threshold}.
 
--spec only_in_memory(tuple()) -> [{sequence(), Message :: term()}].
-only_in_memory(Status) ->
-    {msg_status, Sequence, _, Message, IsPersistent, _, Location, IsIndexed, Store, _} = Status,
+-spec is_only_in_memory(Status :: tuple()) -> boolean().
+is_only_in_memory({msg_status, _, _, _, IsPersistent, _, Location, IsIndexed, Store, _}) ->
     IsStored = IsIndexed andalso (Location =/= memory orelse Store =:= queue_index),
-    [{Sequence, Message} || not IsPersistent, not IsStored].
+    not (IsPersistent orelse IsStored).
 
 %% ------------------------------------------------------------------
 %% Inventories, in the queue's process: docs/internals/protocol.md, "Message log"

@@ -3,7 +3,6 @@
 %% The only other modules of the plugin that call RabbitMQ are rabbit_hot_backup_declaration
 %% (imports definitions), rabbit_hot_backup_delivery_compat (delivers messages to queues),
 %% rabbit_hot_backup_consumer_compat (consumes from the queues of a standby),
-%% rabbit_hot_backup_parameter_compat (finds out who wrote a parameter),
 %% rabbit_hot_backup_classic_compat (flushes and reads classic queues),
 %% rabbit_hot_backup_log_compat (serves the message log),
 %% rabbit_hot_backup_discard_compat (reads the limits of classic queues),
@@ -21,10 +20,11 @@
 
 -export([log/3, notify/2, has/3, backup_level/0, set_backup_level/1, remember/2]).
 -export([rabbitmq_version/0, cluster_name/0, data_dir/0, data_dir_inode/0, plugins/0, plugin_version/0]).
--export([variables/0, data_dir_variable/0]).
+-export([set_plugin_stopping/1, is_plugin_stopping/0, is_plugin_enabled/0]).
+-export([variables/0, limits_variable/0, data_dir_variable/0]).
 -export([is_booted/0, disk_free_limit/0, limits/0, memory_headroom/0, write_ahead_logs/0]).
 -export([metadata_store/0, store_fingerprint/0, is_first_boot/0, boot_count/0, imports_definitions_at_boot/0]).
--export([members/0, running/0, is_disc_node/0]).
+-export([members/0, running/0, is_disc_node/0, federation_name/0]).
 -export([configuration_files/0, directories/0, node_files/0, path/1]).
 -export([ra_directories/0, stream_offsets/0, stream_replicas/0]).
 -export([dirty_writers/0, retained_messages/0]).
@@ -61,13 +61,35 @@ set_backup_level(Level) ->
     remember(backup_level, Level).
 
 -spec remember(atom(), term()) -> ok.
-%% Keeps a job's result in the application's environment, unless the VM is stopping meanwhile.
+%% Keeps a job's result in the application's environment, unless the VM is stopping meanwhile. A
+%% call that meets the beginning of a stop gets no answer during the last backup.
 remember(Key, Value) ->
     try
-        application:set_env(rabbitmq_hot_backup, Key, Value)
+        _ = [application:set_env(rabbitmq_hot_backup, Key, Value, [{timeout, 2000}])
+             || not is_plugin_stopping()],
+        ok
     catch
-        exit:terminating -> ok
+        exit:terminating -> ok;
+        exit:{timeout, _} -> ok
     end.
+
+-spec set_plugin_stopping(boolean()) -> ok.
+set_plugin_stopping(true) ->
+    persistent_term:put({?MODULE, stopping}, true);
+set_plugin_stopping(false) ->
+    _ = persistent_term:erase({?MODULE, stopping}),
+    ok.
+
+-spec is_plugin_stopping() -> boolean().
+%% The application controller then waits for the plugin, and answers no call.
+is_plugin_stopping() ->
+    persistent_term:get({?MODULE, stopping}, false).
+
+-spec is_plugin_enabled() -> boolean().
+%% `rabbitmq-plugins disable` changes the file first, so this tells it from a stop of the node.
+is_plugin_enabled() ->
+    {ok, File} = application:get_env(rabbit, enabled_plugins_file),
+    lists:member(rabbitmq_hot_backup, rabbit_plugins:read_enabled(File)).
 
 -spec notify(Event :: atom(), [{atom(), term()}]) -> ok.
 %% To the broker's event handlers, if this VM is a broker.
@@ -109,6 +131,21 @@ cluster_name() ->
         end
     catch
         _:_ -> atom_to_binary(node())
+    end.
+
+-spec federation_name() -> binary().
+%% What this node's federation links call the cluster in the names of their upstream queues. Empty
+%% if it runs none. It differs from cluster_name/0 if the cluster has no name.
+federation_name() ->
+    try
+        case ets:info(rabbit_federation_status, size) of
+            Links when is_integer(Links), Links > 0 ->
+                unicode:characters_to_binary([rabbit_nodes:cluster_name()]);
+            _ ->
+                <<>>
+        end
+    catch
+        _:_ -> <<>>
     end.
 
 -spec is_booted() -> boolean().
@@ -195,19 +232,24 @@ data_dir() ->
 
 -spec variables() -> [{Name :: string(), Value :: string()}].
 %% Where RabbitMQ and its nodes' data directories are, as its own scripts name that in their
-%% environment, and limits/0: for a program that boots another one. A VM in which RabbitMQ is not
-%% loaded has none.
+%% environment: for a program that boots another one. A VM in which RabbitMQ is not loaded has none.
 variables() ->
     case application:get_key(rabbit, vsn) of
         undefined -> [];
         {ok, _} ->
             Places = [{"RABBITMQ_HOME", home(filename:dirname(code:lib_dir(rabbit)))},
                       {"RABBITMQ_MNESIA_BASE", filename:dirname(data_dir())},
-                      {"RABBITMQ_NODENAME", atom_to_list(node())},
-                      {"HOT_BACKUP_NODE_LIMITS", limits()}],
+                      {"RABBITMQ_NODENAME", atom_to_list(node())}],
             [{Name, Text} || {Name, Place} <- Places,
                              Text <- [unicode:characters_to_list(Place)], is_list(Text)]
     end.
+
+-spec limits_variable() -> [{Name :: string(), Value :: string()}].
+%% limits/0 for a program. Unlike variables/0, it changes all the time.
+limits_variable() ->
+    [{"HOT_BACKUP_NODE_LIMITS", Text} || {ok, _} <- [application:get_key(rabbit, vsn)],
+                                         Text <- [unicode:characters_to_list(limits())],
+                                         is_list(Text)].
 
 -spec data_dir_variable() -> [{Name :: string(), Value :: string()}].
 %% Tells the background process which directory to lock against restores.
@@ -321,10 +363,13 @@ path(Path) ->
 %% The running applications that are built upon RabbitMQ. This is what makes a plugin of an
 %% application; rabbit_plugins would read the whole plugins directory to say the same.
 plugins() ->
+    Applications = case is_plugin_stopping() of
+                       true -> application:loaded_applications();
+                       false -> application:which_applications()
+                   end,
     lists:sort([#{name => atom_to_binary(Application),
                   version => unicode:characters_to_binary(Version)}
-                || {Application, _, Version} <- application:which_applications(),
-                   is_plugin(Application)]).
+                || {Application, _, Version} <- Applications, is_plugin(Application)]).
 
 -spec is_plugin(atom()) -> boolean().
 is_plugin(Application) ->

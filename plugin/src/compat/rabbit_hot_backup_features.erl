@@ -74,7 +74,11 @@ requirements(streams) ->
                 {call, '_', read_tracking},
                 {call, '_', get_reader_context},
                 {call, '_', query_replication_state}],
-    [{osiris_writer, [{accepts, handle_command, Command} || Command <- Commands]}];
+    Accepted = [{accepts, handle_command, Command} || Command <- Commands],
+    [{osiris_writer, [{exports, handle_batch, 2}, {has_fields, osiris_writer, [log]},
+                      {contains, handle_batch, evaluate_tracking_snapshot} | Accepted]},
+     {osiris_log, [{exports, accept_chunk, 2}, {exports, next_offset, 1},
+                   {exports, get_current_epoch, 1}, {has_fields, osiris_log, [mode]}]}];
 requirements(retained) ->
     Fields = [retain, qos, topic, dup, packet_id, payload, props, timestamp, '$end'],
     [{rabbit_mqtt_retainer, [{accepts, handle_cast, {retain, '_', '_'}},

@@ -9,7 +9,7 @@
 -export([protect/2, ping/2, run_in/2, read_state/3, call/4, cast/3]).
 -export([with_state/3, drain/2, fire_timer/3, install_tap/3, call_tap/4, remind_tap/3,
          remove_tap/3]).
--export([local_query/3, quorum_overview/2, quorum_barrier/3, await_retention/2]).
+-export([local_query/3, quorum_overview/2, quorum_barrier/3, await_retention/2, change_writer/3]).
 
 -type ra_server() :: {atom(), node()}.
 
@@ -181,6 +181,23 @@ quorum_barrier(Server, committed, Timeout) ->
 quorum_barrier(Server, logged, Timeout) ->
     Command = protect(fun rabbit_fifo:make_garbage_collection/0, {nodedown, nonode@nohost}),
     ra:process_command(checked(quorum_queries, Server), Command, Timeout).
+
+-spec change_writer(pid(), fun((State :: tuple()) -> {Result, NewState :: tuple()}), timeout()) ->
+          Result.
+%% Runs `Fun` in a stream's writer, between two batches. If it raises an exception, the files may no
+%% longer match the state. The writer then ends, as after a failed write of its own, and RabbitMQ
+%% recovers the stream.
+change_writer(Writer, Fun, Timeout) when node(Writer) =:= node() ->
+    {Caller, Tag} = {self(), make_ref()},
+    Change = fun(Server) ->
+                     Fields = tuple_to_list(Server),
+                     {value, State} = lists:keysearch(osiris_writer, 1, Fields),
+                     {Result, NewState} = try Fun(State) catch _:_ -> exit(self(), kill) end,
+                     Caller ! {Tag, Result},
+                     list_to_tuple(lists:keyreplace(osiris_writer, 1, Fields, NewState))
+             end,
+    _ = sys:replace_state(checked(streams, Writer), Change, Timeout),
+    receive {Tag, Result} -> Result end.
 
 -spec await_retention(node(), timeout()) -> ok.
 %% In 4.3 stream retention works in batches, and may answer a call before the rest of its batch, so

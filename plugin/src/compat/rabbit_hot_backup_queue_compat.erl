@@ -5,7 +5,7 @@
 -export([durable/0, exists/1, name/1, type/1, nodes/1, numbers/2, occupancy/2, flush/2,
          member_uid/3, depth/2, stored/0, local/0, is_local/1, server/1, leader_count/2, capacity/1,
          has_local_classic/0, non_durable/0, is_stored/1, local_classic/1, ready/3,
-         retry_delayed/2]).
+         retry_delayed/2, dead_letter/2]).
 
 -export_type([numbers/0, occupancy/0, files/0, local/0]).
 
@@ -103,6 +103,24 @@ dead_letter_route(Queue) ->
                 true -> none;
                 false -> {Exchange, dead_letter_routing_key(Queue)}
             end
+    end.
+
+-spec dead_letter(Message :: term(), Queue :: term()) -> ok | no_exchange.
+%% Does what the queue does with a message that has expired in it.
+dead_letter(Message, Queue) ->
+    {resource, VHost, queue, _} = Name = amqqueue:get_name(Queue),
+    Key = case dead_letter_routing_key(Queue) of
+              any -> undefined;
+              Fixed -> Fixed
+          end,
+    Exchanges = [rabbit_exchange:lookup(rabbit_misc:r(VHost, exchange, Exchange))
+                 || Exchange <- settings(<<"dead-letter-exchange">>, Queue)],
+    case Exchanges of
+        [{ok, Found} | _] ->
+            _ = rabbit_dead_letter:publish(Message, expired, Found, Key, Name),
+            ok;
+        _ ->
+            no_exchange
     end.
 
 -spec dead_letters_at_least_once(term()) -> boolean().

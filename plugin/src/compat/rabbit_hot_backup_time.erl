@@ -1,7 +1,7 @@
 %% The monotonic clock, and a parser of RFC 3339 times with the same result on every Erlang release.
 -module(rabbit_hot_backup_time).
 
--export([parse/1, milliseconds/1, now_ms/0]).
+-export([parse/1, milliseconds/1, now_ms/0, clock_offset/0]).
 
 %% In Gregorian seconds.
 -define(UNIX_EPOCH, 62167219200).
@@ -42,3 +42,11 @@ numbers(Text, Separator) ->
 -spec now_ms() -> integer().
 now_ms() ->
     erlang:monotonic_time(millisecond).
+
+-spec clock_offset() -> Milliseconds :: integer().
+%% The system clock minus the monotonic one, which changes only when the system clock is set. It is
+%% the operating system's monotonic clock, because Erlang's may drift to follow such a step.
+clock_offset() ->
+    Monotonic = proplists:get_value(time, erlang:system_info(os_monotonic_time_source),
+                                    erlang:monotonic_time()),
+    erlang:convert_time_unit(os:system_time() - Monotonic, native, millisecond).

@@ -305,6 +305,10 @@ reason({no_such_exchange, Exchange}, _) ->
     ["there is no exchange ", Exchange];
 reason({absent, _, _}, _) ->
     "it is on a node that is down";
+reason(_, Definition) when element(1, Definition) =:= parameter;
+                           element(1, Definition) =:= global_parameter ->
+    %% The reason of a crash may quote the value, and with it a password.
+    "RabbitMQ rejected its value";
 reason(Reason, Definition) ->
     rabbit_hot_backup_compat:log(warning, "~ts was rejected: ~tp",
                                  [named(Definition), Reason]),

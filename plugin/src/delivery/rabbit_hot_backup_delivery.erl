@@ -14,6 +14,7 @@
 
 -behaviour(gen_server).
 
+-export([node_down_or/2]).
 -export([start_link/3, open/3, status/1, append_part/4, deliver/4, close/2, settle/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
@@ -43,6 +44,10 @@
 %% rarely as five times a second, however fast it is.
 -define(WINDOW_BYTES, 16 * 1024 * 1024).
 -define(WINDOW_MESSAGES, 16000).
+%% The least sizes of the heap and of the binaries that start a garbage collection, in words. With
+%% the defaults, the process copies its whole window several times for each batch.
+-define(HEAP_WORDS, 150000).
+-define(BINARY_WORDS, 1000000).
 %% How long an engine waits for room in the window, or for the last confirms; it may ask again.
 -define(PATIENCE, 2000).
 %% How long a queue may take to confirm what a lost engine had handed over.
@@ -217,6 +222,8 @@ init({{_, VHost, Queue} = Key, Session,
     case rabbit_hot_backup_delivery_compat:open(VHost, Queue) of
         {ok, Target} ->
             ok = rabbit_hot_backup_tap_writer:announce_delivery(),
+            _ = process_flag(min_heap_size, ?HEAP_WORDS),
+            _ = process_flag(min_bin_vheap_size, ?BINARY_WORDS),
             {ok, #state{key = Key, target = Target,
                         session = {Session, erlang:monitor(process, Session)},
                         next = Confirmed, expected = Confirmed, confirmed = Confirmed,
@@ -255,12 +262,14 @@ handle_call(_, _, #state{key = {_, VHost, Queue}} = State) ->
 handle_cast(Event, State) ->
     {noreply, attempt(event(Event, State))}.
 
--spec handle_info(term(), #state{}) -> {noreply, #state{}} | {stop, normal, #state{}}.
+-spec handle_info(term(), #state{}) ->
+          {noreply, #state{}} | {noreply, #state{}, hibernate} | {stop, normal, #state{}}.
 handle_info({'DOWN', Monitor, process, Session, _}, #state{session = {Session, Monitor}} = State) ->
     _ = [erlang:cancel_timer(Timer) || #waiting{timer = Timer} <- [State#state.waiting]],
     Timer = erlang:start_timer(?MEMORY, self(), memory),
     {noreply, State#state{session = undefined, waiting = undefined, taken = [],
-                          memory = Timer, part = []}};
+                          memory = Timer, part = []},
+     hibernate};
 handle_info({timeout, Timer, memory}, #state{memory = Timer} = State) ->
     {stop, normal, State};
 handle_info({timeout, Timer, waiting}, #state{waiting = #waiting{timer = Timer}} = State) ->
@@ -380,15 +389,14 @@ hand_over(_, #state{next = Next, beyond = Beyond} = State) when is_map_key(Next,
     %% The queue has it from an earlier attempt.
     advance(State#state{next = Next + 1});
 hand_over({Exchange, RoutingKey, Properties, Body}, #state{next = Next, target = Target} = State) ->
-    %% A queue that keeps a body must not keep the whole request that it came in.
     {OwnProperties, Size} =
         case Properties of
-            <<_/binary>> -> {binary:copy(Properties), byte_size(Body) + byte_size(Properties)};
+            <<_/binary>> -> {own(Properties), byte_size(Body) + byte_size(Properties)};
             {Received, <<Bytes/binary>>} ->
-                {{Received, binary:copy(Bytes)}, byte_size(Body) + byte_size(Bytes)};
+                {{Received, own(Bytes)}, byte_size(Body) + byte_size(Bytes)};
             _ -> {Properties, byte_size(Body)}
         end,
-    Own = {binary:copy(Exchange), binary:copy(RoutingKey), OwnProperties, binary:copy(Body)},
+    Own = {own(Exchange), own(RoutingKey), OwnProperties, own(Body)},
     End = Next + positions(Own),
     Ends = case End - Next of
                1 -> State#state.ends;
@@ -398,6 +406,14 @@ hand_over({Exchange, RoutingKey, Properties, Body}, #state{next = Next, target =
                          unconfirmed = (State#state.unconfirmed)#{Next => Size},
                          bytes = State#state.bytes + Size},
     said(rabbit_hot_backup_delivery_compat:deliver(Own, Next, Target), Handed).
+
+-spec own(binary()) -> binary().
+%% A queue that keeps a binary must not keep the whole request that it came in.
+own(Binary) ->
+    case binary:referenced_byte_size(Binary) > byte_size(Binary) of
+        true -> binary:copy(Binary);
+        false -> Binary
+    end.
 
 -spec event(term(), #state{}) -> #state{}.
 event(Event, #state{target = Target} = State) ->
@@ -447,13 +463,20 @@ outcome({rejected, Sequences}, State) ->
     end.
 
 -spec rejection(#state{}) -> rabbit_hot_backup_protocol:error().
-rejection(#state{key = {_, VHost, Queue}, target = Target}) ->
-    case rabbit_hot_backup_delivery_compat:down_nodes(Target) of
+rejection(#state{key = {_, VHost, Queue}}) ->
+    node_down_or({VHost, Queue},
+                 rabbit_hot_backup_protocol:error(
+                   failed, "queue ~ts in vhost ~ts rejected a message", [Queue, VHost],
+                   "It is at its maximum length (overflow reject-publish), or has no leader. Fix "
+                   "that, then run the command again.")).
+
+-spec node_down_or(rabbit_hot_backup_compat:queue(), rabbit_hot_backup_protocol:error()) ->
+          rabbit_hot_backup_protocol:error().
+%% Why a queue has failed: its node is down, or else `Error`.
+node_down_or({VHost, Queue}, Error) ->
+    case rabbit_hot_backup_delivery_compat:down_nodes({VHost, Queue}) of
         [] ->
-            rabbit_hot_backup_protocol:error(
-              failed, "queue ~ts in vhost ~ts rejected a message", [Queue, VHost],
-              "It is at its maximum length (overflow reject-publish), or has no leader. Fix "
-              "that, then run the command again.");
+            Error;
         [Node | _] ->
             rabbit_hot_backup_protocol:error(
               failed, "classic queue ~ts in vhost ~ts is on node ~ts, which is down",

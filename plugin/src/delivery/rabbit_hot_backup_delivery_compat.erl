@@ -24,6 +24,8 @@
                  writer :: {rabbit_hot_backup_osiris:writer(), Monitor :: reference()} | undefined,
                  %% A message's sequence number minus the number that the queue confirms.
                  offset :: integer() | undefined,
+                 %% Of the message that is being delivered.
+                 is_overdue = false :: boolean(),
                  converted = 0 :: non_neg_integer()}).
 
 -type release() :: #{queue_type := module(), containers := boolean(), options := boolean(),
@@ -40,7 +42,10 @@
                  | {Exchange :: binary(), RoutingKey :: binary(), layout(), Bytes :: binary()}
                  | {<<>>, <<>>, rabbit_hot_backup_osiris:chunk(), Bytes :: binary()}
                  | {Exchange :: binary(), RoutingKey :: binary(),
-                    {received(), binary() | layout()}, binary()}.
+                    {received(), binary() | layout()}, binary()}
+                 | {Exchange :: binary(), RoutingKey :: binary(), {overdue, Form :: term()},
+                    binary()}
+                 | {<<>>, <<>>, skipped, <<>>}.
 %% The properties are those of AMQP 0-9-1's content header, encoded, flags first.
 
 -type received() :: non_neg_integer().
@@ -104,10 +109,11 @@ type(#target{queue = delayed}) ->
 type(#target{queue = Queue}) ->
     rabbit_hot_backup_queue_compat:type(Queue).
 
--spec down_nodes(target()) -> [node()].
+-spec down_nodes(rabbit_hot_backup_compat:queue()) -> [node()].
 %% The node of a classic queue, unless RabbitMQ runs on it.
-down_nodes(#target{queue = Queue} = Target) ->
-    [Node || type(Target) =:= <<"classic">>,
+down_nodes({VHost, Name}) ->
+    [Node || {ok, Queue} <- [rabbit_amqqueue:lookup(rabbit_misc:r(VHost, queue, Name))],
+             rabbit_hot_backup_queue_compat:type(Queue) =:= <<"classic">>,
              Node <- rabbit_hot_backup_queue_compat:nodes(Queue),
              rpc:call(Node, rabbit, is_running, [], ?MEMBER_TIME) =/= true].
 
@@ -184,6 +190,13 @@ is_deleted(#target{name = Name, queue = Queue} = Target) ->
           {ok, target(), [outcome()]} | {error, term()}.
 %% What the queue will say of the message names the sequence number. An exchange that delays it has
 %% it when this returns.
+deliver({_, _, skipped, _}, Sequence, Target) ->
+    {ok, Target, [{settled, [Sequence]}]};
+deliver({Exchange, RoutingKey, {overdue, Form}, Bytes}, Sequence, Target) ->
+    case deliver({Exchange, RoutingKey, Form, Bytes}, Sequence, Target#target{is_overdue = true}) of
+        {ok, Delivered, Outcomes} -> {ok, Delivered#target{is_overdue = false}, Outcomes};
+        Failure -> Failure
+    end;
 deliver({_, _, {chunk, _, _, _, _, _}, _} = Chunk, Sequence, #target{writer = undefined} = Target) ->
     case rabbit_hot_backup_osiris:open(Target#target.queue) of
         {ok, Writer, Monitor} -> deliver(Chunk, Sequence, Target#target{writer = {Writer, Monitor}});
@@ -260,6 +273,11 @@ routable(Published, VHost, Release) ->
           {ok, target(), [outcome()]} | deleted | {error, term()}.
 %% Numbers the messages from 1, as a channel does. After a restart of a stream's writer, RabbitMQ
 %% 3.10 resends them with these numbers in place of its own, which start at 1.
+enqueue(Message, Sequence, #target{is_overdue = true, queue = Queue} = Target) ->
+    case rabbit_hot_backup_queue_compat:dead_letter(Message, Queue) of
+        ok -> {ok, Target, [{settled, [Sequence]}]};
+        no_exchange -> enqueue(Message, Sequence, Target#target{is_overdue = false})
+    end;
 enqueue(Message, Sequence, #target{offset = undefined} = Target) ->
     enqueue(Message, Sequence, Target#target{offset = Sequence - 1});
 enqueue(Message, Sequence,

@@ -91,10 +91,12 @@ find(#{vhost := VHost, queue := Name} = Request) ->
         error:{turned_off, Why} ->
             {error, rabbit_hot_backup_protocol:error(
                       unsupported, "~ts", [Why], "Upgrade the plugin.")};
-        _:_ ->
-            {error, rabbit_hot_backup_protocol:error(
-                      failed, "it is down, or has no leader", [],
-                      "Start its nodes, and run the command again.")}
+        _:Reason ->
+            Unknown = rabbit_hot_backup_protocol:error(
+                        failed, "it is down, or has no leader (~ts)",
+                        [rabbit_hot_backup_reason:describe(Reason)],
+                        "Start its nodes, and run the command again."),
+            {error, rabbit_hot_backup_delivery:node_down_or({VHost, Name}, Unknown)}
     end.
 
 -spec describe(node(), rabbit_hot_backup_queue_compat:files(), request()) ->

@@ -13,13 +13,14 @@
                  name :: term(),
                  filter_bits :: non_neg_integer(),
                  %% Filter values by the pair of bits that they set, see filter_value/3.
-                 values :: atomics:atomics_ref() | undefined}).
+                 values :: atomics:atomics_ref() | undefined,
+                 %% The next offset if nothing but our chunks was written since the last gap.
+                 expected = unknown :: non_neg_integer() | unknown | shifted}).
 
 -opaque writer() :: #writer{}.
 
 -type chunk() :: {chunk, Records :: pos_integer(), FiltersSize :: non_neg_integer(),
-                  Trailer :: non_neg_integer() | [tracking()],
-                  Gaps :: [non_neg_integer()] | {until, Offset :: non_neg_integer()},
+                  Trailer :: [tracking()], LeastOffset :: non_neg_integer() | none,
                   Marks :: [{Key :: non_neg_integer(), Record :: non_neg_integer()}]}.
 
 -type marks() :: #{Key :: non_neg_integer() => Offset :: non_neg_integer()}.
@@ -28,9 +29,6 @@
 
 -define(TIMEOUT, 30000).
 -define(DEFAULT_FILTER_SIZE, 16).
-%% A tracking entry is a type, a length, a name and a value.
--define(ENTRY_OVERHEAD, 10).
--define(LONGEST_NAME, 255).
 %% A note is an entry of the type `timestamp`, which no client sees. Its time is so far ahead that
 %% no snapshot drops it.
 -define(NOTE_PREFIX, "hot_backup.").
@@ -46,18 +44,20 @@ info(VHost, Name) ->
 %% Returns the offset range, the notes, and the offset at each distance in `FromEnd`, in messages.
 info(VHost, Name, FromEnd) ->
     with_writer(VHost, Name,
-                fun(#writer{pid = Pid} = Writer) ->
+                fun(Writer) ->
                         #{next_offset := End} = Range = range(Writer),
-                        #{dir := Directory} =
-                            rabbit_hot_backup_guard:call(streams, Pid, get_reader_context,
-                                                         ?TIMEOUT),
                         Notes = maps:to_list(map_get(note, tracked(Writer))),
-                        Request = rabbit_hot_backup_release:send_request(
-                                    node(Pid), rabbit_hot_backup_stream_index, offsets_from_end,
-                                    [Directory, End, FromEnd]),
                         Range#{notes => [{note, Id, Value} || {Id, Value} <- Notes],
-                               offsets => erpc:receive_response(Request, ?TIMEOUT)}
+                               offsets => offsets_from_end(End, FromEnd, Writer)}
                 end).
+
+-spec offsets_from_end(End :: non_neg_integer(), Counts :: [non_neg_integer()], writer()) ->
+          [non_neg_integer() | none].
+offsets_from_end(End, Counts, #writer{pid = Pid}) ->
+    #{dir := Directory} = rabbit_hot_backup_guard:call(streams, Pid, get_reader_context, ?TIMEOUT),
+    Request = rabbit_hot_backup_release:send_request(node(Pid), rabbit_hot_backup_stream_index,
+                                                     offsets_from_end, [Directory, End, Counts]),
+    erpc:receive_response(Request, ?TIMEOUT).
 
 -spec range(writer()) -> map().
 range(#writer{filter_bits = Bits} = Writer) ->
@@ -81,7 +81,7 @@ store_absent(Entries, Writer) ->
 -spec update_tracking(VHost :: binary(), Name :: binary(), [tracking()],
                       Until :: non_neg_integer()) ->
           {ok, map()} | {error, rabbit_hot_backup_protocol:error()}.
-%% Stores the entries that the stream lacks or has with other values, and uses up the offsets below
+%% Stores the entries that the stream lacks or has with other values, and skips the offsets below
 %% `Until`.
 update_tracking(VHost, Name, Entries, Until) ->
     with_writer(VHost, Name,
@@ -90,9 +90,21 @@ update_tracking(VHost, Name, Entries, Until) ->
                         Changed = [Entry || {Type, Id, Value} = Entry <- Entries,
                                             maps:find(Id, map_get(Type, Tracked)) =/= {ok, Value}],
                         _ = [write_chunk(trailer(Changed), Writer) || Changed =/= []],
-                        ok = write_gaps({until, Until}, Writer),
+                        ok = continue_at(Until, Writer),
                         #{}
                 end).
+
+-spec continue_at(Offset :: non_neg_integer(), writer()) -> ok.
+continue_at(Offset, Writer) ->
+    case next_offset(Writer) < Offset of
+        true ->
+            _ = skip_to(Offset, Writer),
+            %% Any call makes the writer notify its replicas.
+            _ = last_chunk(Writer),
+            ok;
+        false ->
+            ok
+    end.
 
 -spec tracked(writer()) -> #{offset | sequence | note => #{binary() => integer()}}.
 tracked(#writer{pid = Pid}) ->
@@ -113,6 +125,11 @@ with_writer(VHost, Name, Fun) ->
         error:{turned_off, Why} ->
             {error, rabbit_hot_backup_protocol:error(unsupported, "~ts", [Why],
                                                      "Upgrade the plugin.")};
+        error:{exception, undef, _} ->
+            {error, rabbit_hot_backup_protocol:error(
+                      failed, "the leader of stream ~ts in vhost ~ts is on a node where the plugin "
+                      "is not running", [Name, VHost],
+                      "Enable rabbitmq_hot_backup on all nodes, and run the command again.")};
         _:Reason ->
             {error, rabbit_hot_backup_protocol:error(
                       failed, "stream ~ts in vhost ~ts was deleted or has no leader: ~ts",
@@ -145,7 +162,7 @@ writer(Queue) ->
           {ok, writer(), marks()} | {error, malformed_chunk | no_leader}.
 %% Writes a chunk, confirmed by the event `osiris_written`. A malformed entry would crash the
 %% writer.
-write({chunk, Records, FiltersSize, Trailer, Gaps, Marks}, Bytes, Correlation, Writer0) ->
+write({chunk, Records, FiltersSize, Trailer, LeastOffset, Marks}, Bytes, Correlation, Writer0) ->
     try
         <<Filters:FiltersSize/binary, Encoded/binary>> = Bytes,
         Writer = with_values(Filters, Writer0),
@@ -153,27 +170,45 @@ write({chunk, Records, FiltersSize, Trailer, Gaps, Marks}, Bytes, Correlation, W
         true = length(Entries) < 16#8000,
         Commands = [{write, self(), undefined, Correlation, Entry}
                     || Entry <- with_filters(Entries, filters(Filters, Writer))],
-        ok = write_gaps(Gaps, Writer),
-        {ok, Writer, write_marked(Commands ++ trailer(Trailer), Records, Marks, Writer)}
+        {Shifted, Advanced} = write_gap(LeastOffset, Writer),
+        Marked = write_marked(Commands ++ trailer(Trailer), Records, Marks, Advanced),
+        {ok, count(Records, Advanced), maps:merge(Shifted, Marked)}
     catch
         exit:_ -> {error, no_leader};
         error:{erpc, _} -> {error, no_leader};
         error:_ -> {error, malformed_chunk}
     end.
 
--spec write_gaps([non_neg_integer()] | {until, non_neg_integer()}, writer()) -> ok.
-write_gaps({until, Offset}, Writer) ->
-    fill(next_offset(Writer), Offset, Writer);
-write_gaps(Sizes, Writer) ->
-    lists:foreach(fun(Size) -> write_chunk(padding(Size), Writer) end, Sizes).
+-spec write_gap(LeastOffset :: non_neg_integer() | none, writer()) -> {marks(), writer()}.
+%% What others write between our chunks shifts them, and a gap would hide that. So the first time,
+%% this marks the record before the gap with the offset of the stream's last message.
+write_gap(none, Writer) ->
+    {#{}, Writer};
+write_gap(LeastOffset, #writer{expected = Expected} = Writer) ->
+    Next = skip_to(LeastOffset, Writer),
+    IsDisturbed = is_integer(Expected) andalso Next =/= Expected,
+    case IsDisturbed andalso offsets_from_end(Next, [0], Writer) of
+        [Last] when is_integer(Last), Last >= Expected ->
+            {#{Expected - 1 => Last}, Writer#writer{expected = shifted}};
+        _ when Expected =:= shifted ->
+            {#{}, Writer};
+        _ ->
+            {#{}, Writer#writer{expected = LeastOffset}}
+    end.
 
--spec fill(Next :: non_neg_integer(), Until :: non_neg_integer(), writer()) -> ok.
-%% A tracking chunk takes one offset, and so does a snapshot that the writer may add.
-fill(Next, Until, _) when Next >= Until ->
-    ok;
-fill(_, Until, Writer) ->
-    _ = write_chunk(padding(?ENTRY_OVERHEAD), Writer),
-    fill(last_chunk(Writer) + 1, Until, Writer).
+-spec count(Records :: pos_integer(), writer()) -> writer().
+count(Records, #writer{expected = Expected} = Writer) when is_integer(Expected) ->
+    Writer#writer{expected = Expected + Records};
+count(_, Writer) ->
+    Writer.
+
+-spec skip_to(Offset :: non_neg_integer(), writer()) -> Before :: non_neg_integer().
+skip_to(Offset, #writer{pid = Pid}) ->
+    case rabbit_hot_backup_release:call(node(Pid), rabbit_hot_backup_stream_gap, skip_to,
+                                        [Pid, Offset], ?TIMEOUT) of
+        {badrpc, Reason} -> exit(Reason);
+        Before -> Before
+    end.
 
 -spec write_marked([tuple()], pos_integer(), [{non_neg_integer(), non_neg_integer()}], writer()) ->
           marks().
@@ -215,28 +250,12 @@ counter(Key, #writer{pid = Pid, name = Name}) ->
     All = erpc:call(node(Pid), osiris_counters, overview, [], ?TIMEOUT),
     max(0, map_get(Key, map_get({osiris_writer, Name}, All))).
 
--spec trailer(Padding :: non_neg_integer() | [tracking()]) -> [tuple()].
-trailer(Padding) when is_integer(Padding) ->
-    padding(Padding);
+-spec trailer([tracking()]) -> [tuple()].
 trailer(Entries) ->
     [case Type of
          note -> {write_tracking, <<?NOTE_PREFIX, Id/binary>>, timestamp, ?NOTE_EPOCH + Value};
          _ -> {write_tracking, Id, Type, Value}
      end || {Type, Id, Value} <- Entries].
-
--spec padding(Bytes :: non_neg_integer()) -> [tuple()].
-%% Tracking entries of this total size. RabbitMQ does not use their type, and the next snapshot
-%% drops them, because their time is before the stream's.
-padding(Bytes) when Bytes < ?ENTRY_OVERHEAD ->
-    [];
-padding(Bytes) ->
-    Length = case Bytes - ?ENTRY_OVERHEAD of
-                 Rest when Rest =< ?LONGEST_NAME -> Rest;
-                 Rest -> min(?LONGEST_NAME, Rest - ?ENTRY_OVERHEAD)
-             end,
-    Name = <<"padding", (integer_to_binary(Bytes))/binary, (binary:copy(<<".">>, Length))/binary>>,
-    [{write_tracking, binary:part(Name, 0, Length), timestamp, -1}
-     | padding(Bytes - ?ENTRY_OVERHEAD - Length)].
 
 -spec entries(binary(), Records :: integer()) -> [binary() | tuple()].
 entries(<<>>, 0) ->

@@ -1,21 +1,22 @@
-%% Receipts: the program's records of what it has restored, so that an undo delivers nothing twice.
+%% Receipts: the program's records of what it has restored, so that it delivers nothing twice.
 %% Every node has them in a file beside its data directory. docs/internals/protocol.md, "Receipts".
 -module(rabbit_hot_backup_receipts).
 
 -export([exchange/1]).
 
 %% Called by other nodes.
--export([exchange_here/1]).
+-export([exchange_here/1, consumed_here/0]).
 
 -type result() :: {ok, Contents :: [binary()]} | {error, term()}.
 
 %% At this size, the current file replaces the previous one.
--define(FILE_BYTES, (1 bsl 20)).
+-define(FILE_BYTES, (4 bsl 20)).
 %% For other nodes, in milliseconds.
 -define(TIMEOUT, 3000).
 
 -spec exchange(Lines :: binary()) ->
-          {ok, #{files := [binary()]}} | {error, rabbit_hot_backup_protocol:error()}.
+          {ok, #{files := [binary()], consumed := [map()]}}
+        | {error, rabbit_hot_backup_protocol:error()}.
 %% Appends the lines on all connected nodes. Without lines, reads the files of those nodes instead.
 %% Only this node must succeed.
 exchange(Lines) ->
@@ -23,12 +24,28 @@ exchange(Lines) ->
     Others = lists:append([Contents || {ok, Contents} <- Answers]),
     case exchange_here(Lines) of
         {ok, Own} ->
-            {ok, #{files => lists:usort(Own ++ Others)}};
+            {ok, #{files => lists:usort(Own ++ Others), consumed => consumed(Lines)}};
         {error, Reason} ->
             {error, rabbit_hot_backup_protocol:error(
                       failed, "cannot access ~ts: ~ts",
                       [current_file(), file:format_error(Reason)])}
     end.
+
+-spec consumed(Lines :: binary()) -> [map()].
+%% A reader also needs to know whether restored messages may have left by consumers.
+consumed(<<>>) ->
+    Others = rabbit_hot_backup_release:answers(nodes(), ?MODULE, consumed_here, [], ?TIMEOUT),
+    lists:append([consumed_here() | Others]);
+consumed(_) ->
+    [].
+
+-spec consumed_here() -> [map()].
+%% What the channels of this node have counted; nothing if it collects no statistics.
+consumed_here() ->
+    Read = fun() -> rabbit_hot_backup_flow_compat:of_channels(consumed, ?TIMEOUT) end,
+    [#{vhost => VHost, name => Name, messages => Messages}
+     || {{VHost, Name}, Messages} <- maps:to_list(rabbit_hot_backup_guard:protect(Read, #{})),
+        Messages > 0].
 
 -spec exchange_here(Lines :: binary()) -> result().
 exchange_here(<<>>) ->

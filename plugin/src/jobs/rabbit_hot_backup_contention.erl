@@ -1,7 +1,7 @@
-%% Lets a user's job wait for a frequent schedule.
+%% Lets a user's job wait for the schedule's.
 %%
-%% A schedule below a minute has a job or the repository's lock for part of every few seconds.
-%% Refusing others meanwhile, as a rarer schedule does, would make their commands fail at random.
+%% A user does not know when the schedule has a job or the repository's lock. Refusing them
+%% meanwhile would make their commands fail at random.
 -module(rabbit_hot_backup_contention).
 
 -export([start/3, lock_patience/0]).
@@ -19,8 +19,7 @@
           started().
 %% Calls `Start` when the schedule has left the slot. Another user's job is not waited for.
 start(Slot, Actor, Start) ->
-    case Actor =/= rabbit_hot_backup_jobs:scheduler()
-        andalso rabbit_hot_backup_settings:is_frequent() of
+    case Actor =/= rabbit_hot_backup_jobs:scheduler() of
         true -> start_when_free(Slot, Start, rabbit_hot_backup_time:now_ms() + ?PATIENCE);
         false -> Start()
     end.

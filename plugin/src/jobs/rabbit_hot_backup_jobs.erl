@@ -34,12 +34,13 @@
 %% The user who asked for a job.
 
 -type wishes() :: #{max_pause => pos_integer(), rate_limit => non_neg_integer(),
-                    compression => zstd | none, secrets => true, transient => true}.
-%% What a backup has in place of the node's own settings.
+                    compression => zstd | none, secrets => true, transient => boolean(),
+                    manual => true}.
+%% What a backup has in place of the node's own settings, and whether a person asked for it.
 
 -type part() :: #{cluster_backup := binary(), coordinator := node(), max_pause => pos_integer(),
                   rate_limit => non_neg_integer(), compression => zstd | none,
-                  secrets => true, transient => true}.
+                  secrets => true, transient => boolean(), manual => true}.
 %% The cluster backup that a backup belongs to, and the wishes of who ordered that.
 
 -type node_progress() :: #{node := binary(), phase := binary(), done := non_neg_integer(),
@@ -160,7 +161,7 @@ cancelled_for(Id, Error) ->
 -spec wishes(Options :: map()) -> wishes().
 %% The options of a backup that override the node's settings.
 wishes(Options) ->
-    maps:with([max_pause, rate_limit, compression, secrets, transient], Options).
+    maps:with([max_pause, rate_limit, compression, secrets, transient, manual], Options).
 
 -spec scheduler() -> actor().
 %% The user of jobs that the schedule begins.

@@ -23,6 +23,9 @@
 %% The same when the plugin is stopped, which is not to wait for long.
 -define(HURRY, 4000).
 
+-type command() :: [iodata()] | {rabbit_hot_backup_idle_workers:lane(), [iodata()]}.
+%% The arguments, and the lane if a worker is to run them.
+
 -record(state, {job :: rabbit_hot_backup_jobs:id(),
                 program :: rabbit_hot_backup_program:program(),
                 cancelled = false :: boolean(),
@@ -33,7 +36,7 @@
                 counts = #{} :: #{Type :: binary() => pos_integer()},
                 error :: rabbit_hot_backup_protocol:error() | undefined}).
 
--spec start(rabbit_hot_backup_jobs:order(), Arguments :: [iodata()]) ->
+-spec start(rabbit_hot_backup_jobs:order(), command()) ->
           {ok, rabbit_hot_backup_jobs:id()} | {error, rabbit_hot_backup_protocol:error()}.
 %% Runs the program with these arguments. Returns as soon as it has been started.
 start(Order, Arguments) ->
@@ -44,7 +47,7 @@ start(Order, Arguments) ->
         {error, Error} -> {error, Error}
     end.
 
--spec start_link(rabbit_hot_backup_jobs:order(), Arguments :: [iodata()],
+-spec start_link(rabbit_hot_backup_jobs:order(), command(),
                  Asker :: {pid(), reference()}) ->
           {ok, pid()} | ignore | {error, term()}.
 %% When it returns with ok the asker has been sent `{Reference, JobId}`: a task may be over before
@@ -64,13 +67,13 @@ runs(Task, OsPid) ->
 
 %% ------------------------------------------------------------------
 
--spec init({rabbit_hot_backup_jobs:order(), [iodata()], {pid(), reference()}}) ->
+-spec init({rabbit_hot_backup_jobs:order(), command(), {pid(), reference()}}) ->
           {ok, #state{}} | {stop, {shutdown, rabbit_hot_backup_protocol:error()}}.
 init({Order, Arguments, {Asker, Reference}}) ->
     process_flag(trap_exit, true),
     case rabbit_hot_backup_jobs:begin_job(self(), Order) of
         {ok, Job} ->
-            case rabbit_hot_backup_program:start(Arguments) of
+            case start_program(Arguments) of
                 {ok, Program} ->
                     Asker ! {Reference, Job},
                     _ = erlang:start_timer(?LISTEN, self(), silence),
@@ -82,6 +85,11 @@ init({Order, Arguments, {Asker, Reference}}) ->
         {error, Error} ->
             {stop, {shutdown, Error}}
     end.
+
+-spec start_program(command()) ->
+          {ok, rabbit_hot_backup_program:program()} | {error, rabbit_hot_backup_protocol:error()}.
+start_program({Lane, Arguments}) -> rabbit_hot_backup_worker:start(Lane, Arguments);
+start_program(Arguments) -> rabbit_hot_backup_program:start(Arguments).
 
 -spec handle_call(term(), gen_server:from(), #state{}) -> {noreply, #state{}}.
 handle_call(_, _, State) ->

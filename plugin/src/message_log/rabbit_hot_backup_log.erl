@@ -5,7 +5,7 @@
 %% (rabbit_hot_backup_log_spool). A queue decorator taps the queues that start later.
 -module(rabbit_hot_backup_log).
 
--export([configure/2, forget/1, status/1, taps/1]).
+-export([configure/2, suspend/1, forget/1, status/1, taps/1]).
 -export([is_selected/2, selected/2, decorate/1, seal/2, failed/1]).
 
 -export_type([parts/0, selection/0]).
@@ -49,6 +49,19 @@ configure(Module, Settings) ->
         {Settings, _} -> ok;
         _ -> change(Module, Settings, ?COMPAT:unsupported(part(log, Module)))
     end.
+
+-spec suspend(module()) -> ok.
+%% Stops the log, but keeps its spool for the first backup after the plugin is enabled again.
+suspend(Module) ->
+    Log = part(log, Module),
+    ok = ?COMPAT:stop_child(part(spool, Module)),
+    ok = stop_taps(Module),
+    ok = rabbit_hot_backup_log_gap:note_interruption(Log),
+    rabbit_hot_backup_compat:log(
+      warning, "~ts is kept, because no backup has its messages. Enable the plugin again to back "
+               "them up, or delete that directory.",
+      [rabbit_hot_backup_spool_files:directory(Log)]),
+    forget(Module).
 
 -spec forget(module()) -> ok.
 %% The VM outlives `rabbitmqctl stop_app`, but the next start of the log is no repair.

@@ -81,27 +81,39 @@ survey(Queues, Flush, Timeout) ->
 peek(#{name := Name, server := Server}) ->
     case is_pid(Server) andalso rabbit_hot_backup_classic_compat:is_hibernating(Server) of
         true ->
-            case rabbit_hot_backup_statistics:at_hibernation(Name) of
-                unknown ->
-                    #{};
-                {0, _, _} ->
-                    empty;
-                {Messages, Persistent, Since} ->
-                    %% The same `process` twice proves that the queue did not wake up in between.
-                    #{process => erlang:phash2({Server, Since}), arrivals => 0,
-                      messages => Messages, persistent => Persistent}
-            end;
+            hibernating(Server, rabbit_hot_backup_activity:watched_count(Server),
+                        rabbit_hot_backup_statistics:at_hibernation(Name));
         false ->
             awake
     end.
 
+-spec hibernating(pid(), Watched :: {ok, map()} | unknown, Statistics :: tuple() | unknown) ->
+          map() | empty.
+%% A watched count is exact, but statistics that contradict it show that the watch was removed.
+hibernating(_, _, {0, _, _}) ->
+    empty;
+hibernating(_, {ok, #{messages := 0}}, unknown) ->
+    empty;
+hibernating(Server, {ok, Count}, unknown) ->
+    rabbit_hot_backup_activity:with_run(Server, Count);
+hibernating(Server, {ok, #{messages := All, persistent := Persistent} = Count},
+            {All, Persistent, _}) ->
+    rabbit_hot_backup_activity:with_run(Server, Count);
+hibernating(Server, _, {Messages, Persistent, Since}) ->
+    %% The same `process` twice proves that the queue did not wake up in between.
+    #{process => erlang:phash2({Server, Since}), arrivals => 0, messages => Messages,
+      persistent => Persistent};
+hibernating(_, unknown, unknown) ->
+    #{}.
+
 -spec ask(queue(), Flush :: boolean()) -> map().
 ask(#{server := Queue}, Flush) when is_pid(Queue) ->
     try
-        case Flush of
-            true -> rabbit_hot_backup_activity:flush(Queue);
-            false -> rabbit_hot_backup_activity:count(Queue)
-        end
+        Count = case Flush of
+                    true -> rabbit_hot_backup_activity:flush(Queue);
+                    false -> rabbit_hot_backup_activity:count(Queue)
+                end,
+        rabbit_hot_backup_activity:with_run(Queue, Count)
     catch
         %% A queue of an unknown kind or release is not flushed: it might exit on the message.
         error:_ -> #{state => <<"no_answer">>}

@@ -39,6 +39,7 @@ describe() ->
     Configuration = [file(Role, Path)
                      || {Role, Path} <- rabbit_hot_backup_compat:configuration_files()],
     #{identity => info(),
+      federation_name => rabbit_hot_backup_compat:federation_name(),
       disc_node => rabbit_hot_backup_compat:is_disc_node(),
       plugins => rabbit_hot_backup_compat:plugins(),
       data_dir => rabbit_hot_backup_compat:data_dir(),

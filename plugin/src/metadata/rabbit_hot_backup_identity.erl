@@ -7,7 +7,7 @@
 -module(rabbit_hot_backup_identity).
 
 -export([start/0, stop/0, refresh/0]).
--export([current/0, id/0, supersede/1]).
+-export([current/0, id/0, is_just_restored/0, supersede/1]).
 -export([timeline/0, change_timeline/1, record_recovery/1, stamp/2, to_json/1]).
 -export([resolve/2]).
 
@@ -58,6 +58,7 @@ start() ->
                    warning, "the identity of this node's data has changed from ~ts to ~ts",
                    [Old, Id])
                  || #{id := Old} <- [Stored], Old =/= Id],
+            true = ets:insert(?MODULE, {is_just_restored, restored_as() =/= none}),
             _ = store(Identity) =:= ok andalso file:delete(restore_marker()),
             ok
     end.
@@ -89,6 +90,11 @@ id() ->
         #{id := Id} -> Id;
         none -> none
     end.
+
+-spec is_just_restored() -> boolean().
+%% Whether this is the plugin's first start on data that comes from a restore.
+is_just_restored() ->
+    current() =/= none andalso ets:lookup_element(?MODULE, is_just_restored, 2).
 
 -spec supersede([id()]) -> ok | {error, rabbit_hot_backup_protocol:error()}.
 %% Records that this data is meant to replace that of the others. A member that is down learns it

@@ -72,7 +72,7 @@ handle_info(_, State) ->
 
 -spec is_changed_recently() -> boolean().
 is_changed_recently() ->
-    case rabbit_hot_backup_approval:current() of
+    case rabbit_hot_backup_runtime_settings:current() of
         {Microseconds, _} -> abs(os:system_time(millisecond) - Microseconds div 1000) < ?GRACE;
         none -> false
     end.
@@ -154,4 +154,4 @@ join(Codes) ->
 
 -spec ask(Request :: map()) -> Result :: term().
 ask(Request) ->
-    rabbit_hot_backup_program:request("acceptance", Request, ?TIMEOUT).
+    rabbit_hot_backup_worker:request(acceptance, Request, #{lane => status, timeout => ?TIMEOUT}).

@@ -30,7 +30,7 @@ note_copies(Assessment) ->
 -spec pending() -> changes().
 %% The unacknowledged changes, after a fresh look at the repository. Also called by other members.
 pending() ->
-    ok = rabbit_hot_backup_catalogue:view(fun(_) -> ok end),
+    _ = rabbit_hot_backup_catalogue:summary(),
     pending(rabbit_hot_backup_catalogue:assessment()).
 
 -spec pending(assessment()) -> changes().
@@ -64,8 +64,8 @@ describe(identity, Others) ->
     #{identity := Identity, newest := Newest} = lists:last(Others),
     text("the identity of this node's data has changed: it is ~ts, but backup ~ts of this "
          "node has ~ts. The backups of the earlier data are kept. If the node has lost its "
-         "data, restore that backup. If the change is intended, run `rabbitmqctl "
-         "hot_backup_status --acknowledge-identity`",
+         "data, run `rabbitmq-hot-backup recover` with the location of that backup. If the change "
+         "is intended, run `rabbitmqctl hot_backup_status --acknowledge-identity`",
          [rabbit_hot_backup_identity:id(), Newest, Identity]);
 describe(timeline, Others) ->
     #{timeline := Timeline, newest := Newest, concurrent := IsConcurrent} = lists:last(Others),

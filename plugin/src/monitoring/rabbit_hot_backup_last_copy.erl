@@ -4,35 +4,57 @@
 %% while the destination is unreachable, which is when it matters.
 -module(rabbit_hot_backup_last_copy).
 
--export([read/0, copied/2, appended/4, left_to/1, take_over/1, assessed/1, evidence/0]).
--export([time_of/1]).
+-export([read/0, copied/2, appended/4, rewind/1, left_to/1, take_over/1, assessed/1, evidence/0]).
+-export([news/0, heard/2, age/1, time_of/1]).
 
--export_type([state/0]).
+-export_type([state/0, point/0, news/0]).
 
--type state() :: off | none | {copied, Backup :: binary(), UnixMilliseconds :: integer()}
-               | {left_to, node()}.
-%% `off`: no destination is configured. `none`: nothing was copied to it yet. The time is the one in
-%% the ID of the backup, or of a later one that was unchanged.
+-type state() :: off | none | {copied, Backup :: binary(), point() | none} | {left_to, node()}.
+%% `off`: no destination is configured. `none`: nothing was copied to it yet.
 %% `left_to`: another cluster member shares the repository and makes the copies.
 
--type entry() :: {copied, Backup :: binary()} | {left_to, node()} | none.
+-type point() :: #{id := binary(), time := UnixMilliseconds :: integer(),
+                   omits_transient := boolean(), since => binary()}.
+%% The recovery point (sidecar/diagnostics/recovery_point.hpp) of the last backup that omits
+%% nothing, and was copied or unchanged. With a frequent schedule, so were all from `since` to it.
+
+-type news() :: {Destination :: binary() | none, point() | none}.
+
+-type details() :: #{time := UnixMilliseconds :: integer(), point := point() | none,
+                     is_appended := boolean()}.
+%% `time`: the instant of the backup, or of a later one that was unchanged.
+
+-type entry() :: {copied, Backup :: binary(), details()} | {left_to, node()} | none.
+
+%% In milliseconds.
+-define(TIMEOUT, 60000).
 
 -spec read() -> state().
-%% Reads the record. It is ignored if it is unreadable or for another destination.
+%% Reads the record. It is ignored if it is unreadable or for another destination. The point is not
+%% newer than that of a member that is down, which can no longer report its own.
 read() ->
-    case rabbit_hot_backup_settings:copy_to() of
-        none -> off;
-        Destination -> with_unchanged(state(entry(Destination)))
+    case current_entry() of
+        {copied, Backup, #{point := Own}} ->
+            Down = [Point || {Node, Point} <- maps:to_list(points_of_peers()),
+                             not lists:member(Node, nodes()),
+                             lists:member(Node, rabbit_hot_backup_compat:members())],
+            {copied, Backup, lists:foldl(fun older/2, Own, Down)};
+        State ->
+            State
     end.
 
+-spec age(point()) -> Milliseconds :: number().
+age(#{id := Backup, time := Time}) ->
+    rabbit_hot_backup_clock_steps:age(Backup, Time).
+
 -spec evidence() -> map() | state().
-%% Like read/0, but a copy comes with the program's facts from the last listing of the destination.
+%% The record for the program, with its facts from the last listing of the destination.
 evidence() ->
-    case read() of
-        {copied, Backup, Time} ->
-            (maps:with([since], appends(Backup)))#{
-              id => Backup, time => Time, node => node(), facts => read_facts(facts_file()),
-              earlier_facts => read_facts(earlier_facts_file())};
+    case current_entry() of
+        {copied, Backup, Details} ->
+            Details#{id => Backup, node => node(), peers => points_of_peers(),
+                     facts => read_facts(facts_file()),
+                     earlier_facts => read_facts(earlier_facts_file())};
         State ->
             State
     end.
@@ -72,31 +94,95 @@ earlier_facts_file() ->
 
 -spec copied(Destination :: binary(), Backup :: binary()) -> ok.
 copied(Destination, Backup) ->
-    %% Before the first copy, they are about another destination.
-    _ = entry(Destination) =:= none andalso prim_file:delete(earlier_facts_file()),
-    record(Destination, {copied, Backup}).
+    record_copy(Destination, Backup, Backup, #{}).
 
 -spec appended(Destination :: binary(), Backup :: binary(), Since :: binary(), Until :: binary()) ->
           ok.
 %% For a frequent schedule: every backup from `Since` to `Until` was copied or unchanged, and the
 %% last one that was copied is `Backup`.
 appended(Destination, Backup, Since, Until) ->
-    {ok, From} = time_of(Since),
-    {ok, To} = time_of(Until),
-    ok = copied(Destination, Backup),
-    rabbit_hot_backup_compat:remember(appended_copies,
-                                      #{backup => Backup, since => From, until => To}).
+    record_copy(Destination, Backup, Until, #{since => Since}).
 
--spec appends(Backup :: binary()) -> #{backup => binary(), since => integer(), until => integer()}.
-appends(Backup) ->
-    case application:get_env(rabbitmq_hot_backup, appended_copies, #{}) of
-        #{backup := Backup} = Appends -> Appends;
-        #{} -> #{}
+-spec rewind(Remaining :: rabbit_hot_backup_program:object()) -> ok.
+%% The recorded copy was deleted. This is the newest one that the destination still has.
+rewind(#{<<"id">> := Backup, <<"time">> := Instant} = Remaining) ->
+    Point = case Remaining of
+                #{<<"point">> := #{<<"id">> := Id, <<"time">> := Time,
+                                   <<"omits_transient">> := Omits}} ->
+                    #{id => Id, time => Time, omits_transient => Omits};
+                #{} ->
+                    none
+            end,
+    case current_entry() of
+        {copied, _, _} ->
+            record(rabbit_hot_backup_settings:copy_to(),
+                   {copied, Backup, #{time => Instant, point => Point, is_appended => false}});
+        _ ->
+            ok
     end.
 
--spec with_unchanged(state()) -> state().
-with_unchanged({copied, Backup, Time}) -> {copied, Backup, maps:get(until, appends(Backup), Time)};
-with_unchanged(State) -> State.
+-spec record_copy(Destination :: binary(), Backup :: binary(), Until :: binary(),
+                  #{since => binary()}) -> ok.
+record_copy(Destination, Backup, Until, Chain) ->
+    Earlier = case entry(Destination) of
+                  {copied, _, #{point := Known}} ->
+                      Known;
+                  _ ->
+                      %% Before the first copy, they are about another destination.
+                      _ = prim_file:delete(earlier_facts_file()),
+                      none
+              end,
+    {Instant, Point} = case describe(Until) of
+                           {Time, none} -> {Time, Earlier};
+                           {Time, New} -> {Time, maps:merge(New, Chain)}
+                       end,
+    Details = #{time => Instant, point => Point, is_appended => Chain =/= #{}},
+    record(Destination, {copied, Backup, Details}).
+
+-spec describe(Backup :: binary()) -> {Instant :: integer(), point() | none}.
+describe(Backup) ->
+    Repository = rabbit_hot_backup_settings:repository(),
+    Request = #{repository => Repository, backup => Backup},
+    Options = #{lane => {repository, Repository}, timeout => ?TIMEOUT},
+    case rabbit_hot_backup_worker:request('recovery-point', Request, Options) of
+        {ok, #{<<"instant">> := Instant, <<"time">> := Time, <<"omits_transient">> := Omits}} ->
+            {Instant, #{id => Backup, time => Time, omits_transient => Omits}};
+        {ok, #{<<"instant">> := Instant}} ->
+            {Instant, none};
+        _ ->
+            {ok, Start} = time_of(Backup),
+            {Start, none}
+    end.
+
+-spec news() -> news().
+%% What the other members have to know of this one's copies, in case it goes down.
+news() ->
+    Point = case current_entry() of
+                {copied, _, #{point := Own}} -> Own;
+                _ -> none
+            end,
+    {rabbit_hot_backup_settings:copy_to(), Point}.
+
+-spec heard(node(), news()) -> ok.
+%% Only rabbit_hot_backup_monitor calls this.
+heard(Node, News) ->
+    rabbit_hot_backup_compat:remember(copies_of_peers, (peers())#{Node => News}).
+
+-spec peers() -> #{node() => news()}.
+peers() ->
+    application:get_env(rabbitmq_hot_backup, copies_of_peers, #{}).
+
+-spec points_of_peers() -> #{node() => point()}.
+%% Of those that copy to this node's destination. Nothing is known about any other.
+points_of_peers() ->
+    Own = rabbit_hot_backup_settings:copy_to(),
+    maps:from_list([{Node, Point} || rabbit_hot_backup_settings:schedule_scope() =:= cluster,
+                                     {Node, {Destination, #{} = Point}} <- maps:to_list(peers()),
+                                     Destination =:= Own]).
+
+-spec older(point(), point() | none) -> point() | none.
+older(#{id := Id} = One, #{id := OtherId}) when Id < OtherId -> One;
+older(_, Other) -> Other.
 
 -spec left_to(node()) -> ok.
 left_to(Node) ->
@@ -114,33 +200,33 @@ take_over(Destination) ->
     end.
 
 -spec time_of(Backup :: term()) -> {ok, UnixMilliseconds :: integer()} | error.
-%% The time in a backup's ID, which is not after its instant.
-time_of(<<Year:4/binary, Month:2/binary, Day:2/binary, "T", Hour:2/binary, Minute:2/binary,
-          Seconds/binary>>) ->
-    Time = [Year, "-", Month, "-", Day, "T", Hour, ":", Minute, ":", Seconds],
-    rabbit_hot_backup_time:parse(iolist_to_binary(Time));
-time_of(_) ->
-    error.
+time_of(Backup) ->
+    rabbit_hot_backup_cluster_id:time_of(Backup).
 
 %% ------------------------------------------------------------------
 
--spec state(term()) -> state().
-state({copied, Backup}) ->
-    case time_of(Backup) of
-        {ok, Milliseconds} -> {copied, Backup, Milliseconds};
-        error -> none
-    end;
-state({left_to, Node}) when is_atom(Node) ->
-    {left_to, Node};
-state(_) ->
-    none.
+-spec current_entry() -> entry() | off.
+current_entry() ->
+    case rabbit_hot_backup_settings:copy_to() of
+        none -> off;
+        Destination -> entry(Destination)
+    end.
 
--spec entry(Destination :: binary()) -> term().
+-spec entry(Destination :: binary()) -> entry().
 entry(Destination) ->
     case file:consult(file()) of
-        {ok, [{Destination, Entry}]} -> Entry;
+        {ok, [{Destination, {copied, _, #{time := _, point := _}} = Entry}]} -> Entry;
+        {ok, [{Destination, {copied, Backup}}]} -> entry_of_version_1(Backup, time_of(Backup));
+        {ok, [{Destination, {left_to, Node}}]} when is_atom(Node) -> {left_to, Node};
         _ -> none
     end.
+
+-spec entry_of_version_1(Backup :: binary(), {ok, Start :: integer()} | error) -> entry().
+entry_of_version_1(Backup, {ok, Start}) ->
+    Point = #{id => Backup, time => Start, omits_transient => false},
+    {copied, Backup, #{time => Start, point => Point, is_appended => false}};
+entry_of_version_1(_, error) ->
+    none.
 
 -spec record(Destination :: binary(), entry()) -> ok.
 record(Destination, Entry) ->

@@ -1,9 +1,7 @@
-%% What monitoring wants to know: how backups went since the plugin was started, and how the
-%% repository is.
+%% Records how the jobs have gone since the plugin was started, for rabbit_hot_backup_status.
 %%
-%% Everything is in a table, so that readers never wait (metrics/0 is called while Prometheus
-%% scrapes). The repository is looked at when the node has booted, when a job or a scheduled round
-%% has ended, and every few minutes.
+%% The record is in a table, so that readers never wait. This process also has the repository looked
+%% at when the node has booted, when a job or a scheduled round has ended, and every few minutes.
 -module(rabbit_hot_backup_monitor).
 
 -behaviour(gen_server).
@@ -14,11 +12,11 @@
 -export([failed/2, failed/3, done/1, planned/1, copy_checked/1, copy_recorded/0, round_ended/0]).
 
 %% Asking.
--export([metrics/0, last_failure/0, sync/0]).
+-export([metrics/0, last_failure/1, sync/0]).
 
 -export([init/1, handle_continue/2, handle_call/3, handle_cast/2, handle_info/2]).
 
--export_type([step/0, failure/0, metrics/0, histogram/0, repository/0]).
+-export_type([step/0, failure/0, metrics/0, histogram/0]).
 
 -type step() :: backup | verify | drill | restore | prune | copy | hook | space
               | {skipped, backup | drill}.
@@ -38,20 +36,6 @@
                       Count :: non_neg_integer(), Sum :: number()}.
 %% The counts are cumulative, as Prometheus wants them.
 
--type repository() :: #{backups := non_neg_integer(),
-                        protected := non_neg_integer(),
-                        unreadable := non_neg_integer(),
-                        space => rabbit_hot_backup_catalogue:space(),
-                        newest => #{instant := float(), seconds := float(),
-                                    bytes := non_neg_integer(),
-                                    new_bytes => non_neg_integer(), ratio => number(),
-                                    coverage => rabbit_hot_backup_program:object(), verdict => binary(),
-                                    pause_us => non_neg_integer()},
-                        newest_verified => float(),                       % its instant
-                        checks := #{verify | drill => {Time :: float(), IsGood :: boolean()}}}.
-%% `newest`, `newest_verified` and `checks` are about backups of this node; `checks` are the last
-%% ones of their sort.
-
 -type metrics() :: #{done := #{job() => non_neg_integer()},
                      failures := #{{job(), reason()} => pos_integer()},
                      unresolved := #{job() => failure()},
@@ -59,16 +43,14 @@
                      unmeasured := [binary()],
                      running := #{rabbit_hot_backup_jobs:kind() => non_neg_integer()},
                      planned := #{backup | drill => rabbit_hot_backup_cron:seconds()},
-                     readable := boolean(),
                      changes := rabbit_hot_backup_identity_change:changes(),
                      logged := rabbit_hot_backup_log_throttle:digest(),
+                     clock_offset => integer(),  % at the start of the last backup
                      copy_check => {Time :: float(), IsGood :: boolean()},
-                     logged_period => rabbit_hot_backup_program:object() | null,
                      last_copy => rabbit_hot_backup_last_copy:state(),
-                     last_drill => #{backup := binary(), time := integer(), state := done | failed},
-                     repository => repository()}.
+                     last_drill => #{backup := binary(), time := integer(),
+                                     state := done | failed}}.
 %% `unresolved`: the last failures of jobs that nothing of their sort has followed that went well.
-%% `readable`: whether the repository could be looked at; if not, `repository` is as it was last.
 %% `changes`: other identities and timelines that were not acknowledged then. `copy_check`: the last
 %% verification of a copy. `unmeasured`: new backups whose pause is not in `pauses` yet.
 
@@ -144,19 +126,16 @@ metrics() ->
         error:badarg -> none
     end.
 
--spec last_failure() -> failure() | none.
+-spec last_failure({ok, metrics()} | none) -> failure() | none.
 %% The latest that is not resolved.
-last_failure() ->
-    case metrics() of
-        {ok, #{unresolved := Unresolved}} ->
-            Times = [{Time, Failure} || #{time := Time} = Failure <- maps:values(Unresolved)],
-            case lists:reverse(lists:keysort(1, Times)) of
-                [{_, Failure} | _] -> Failure;
-                [] -> none
-            end;
-        none ->
-            none
-    end.
+last_failure({ok, #{unresolved := Unresolved}}) ->
+    Times = [{Time, Failure} || #{time := Time} = Failure <- maps:values(Unresolved)],
+    case lists:reverse(lists:keysort(1, Times)) of
+        [{_, Failure} | _] -> Failure;
+        [] -> none
+    end;
+last_failure(none) ->
+    none.
 
 %% ------------------------------------------------------------------
 
@@ -164,8 +143,9 @@ last_failure() ->
 init(Collector) ->
     ?MODULE = ets:new(?MODULE, [named_table, protected, {read_concurrency, true}]),
     ok = rabbit_hot_backup_jobs:subscribe(),
+    ok = rabbit_hot_backup_clock_steps:start(),
     Metrics = #{done => #{}, failures => #{}, unresolved => #{}, running => #{}, planned => #{},
-                pauses => {[{Bound, 0} || Bound <- ?BOUNDS], 0, 0}, readable => true,
+                pauses => {[{Bound, 0} || Bound <- ?BOUNDS], 0, 0},
                 unmeasured => [], changes => #{identity => [], timeline => []},
                 logged => rabbit_hot_backup_log_throttle:new()},
     {ok, publish(Metrics), {continue, {start, Collector}}}.
@@ -189,6 +169,10 @@ handle_cast({done, Job}, Metrics) ->
 handle_cast({copy_checked, IsGood}, Metrics) ->
     {noreply, publish(Metrics#{copy_check => {os:system_time(millisecond) / 1000, IsGood}})};
 handle_cast(copy_recorded, Metrics) ->
+    %% It is no cast, because the monitor of another release would exit on an unknown one.
+    Message = {copied_by_peer, node(), rabbit_hot_backup_last_copy:news()},
+    lists:foreach(fun(Node) -> erlang:send({?MODULE, Node}, Message, [nosuspend, noconnect]) end,
+                  nodes()),
     {noreply, publish(with_last_copy(Metrics))};
 handle_cast(round_ended, Metrics) ->
     {noreply, publish(with_repository(Metrics))};
@@ -197,7 +181,10 @@ handle_cast({planned, Planned}, Metrics) ->
 
 -spec handle_info(term(), metrics()) -> {noreply, metrics()}.
 handle_info({job_began, Job}, Metrics) ->
-    {noreply, publish(with_running(Job, 1, Metrics))};
+    {noreply, publish(with_start(Job, with_running(Job, 1, Metrics)))};
+handle_info({copied_by_peer, Node, News}, Metrics) ->
+    ok = rabbit_hot_backup_last_copy:heard(Node, News),
+    {noreply, Metrics};
 handle_info({job_ended, Job}, Metrics) ->
     Known = case Job of
                 #{started := _} -> with_running(Job, -1, Metrics);
@@ -225,6 +212,8 @@ handle_info(look, Metrics) ->
     ok = rabbit_hot_backup_catalogue:expire(?RECENT),
     Current = publish(with_repository(publish(with_last_copy(Metrics)))),
     _ = [rabbit_hot_backup_recovery:review() || rabbit_hot_backup_compat:is_booted()],
+    %% For the time when a member is down.
+    _ = [rabbit_hot_backup_catalogue:facts_of_peers() || rabbit_hot_backup_compat:is_booted()],
     {noreply, Current};
 handle_info(_, Metrics) ->
     {noreply, Metrics}.
@@ -241,17 +230,39 @@ publish(Metrics) ->
 with_running(#{kind := Kind}, Change, #{running := Running} = Metrics) ->
     Metrics#{running := Running#{Kind => maps:get(Kind, Running, 0) + Change}}.
 
+-spec with_start(rabbit_hot_backup_jobs:job(), metrics()) -> metrics().
+with_start(#{kind := backup} = Job, Metrics) ->
+    case Job of
+        #{part := #{cluster_backup := Id}} -> ok = rabbit_hot_backup_cluster_id:seen(Id);
+        #{} -> ok
+    end,
+    Metrics#{clock_offset => rabbit_hot_backup_time:clock_offset()};
+with_start(_, Metrics) ->
+    Metrics.
+
 -spec with_outcome(rabbit_hot_backup_jobs:job(), metrics()) -> metrics().
 with_outcome(#{kind := setup}, Metrics) ->
     %% The jobs that it started are counted, and their next success resolves a failure.
     Metrics;
 with_outcome(#{kind := Kind, state := done} = Job, Metrics) ->
-    with_backup(Job, with_done(Kind, Metrics));
+    Done = with_backup(Job, with_done(Kind, Metrics)),
+    case is_less_than_scheduled(Job) of
+        true -> Done#{unresolved := map_get(unresolved, Metrics)};
+        false -> Done
+    end;
 with_outcome(#{kind := Kind, state := State} = Job, Metrics) ->
     case is_told_by_run(Job) of
         true -> Metrics;
         false -> with_ended(Kind, State, Job, Metrics)
     end.
+
+-spec is_less_than_scheduled(rabbit_hot_backup_jobs:job()) -> boolean().
+%% A backup of this member alone does not show that those of the cluster work again.
+is_less_than_scheduled(#{kind := backup} = Job) when not is_map_key(part, Job) ->
+    rabbit_hot_backup_settings:schedules_cluster()
+        andalso length(rabbit_hot_backup_compat:members()) > 1;
+is_less_than_scheduled(_) ->
+    false.
 
 -spec with_drill(rabbit_hot_backup_jobs:job(), metrics()) -> metrics().
 %% Retention may soon delete the backup, and with it the record of its drill.
@@ -305,20 +316,17 @@ reason(Job, #{code := Code}) -> {Job, Code}.
 
 -spec with_backup(rabbit_hot_backup_jobs:job(), metrics()) -> metrics().
 with_backup(#{kind := backup, backup := Id}, #{unmeasured := Ids} = Metrics) ->
+    Offset = maps:get(clock_offset, Metrics, rabbit_hot_backup_time:clock_offset()),
+    ok = rabbit_hot_backup_clock_steps:backup_made(Id, Offset),
     Metrics#{unmeasured := lists:sublist([Id | Ids], ?UNMEASURED)};
 with_backup(_, Metrics) ->
     Metrics.
 
--spec with_pauses(metrics()) -> metrics().
-with_pauses(#{unmeasured := []} = Metrics) ->
-    Metrics;
-with_pauses(#{unmeasured := Ids, pauses := Histogram} = Metrics) ->
-    Find = fun({Backups, _}) ->
-                   [{Id, Pause} || #{<<"backup">> := Id} = Backup <- Backups, lists:member(Id, Ids),
-                                   {ok, Pause} <- [rabbit_hot_backup_listing:pause_us(Backup)]]
-           end,
-    {Found, Pauses} = lists:unzip(rabbit_hot_backup_catalogue:view(Find)),
-    Metrics#{unmeasured := Ids -- Found, pauses := lists:foldl(fun with_pause/2, Histogram, Pauses)}.
+-spec with_pauses(rabbit_hot_backup_catalogue:summary(), metrics()) -> metrics().
+with_pauses(Summary, #{unmeasured := Ids, pauses := Histogram} = Metrics) ->
+    Found = maps:with(Ids, maps:get(<<"pauses">>, Summary, #{})),
+    Metrics#{unmeasured := Ids -- maps:keys(Found),
+             pauses := lists:foldl(fun with_pause/2, Histogram, maps:values(Found))}.
 
 -spec with_pause(Microseconds :: non_neg_integer(), histogram()) -> histogram().
 with_pause(Microseconds, {Buckets, Count, Sum}) ->
@@ -340,24 +348,15 @@ with_last_copy(Metrics) ->
 -spec with_repository(metrics()) -> metrics().
 with_repository(Metrics) ->
     case rabbit_hot_backup_compat:is_booted()
-        andalso rabbit_hot_backup_catalogue:view(fun look/1) of
-        false -> Metrics;
-        unreadable -> Metrics#{readable := false};
-        Repository ->
-            Assessment = rabbit_hot_backup_catalogue:assessment(),
+        andalso rabbit_hot_backup_catalogue:readable_summary() of
+        {ok, #{<<"assessment">> := Assessment, <<"highest_of_cluster">> := Highest} = Summary} ->
             Changes = rabbit_hot_backup_identity_change:pending(Assessment),
-            Known = with_space(with_verified(Assessment, Repository)),
-            maps:fold(fun log_change/3,
-                      with_pauses(Metrics#{readable := not is_map_key(<<"unreadable">>, Assessment),
-                                           repository => Known,
-                                           logged_period => maps:get(<<"message_log">>, Assessment, null),
-                                           changes := Changes}),
-                      Changes)
+            ok = rabbit_hot_backup_cluster_id:seen(Highest),
+            maps:fold(fun log_change/3, with_pauses(Summary, Metrics#{changes := Changes}),
+                      Changes);
+        _ ->
+            Metrics
     end.
-
--spec look(rabbit_hot_backup_catalogue:listing()) -> repository() | unreadable.
-look({[], #{code := Code}}) when Code =/= not_found -> unreadable;
-look({Backups, _}) -> repository(Backups).
 
 -spec log_change(identity | timeline, [rabbit_hot_backup_identity_change:other()], metrics()) -> metrics().
 %% The log has it at once, and then every hour.
@@ -373,55 +372,3 @@ log_change(Kind, Others, #{logged := Logged} = Metrics) ->
         {quiet, Next} ->
             Metrics#{logged := Next}
     end.
-
--spec with_space(repository()) -> repository().
-with_space(Repository) ->
-    case rabbit_hot_backup_catalogue:space() of
-        {ok, Space} -> Repository#{space => Space};
-        unknown -> Repository
-    end.
-
--spec repository([rabbit_hot_backup_program:object()]) -> repository().
-repository(Backups) ->
-    Own = rabbit_hot_backup_listing:of_node(Backups),
-    maps:merge(
-      #{backups => length(Backups),
-        protected => length([Backup || #{<<"protected">> := true} = Backup <- Backups]),
-        unreadable => length([Backup || #{<<"unreadable">> := _} = Backup <- Backups]),
-        checks => maps:from_list([{verify, Check} || Check <- last_check(<<"verified">>, Own)]
-                                 ++ [{drill, Check} || Check <- last_check(<<"booted">>, Own)])},
-      maps:from_list(
-        [{newest, newest(Backup)} || {ok, Backup} <- [rabbit_hot_backup_listing:newest(Own)]])).
-
--spec with_verified(rabbit_hot_backup_assessment:assessment(), repository()) -> repository().
-with_verified(#{<<"last_checked">> := Backup}, Repository) ->
-    Repository#{newest_verified => rabbit_hot_backup_listing:instant(Backup)};
-with_verified(#{}, Repository) ->
-    Repository.
-
--spec newest(rabbit_hot_backup_program:object()) ->
-          #{instant := float(), seconds := float(), bytes := non_neg_integer(),
-            new_bytes => non_neg_integer(), ratio => number(), pause_us => non_neg_integer(),
-            coverage => rabbit_hot_backup_program:object(), verdict => binary()}.
-newest(#{<<"bytes">> := Bytes} = Backup) ->
-    [Started, Finished] = [rabbit_hot_backup_listing:time(Key, Backup)
-                           || Key <- [<<"started">>, <<"finished">>]],
-    Stored = maps:from_list([{Known, Value}
-                             || {Key, Known} <- [{<<"new_bytes">>, new_bytes},
-                                                 {<<"coverage">>, coverage}, {<<"verdict">>, verdict},
-                                                 {<<"compression_ratio">>, ratio}],
-                                #{Key := Value} <- [Backup]]),
-    Known = Stored#{instant => rabbit_hot_backup_listing:instant(Backup),
-                    seconds => Finished - Started, bytes => Bytes},
-    case rabbit_hot_backup_listing:pause_us(Backup) of
-        {ok, Pause} -> Known#{pause_us => Pause};
-        none -> Known
-    end.
-
--spec last_check(Mark :: binary(), [rabbit_hot_backup_program:object()]) ->
-          [{float(), IsGood :: boolean()}].
-%% At most one.
-last_check(Mark, Backups) ->
-    Checks = [{rabbit_hot_backup_listing:time(<<"when">>, Check), maps:get(<<"findings">>, Check) =:= 0}
-              || #{Mark := #{<<"when">> := _} = Check} <- Backups],
-    lists:sublist(lists:reverse(lists:sort(Checks)), 1).

@@ -14,6 +14,8 @@
 
 -type family() :: {Name :: string(), counter | gauge | histogram, Help :: string(), [sample()]}.
 
+-type summary() :: rabbit_hot_backup_catalogue:summary().
+
 -define(PREFIX, "rabbitmq_hot_backup_").
 %% Where the metrics of a node are, and the same without aggregation.
 -define(REGISTRIES, [default, 'per-object']).
@@ -48,12 +50,7 @@ deregister_cleanup(_) ->
 -spec collect_mf(term(), fun((term()) -> term())) -> ok.
 collect_mf(_Registry, Callback) ->
     %% An exception would fail the whole scrape.
-    Read = fun() ->
-                   case rabbit_hot_backup_monitor:metrics() of
-                       {ok, Known} -> families(Known);
-                       none -> []
-                   end
-           end,
+    Read = fun() -> families(rabbit_hot_backup_status:document([])) end,
     Metrics = rabbit_hot_backup_guard:protect(Read, []),
     lists:foreach(
       fun({Name, Type, Help, Samples}) ->
@@ -74,25 +71,33 @@ uptime() ->
             []
     end.
 
--spec families(rabbit_hot_backup_monitor:metrics()) -> [family()].
+-spec families(rabbit_hot_backup_status:document()) -> [family()].
 %% A family without samples is left out: what is not known is not zero.
-families(Metrics) ->
-    [Family || {_, _, _, [_ | _]} = Family <- jobs(Metrics) ++ repository(Metrics) ++ copies(Metrics)
-                   ++ spool(rabbit_hot_backup_message_log:status()) ++ log_gaps(Metrics)
-                   ++ undo_spool(rabbit_hot_backup_undo_log:status())
-                   ++ memory(rabbit_hot_backup_memory:usage())
-                   ++ standby(rabbit_hot_backup_standby_state:summary())].
+families(#{jobs := {ok, Jobs}, is_readable := IsReadable, last_readable := Summary} = Document) ->
+    Readable = {"repository_readable", gauge, "Whether the repository is readable",
+                [case IsReadable of true -> 1; false -> 0 end]},
+    All = [Readable | jobs(Jobs)] ++ repository(Summary, Jobs) ++ copies(Jobs) ++ log_gaps(Summary)
+        ++ spool(map_get(message_log, Document)) ++ undo_spool(map_get(undo_log, Document))
+        ++ memory(map_get(memory, Document)) ++ standby(map_get(standby, Document)),
+    [Family || {_, _, _, [_ | _]} = Family <- All];
+families(#{jobs := none}) ->
+    [].
 
 -spec copies(rabbit_hot_backup_monitor:metrics()) -> [family()].
 copies(#{last_copy := State}) ->
-    Now = os:system_time(millisecond) / 1000,
-    Times = [Time / 1000 || {copied, _, Time} <- [State]],
+    Points = [Point || {copied, _, #{} = Point} <- [State]],
+    IsConfigured = case State of
+                       off -> 0;
+                       {left_to, _} -> 0;
+                       _ -> 1
+                   end,
     [{"copy_configured", gauge, "Whether this node is expected to make off-site copies",
-      [case State =:= none orelse Times =/= [] of true -> 1; false -> 0 end]},
-     {"last_copy_timestamp_seconds", gauge, "Start time of the newest backup that was copied off-site",
-      Times},
-     {"last_copy_age_seconds", gauge, "Age of the newest backup that was copied off-site",
-      [Now - Time || Time <- Times]}];
+      [IsConfigured]},
+     {"last_copy_timestamp_seconds", gauge,
+      "Start time of the newest off-site copy that omits nothing",
+      [Time / 1000 || #{time := Time} <- Points]},
+     {"last_copy_age_seconds", gauge, "Age of the newest off-site copy that omits nothing",
+      [rabbit_hot_backup_last_copy:age(Point) / 1000 || Point <- Points]}];
 copies(#{}) ->
     [].
 
@@ -125,12 +130,13 @@ memory({Used, Limit}) ->
 memory(none) ->
     [].
 
--spec log_gaps(rabbit_hot_backup_monitor:metrics()) -> [family()].
-log_gaps(#{logged_period := #{<<"gaps">> := Gaps, <<"unlisted_gaps">> := Unlisted}}) ->
+-spec log_gaps(summary() | none) -> [family()].
+log_gaps(#{<<"assessment">> := #{<<"message_log">> := #{<<"gaps">> := Gaps,
+                                                        <<"unlisted_gaps">> := Unlisted}}}) ->
     [{"message_log_gaps", gauge, "Gaps in the period that the message log covers", [length(Gaps) + Unlisted]},
      {"message_log_last_gap_timestamp_seconds", gauge, "End of the message log's last gap",
-      [rabbit_hot_backup_listing:time(<<"to">>, lists:last(Gaps)) || Gaps =/= []]}];
-log_gaps(#{}) ->
+      [seconds(map_get(<<"to">>, lists:last(Gaps))) || Gaps =/= []]}];
+log_gaps(_) ->
     [].
 
 -spec standby(rabbit_hot_backup_standby_state:summary() | none) -> [family()].
@@ -149,7 +155,7 @@ standby(none) ->
 
 -spec jobs(rabbit_hot_backup_monitor:metrics()) -> [family()].
 jobs(#{done := Done, failures := Failures, pauses := Pauses, running := Running,
-       planned := Planned, readable := Readable, changes := Changes}) ->
+       planned := Planned, changes := Changes}) ->
     #{identity := Identities, timeline := Timelines} = rabbit_hot_backup_identity_change:unacknowledged(Changes),
     Jobs = [backup, verify, drill, restore, copy],
     [{"completed_total", counter, "Jobs that succeeded since the plugin started",
@@ -162,8 +168,6 @@ jobs(#{done := Done, failures := Failures, pauses := Pauses, running := Running,
      {"pause_seconds", histogram, "How long backups paused the node", [Pauses]},
      {"next_run_timestamp_seconds", gauge, "Time of the next scheduled run",
       [{[{kind, Job}], Time} || {Job, Time} <- maps:to_list(Planned)]},
-     {"repository_readable", gauge, "Whether the repository is readable",
-      [case Readable of true -> 1; false -> 0 end]},
      {"identity_changed", gauge,
       "Whether the node's data was replaced since an earlier backup and the change is unacknowledged",
       [min(1, length(Identities))]},
@@ -179,35 +183,39 @@ no_failures() ->
     maps:from_list([{{Job, Reason}, 0} || Job <- [backup, verify, drill, restore, prune, copy],
                                           Reason <- Reasons]).
 
--spec repository(rabbit_hot_backup_monitor:metrics()) -> [family()].
-repository(#{repository := #{backups := Backups, protected := Protected, unreadable := Unreadable,
-                             checks := OfRepository} = Repository} = Metrics) ->
-    Checks = maps:to_list(OfRepository) ++ [{copy, Check} || #{copy_check := Check} <- [Metrics]],
-    Now = os:system_time(millisecond) / 1000,
-    Space = maps:get(space, Repository, #{}),
+-spec repository(summary() | none, rabbit_hot_backup_monitor:metrics()) -> [family()].
+repository(#{<<"count">> := Backups, <<"protected">> := Protected,
+             <<"unreadable">> := Unreadable} = Summary, Jobs) ->
+    Checks = [{Kind, {Time / 1000, IsGood}}
+              || {Kind, Key} <- [{verify, <<"verified">>}, {drill, <<"booted">>}],
+                 #{Key := #{<<"time">> := Time, <<"is_good">> := IsGood}} <- [Summary]]
+        ++ [{copy, Check} || #{copy_check := Check} <- [Jobs]],
+    Space = rabbit_hot_backup_catalogue:space(Summary),
     [{"backups", gauge, "Backups in the repository", [Backups]},
      {"backups_protected", gauge, "Protected backups in the repository", [Protected]},
      {"backups_unreadable", gauge, "Backups whose manifest cannot be read", [Unreadable]},
      {"repository_size_bytes", gauge, "Storage used by all backups",
-      [Used || #{used_bytes := Used} <- [Space]]},
+      [Used || {ok, #{used_bytes := Used}} <- [Space]]},
      {"repository_free_bytes", gauge, "Free space on the repository's file system",
-      [Free || #{free_bytes := Free} <- [Space]]},
+      [Free || {ok, #{free_bytes := Free}} <- [Space]]},
      {"repository_capacity_bytes", gauge, "Size of the repository's file system",
-      [Total || #{total_bytes := Total} <- [Space]]},
+      [Total || {ok, #{total_bytes := Total}} <- [Space]]},
      {"last_check_timestamp_seconds", gauge, "Time of the last check of a backup of this node",
       [{[{kind, Job}], Time} || {Job, {Time, _}} <- Checks]},
      {"last_check_ok", gauge, "Whether the last check passed",
       [{[{kind, Job}], case IsGood of true -> 1; false -> 0 end}
        || {Job, {_, IsGood}} <- Checks]}]
-        ++ newest(Repository, Now);
-repository(#{}) ->
+        ++ newest(Summary);
+repository(none, _) ->
     [].
 
--spec newest(rabbit_hot_backup_monitor:repository(), Now :: float()) -> [family()].
-newest(Repository, Now) ->
-    Newest = [Known || #{newest := Known} <- [Repository]],
-    Instants = [Instant || #{instant := Instant} <- Newest],
-    Verified = [Instant || #{newest_verified := Instant} <- [Repository]],
+-spec newest(summary()) -> [family()].
+newest(#{<<"newest">> := Backup, <<"assessment">> := Assessment}) ->
+    Now = os:system_time(millisecond) / 1000,
+    Field = fun(Key) -> [Value || #{Key := Value} <- [Backup], Value =/= null] end,
+    Instants = [seconds(Instant) || Instant <- Field(<<"instant">>)],
+    Verified = [seconds(Instant)
+                || #{<<"last_checked">> := #{<<"instant">> := Instant}} <- [Assessment]],
     [{"last_success_timestamp_seconds", gauge, "Point in time of this node's newest backup",
       Instants},
      {"last_success_age_seconds", gauge, "Age of this node's newest backup",
@@ -218,19 +226,23 @@ newest(Repository, Now) ->
       "Age of this node's newest verified backup",
       [Now - Instant || Instant <- Verified]},
      {"last_degraded", gauge, "Whether the newest backup lacks nodes or messages, or is not bootable",
-      [case Verdict of <<"degraded">> -> 1; _ -> 0 end || #{verdict := Verdict} <- Newest]},
+      [case Verdict of <<"degraded">> -> 1; _ -> 0 end || Verdict <- Field(<<"verdict">>)]},
      {"last_duration_seconds", gauge, "Duration of the newest backup",
-      [Seconds || #{seconds := Seconds} <- Newest]},
-     {"last_size_bytes", gauge, "Size of the newest backup", [Bytes || #{bytes := Bytes} <- Newest]},
+      [seconds(Finished) - seconds(Started)
+       || #{<<"started">> := Started, <<"finished">> := Finished} <- [Backup]]},
+     {"last_size_bytes", gauge, "Size of the newest backup", Field(<<"bytes">>)},
      {"last_new_bytes", gauge, "Bytes that the newest backup added to the repository",
-      [Bytes || #{new_bytes := Bytes} <- Newest]},
-     {"last_compression_ratio", gauge,
-      "Compression ratio of the newest backup",
-      [Ratio || #{ratio := Ratio} <- Newest]},
+      Field(<<"new_bytes">>)},
+     {"last_compression_ratio", gauge, "Compression ratio of the newest backup",
+      Field(<<"compression_ratio">>)},
      {"last_omitted_transient_messages", gauge,
       "Transient messages of durable queues that the newest backup omits",
-      [Count || #{coverage := #{<<"transient_omitted">> := Count}} <- Newest]},
+      [Count || #{<<"transient_omitted">> := Count} <- Field(<<"coverage">>)]},
      {"last_unflushed_queues", gauge, "Queues that the newest backup could not flush",
-      [Count || #{coverage := #{<<"unflushed_queues">> := Count}} <- Newest]},
+      [Count || #{<<"unflushed_queues">> := Count} <- Field(<<"coverage">>)]},
      {"last_pause_seconds", gauge, "How long the newest backup paused the node",
-      [Pause / 1000000 || #{pause_us := Pause} <- Newest]}].
+      [Pause / 1000000 || Pause <- Field(<<"pause_us">>)]}].
+
+-spec seconds(Time :: binary()) -> float().
+seconds(Time) ->
+    rabbit_hot_backup_time:milliseconds(Time) / 1000.

@@ -1,18 +1,17 @@
 %% Whether the broker's data is protected. The rules are those of `check`, in the program
-%% (sidecar/diagnostics/protection_rules.hpp); this module gives it what the plugin has cached.
+%% (sidecar/diagnostics/protection_rules.hpp); it judges the status document.
 -module(rabbit_hot_backup_protection).
 
--export([report/0, member_report/0]).
+-export([report/0, member_reports/0, check/1, review_copies/0]).
 
-%% Called by the program.
--export([check/1, due_after/1, facts_of_peers/0, member_reports/0]).
+%% Called by other members.
+-export([member_report/0]).
 
 -type peer_report() :: map() | down | timeout | binary().
 %% A binary is the version of a member of another release.
 
-%% In milliseconds: for the program on any node, and for what other nodes have cached.
+%% In milliseconds: for the program on any node.
 -define(TIMEOUT, 20000).
--define(PEER_TIMEOUT, 2000).
 -define(CHECK_TIMEOUT, 600000).
 
 -spec report() -> map().
@@ -28,17 +27,10 @@ member_reports() ->
     with_peers(member_report()).
 
 -spec member_report() -> map().
-%% The report about this node alone. The other members call it.
+%% The report about this node alone.
 member_report() ->
-    Error = rabbit_hot_backup_catalogue:view(fun({_, Problem}) -> Problem end),
-    Space = case rabbit_hot_backup_catalogue:space() of
-                {ok, Known} -> Known;
-                unknown -> #{}
-            end,
-    Cache = maps:merge(Space#{node => node(), repository => rabbit_hot_backup_settings:repository(),
-                              error => Error, copy => copy(rabbit_hot_backup_last_copy:evidence())},
-                       maps:with([<<"facts">>], rabbit_hot_backup_catalogue:assessment())),
-    judge(Cache).
+    ok = rabbit_hot_backup_status:refresh(),
+    judge(#{node => node()}).
 
 -spec with_peers(Own :: map()) -> #{node() => peer_report()}.
 with_peers(Own) ->
@@ -61,7 +53,8 @@ peer_report(Peer, _) ->
 
 -spec judge(Request :: map()) -> map().
 judge(Request) ->
-    case rabbit_hot_backup_program:request("protection", Request, ?TIMEOUT) of
+    Options = #{lane => status, timeout => ?TIMEOUT},
+    case rabbit_hot_backup_worker:request(protection, Request, Options) of
         {ok, Report} ->
             Report;
         {error, #{message := Message, hint := Hint}} ->
@@ -77,11 +70,9 @@ judge(Request) ->
 check(MaxAge) ->
     _ = rabbit_hot_backup_recovery:review(),
     Copy = rabbit_hot_backup_last_copy:read(),
-    Request = #{node => node(), max_age => MaxAge,
-                copy => copy(rabbit_hot_backup_last_copy:evidence())},
-    case rabbit_hot_backup_program:request("self-check", Request,
-                                           rabbit_hot_backup_store:all_variables(),
-                                           ?CHECK_TIMEOUT) of
+    Request = #{node => node(), max_age => MaxAge},
+    Options = #{variables => rabbit_hot_backup_store:all_variables(), timeout => ?CHECK_TIMEOUT},
+    case rabbit_hot_backup_worker:request('self-check', Request, Options) of
         {ok, #{<<"report">> := Report} = Found} ->
             %% A copy that has ended meanwhile has the newer facts.
             _ = [learn_of_copy(Found) || rabbit_hot_backup_last_copy:read() =:= Copy],
@@ -94,9 +85,22 @@ check(MaxAge) ->
             Failure
     end.
 
+-spec review_copies() -> ok.
+%% After a user has deleted copies, no member may count from one of those.
+review_copies() ->
+    Members = rabbit_hot_backup_compat:running(),
+    _ = rabbit_hot_backup_release:multicall(Members, ?MODULE, check, [null], 3 * ?TIMEOUT),
+    ok.
+
 -spec learn_of_copy(Found :: rabbit_hot_backup_program:object()) -> ok.
 learn_of_copy(#{<<"copy_facts">> := <<>>}) ->
     rabbit_hot_backup_last_copy:assessed(unknown);
+learn_of_copy(#{<<"remaining_copy">> := #{} = Remaining} = Found) ->
+    ok = rabbit_hot_backup_last_copy:rewind(Remaining),
+    ok = rabbit_hot_backup_monitor:copy_recorded(),
+    %% Otherwise an unchanged backup would count as copied.
+    _ = rabbit_hot_backup_controller:ask(review_copies, #{}, ?TIMEOUT),
+    learn_of_copy(maps:remove(<<"remaining_copy">>, Found));
 learn_of_copy(#{<<"copy_facts">> := Facts}) ->
     rabbit_hot_backup_last_copy:assessed({ok, #{<<"facts">> => Facts}});
 learn_of_copy(#{}) ->
@@ -112,32 +116,6 @@ learn_of_repository(#{<<"unreadable">> := IsUnreadable}) ->
             ok = rabbit_hot_backup_catalogue:forget(),
             rabbit_hot_backup_monitor:round_ended()
     end.
-
--spec due_after(rabbit_hot_backup_cron:seconds()) -> rabbit_hot_backup_cron:seconds() | none.
-due_after(Time) ->
-    case rabbit_hot_backup_settings:schedule(backup) of
-        {ok, _, Schedule} ->
-            Offset = rabbit_hot_backup_cron:offset(rabbit_hot_backup_settings:time_zone()),
-            rabbit_hot_backup_cron:next(Schedule, Time, Offset);
-        none ->
-            none
-    end.
-
--spec facts_of_peers() -> [binary()].
-facts_of_peers() ->
-    Answers = rabbit_hot_backup_release:answers(nodes(), rabbit_hot_backup_catalogue, assessment,
-                                                [], ?PEER_TIMEOUT),
-    [Facts || #{<<"facts">> := Facts} <- Answers].
-
--spec copy(map() | rabbit_hot_backup_last_copy:state()) -> map() | off | none | unknown.
-copy({left_to, Node}) ->
-    case rabbit_hot_backup_release:call(Node, rabbit_hot_backup_last_copy, evidence, [],
-                                        ?PEER_TIMEOUT) of
-        Evidence when is_map(Evidence); Evidence =:= none -> Evidence;
-        _ -> unknown
-    end;
-copy(Evidence) ->
-    Evidence.
 
 -spec without_program(Message :: binary(), Hint :: binary()) -> map().
 without_program(Message, Hint) ->

@@ -2,10 +2,8 @@
 %% (sidecar/setup/recovery_review.hpp), and this module keeps its last answer.
 -module(rabbit_hot_backup_recovery).
 
--export([review/0, warnings_after/1]).
-
-%% Called by the program.
--export([warning/0, renew/0, leave_note/2]).
+-export([review/0, warnings_after/1, warning/0, has_new_key/0, renew/0]).
+-export([leave_note/2, leave_succession/2, instructions/0, renew_on_all/0]).
 
 %% In milliseconds.
 -define(TIMEOUT, 30000).
@@ -13,16 +11,25 @@
 -spec warning() -> binary().
 %% Empty if there is none.
 warning() ->
-    application:get_env(rabbitmq_hot_backup, recovery_warning, <<>>).
+    maps:get(<<"warning">>, last_review(), <<>>).
+
+-spec has_new_key() -> boolean().
+%% Whether the key is among what has changed.
+has_new_key() ->
+    maps:get(<<"has_new_key">>, last_review(), false).
+
+-spec last_review() -> map().
+last_review() ->
+    application:get_env(rabbitmq_hot_backup, recovery_review, #{}).
 
 -spec review() -> Warning :: binary().
 review() ->
     Earlier = warning(),
-    case request("review-recovery", #{record => file()}) of
-        {ok, #{<<"warning">> := Warning}} ->
+    case request('review-recovery', #{record => file()}) of
+        {ok, #{<<"warning">> := Warning} = Review} ->
             _ = [rabbit_hot_backup_compat:log(warning, "~ts", [Warning])
                  || Warning =/= Earlier, Warning =/= <<>>],
-            ok = rabbit_hot_backup_compat:remember(recovery_warning, Warning),
+            ok = rabbit_hot_backup_compat:remember(recovery_review, Review),
             Warning;
         _ ->
             Earlier
@@ -48,30 +55,52 @@ renew() ->
             {error, rabbit_hot_backup_protocol:error(failed, "cannot delete ~ts: ~ts",
                                                      [file(), file:format_error(Reason)])};
         _ ->
-            ok = application:unset_env(rabbitmq_hot_backup, recovery_warning),
-            failure_in(request("review-recovery", #{record => file()}))
+            ok = application:unset_env(rabbitmq_hot_backup, recovery_review),
+            failure_in(request('review-recovery', #{record => file()}))
+    end.
+
+-spec renew_on_all() -> ok | {error, rabbit_hot_backup_protocol:error()}.
+%% The user has kept the current instructions.
+renew_on_all() ->
+    Peers = rabbit_hot_backup_compat:running() -- [node()],
+    _ = rabbit_hot_backup_release:multicall(Peers, ?MODULE, renew, [], ?TIMEOUT),
+    renew().
+
+-spec instructions() ->
+          {ok, rabbit_hot_backup_program:object()} | {error, rabbit_hot_backup_protocol:error()}.
+%% What `setup` prints to keep. It has paths, but no secret.
+instructions() ->
+    case request('recovery-instructions', #{}) of
+        {_, _} = Answer -> Answer;
+        _ -> {error, rabbit_hot_backup_program:not_in_time()}
     end.
 
 -spec leave_note(Location :: binary(), Destination :: binary()) ->
           ok | {error, rabbit_hot_backup_protocol:error()}.
 %% For `setup`, while the node still has the credentials of the location.
 leave_note(Location, Destination) ->
-    failure_in(request("move-note", #{location => Location, destination => Destination})).
+    failure_in(request('move-note', #{location => Location, destination => Destination})).
+
+-spec leave_succession(Location :: binary(), Succession :: binary()) ->
+          ok | {error, rabbit_hot_backup_protocol:error()}.
+%% For `recover`: only the node has its repository, and the credentials of its destination.
+leave_succession(Location, Succession) ->
+    failure_in(request(succession, #{location => Location, succession => Succession})).
 
 -spec failure_in(Result :: term()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
 %% A timeout is none: the old location may be gone, and the periodic review repeats this one.
 failure_in({error, Error}) -> {error, Error};
 failure_in(_) -> ok.
 
--spec request(Command :: string(), map()) -> Result :: term().
-request(Command, Fields) ->
+-spec request(Name :: atom(), map()) -> Result :: term().
+request(Name, Fields) ->
     case rabbit_hot_backup_identity:current() of
         none ->
             none;
         Identity ->
             State = rabbit_hot_backup_identity:to_json(Identity),
-            rabbit_hot_backup_program:request(Command, Fields#{node => node(), state => State},
-                                              rabbit_hot_backup_store:all_variables(), ?TIMEOUT)
+            Options = #{variables => rabbit_hot_backup_store:all_variables(), timeout => ?TIMEOUT},
+            rabbit_hot_backup_worker:request(Name, Fields#{node => node(), state => State}, Options)
     end.
 
 -spec file() -> binary().

@@ -18,9 +18,7 @@
 -type review() :: #{timelines := [#{atom() => term()}], deletions := [deletions()],
                     token := binary()}.
 
-%% How long a repository may take to respond, and a member to read its repositories, in
-%% milliseconds.
--define(GLANCE, 10000).
+%% How long a member may take to read its repositories, in milliseconds.
 -define(ANSWER, 180000).
 
 -spec review(rabbit_hot_backup_timeline:name() | earlier) -> {ok, review()} | error().
@@ -48,12 +46,12 @@ confirm(Token, Actor) ->
 -spec survey() -> {ok, survey()} | error().
 survey() ->
     ok = rabbit_hot_backup_identity:refresh(),
-    collect([case rabbit_hot_backup_catalogue:assess(Location, ?GLANCE) of
+    collect([case rabbit_hot_backup_catalogue:assess(Location) of
                  {ok, Assessment} ->
                      {ok, [{Place, maps:with([<<"other_timelines">>], Assessment)}]};
                  {error, Error} ->
                      {error, Error};
-                 {late, _} ->
+                 timeout ->
                      {error, not_responding(Location)}
              end || {Location, _} = Place <- places()]).
 
@@ -61,7 +59,9 @@ survey() ->
 deletions(Successions) ->
     #{timeline := Timeline} = Identity = rabbit_hot_backup_identity:current(),
     Confirmed = Identity#{timeline := rabbit_hot_backup_timeline:succeeding(Successions, Timeline)},
-    collect([case rabbit_hot_backup_catalogue:plan_prune(Location, Rules, Confirmed) of
+    %% Manual backups count, because their week only delays the deletion.
+    collect([case rabbit_hot_backup_commands:plan_prune(Location, ["--no-keep-manual" | Rules],
+                                                         Confirmed) of
                  {ok, Objects} -> {ok, [#{repository => Location, backups => Ids}
                                         || #{<<"removed">> := [_ | _] = Ids} <- Objects]};
                  {error, #{code := not_found}} -> {ok, []};

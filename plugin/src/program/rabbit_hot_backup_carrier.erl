@@ -6,11 +6,11 @@
 -module(rabbit_hot_backup_carrier).
 
 -export([cannot_start/2, exited/2]).
--export([open/1, received/2, send/2, prepare/2, send_at_once/2, close/2]).
+-export([open/1, process/1, received/2, send/2, prepare/2, send_at_once/2, close/2]).
 
 -export_type([carrier/0, target/0, prepared/0]).
 
--type target() :: {stdio, Executable :: file:filename()} | {distribution, pid()}.
+-type target() :: {stdio | controller, Executable :: file:filename()} | {distribution, pid()}.
 
 -record(stdio, {port :: port(),
                 process :: rabbit_hot_backup_os_process:os_process() | undefined,
@@ -30,18 +30,30 @@
 
 -spec open(target()) -> {ok, carrier()} | {error, rabbit_hot_backup_protocol:error()}.
 open({stdio, Executable}) ->
-    %% The program gets "/" as its directory: it must not hold the broker's.
-    Settings = [{args, ["port"]}, stream, binary, exit_status, use_stdio, hide, {cd, "/"},
-                {env, rabbit_hot_backup_compat:data_dir_variable()
-                          ++ rabbit_hot_backup_store:variables()}],
-    try open_port({spawn_executable, Executable}, Settings) of
-        Port -> {ok, identify(#stdio{port = Port, executable = Executable})}
-    catch
-        error:Reason -> {error, cannot_start(Executable, Reason)}
-    end;
+    Variables = rabbit_hot_backup_compat:data_dir_variable() ++ rabbit_hot_backup_store:variables(),
+    open_stdio(Executable, [{args, ["port"]}, {env, Variables}]);
+open({controller, Executable}) ->
+    %% It gets no secrets, which its hooks would inherit. No sender is suspended for it.
+    open_stdio(Executable, [{args, ["controller"]}, {busy_limits_port, disabled}]);
 open({distribution, Pid}) ->
     %% A C node knows nothing of processes: the monitor then tells that the connection went down.
     {ok, #distribution{pid = Pid, monitor = erlang:monitor(process, Pid)}}.
+
+-spec open_stdio(file:filename(), Settings :: list()) ->
+          {ok, carrier()} | {error, rabbit_hot_backup_protocol:error()}.
+open_stdio(Executable, Settings) ->
+    %% The program gets "/" as its directory: it must not hold the broker's.
+    Common = [stream, binary, exit_status, use_stdio, hide, {cd, "/"}],
+    try open_port({spawn_executable, Executable}, Settings ++ Common) of
+        Port -> {ok, identify(#stdio{port = Port, executable = Executable})}
+    catch
+        error:Reason -> {error, cannot_start(Executable, Reason)}
+    end.
+
+-spec process(carrier()) -> rabbit_hot_backup_os_process:os_process().
+%% Of a port.
+process(#stdio{port = Port}) ->
+    rabbit_hot_backup_os_process:of_port(Port).
 
 -spec identify(#stdio{}) -> #stdio{}.
 %% A program that has ended by now has no number any more; its exit status is on the way.

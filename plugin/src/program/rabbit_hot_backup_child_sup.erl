@@ -25,6 +25,7 @@ start_child(Name, Child) ->
     case supervisor:start_child(Name, Child) of
         {ok, Pid} when is_pid(Pid) -> {ok, Pid};
         {error, {shutdown, #{code := _} = Error}} -> {error, Error};
+        {error, {{shutdown, #{code := _} = Error}, _Specification}} -> {error, Error};
         {error, Reason} ->
             rabbit_hot_backup_compat:log(error, "~ts could not start a process: ~tp",
                                          [Name, Reason]),

@@ -1,14 +1,14 @@
-%% Runs the program once, for one command: listing, verifying, deleting,
-%% restoring. What it can do, and what it prints with `--json`, is in docs/reference/json.md.
+%% Runs the program for one command or request: listing, verifying, deleting, restoring. What it
+%% can do, and what it prints with `--json`, is in docs/reference/json.md.
 %%
 %% A program belongs to the process that started it and ends with it. What it prints is bounded:
 %% nothing that it does makes the broker's memory grow without an end.
 -module(rabbit_hot_backup_program).
 
--export([check_id/1, of_type/2]).
+-export([check_id/1, private/1, of_type/2]).
 -export([run/2, run/3, run_to_summary/2, run_all/3, print/2]).
 -export([start/1, tell/2, received/2, error_of/1, exited/1, interrupt/1, leave/2, kill/1]).
--export([request/3, request/4]).
+-export([start_in_worker/4, await/3, not_in_time/0, not_understood/0]).
 -export([start_for_bytes/1, ask/1, receive_bytes/2]).
 
 -export_type([result/0, program/0, object/0]).
@@ -25,7 +25,9 @@
                   relay :: pid(),
                   watch :: reference(),
                   process :: rabbit_hot_backup_os_process:os_process(),
-                  line = [] :: iodata(),
+                  %% Of a worker that is kept after this request.
+                reuse = none :: rabbit_hot_backup_idle_workers:use() | none,
+                line = [] :: iodata(),
                   %% Bytes: of the line, and of all lines but those that tell progress.
                   length = 0 :: non_neg_integer(),
                   printed = 0 :: non_neg_integer()}).
@@ -39,6 +41,8 @@
 -define(DEATH, 5000).
 %% The exit status after SIGKILL.
 -define(KILLED, 137).
+%% Among the arguments, marks them as private.
+-define(PRIVATE, "--private-arguments").
 
 -spec check_id(Backup :: binary()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
 %% Whether this may be a backup's ID, `latest`, or the beginning of an ID. Anything else must not
@@ -50,6 +54,12 @@ check_id(Backup) ->
                              not_found, "there is no backup ~ts", [Backup],
                              "List the backups to see the available IDs.")}
     end.
+
+-spec private([iodata()]) -> [iodata()].
+%% Keeps a command with these arguments out of the process list, which every user of the machine
+%% can read. A worker runs it.
+private([]) -> [];
+private(Arguments) -> [?PRIVATE | Arguments].
 
 -spec of_type(Type :: binary(), [object()]) -> [object()].
 %% Those with this `message_type`, without it.
@@ -102,29 +112,6 @@ await({ok, Program}, FirstLine, Milliseconds) ->
 await({error, Error}, _, _) ->
     {error, Error, []}.
 
--spec request(Command :: string(), map(), Milliseconds :: pos_integer()) ->
-          {ok, Summary :: object()} | {error, rabbit_hot_backup_protocol:error()} | timeout.
-%% Runs a command of sidecar/cli/plugin_requests.cpp.
-request(Command, Request, Milliseconds) ->
-    request(Command, Request, rabbit_hot_backup_store:variables(), Milliseconds).
-
--spec request(Command :: string(), map(), variables(), Milliseconds :: pos_integer()) ->
-          {ok, Summary :: object()} | {error, rabbit_hot_backup_protocol:error()} | timeout.
-request(Command, Request, Variables, Milliseconds) ->
-    case open([Command, "--json"], lines, Variables) of
-        {ok, Program} ->
-            ok = tell(Program, Request),
-            Deadline = erlang:monotonic_time(millisecond) + Milliseconds,
-            case collect(Program, [], Deadline, Deadline) of
-                {ok, [Summary]} -> {ok, maps:remove(<<"message_type">>, Summary)};
-                {ok, _} -> {error, not_understood()};
-                {error, Error, _} -> {error, Error};
-                {late, _} -> timeout
-            end;
-        {error, Error} ->
-            {error, Error}
-    end.
-
 -spec collect(program(), [object()], Deadline :: integer(), Last :: integer()) -> result().
 %% After a line the last deadline counts.
 collect(#program{port = Port, process = Process} = Program, Objects, Deadline, Last) ->
@@ -148,6 +135,7 @@ collect(#program{port = Port, process = Process} = Program, Objects, Deadline, L
             end
     after max(0, Deadline - erlang:monotonic_time(millisecond)) ->
             kill(Program),
+            ok = rabbit_hot_backup_idle_workers:killed(Program#program.reuse, Process),
             {late, Process}
     end.
 
@@ -216,14 +204,61 @@ open(Arguments, How) ->
 -spec open([iodata()], lines | bytes, variables()) ->
           {ok, program()} | {error, rabbit_hot_backup_protocol:error()}.
 open(Arguments, How, Variables) ->
+    Words = [unicode:characters_to_binary(Word) || Word <- Arguments, Word =/= ?PRIVATE],
+    case lists:member(?PRIVATE, Arguments) of
+        true -> start_in_worker(once, command, #{arguments => Words}, Variables);
+        false -> launch(Words, How, environment(Variables) ++ limits())
+    end.
+
+-spec start_in_worker(rabbit_hot_backup_idle_workers:lane() | once, Request :: atom(),
+                      Fields :: map(), variables()) ->
+          {ok, program()} | {error, rabbit_hot_backup_protocol:error()}.
+%% The end of the request then appears as the program's exit.
+start_in_worker(Lane, Request, Fields, Variables) ->
+    case find_worker(Lane, environment(Variables)) of
+        {ok, Program} ->
+            Limits = [unicode:characters_to_binary(Text) || {_, Text} <- limits()],
+            ok = tell(Program, #{request => Request, fields => Fields,
+                                 limits => iolist_to_binary(Limits)}),
+            {ok, Program};
+        {error, Error} ->
+            {error, Error}
+    end.
+
+-spec find_worker(rabbit_hot_backup_idle_workers:lane() | once, variables()) ->
+          {ok, program()} | {error, rabbit_hot_backup_protocol:error()}.
+find_worker(once, Environment) ->
+    launch([<<"worker">>, <<"--json">>], lines, Environment);
+find_worker(Lane, Environment) ->
+    %% A digest, because the variables have secrets.
+    Digest = erlang:md5(term_to_binary({rabbit_hot_backup_settings:executable(), Environment})),
+    Use = {Lane, Digest},
+    Found = case rabbit_hot_backup_idle_workers:take(Use) of
+                {ok, {Relay, Port, Process}} -> watched(Relay, Port, Process);
+                none -> find_worker(once, Environment);
+                stuck -> {error, not_in_time()}
+            end,
+    case Found of
+        {ok, Program} -> {ok, Program#program{reuse = Use}};
+        {error, Error} -> {error, Error}
+    end.
+
+-spec environment(variables()) -> variables().
+environment(Variables) ->
+    [{"RABBITMQ_ERLANG_COOKIE", atom_to_list(erlang:get_cookie())},
+     {"HOT_BACKUP_PORT_NODE", atom_to_list(node())},
+     {"HOT_BACKUP_PLUGIN_VERSION", binary_to_list(rabbit_hot_backup_release:version())}
+     | Variables ++ rabbit_hot_backup_compat:variables()].
+
+-spec limits() -> variables().
+limits() ->
+    rabbit_hot_backup_compat:limits_variable().
+
+-spec launch(Arguments :: [binary()], lines | bytes, Environment :: variables()) ->
+          {ok, program()} | {error, rabbit_hot_backup_protocol:error()}.
+launch(Arguments, How, Environment) ->
     Executable = rabbit_hot_backup_settings:executable(),
-    Settings = [{args, [unicode:characters_to_binary(Argument) || Argument <- Arguments]},
-                use_stdio, hide, {cd, "/"},
-                {env, [{"RABBITMQ_ERLANG_COOKIE", atom_to_list(erlang:get_cookie())},
-                       {"HOT_BACKUP_PORT_NODE", atom_to_list(node())},
-                       {"HOT_BACKUP_PLUGIN_VERSION",
-                        binary_to_list(rabbit_hot_backup_release:version())}
-                       | Variables ++ rabbit_hot_backup_compat:variables()]}],
+    Settings = [{args, Arguments}, use_stdio, hide, {cd, "/"}, {env, Environment}],
     case rabbit_hot_backup_shared_port:open(Executable, Settings, How) of
         {ok, Relay, Port, Process} -> watched(Relay, Port, Process);
         {error, Reason} -> {error, rabbit_hot_backup_carrier:cannot_start(Executable, Reason)}
@@ -264,6 +299,9 @@ received({Port, {data, {eol, Piece}}},
     try rabbit_hot_backup_compat:decode_json(iolist_to_binary([Line, Piece])) of
         #{<<"message_type">> := <<"status">>} = Object ->
             {printed, Object, Next};
+        #{<<"message_type">> := <<"done">>} ->
+            ok = release(Program),
+            {exited, 0};
         #{<<"message_type">> := _} = Object ->
             {printed, Object, Next#program{printed = Printed + Length + byte_size(Piece)}};
         _ ->
@@ -280,6 +318,15 @@ received({Port, broken}, #program{port = Port}) ->
                "See the output of the broker's service for its last messages.")};
 received(_, _) ->
     ignored.
+
+-spec release(program()) -> ok.
+%% A worker that is not kept exits at the end of its input.
+release(#program{port = Port, relay = Relay, watch = Watch, process = Process, reuse = Use}) ->
+    ok = case rabbit_hot_backup_idle_workers:keep(Use, {Relay, Port, Process}) of
+             kept -> ok;
+             refused -> rabbit_hot_backup_shared_port:close(Relay, Port)
+         end,
+    rabbit_hot_backup_programs:forget(Watch).
 
 -spec ask(program()) -> ok.
 %% One byte on its standard input, if it still runs.

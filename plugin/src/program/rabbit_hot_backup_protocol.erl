@@ -213,5 +213,13 @@ text(Format, Arguments) ->
 
 -spec format_error(error()) -> iodata().
 %% One line for the log, of whole sentences.
-format_error(#{message := Message, hint := <<>>}) -> [Message, "."];
-format_error(#{message := Message, hint := Hint}) -> [Message, ". ", Hint].
+format_error(#{message := Message, hint := <<>>}) -> sentence(Message);
+format_error(#{message := Message, hint := Hint}) -> [sentence(Message), " ", Hint].
+
+-spec sentence(binary()) -> iodata().
+%% A message may end with the sentence of another error.
+sentence(Message) ->
+    case binary:longest_common_suffix([Message, <<".">>]) of
+        1 -> Message;
+        0 -> [Message, "."]
+    end.

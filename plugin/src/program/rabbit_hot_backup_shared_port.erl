@@ -6,7 +6,7 @@
 %% with the caller or the program, and the channels end with it.
 -module(rabbit_hot_backup_shared_port).
 
--export([open/3, close/2, os_pids/1]).
+-export([open/3, take_over/1, close/2, os_pids/1]).
 
 -define(MARKER, 255).
 -define(OUTPUT, 0).
@@ -28,6 +28,19 @@
           {ok, Relay :: pid(), port(), rabbit_hot_backup_os_process:os_process()} | {error, term()}.
 open(Executable, Settings, Mode) ->
     proc_lib:start_link(erlang, apply, [fun init/4, [self(), Executable, Settings, Mode]]).
+
+-spec take_over(Relay :: pid()) -> ok | gone.
+%% Makes this process the caller, as if it had opened the port.
+take_over(Relay) ->
+    Monitor = erlang:monitor(process, Relay),
+    Relay ! {take_over, self(), Monitor},
+    receive
+        {Monitor, taken} ->
+            erlang:demonitor(Monitor, [flush]),
+            ok;
+        {'DOWN', Monitor, process, _, _} ->
+            gone
+    end.
 
 -spec close(Relay :: pid(), port()) -> ok.
 %% Closes the port. Called by the caller of open/3, which then receives no more messages from it.
@@ -70,10 +83,19 @@ loop(#relay{port = Port, caller = Caller} = Relay) ->
     receive
         {Port, {data, Bytes}} -> loop(read(Bytes, Relay));
         {Port, {exit_status, _} = Status} -> finish(Status, Relay);
+        {take_over, NewCaller, Tag} -> loop(change_caller(NewCaller, Tag, Relay));
         {'EXIT', From, _} when From =:= Port; From =:= Caller -> finish(broken, Relay);
         {'EXIT', _Channel, normal} -> loop(Relay);
         {'EXIT', _Channel, _} -> finish(broken, Relay)
     end.
+
+-spec change_caller(pid(), Tag :: reference(), #relay{}) -> #relay{}.
+change_caller(NewCaller, Tag, #relay{caller = Caller} = Relay) ->
+    unlink(Caller),
+    receive {'EXIT', Caller, _} -> ok after 0 -> ok end,
+    link(NewCaller),
+    NewCaller ! {Tag, taken},
+    Relay#relay{caller = NewCaller}.
 
 -spec finish({exit_status, non_neg_integer()} | broken, #relay{}) -> no_return().
 finish(Outcome, #relay{port = Port, caller = Caller}) ->

@@ -6,7 +6,7 @@
 %% process that opened it; when that ends the program does.
 -module(rabbit_hot_backup_archive).
 
--export([open/1, next/1]).
+-export([check/1, open/1, next/1]).
 
 -export_type([archive/0, description/0]).
 
@@ -20,6 +20,16 @@
 -define(LARGEST_FRAME, 256 * 1024).
 %% How long a frame may take, in milliseconds. The first one takes as long as reading the manifest.
 -define(PATIENCE, 60000).
+
+-spec check(Backup :: binary()) -> ok | {error, rabbit_hot_backup_protocol:error()}.
+%% Whether the backup may be downloaded. A browser shows no error of the download itself.
+check(Backup) ->
+    Arguments = ["archive", Backup, "--check-download",
+                 "--repository", rabbit_hot_backup_settings:repository()],
+    case rabbit_hot_backup_program:run(Arguments, ?PATIENCE) of
+        {ok, _} -> ok;
+        {error, Error} -> {error, Error}
+    end.
 
 -spec open(Backup :: binary()) ->
           {ok, description(), archive()} | {error, rabbit_hot_backup_protocol:error()}.

@@ -2,7 +2,7 @@
 %% docs/internals/protocol.md, "Node state".
 -module(rabbit_hot_backup_assessment).
 
--export([option/1, basis/1, find/1, relate/2, follow/2]).
+-export([option/1, basis/1, follow/2]).
 
 -export_type([assessment/0]).
 
@@ -19,28 +19,6 @@ option(Identity) ->
 %% An assessment is out of date when this changes, even if the repository does not.
 basis(#{id := Id, timeline := Timeline}) -> {Id, maps:with([name, succeeds, joined], Timeline)};
 basis(none) -> none.
-
--spec find([rabbit_hot_backup_program:object()]) -> assessment().
-%% Extracts the assessment from the output of `list`.
-find(Objects) ->
-    InDoubt = [Id || #{<<"message_type">> := <<"in_doubt">>, <<"backup">> := Id} <- Objects],
-    case [Object || #{<<"message_type">> := <<"assessment">>} = Object <- Objects] of
-        [Assessment | _] -> Assessment#{<<"in_doubt">> => InDoubt};
-        [] -> #{}
-    end.
-
--spec relate(Backups, assessment()) -> Backups when Backups :: [rabbit_hot_backup_program:object()].
-%% Sets `relation` and `only_by_id` in each readable backup.
-relate(Backups, Assessment) ->
-    Relations = maps:to_list(maps:get(<<"relations">>, Assessment, #{})),
-    Others = maps:from_list([{Id, Relation} || {Relation, Ids} <- Relations, Id <- Ids]),
-    Skipped = sets:from_list(maps:get(<<"skipped">>, Assessment, [])),
-    [case Backup of
-         #{<<"backup">> := Id, <<"verdict">> := _} ->
-             Backup#{<<"relation">> => maps:get(Id, Others, <<"own">>),
-                     <<"only_by_id">> => sets:is_element(Id, Skipped)};
-         _ -> Backup
-     end || Backup <- Backups].
 
 -spec follow(assessment(), Assessed :: identity()) -> current | outdated.
 %% Starts a new timeline if the program has found a backup that this node cannot have made. The node

@@ -30,7 +30,7 @@ resolve(Selector) ->
 -spec show(Backup :: binary()) -> {ok, object()} | {error, rabbit_hot_backup_protocol:error()}.
 %% What `show` prints of it, without what may be long. The parts are where they are for this node.
 show(Backup) ->
-    case {rabbit_hot_backup_catalogue:show(Backup), place(Backup, metadata)} of
+    case {rabbit_hot_backup_commands:show(Backup), place(Backup, metadata)} of
         {{ok, Object}, {there, Node}} ->
             case ask(Node, show, [Backup]) of
                 {ok, #{<<"vhosts">> := VHosts}} -> {ok, Object#{<<"vhosts">> => VHosts}};
@@ -42,7 +42,7 @@ show(Backup) ->
 
 -spec list(Backup :: binary(), List :: string(), whose(), Options :: [iodata()]) ->
           {ok, [object()], Counts :: object()} | {error, rabbit_hot_backup_protocol:error()}.
-%% rabbit_hot_backup_catalogue:part/3.
+%% rabbit_hot_backup_commands:part/3.
 list(Backup, List, Whose, Options) ->
     of_part(Backup, Whose, part, [Backup, List, part_options(Backup, Whose) ++ Options]).
 
@@ -88,14 +88,14 @@ verdict(Backup) ->
 -spec of_part(Backup :: binary(), whose(), Function :: atom(), [term()]) -> term().
 of_part(Backup, Whose, Function, Arguments) ->
     case place(Backup, Whose) of
-        here -> apply(rabbit_hot_backup_catalogue, Function, Arguments);
+        here -> apply(rabbit_hot_backup_commands, Function, Arguments);
         {there, Node} -> ask(Node, Function, Arguments)
     end.
 
 -spec ask(node(), Function :: atom(), [term()]) ->
           term() | {error, rabbit_hot_backup_protocol:error()}.
 ask(Node, Function, Arguments) ->
-    case rabbit_hot_backup_release:call(Node, rabbit_hot_backup_catalogue, Function, Arguments,
+    case rabbit_hot_backup_release:call(Node, rabbit_hot_backup_commands, Function, Arguments,
                                         ?PATIENCE) of
         {badrpc, _} ->
             {error, rabbit_hot_backup_protocol:error(
@@ -138,7 +138,7 @@ is_wanted({files, Name}, #{<<"node">> := Node}) -> Name =:= Node.
 -spec parts(Backup :: binary()) -> [object()].
 %% None when it is of one node, which needs no new listing.
 parts(Backup) ->
-    case rabbit_hot_backup_catalogue:fetch(repository, [Backup]) of
+    case rabbit_hot_backup_catalogue:last_listed(Backup) of
         [#{<<"instant">> := _} = Readable] when not is_map_key(<<"parts">>, Readable) -> [];
         _ -> lists:append([Parts || #{<<"parts">> := Parts} <- listed(Backup)])
     end.
@@ -146,5 +146,4 @@ parts(Backup) ->
 -spec listed(Backup :: binary()) -> [object()].
 %% One, or none.
 listed(Backup) ->
-    rabbit_hot_backup_catalogue:view(
-      fun({Backups, _}) -> [Object || #{<<"backup">> := Id} = Object <- Backups, Id =:= Backup] end).
+    [Object || {ok, #{} = Object} <- [rabbit_hot_backup_catalogue:find(repository, Backup)]].

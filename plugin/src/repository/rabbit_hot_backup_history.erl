@@ -24,9 +24,9 @@ start_link() ->
     gen_server:start_link({local, ?MODULE}, ?MODULE, [], [{hibernate_after, 1000}]).
 
 -spec of_queue(VHost :: binary(), Name :: binary(), Samples :: pos_integer() | all) -> answer().
-%% The history of one queue. It has no `depth` if no backup contains the queue.
+%% The history of one queue, and its last backlog. It has no `depth` if no backup has the queue.
 of_queue(VHost, Name, Samples) ->
-    ask([["--vhost=", VHost], ["--queue=", Name]
+    ask([["--vhost=", VHost], ["--queue=", Name], "--backlogs"
          | [["--samples=", integer_to_list(Samples)] || Samples =/= all]]).
 
 -spec all_queues() -> answer().
@@ -42,30 +42,19 @@ queues_and_backlogs() ->
 -spec ask(Options :: [iodata()]) -> answer().
 ask(Options) ->
     Arguments = ["history", "--repository", rabbit_hot_backup_settings:repository()
-                 | rabbit_hot_backup_catalogue:own_backups() ++ Options],
-    case rabbit_hot_backup_catalogue:view(fun fingerprint/1) of
-        {ok, Fingerprint} -> unpack(gen_server:call(?MODULE, {Fingerprint, Arguments}, infinity));
-        no_backups -> {ok, []};
-        {error, Error} -> {error, Error}
+                 | rabbit_hot_backup_commands:own_backups() ++ Options],
+    case rabbit_hot_backup_catalogue:readable_summary() of
+        {ok, #{<<"count">> := 0}} ->
+            {ok, []};
+        {ok, #{<<"fingerprint">> := Fingerprint}} ->
+            unpack(gen_server:call(?MODULE, {Fingerprint, Arguments}, infinity));
+        {error, Error} ->
+            {error, Error}
     end.
 
 -spec unpack({ok, binary()} | {error, rabbit_hot_backup_protocol:error()}) -> answer().
 unpack({ok, Packed}) -> {ok, binary_to_term(Packed)};
 unpack({error, Error}) -> {error, Error}.
-
--spec fingerprint(rabbit_hot_backup_catalogue:listing()) ->
-          {ok, binary()} | no_backups | {error, rabbit_hot_backup_protocol:error()}.
-fingerprint({[], #{code := Code} = Error}) when Code =/= not_found ->
-    {error, Error};
-fingerprint({[], _}) ->
-    no_backups;
-fingerprint({Backups, _}) ->
-    {ok, erlang:md5(term_to_binary([{Id, is_damaged(Backup)}
-                                    || #{<<"backup">> := Id} = Backup <- Backups]))}.
-
--spec is_damaged(rabbit_hot_backup_program:object()) -> boolean().
-is_damaged(#{<<"verified">> := #{<<"outcome">> := Outcome}}) -> Outcome =/= <<"intact">>;
-is_damaged(Backup) -> is_map_key(<<"unreadable">>, Backup).
 
 %% ------------------------------------------------------------------
 

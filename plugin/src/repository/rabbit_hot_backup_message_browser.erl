@@ -66,9 +66,9 @@ look(Backup, #{queue := Queue} = Question) ->
                         | {error, rabbit_hot_backup_protocol:error()}.
 run_once({{Repository, Backup}, Question}) ->
     Json = iolist_to_binary(rabbit_hot_backup_compat:encode_json(Question)),
-    case rabbit_hot_backup_program:run_all(
-           ["messages", Backup, "--page", Json, "--repository", Repository],
-           ?SINGLE_RUN, ?SINGLE_RUN) of
+    Arguments = ["messages", Backup, "--repository", Repository, "--page"
+                 | rabbit_hot_backup_program:private([Json])],
+    case rabbit_hot_backup_program:run_all(Arguments, ?SINGLE_RUN, ?SINGLE_RUN) of
         {ok, Objects} ->
             case [Object || #{<<"message_type">> := <<"page">>} = Object <- Objects] of
                 [Page] -> {ok, maps:remove(<<"message_type">>, Page)};

@@ -3,17 +3,24 @@
 
 -export([check/0]).
 
+%% In milliseconds.
+-define(TIMEOUT, 10000).
+
 -spec check() -> ok | {error, rabbit_hot_backup_protocol:error()}.
 %% Where it is not known, the backup looks for itself whether it has space.
 check() ->
-    case rabbit_hot_backup_catalogue:space() of
-        {ok, #{free_bytes := Free, total_bytes := Total}} ->
+    Repository = rabbit_hot_backup_settings:repository(),
+    Options = #{lane => {repository, Repository}, timeout => ?TIMEOUT},
+    case filename:pathtype(Repository) =:= absolute
+        andalso rabbit_hot_backup_worker:request(space, #{location => Repository}, Options) of
+        {ok, #{<<"free_bytes">> := Free, <<"total_bytes">> := Total}} when Total > 0 ->
             Needed = rabbit_hot_backup_settings:min_free_bytes(Total),
             case Free >= Needed of
                 true -> ok;
                 false -> {error, maps:put(cause, <<"no_space">>, too_little(Free, Needed))}
             end;
-        unknown ->
+        _ ->
+            %% Object storage has no limit. Any other problem is for the backup to report.
             ok
     end.
 

@@ -48,7 +48,7 @@ options() ->
         {true, cluster} ->
             case rabbit_hot_backup_settings:schedule_allow_missing() of
                 true -> #{allow_missing => any};
-                false -> #{}
+                false -> #{allow_missing => []}
             end;
         _ ->
             #{this_node => true}

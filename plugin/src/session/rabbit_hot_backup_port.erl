@@ -66,8 +66,18 @@ settings() ->
     {rabbit_hot_backup_local_settings:revision(), rabbit_hot_backup_store:variables()}.
 
 -spec status() -> status().
+%% While this server restarts, the rest of the plugin's status must still be reported.
 status() ->
-    gen_server:call(?MODULE, status).
+    try
+        gen_server:call(?MODULE, status)
+    catch
+        exit:{noproc, _} ->
+            #{state => waiting, failures => 0,
+              executable => rabbit_hot_backup_compat:path(rabbit_hot_backup_settings:executable()),
+              error => rabbit_hot_backup_protocol:error(
+                         failed, "the backup process is not running", [],
+                         "See the broker's log.")}
+    end.
 
 %% ------------------------------------------------------------------
 

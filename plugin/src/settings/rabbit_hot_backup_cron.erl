@@ -14,7 +14,7 @@
 %% Reads no clock: the caller supplies its calendar's offsets from UTC and when they apply.
 -module(rabbit_hot_backup_cron).
 
--export([parse/1, next/3, is_frequent/1]).
+-export([parse/1, next/3, is_frequent/1, is_interval/1]).
 -export([offset/1]).
 
 -export_type([schedule/0, zone/0, offset/0, seconds/0]).
@@ -209,6 +209,10 @@ offset(local) ->
 %% Whether it is due more often than once a minute.
 is_frequent({every, Seconds}) -> Seconds < 60;
 is_frequent(#schedule{}) -> false.
+
+-spec is_interval(schedule()) -> boolean().
+is_interval({every, _}) -> true;
+is_interval(#schedule{}) -> false.
 
 -spec next(schedule(), After :: seconds(), offset()) -> seconds().
 %% The first time after the given one at which it is due.

@@ -50,7 +50,8 @@ value(Name, Path) ->
 
 -spec is_storable(rabbit_hot_backup_setting:setting()) -> boolean().
 is_storable(#{key := Key, variable := Variable}) ->
-    Variable =/= none orelse Key =:= encryption_key_file orelse Key =:= notify_url.
+    Variable =/= none
+        orelse lists:member(Key, [encryption_key_file, copy_encryption_key_file, notify_url]).
 
 -spec is_file(Name :: binary()) -> boolean().
 %% Whether the setting names its file, instead of being the file's content.

@@ -1,17 +1,16 @@
-%% Runtime parameter: the global parameter `hot_backup`, an object of settings that apply to all
-%% nodes of the cluster as soon as it is set and override each node's configuration.
+%% The parameter: the runtime settings as an administrator wrote them. They apply to all nodes of
+%% the cluster, and override each node's configuration. Invalid entries are ignored.
 %%
-%% RabbitMQ accepts any value for it, from administrators and policymakers alike. So only the value
-%% that an administrator wrote last applies (rabbit_hot_backup_approval), and invalid entries are
-%% ignored.
+%% RabbitMQ's global parameter `hot_backup` has no effect. Earlier releases kept the settings there,
+%% so upgraded brokers, backups and exported definitions may have it.
 -module(rabbit_hot_backup_parameter).
 
--export([name/0, read/0, stored/0, from_value/1, write/2, is_imported_at_boot/1]).
--export([setting_name/1, value/2, changed/2, problems/1, unconfirmed/0, difference/2, describe/1]).
+-export([read/0, global/0, delete_global/0]).
+-export([setting_name/1, value/2, changed/2, problems/1, describe/1]).
 
 -export_type([parameter/0, changes/0, problem/0]).
 
--type parameter() :: #{Name :: binary() => Written :: term()} | nonsense.
+-type parameter() :: #{Name :: binary() => Written :: term()}.
 
 -type changes() :: #{Name :: binary() => Written :: term()}.
 %% `null` resets a setting to its configured value.
@@ -19,62 +18,35 @@
 -type problem() :: {Name :: binary() | null, Reason :: binary()}.
 %% The reason has no full stop.
 
--define(NAME, hot_backup).
-
--spec name() -> atom().
-name() ->
-    ?NAME.
+-define(GLOBAL, hot_backup).
 
 -spec read() -> parameter().
 %% The value that applies.
 read() ->
-    case rabbit_hot_backup_approval:current() of
+    case rabbit_hot_backup_runtime_settings:current() of
         {_, Parameter} -> Parameter;
         none -> #{}
     end.
 
--spec stored() -> parameter().
-%% The value in RabbitMQ's metadata, whoever wrote it.
-stored() ->
-    case rabbit_hot_backup_compat:global_parameter(?NAME) of
-        {ok, Value} -> from_value(Value);
-        none -> #{}
-    end.
-
 -spec from_value(term()) -> parameter().
-%% RabbitMQ keeps an object as a list of its members.
+%% RabbitMQ keeps an object as a list of its members. Other values have no settings.
 from_value(Object) when is_map(Object) ->
     from_value(maps:to_list(Object));
-from_value(List) ->
-    case is_list(List) andalso lists:all(fun is_member/1, List) of
-        true -> maps:from_list(List);
-        false -> nonsense
+from_value(List) when is_list(List) ->
+    maps:from_list([Member || {<<_/binary>>, _} = Member <- List]);
+from_value(_) ->
+    #{}.
+
+-spec global() -> {ok, parameter()} | none.
+global() ->
+    case rabbit_hot_backup_compat:global_parameter(?GLOBAL) of
+        {ok, Value} -> {ok, from_value(Value)};
+        none -> none
     end.
 
--spec is_member(term()) -> boolean().
-is_member({Name, _}) -> is_binary(Name);
-is_member(_) -> false.
-
--spec write(parameter(), User :: binary()) -> ok | error.
-%% Stores the parameter. Returns an error if the cluster's metadata cannot be written.
-write(nonsense, User) ->
-    write(#{}, User);
-write(Parameter, User) ->
-    rabbit_hot_backup_compat:set_global_parameter(?NAME, maps:to_list(Parameter), User).
-
--spec is_imported_at_boot(parameter()) -> boolean().
-%% Whether the node's own definitions file sets this value.
-is_imported_at_boot(Parameter) ->
-    lists:any(fun(Value) -> from_value(Value) =:= Parameter end,
-              rabbit_hot_backup_parameter_compat:imported_at_boot(?NAME)).
-
--spec unconfirmed() -> [problem()].
-unconfirmed() ->
-    Stored = rabbit_hot_backup_approval:unconfirmed(),
-    [{null, <<"the global parameter hot_backup was changed by an unknown user, on a node where the "
-              "plugin was not running (", (describe(difference(read(), Stored)))/binary,
-              "); an administrator must set it again">>}
-     || Stored =/= none, Stored =/= read(), Stored =:= stored()].
+-spec delete_global() -> ok | error.
+delete_global() ->
+    rabbit_hot_backup_compat:set_global_parameter(?GLOBAL, [], <<"rabbitmq_hot_backup">>).
 
 %% ------------------------------------------------------------------
 
@@ -103,8 +75,6 @@ setting_name(Name) -> Name.
 
 -spec changed(changes(), parameter()) -> {parameter(), [problem()]}.
 %% Returns the parameter with the valid changes applied, and the errors of the invalid ones.
-changed(Changes, nonsense) ->
-    changed(Changes, #{});
 changed(Changes, Parameter) ->
     Named =
         maps:from_list([{setting_name(Name), Written} || {Name, Written} <- maps:to_list(Changes)]),
@@ -154,23 +124,9 @@ if_supported(Log, Name, Value) ->
 
 -spec problems(parameter()) -> [problem()].
 %% The errors of the parameter's rejected entries.
-problems(nonsense) ->
-    [{null,
-      <<"the global parameter hot_backup must be a JSON object of settings and their values">>}];
 problems(Parameter) ->
     {_, Problems} = applied(Parameter, #{}),
     Problems.
-
--spec difference(Old :: parameter(), New :: parameter()) -> changes().
-%% The changes that turn the old parameter into the new one.
-difference(nonsense, New) ->
-    difference(#{}, New);
-difference(Old, nonsense) ->
-    difference(Old, #{});
-difference(Old, New) ->
-    maps:from_list([{Name, null} || Name <- maps:keys(Old), not is_map_key(Name, New)]
-                   ++ [Entry || {Name, Written} = Entry <- maps:to_list(New),
-                                maps:find(Name, Old) =/= {ok, Written}]).
 
 -spec describe(changes()) -> binary().
 %% Formats changes for the log: `max_pause = 100ms, schedule cleared`.

@@ -29,10 +29,9 @@ duration(Text, DefaultUnit) ->
     end.
 
 -spec is_ambiguous(string()) -> boolean().
-%% Whether minutes in a valid duration may have been meant as months: 6M, or restic's 1y6m.
+%% Whether minutes in a valid duration may have been meant as months, as in restic: 6m or 6M.
 is_ambiguous(Text) ->
-    Has = fun(Pattern) -> re:run(Text, Pattern, [unicode, {capture, none}]) =:= match end,
-    Has("M(?![A-Za-z])") orelse (Has("m(?![A-Za-z])") andalso Has("[0-9] *[yY]")).
+    re:run(Text, "[mM](?![A-Za-z])", [unicode, {capture, none}]) =:= match.
 
 -spec size(string()) -> {ok, non_neg_integer()} | error.
 %% Parses a size into bytes, rounded down. KB, MB and GB are powers of 1024 here, unlike on the
@@ -105,7 +104,7 @@ size_unit([Prefix | Rest]) ->
 
 -spec duration_text(Milliseconds :: non_neg_integer()) -> binary().
 duration_text(Milliseconds) ->
-    with_unit(Milliseconds, [{Unit, Factor} || Unit <- ["d", "h", "m", "s", "ms"],
+    with_unit(Milliseconds, [{Unit, Factor} || Unit <- ["d", "h", "min", "s", "ms"],
                                                {ok, Factor} <- [duration("1" ++ Unit, 0)]]).
 
 -spec size_text(Bytes :: non_neg_integer()) -> binary().

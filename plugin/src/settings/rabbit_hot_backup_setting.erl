@@ -20,7 +20,7 @@
 
 -type type() :: place | optional_place | hook | pause | hook_timeout | age | bytes | space
               | schedule | zone | count | tags | vhosts | period | delay | pattern | capacity
-              | secret_url | {one_of, [atom()]} | {storage, storage_type()}.
+              | optional_capacity | secret_url | {one_of, [atom()]} | {storage, storage_type()}.
 
 -type storage_type() :: path | address | region | days | word | sse | storage_class.
 %% The program receives these as text, and reads "none" as not set.
@@ -124,7 +124,8 @@ value(Type, Text) ->
     case {Type, string:lowercase(Text)} of
         {{storage, _}, "none"} -> {ok, "none"};
         {_, "none"} when Type =:= optional_place; Type =:= hook; Type =:= schedule; Type =:= period;
-                         Type =:= tags; Type =:= vhosts; Type =:= pattern; Type =:= secret_url ->
+                         Type =:= tags; Type =:= vhosts; Type =:= pattern; Type =:= secret_url;
+                         Type =:= optional_capacity ->
             {ok, none};
         {_, "none"} when Type =:= age; Type =:= count; Type =:= delay -> parse(Type, "0");
         _ -> parse(Type, Text)
@@ -152,6 +153,10 @@ parse(hook_timeout, Text) ->
     duration(Text, 0, 1000, ?DAY);
 parse(age, "0") ->
     {ok, 0};
+parse(age, "15m") ->
+    %% Up to 1.4.0, `setup` stored this, and printed it for rabbitmq.conf. Rejecting it would stop
+    %% the retention of 8,640 backups a day.
+    {ok, 15 * ?MINUTE};
 parse(age, Text) ->
     Age = duration(Text, 0, ?MINUTE, 3650 * ?DAY),
     case Age =/= error andalso rabbit_hot_backup_quantity:is_ambiguous(Text) of
@@ -164,7 +169,7 @@ parse(delay, Text) ->
     fitting(duration(Text, 1000, 0, 30 * ?DAY) =/= error, Text);
 parse(bytes, Text) ->
     rabbit_hot_backup_quantity:size(Text);
-parse(capacity, Text) ->
+parse(Type, Text) when Type =:= capacity; Type =:= optional_capacity ->
     case parse(bytes, Text) of
         {ok, 0} -> error;
         Size -> Size
@@ -303,6 +308,7 @@ must(#{type := age}) ->
     "a duration from 1min to 3650d, such as 90min, 2h, 7d, 4w, 6mo or 1y, or none";
 must(#{type := bytes}) -> "a number of bytes, such as 50MiB";
 must(#{type := capacity}) -> "a size above 0, such as 2GiB";
+must(#{type := optional_capacity}) -> [must(#{type => capacity}), ", or none"];
 must(#{type := pattern}) -> "a regular expression, such as ^orders, or none";
 must(#{type := space}) ->
     "a size, such as 20GiB, or a percentage of the file system from 0% to 99%";
@@ -325,7 +331,8 @@ write(#{type := secret_url}, _) -> ?HIDDEN;
 write(#{type := zone}, Zone) when is_atom(Zone) -> atom_to_binary(Zone);
 write(#{type := count}, Count) -> Count;
 write(#{type := space}, {percent, Percent}) -> iolist_to_binary([integer_to_list(Percent), "%"]);
-write(#{type := Type}, Bytes) when Type =:= space; Type =:= bytes; Type =:= capacity ->
+write(#{type := Type}, Bytes)
+  when Type =:= space; Type =:= bytes; Type =:= capacity; Type =:= optional_capacity ->
     rabbit_hot_backup_quantity:size_text(Bytes);
 write(#{type := Type}, Milliseconds) when Type =:= pause; Type =:= hook_timeout; Type =:= age ->
     rabbit_hot_backup_quantity:duration_text(Milliseconds);
@@ -341,6 +348,7 @@ is_verbatim(Type, Place) when Type =:= place; Type =:= optional_place ->
         orelse (is_text(Place) andalso re:run(Place, "^[\"']", [unicode]) =:= nomatch
                 andalso is_place(unicode:characters_to_list(Place)));
 is_verbatim({storage, _}, Term) -> Term =:= none;
+is_verbatim(optional_capacity, Term) -> Term =:= none orelse is_verbatim(capacity, Term);
 is_verbatim(Type, none) when is_atom(Type) ->
     lists:member(Type, [hook, schedule, period, age, count, tags, vhosts, pattern, secret_url]);
 is_verbatim(capacity, Bytes) -> is_integer(Bytes) andalso Bytes >= 1;

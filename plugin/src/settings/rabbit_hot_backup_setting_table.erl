@@ -32,8 +32,8 @@ rows() ->
         "When to back up: `30 2 * * *`, `@daily`, [`@every 10s`](schedule.md#below-a-minute)"},
        {"schedule.scope", {one_of, [cluster, node]}, cluster, runtime,
         "`cluster`: one backup of all nodes. `node`: this node only"},
-       {"schedule.allow_missing", ?BOOLEAN, false, runtime,
-        "Back up a cluster even if some nodes cannot take part. Recommended for clusters"},
+       {"schedule.allow_missing", ?BOOLEAN, true, runtime,
+        "Back up a cluster even if some nodes cannot take part"},
        {"drill.schedule", schedule, none, runtime,
         "When to run a [restore drill](verify.md#restore-drill), a test restore of the newest "
         "verified backup"},
@@ -65,7 +65,7 @@ rows() ->
        {"share_replicas", ?BOOLEAN, true, file,
         "Store the replicas of quorum queues and streams "
         "[once](clusters.md#replicas-are-stored-once). `false` keeps each node's copy"},
-       {"transient_messages", ?BOOLEAN, false, runtime,
+       {"transient_messages", ?BOOLEAN, true, runtime,
         "Include the [transient messages](../backup.md#transient-messages) of durable classic "
         "queues (RabbitMQ 3.13 or later)"}]},
      {schedule,
@@ -82,14 +82,15 @@ rows() ->
         "Disk space on each node for logged messages that no backup has stored yet. At half of it, "
         "the node starts a backup"}]},
      {undo_log,
-      [{"undo_log", ?BOOLEAN, false, runtime,
+      [{"undo_log", {one_of, [true, false, auto]}, auto, runtime,
         "Record what purges and deletions remove from durable classic and quorum queues, so that "
-        "`undo` is exact (RabbitMQ 3.13 or later). `setup` turns it on"},
+        "`undo` is exact (RabbitMQ 3.13 or later). `auto`: if there is a schedule"},
        {"undo_log.exclude", pattern, none, runtime,
         "Leave out the queues whose names match this regular expression, in any vhost"},
-       {"undo_log.max_spool", capacity, 2 * 1024 * 1024 * 1024, runtime,
+       {"undo_log.max_spool", optional_capacity, none, runtime,
         "Disk space on each node for waiting and purged messages that no backup has yet. At half "
-        "of it, the node starts a backup"}]},
+        "of it, the node starts a backup. With `none`: [a share of the free "
+        "space](undo-rules.md#the-undo-log), up to 2 GiB"}]},
      {s3, s3()},
      {copies, for_copies(s3())},
      {azure, azure()},
@@ -97,15 +98,21 @@ rows() ->
      {copies, for_copies(azure() ++ google())},
      {general,
       [{"secrets", ?BOOLEAN, false, file,
-        "Include the certificates, keys and password files that the configuration names"},
+        "Include the certificates, keys and password files that the configuration names, and "
+        "without a key also [the cookie and storage credentials](production.md#secrets)"},
        {"encryption.key_file", hook, none, file,
         "Absolute path of the [encryption](../encryption.md) key"},
+       {"copy_to.encryption.key_file", hook, none, file,
+        "Absolute path of a key for the copies alone. With `none`: `encryption.key_file`"},
+       {"unencrypted", ?BOOLEAN, false, runtime,
+        "Allow backups without a key in a bucket, or on a share that ignores file modes"},
        {"required_settings", tags, none, runtime,
         "Names of the settings that [every node must have](#a-node-that-lacks-them), separated by "
         "commas. `setup` maintains it"}]},
      {standby,
       [{"standby.repository", optional_place, none, file,
-        "Repository that this broker follows as a warm standby. It is opened with "
+        "Repository that this broker follows as a warm standby, or the absolute path of its "
+        "[recovery file](setup-rules.md#the-recovery-file). Without such a file, it is opened with "
         "`encryption.key_file`, `s3.*`, `azure.*` and `gs.*`"},
        {"standby.delay", delay, "0", file,
         "Age that a backup must reach before it is applied, up to `30d`"},
@@ -136,6 +143,8 @@ retention() ->
     [{"retention.keep_within", age, none, runtime,
       "Keep every backup newer than this, from `1min` to `3650d`"},
      {"retention.keep_last", count, none, runtime, "Number of most recent backups to keep"},
+     {"retention.keep_minutely", count, none, runtime,
+      "Number of minutes for which to keep one backup each"},
      {"retention.keep_hourly", count, none, runtime, "Number of hourly backups to keep"},
      {"retention.keep_daily", count, none, runtime, "Number of daily backups to keep"},
      {"retention.keep_weekly", count, none, runtime, "Number of weekly backups to keep"},

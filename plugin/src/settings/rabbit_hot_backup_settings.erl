@@ -1,6 +1,6 @@
-%% Settings: resolves the plugin's effective settings. The global runtime parameter `hot_backup` has
-%% the cluster-wide ones; the rest come from this node's configuration: `hot_backup.*` in
-%% rabbitmq.conf (docs/examples/hot-backup.conf), or the application environment in advanced.config.
+%% Settings: resolves the plugin's effective settings. The runtime parameter has the cluster-wide
+%% ones; the rest come from this node's configuration: `hot_backup.*` in rabbitmq.conf
+%% (docs/examples/hot-backup.conf), or the application environment in advanced.config.
 %% What `setup` has stored on the node fills the gaps of its configuration.
 %%
 %% An invalid value never stops the broker from booting. It is reported, and the next lower source
@@ -17,13 +17,13 @@
 -export([required/1, missing/2, backup_obstacle/0]).
 
 %% How backups are made.
--export([executable/0, repository/0, key_file/0, key_file/2, max_pause/0, rate_limit/0,
+-export([executable/0, repository/0, key_file/0, key_file/3, max_pause/0, rate_limit/0,
          compression/0, secrets/0, share_replicas/0, transient_messages/0, stall_timeout/0,
-         relay_rate_limit/0]).
+         relay_rate_limit/0, allows_unencrypted/1]).
 
 %% When, and what else happens then.
 -export([schedule/1, schedule_scope/0, schedules_cluster/0, schedule_allow_missing/0, time_zone/0]).
--export([is_frequent/0, pacing/0, is_drilled_together/0]).
+-export([due_after/2, is_frequent/0, is_paused/0, pacing/0, is_drilled_together/0]).
 -export([verify_after_backup/0, verify_new_options/1, min_free_space/0, min_free_bytes/1]).
 -export([hook/1, hook_timeout/0, notification/0, retention/2]).
 
@@ -34,7 +34,7 @@
 -export([copy_to/0, locations/1, copy_retention/0]).
 
 %% The message log.
--export([message_log/1, undo_log/1]).
+-export([message_log/1, undo_log/1, undo_log_max_spool/0]).
 
 %% What a standby follows.
 -export([standby/0]).
@@ -49,8 +49,8 @@
 
 -type retention() :: [{rule(), pos_integer() | binary()}].
 
--type undo_log() :: off | #{exclude := binary(), max_spool := pos_integer()}.
-%% An empty pattern excludes nothing.
+-type undo_log() :: off | #{exclude := binary(), max_spool := pos_integer() | none}.
+%% An empty pattern excludes nothing. Without a limit, the spool chooses one.
 
 -type message_log() :: off | #{pattern := binary(), keep := Seconds :: non_neg_integer(),
                                max_spool := pos_integer()}.
@@ -89,7 +89,6 @@ log_problems(Problems) ->
 problems() ->
     Parameter = rabbit_hot_backup_parameter:read(),
     rabbit_hot_backup_parameter:problems(Parameter)
-        ++ rabbit_hot_backup_parameter:unconfirmed()
         ++ configuration_problems(Parameter)
         ++ [{<<"required_settings">>, lack(Names)}
             || [_ | _] = Names <- [missing(Parameter, rabbit_hot_backup_local_settings:current())]].
@@ -213,18 +212,24 @@ program_path(Executable) ->
 %% The file with the key that backups are encrypted with. The command line asks for it, too. A value
 %% that makes no sense does not mean that there is none: the program refuses it, and writes nothing.
 key_file() ->
-    key_file(rabbit_hot_backup_parameter:read(), rabbit_hot_backup_local_settings:current()).
+    key_file(encryption_key_file, rabbit_hot_backup_parameter:read(),
+             rabbit_hot_backup_local_settings:current()).
 
--spec key_file(rabbit_hot_backup_parameter:parameter(),
+-spec key_file(encryption_key_file | copy_encryption_key_file,
+               rabbit_hot_backup_parameter:parameter(),
                rabbit_hot_backup_local_settings:stored()) -> binary() | none.
-key_file(Parameter, Stored) ->
-    {ok, #{name := Name} = Setting} = rabbit_hot_backup_setting:find(encryption_key_file),
+key_file(Key, Parameter, Stored) ->
+    {ok, #{name := Name} = Setting} = rabbit_hot_backup_setting:find(Key),
     IsRequired = lists:member(Name, required(Parameter)),
     case local(Setting, Stored) of
         {_, none} when IsRequired -> ?MISSING_KEY;
         {_, none} -> none;
         {_, Path} -> rabbit_hot_backup_compat:path(Path)
     end.
+
+-spec allows_unencrypted(rabbit_hot_backup_parameter:parameter()) -> boolean().
+allows_unencrypted(Parameter) ->
+    holds(unencrypted, Parameter).
 
 -spec repository() -> binary().
 %% Where backups go: a directory, or a place in a store.
@@ -294,6 +299,16 @@ schedule(Job, Parameter) ->
             {ok, unicode:characters_to_binary(Text), Schedule}
     end.
 
+-spec due_after(backup | drill, rabbit_hot_backup_cron:seconds()) ->
+          rabbit_hot_backup_cron:seconds() | none.
+due_after(Job, Time) ->
+    case schedule(Job) of
+        {ok, _, Schedule} ->
+            rabbit_hot_backup_cron:next(Schedule, Time, rabbit_hot_backup_cron:offset(time_zone()));
+        none ->
+            none
+    end.
+
 -spec is_frequent() -> boolean().
 %% Whether backups are scheduled more often than once a minute.
 is_frequent() ->
@@ -301,6 +316,12 @@ is_frequent() ->
         {ok, _, Schedule} -> rabbit_hot_backup_cron:is_frequent(Schedule);
         none -> false
     end.
+
+-spec is_paused() -> boolean().
+%% Whether the schedule was turned off at run time.
+is_paused() ->
+    {ok, Setting} = rabbit_hot_backup_setting:find(schedule),
+    look(Setting, rabbit_hot_backup_parameter:read()) =:= {parameter, none}.
 
 -spec pacing() -> Milliseconds :: non_neg_integer().
 %% Over how long a scheduled backup may spread its work: half of the time between two of them.
@@ -494,9 +515,11 @@ message_log(Parameter) ->
 %% An invalid pattern must not let the messages of excluded queues into the backups.
 undo_log(Parameter) ->
     Settings = #{max_spool => holds(undo_log_max_spool, Parameter)},
-    case {holds(undo_log, Parameter), holds(undo_log_exclude, Parameter)} of
+    case {wants_undo_log(Parameter), holds(undo_log_exclude, Parameter)} of
         {false, _} ->
-            off_unless_invalid(undo_log, Parameter);
+            off;
+        {invalid, _} ->
+            invalid;
         {true, none} ->
             case off_unless_invalid(undo_log_exclude, Parameter) of
                 off -> Settings#{exclude => <<>>};
@@ -504,6 +527,25 @@ undo_log(Parameter) ->
             end;
         {true, Pattern} ->
             Settings#{exclude => Pattern}
+    end.
+
+-spec undo_log_max_spool() -> pos_integer() | none.
+undo_log_max_spool() ->
+    holds(undo_log_max_spool).
+
+-spec wants_undo_log(rabbit_hot_backup_parameter:parameter()) -> boolean() | invalid.
+%% Turning the log off deletes its spool, so a paused or an invalid schedule does not do that.
+wants_undo_log(Parameter) ->
+    case {holds(undo_log, Parameter), off_unless_invalid(undo_log, Parameter)} of
+        {auto, invalid} ->
+            invalid;
+        {auto, off} ->
+            HasSchedule = holds(schedule, Parameter) =/= none
+                orelse is_map_key(<<"schedule">>, Parameter)
+                orelse off_unless_invalid(schedule, Parameter) =:= invalid,
+            HasSchedule andalso rabbit_hot_backup_log_compat:unsupported(undo_log) =:= none;
+        {IsWanted, _} ->
+            IsWanted
     end.
 
 -spec off_unless_invalid(rabbit_hot_backup_setting:key(),
@@ -596,7 +638,8 @@ configured(#{default := Default} = Setting, Term) ->
 %% object lock. So these get a value that the program rejects.
 replacement(#{key := Key, type := Type, default := Default}, Invalid) ->
     IsText = rabbit_hot_backup_setting:is_text(Invalid),
-    IsCritical = lists:member(Key, [repository, copy_to, standby_repository, encryption_key_file]),
+    IsCritical = lists:member(Key, [repository, copy_to, standby_repository, encryption_key_file,
+                                    copy_encryption_key_file]),
     case Type of
         {storage, _} when IsText -> Invalid;
         _ when IsCritical, IsText -> "invalid:/" ++ unicode:characters_to_list(Invalid);

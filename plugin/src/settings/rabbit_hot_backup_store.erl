@@ -25,8 +25,9 @@ variables() ->
 
 -spec variables(parameter(), stored()) -> [variable()].
 variables(Parameter, Stored) ->
-    [{"RABBITMQ_HOT_BACKUP_KEY_FILE", unicode:characters_to_list(Path)}
-     || <<Path/binary>> <- [rabbit_hot_backup_settings:key_file(Parameter, Stored)]]
+    key("RABBITMQ_HOT_BACKUP_KEY_FILE", encryption_key_file, Parameter, Stored)
+        ++ [{"RABBITMQ_HOT_BACKUP_UNENCRYPTED", "true"}
+            || rabbit_hot_backup_settings:allows_unencrypted(Parameter)]
         ++ configured(repository, Stored)
         ++ missing(repository, ?MISSING, Parameter, Stored).
 
@@ -44,7 +45,8 @@ all_variables(Parameter, Stored) ->
 copy_variables(Parameter, Stored) ->
     {Repository, Destination} = rabbit_hot_backup_settings:locations(Parameter),
     Missing = rabbit_hot_backup_setting_table:copy_variable(?MISSING),
-    Set = configured(copy, Stored) ++ missing(copy, Missing, Parameter, Stored),
+    Set = key(?COPY_PREFIX "KEY_FILE", copy_encryption_key_file, Parameter, Stored)
+        ++ configured(copy, Stored) ++ missing(copy, Missing, Parameter, Stored),
     case Set =/= []
         orelse lists:any(fun(Entry) -> lists:prefix(?COPY_PREFIX, Entry) end, os:getenv()) of
         true -> with_destination(Repository, Destination, Set);
@@ -62,6 +64,12 @@ with_destination(Repository, Destination, Set) ->
         true -> [];
         false -> [{?COPY_PREFIX "TO", unicode:characters_to_list(Destination)} | Set]
     end.
+
+-spec key(Variable :: string(), encryption_key_file | copy_encryption_key_file, parameter(),
+          stored()) -> [variable()].
+key(Variable, Key, Parameter, Stored) ->
+    [{Variable, unicode:characters_to_list(Path)}
+     || <<Path/binary>> <- [rabbit_hot_backup_settings:key_file(Key, Parameter, Stored)]].
 
 -spec missing(repository | copy, Variable :: string(), parameter(), stored()) -> [variable()].
 missing(Role, Variable, Parameter, Stored) ->

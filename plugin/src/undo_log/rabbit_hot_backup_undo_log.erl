@@ -7,7 +7,7 @@
 -behaviour(rabbit_hot_backup_log).
 -behaviour(rabbit_queue_decorator).
 
--export([status/0, prepare_stop/0, seal/2, release/1]).
+-export([status/0, spool_limit/0, prepare_stop/0, seal/2, release/1]).
 -export([parts/0, selection/1, queues/0, has_room/0, install_taps/1, check_taps/0]).
 -export([active_for/1]).
 
@@ -36,7 +36,20 @@
 -spec status() -> status().
 %% Returns the log's status without blocking.
 status() ->
-    ?LOG:status(?MODULE).
+    case ?LOG:status(?MODULE) of
+        %% The spool has not reported its limit.
+        #{max_spool := none} = Status -> Status#{max_spool := ?SPOOL:default_limit(unknown, 0)};
+        Status -> Status
+    end.
+
+-spec spool_limit() -> Bytes :: pos_integer().
+%% For `setup`: the limit that applies, or that would if the log were turned on now.
+spool_limit() ->
+    case {status(), rabbit_hot_backup_settings:undo_log_max_spool()} of
+        {#{max_spool := Limit}, _} -> Limit;
+        {off, none} -> ?SPOOL:default_limit(?COMPAT:disk_headroom(), 0);
+        {off, Limit} -> Limit
+    end.
 
 -spec parts() -> rabbit_hot_backup_log:parts().
 parts() ->

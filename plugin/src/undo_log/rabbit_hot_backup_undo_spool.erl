@@ -6,7 +6,7 @@
 
 -behaviour(rabbit_hot_backup_log_spool).
 
--export([request_sweep/1, release/1, has_room/0]).
+-export([request_sweep/1, release/1, has_room/0, default_limit/2]).
 -export([new/1, open/2, tend/1, fail/2, handle/2]).
 
 -type settings() :: rabbit_hot_backup_settings:undo_log().
@@ -14,6 +14,9 @@
 -record(sweep, {process :: pid(), began :: integer(), callers :: [pid()]}).
 
 -record(state, {settings :: settings(),
+                %% Applies unless the settings have a limit. It never shrinks, because a growing
+                %% backlog fills the disk just when the spool is needed.
+                default_limit = 0 :: non_neg_integer(),
                 %% When the spool was created, and where the members' files are linked.
                 origin = none :: {Started :: integer(), Links :: binary()} | none,
                 sweep = none :: #sweep{} | none,
@@ -31,6 +34,10 @@
 
 %% The spool stops growing this far above disk_free_limit, and is deleted at half of that.
 -define(RESERVE, (256 bsl 20)).
+%% The default limit: its step and its maximum, and its value for a disk that is not measured.
+-define(LIMIT_STEP, (16 bsl 20)).
+-define(LARGEST_LIMIT, (2 bsl 30)).
+-define(UNMEASURED_LIMIT, (256 bsl 20)).
 %% Marks are written to a full spool too. If they alone exceed this, it is deleted.
 -define(MOST_MARKS, (256 bsl 20)).
 %% Discarded messages may keep a quarter of the spool, up to this size.
@@ -66,6 +73,15 @@ covered(_) -> 0.
 %% Whether the disk has enough space for a new spool.
 has_room() ->
     spare_bytes(1) > 0.
+
+-spec default_limit(Headroom :: integer() | unknown, Spooled :: non_neg_integer()) -> pos_integer().
+%% A spooled message is also in its queue, and the backup that drains the spool often goes to the
+%% same disk. A quarter leaves as much for each of those, and for growth.
+default_limit(unknown, _) ->
+    ?UNMEASURED_LIMIT;
+default_limit(Headroom, Spooled) ->
+    Steps = (Headroom + Spooled - ?RESERVE) div 4 div ?LIMIT_STEP,
+    min(?LARGEST_LIMIT, max(1, Steps) * ?LIMIT_STEP).
 
 -spec spare_bytes(IfUnknown :: integer()) -> integer().
 spare_bytes(IfUnknown) ->
@@ -124,8 +140,11 @@ record_member(Member, Declaration) ->
     end.
 
 -spec tend(#state{}) -> {rabbit_hot_backup_log_health:report(), #state{}}.
-tend(#state{settings = #{max_spool := Limit}, plan = Plan, sweep_problem = Problem} = State) ->
+tend(#state{plan = Plan, sweep_problem = Problem} = Previous) ->
     #{records := Records, removals := Removals, live_wals := LiveWals} = Usage = ?SWEEP:measure(),
+    Default = default_limit(rabbit_hot_backup_log_compat:disk_headroom(), Records + Removals),
+    State = Previous#state{default_limit = max(Previous#state.default_limit, Default)},
+    Limit = limit(State),
     Spare = spare_bytes(Limit + LiveWals),
     ok = enforce_limits(Usage, Limit, Spare),
     %% At a rollover, Ra needs as much again for segments.
@@ -135,8 +154,12 @@ tend(#state{settings = #{max_spool := Limit}, plan = Plan, sweep_problem = Probl
     ok = rabbit_hot_backup_log_sink:allow(Sink, Room),
     ok = rabbit_hot_backup_guard:protect(fun() -> allow_discards(Usage, Limit, Usable) end, ok),
     Health = #{problem => Problem, spool_bytes => Records + Removals, dropping => Room =< 0,
-               needs_backup => ?SWEEP:needs_backup(Usage, Limit, Plan)},
+               max_spool => Limit, needs_backup => ?SWEEP:needs_backup(Usage, Limit, Plan)},
     {Health, sweep_if_due(Usage, Usable, State)}.
+
+-spec limit(#state{}) -> pos_integer().
+limit(#state{settings = #{max_spool := none}, default_limit = Limit}) -> Limit;
+limit(#state{settings = #{max_spool := Limit}}) -> Limit.
 
 -spec allow_discards(rabbit_hot_backup_undo_sweep:usage(), pos_integer(), integer()) -> ok.
 %% Discards leave the second half of the spool, and most of the room for marks, to purges.
@@ -170,7 +193,8 @@ enforce_limits(#{retained_wals := Retained}, Limit, _) ->
 
 -spec sweep_if_due(rabbit_hot_backup_undo_sweep:usage(), Usable :: integer(), #state{}) -> #state{}.
 sweep_if_due(Usage, Usable, #state{sweep = none, callers = Callers, plan = Plan} = State) ->
-    #state{settings = #{max_spool := Limit, exclude := Exclude}, origin = {Started, Links}} = State,
+    #state{settings = #{exclude := Exclude}, origin = {Started, Links}} = State,
+    Limit = limit(State),
     Now = now_ms(),
     Due = ?SWEEP:due(Usage, Limit, Now, Plan),
     case (Due =/= nothing orelse Callers =/= []) andalso ?SWEEP:can_run() of

@@ -159,7 +159,8 @@ run_program(Request) ->
             || {_, {Name, _}, Path} <- ?LINKS:wals(undo_log)],
     Complete = Request#{directory => ?FILES:directory(undo_log),
                         members => Members, wal_directory => WalDirectory, wals => Wals},
-    case rabbit_hot_backup_program:request("sweep", Complete, ?PROGRAM_TIMEOUT) of
+    Options = #{lane => sweep, timeout => ?PROGRAM_TIMEOUT},
+    case rabbit_hot_backup_worker:request(sweep, Complete, Options) of
         {ok, #{<<"kept_bytes">> := Kept}} -> {compacted, Kept, map_get(removals, measure())};
         {ok, #{}} -> swept;
         {error, #{message := Message}} -> failure(Message);

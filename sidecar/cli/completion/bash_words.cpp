@@ -14,7 +14,7 @@ std::string bash_quoted(std::string_view text, char quote) {
     for (const char character : text) {
         if ((quote == '\'' && character == quote) || (quote == '"' && character == '!')) {
             result += {quote, '\\', character, quote};
-        } else if (special.find(character) != std::string_view::npos) {
+        } else if (special.contains(character)) {
             result += {'\\', character};
         } else {
             result += character;
@@ -39,8 +39,7 @@ BashWords split_bash_words(std::string_view line) {
         const char character = line[at];
         const auto next = line.substr(at + 1, 1);
         if (character == '\\' &&
-            (quote == 0 ||
-             (quote == '"' && special_in_double_quotes.find(next) != std::string_view::npos))) {
+            (quote == 0 || (quote == '"' && special_in_double_quotes.contains(next)))) {
             words.back() += next;
             ++at;
         } else if (quote == 0 ? character == '"' || character == '\'' : character == quote) {

@@ -45,7 +45,7 @@ std::string first_sentence(const std::string& text) {
 std::string with_backslashes(std::string_view text, std::string_view special) {
     std::string result;
     for (const char character : text) {
-        if (special.find(character) != std::string_view::npos) {
+        if (special.contains(character)) {
             result += '\\';
         }
         result += character;

@@ -35,7 +35,7 @@ using OfferName = std::function<void(const std::string&)>;
 struct TypedLine {
     std::vector<std::string> words;
 
-    bool has(std::string_view word) const { return std::ranges::count(words, word) > 0; }
+    bool has(std::string_view word) const { return std::ranges::contains(words, word); }
 
     // The last value of an option with these spellings.
     std::optional<std::string> value(std::initializer_list<std::string> names) const {

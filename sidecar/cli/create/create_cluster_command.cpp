@@ -1,7 +1,9 @@
 #include "sidecar/cli/create/create_cluster_command.hpp"
 
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/broker/audit_actor.hpp"
 #include "sidecar/broker/fields.hpp"
+#include "sidecar/cli/create/await_copies.hpp"
 #include "sidecar/cli/create/create_command.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/cluster_output.hpp"
@@ -122,7 +124,7 @@ void describe(const std::string& id, const ClusterManifest& manifest,
     }
     for (const auto& missing : manifest.missing) {
         const auto queues = std::ranges::count_if(manifest.affected, [&](const auto& queue) {
-            return std::ranges::find(queue.members, missing.node) != queue.members.end();
+            return std::ranges::contains(queue.members, missing.node);
         });
         warnings.push_back(printable(missing.node) +
                            " could not take part and is not in the backup: data that only it holds "
@@ -144,10 +146,13 @@ void describe(const std::string& id, const ClusterManifest& manifest,
 
 }  // namespace
 
-ExitCode create_cluster_command(Broker& broker, const BackupRequest& request,
-                                const std::vector<std::string>& allow_missing, Output& output) {
+ExitCode create_cluster_command(const erlang::NodeOptions& node, Broker& broker,
+                                const BackupRequest& request, const AllowedMissing& allowed,
+                                Output& output) {
     broker.on_interrupt(patient_interrupt());
-    const auto options = backup_job_options(request, {"allow_missing", binaries(allow_missing)});
+    auto options = backup_job_options(
+        request, {"allow_missing", allowed ? binaries(*allowed) : erlang::atom("any")});
+    options.pairs.emplace_back(erlang::atom("actor"), audit_actor());
     const auto answer = broker.call("cluster_begin", options, beginning);
     const auto job = MapFields("answer to cluster_begin", answer).count("job");
     broker.on_interrupt(throw_if_interrupted);
@@ -162,8 +167,10 @@ ExitCode create_cluster_command(Broker& broker, const BackupRequest& request,
     }
     const auto manifest = parse_cluster_manifest(finished.manifest, finished.backup,
                                                  "the manifest of " + broker.identity().node);
+    const bool is_copied = await_copies(node, finished.backup, finished.warnings);
     describe(finished.backup, manifest, std::move(finished.warnings), output);
-    return exit_done;
+    const bool is_complete = allowed || manifest.missing.empty();
+    return is_complete && is_copied ? exit_done : exit_failed;
 }
 
 }  // namespace hot_backup

@@ -4,6 +4,7 @@
 // requests the backup, shows its progress, and cancels it when interrupted.
 #pragma once
 
+#include "erlang_port/node_connection.hpp"
 #include "sidecar/backup/delegated_backup.hpp"
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/cli/output/exit_code.hpp"
@@ -11,7 +12,11 @@
 
 namespace hot_backup {
 
-ExitCode create_cluster_command(Broker& broker, const BackupRequest& request,
-                                const std::vector<std::string>& allow_missing, Output& output);
+// The nodes that the backup may lack. None: any, but then the exit status reports the gap.
+using AllowedMissing = std::optional<std::vector<std::string>>;
+
+ExitCode create_cluster_command(const erlang::NodeOptions& node, Broker& broker,
+                                const BackupRequest& request, const AllowedMissing& allowed,
+                                Output& output);
 
 }  // namespace hot_backup

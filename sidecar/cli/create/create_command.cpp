@@ -7,10 +7,12 @@
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/create/await_copies.hpp"
 #include "sidecar/cli/create/create_cluster_command.hpp"
 #include "sidecar/cli/create/create_from_directory.hpp"
 #include "sidecar/cli/create/created_backup.hpp"
 #include "sidecar/cli/given_keys.hpp"
+#include "sidecar/cli/node_audit.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/tags.hpp"
@@ -29,10 +31,27 @@ void add_cluster(CLI::App& create, CreateArguments& arguments) {
     auto* one = create.add_flag("--this-node", arguments.this_node,
                                 "Back up only this node, even if it is a cluster member.");
     one->excludes(all);
-    add_value(create, "--allow-missing", "NODE", arguments.allow_missing,
-              "Skip these nodes if they are down. Data that only they hold is not backed up.")
-        ->delimiter(',')
-        ->excludes(one);
+    auto* allowed =
+        add_value(create, "--allow-missing", "NODE", arguments.allow_missing,
+                  "Skip only these nodes if they are down, and exit with 0. Default: skip any node "
+                  "that is down, and exit with 1.")
+            ->delimiter(',')
+            ->excludes(one);
+    create
+        .add_flag("--no-allow-missing", arguments.no_allow_missing,
+                  "Create no backup of the cluster if a node is down.")
+        ->excludes(allowed);
+}
+
+void add_transient(CLI::App& create, std::optional<bool>& transient) {
+    auto* include = create.add_flag_callback(
+        "--transient", [&transient] { transient = true; },
+        "Back up the transient messages of durable classic queues (RabbitMQ 3.13 or later). "
+        "Default, unless hot_backup.transient_messages is false.");
+    create
+        .add_flag_callback(
+            "--no-transient", [&transient] { transient = false; }, "Omit transient messages.")
+        ->excludes(include);
 }
 
 void add_from_directory(CLI::App& create, CreateArguments& arguments) {
@@ -42,7 +61,8 @@ void add_from_directory(CLI::App& create, CreateArguments& arguments) {
         "contains it. The directory is not modified: a sandbox broker boots a copy.");
     for (const char* of_a_running_node :
          {"--node", "--longnames", "--cookie-file", "--max-pause", "--secrets", "--transient",
-          "--new-repository", "--cluster", "--this-node", "--allow-missing"}) {
+          "--no-transient", "--new-repository", "--cluster", "--this-node", "--allow-missing",
+          "--no-allow-missing"}) {
         from->excludes(create.get_option(of_a_running_node));
     }
     add_value(create, "--rabbitmq-version", "VERSION", arguments.rabbitmq_version,
@@ -91,14 +111,16 @@ void bind_create(CLI::App& command, CreateArguments& arguments) {
         ->check(CLI::IsMember({"zstd", "none"}));
     command.add_flag("--secrets", arguments.secrets,
                      "Also back up the files that the configuration refers to, including private "
-                     "keys and password files. Default: hot_backup.secrets.");
-    command.add_flag("--transient", arguments.transient,
-                     "Also back up the transient messages of durable classic queues (RabbitMQ 3.13 "
-                     "or later). Default: hot_backup.transient_messages.");
+                     "keys and password files. Without a key, also keep the Erlang cookie and "
+                     "storage credentials. Default: hot_backup.secrets.");
+    add_transient(command, arguments.transient);
     add_retry_lock(command, arguments.retry_lock);
     command.add_flag(
         "--new-repository", arguments.new_repository,
         "Initialize a new repository to replace a lost one. Not needed for the first backup.");
+    command.add_flag("--unencrypted", arguments.unencrypted,
+                     "Allow a new repository without a key in a bucket, or on a share that ignores "
+                     "file modes. In a cluster and over TLS, set hot_backup.unencrypted instead.");
     command.add_flag(
         "--full", arguments.full,
         "Read and store all data again, without deduplication against earlier backups.");
@@ -153,8 +175,18 @@ BackupRequest request_for(const CreateArguments& arguments, const std::string& r
             .transient = arguments.transient};
 }
 
+AllowedMissing allowed_missing(const CreateArguments& arguments) {
+    if (arguments.allow_missing.empty() && !arguments.no_allow_missing) {
+        return std::nullopt;
+    }
+    return arguments.allow_missing;
+}
+
 ExitCode create_command(const CreateArguments& arguments, Output& output) {
     validate_tags(arguments.tags);
+    if (arguments.unencrypted) {
+        keys_at_hand().may_create_unencrypted = true;
+    }
     // A pipe or a command may wait for a person, which the node's job should not.
     if (const auto& keys = keys_at_hand(); keys.key_file.empty() && keys.password) {
         keys.password();
@@ -170,8 +202,8 @@ ExitCode create_command(const CreateArguments& arguments, Output& output) {
             // Each node's own program has a working directory of its own.
             const auto place =
                 arguments.repository.given ? absolute_directory(arguments.repository.path) : Path();
-            return create_cluster_command(broker, request_for(arguments, place),
-                                          arguments.allow_missing, output);
+            return create_cluster_command(node, broker, request_for(arguments, place),
+                                          allowed_missing(arguments), output);
         }
     } else if (arguments.cluster || !arguments.allow_missing.empty()) {
         throw Error(ErrorCode::usage,
@@ -188,11 +220,15 @@ ExitCode create_command(const CreateArguments& arguments, Output& output) {
         output.progress(phase, done, total);
     };
     const auto request = request_for(arguments, repository);
-    const auto result = node.tls ? delegate_backup(node, request, listener)
-                                 : back_up(broker, storage_of(repository), request, listener);
+    auto result = node.tls ? delegate_backup(node, request, listener)
+                           : back_up(broker, storage_of(repository), request, listener);
+    if (!node.tls) {
+        NodeAudit(repository, arguments.node, output).add("back_up", {{"backup", result.id}});
+    }
+    const bool is_copied = await_copies(node, result.id, result.warnings);
 
     print_created(result, repository, !arguments.tags.empty(), OrderedJson::object(), output);
-    return exit_done;
+    return is_copied ? exit_done : exit_failed;
 }
 
 }  // namespace

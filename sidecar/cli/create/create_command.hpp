@@ -14,6 +14,7 @@ struct CreateArguments {
     std::chrono::seconds retry_lock{0};
     std::vector<std::string> tags;
     bool new_repository = false;
+    bool unencrypted = false;
     bool full = false;
 
     // These override the node's settings.
@@ -21,11 +22,12 @@ struct CreateArguments {
     std::optional<std::uint64_t> rate_limit;  // bytes per second; 0: unlimited
     std::optional<Compression> compression;
     bool secrets = false;
-    bool transient = false;
+    std::optional<bool> transient;
 
     bool cluster = false;  // fail if the node is not a cluster member
     bool this_node = false;
-    std::vector<std::string> allow_missing;  // nodes
+    std::vector<std::string> allow_missing;  // only these nodes; empty: any
+    bool no_allow_missing = false;
 
     // For --from-directory.
     DirectoryArguments directory;

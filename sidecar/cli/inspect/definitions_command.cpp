@@ -97,18 +97,11 @@ ExitCode definitions_command(const DefinitionsArguments& arguments, Output& outp
     warn_of_synthesized_metadata(id, summary, output);
     print_skipped(snapshot.skipped(), id, "It is left out", output);
     print_removed_settings(report.removed_settings, arguments.for_rabbitmq_4, output);
-    if (report.has_backup_settings) {
-        output.warning(
-            "these definitions contain the backup settings (global parameter hot_backup): a broker "
-            "that imports them takes over the repository, schedule and retention. Remove it from "
-            "global_parameters before you import them into another broker");
-    }
     output.summary({{"backup", id},
                     {"output", arguments.output_file},
                     {"replaced_strings", report.replaced_strings},
                     {"skipped", snapshot.skipped().size()},
-                    {"removed_settings", report.removed_settings.size()},
-                    {"backup_settings", report.has_backup_settings}});
+                    {"removed_settings", report.removed_settings.size()}});
     return exit_done;
 }
 

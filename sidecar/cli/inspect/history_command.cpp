@@ -154,6 +154,7 @@ BackupSeries series_of(const std::vector<Repository>& repositories, const Lineag
 }
 
 void show_deleted_queues(const std::vector<Repository>& repositories,
+                         const std::vector<BackupOrigin>& origins,
                          const std::vector<Lineage>& lineages, const HistoryArguments& arguments,
                          Output& output) {
     const auto& lineage = lineages.front();
@@ -173,7 +174,8 @@ void show_deleted_queues(const std::vector<Repository>& repositories,
         print_backlogs(find_queue_backlogs(series_of(repositories, lineage, arguments, output)),
                        output);
     }
-    print_deleted_queues(deleted, lineage.newest(), arguments, output);
+    print_deleted_queues(deleted, lineage.newest(), HistoryTarget::of(origins, lineage.newest()),
+                         arguments, output);
 }
 
 std::optional<LoggedPeriod> logged_period_of(const QueueName& queue,
@@ -192,6 +194,7 @@ std::optional<LoggedPeriod> logged_period_of(const QueueName& queue,
 }
 
 void show_queue_history(const std::vector<Repository>& repositories,
+                        const std::vector<BackupOrigin>& origins,
                         const std::vector<Lineage>& lineages, const HistoryArguments& arguments,
                         Output& output) {
     std::size_t unread = 0;
@@ -204,7 +207,7 @@ void show_queue_history(const std::vector<Repository>& repositories,
         if (history.queue) {
             name_other_lineages(lineages, lineage, output);
             print_history(history, logged_period_of(*history.queue, history.depths, lineage),
-                          arguments, output);
+                          HistoryTarget::of(origins, lineage.newest()), arguments, output);
             return;
         }
         unread += history.unread;
@@ -237,9 +240,9 @@ ExitCode history_command(const HistoryArguments& arguments, Output& output) {
                     "See `rabbitmq-hot-backup list`.");
     }
     if (arguments.deleted) {
-        show_deleted_queues(repositories, lineages, arguments, output);
+        show_deleted_queues(repositories, origins.readable, lineages, arguments, output);
     } else {
-        show_queue_history(repositories, lineages, arguments, output);
+        show_queue_history(repositories, origins.readable, lineages, arguments, output);
     }
     return exit_done;
 }

@@ -11,7 +11,7 @@ struct HistoryArguments {
     std::string queue;                    // NAME or VHOST/NAME; with `vhost`, NAME
     std::optional<std::string> vhost;
     bool deleted = false;
-    bool backlogs = false;    // for the plugin, with `deleted`
+    bool backlogs = false;    // for the plugin
     std::size_t samples = 0;  // for the plugin: see BackupSeries
     bool all = false;
     std::optional<Timestamp> since;

@@ -51,18 +51,17 @@ std::string target_node(const BackupOrigin& newest) {
     return newest.nodes.contains(local) ? local : newest.nodes.begin()->first;
 }
 
-std::string restore_command_line(const BackupOrigin& backup, const BackupOrigin& newest,
+std::string restore_command_line(const BackupOrigin& backup, const HistoryTarget& target,
                                  const StoredQueue& queue, const HistoryArguments& arguments) {
-    return "rabbitmq-hot-backup restore " + backup.id + into_options(target_node(newest)) +
-           " --queue " +
+    return "rabbitmq-hot-backup restore " + backup.id + into_options(target.node) + " --queue " +
            shell_word(queue_argument({queue.statistics.vhost, queue.statistics.name})) +
            " --missing" + repository_options(arguments.repository);
 }
 
 // Returns the command.
-std::string print_undo_advice(const QueueName& queue, const BackupOrigin& newest,
+std::string print_undo_advice(const QueueName& queue, const HistoryTarget& target,
                               const HistoryArguments& arguments, Output& output) {
-    auto command = undo_command_line(queue, target_node(newest), arguments.repository);
+    auto command = undo_command_line(queue, target.node, arguments.repository, target.replaced);
     output.line("");
     output.paragraph(
         "To undo its last purge or deletion, with the messages that arrived after the backup if a "
@@ -138,13 +137,23 @@ void print_depths(const QueueHistory& history, Output& output) {
     }
 }
 
+// Publishers may have refilled the queue.
+std::string fall_text(const QueueDepth& before, const QueueDepth& after) {
+    if (!after.queue) {
+        return "Deleted";
+    }
+    if (messages_of(*after.queue) >= messages_of(*before.queue)) {
+        return "Lost messages";
+    }
+    return "Dropped from " + depth_text(*before.queue) + " to " + depth_text(*after.queue);
+}
+
 void print_fall(const QueueHistory& history, const QueueFall& fall, bool with_text,
-                const HistoryArguments& arguments, Output& output) {
+                const HistoryTarget& target, const HistoryArguments& arguments, Output& output) {
     const auto& before = history.depths[fall.before];
     const auto& after = history.depths[fall.after];
     const auto& source = history.depths[fall.restore_from];
-    const auto command = restore_command_line(*source.backup, *history.depths.back().backup,
-                                              *source.queue, arguments);
+    const auto command = restore_command_line(*source.backup, target, *source.queue, arguments);
     output.message({{"message_type", "fall"},
                     {"kind", after.queue ? "fell" : "deleted"},
                     {"before", before.backup->id},
@@ -155,13 +164,10 @@ void print_fall(const QueueHistory& history, const QueueFall& fall, bool with_te
         return;
     }
     output.line("");
-    output.paragraph(
-        (after.queue
-             ? "Dropped from " + depth_text(*before.queue) + " to " + depth_text(*after.queue)
-             : "Deleted") +
-        " between " + moment_text(before.backup->instant) + " and " +
-        moment_text(after.backup->instant) + ". To restore its messages (" +
-        depth_text(*source.queue) + ')' + (source.damaged ? " from a corrupt backup:" : ":"));
+    output.paragraph(fall_text(before, after) + " between " + moment_text(before.backup->instant) +
+                     " and " + moment_text(after.backup->instant) + ". To restore its messages (" +
+                     depth_text(*source.queue) + ')' +
+                     (source.damaged ? " from a corrupt backup:" : ":"));
     output.command(command);
 }
 
@@ -198,6 +204,18 @@ void print_limits(std::size_t estimated, std::size_t unread, Output& output) {
 
 }  // namespace
 
+HistoryTarget HistoryTarget::of(const std::vector<BackupOrigin>& origins,
+                                const BackupOrigin& newest) {
+    const auto successors = std::ranges::find_last_if(origins, [&](const BackupOrigin& one) {
+        return one.position > newest.position &&
+               std::ranges::contains(one.supersedes, newest.identity);
+    });
+    if (successors.empty()) {
+        return {target_node(newest)};
+    }
+    return {target_node(successors.front()), newest.identity};
+}
+
 void print_unreadable_backups(std::vector<UnreadableBackup> backups, Output& output) {
     std::ranges::sort(backups, {}, &UnreadableBackup::id);
     for (const auto& [id, reason] : backups) {
@@ -209,21 +227,24 @@ void print_unreadable_backups(std::vector<UnreadableBackup> backups, Output& out
 }
 
 void print_history(const QueueHistory& history, const std::optional<LoggedPeriod>& logged,
-                   const HistoryArguments& arguments, Output& output) {
+                   const HistoryTarget& target, const HistoryArguments& arguments, Output& output) {
     const auto& newest = history.depths.back();
     output.line("queue " + printable(history.queue->name) + " in vhost " +
                 printable(history.queue->vhost) + " of " + printable(source_name(*newest.backup)));
     print_depths(history, output);
-    const auto undo = print_undo_advice(*history.queue, *newest.backup, arguments, output);
+    if (arguments.backlogs && newest.queue) {
+        print_backlogs({{*newest.queue, newest.backup, history.limits}}, output);
+    }
+    const auto undo = print_undo_advice(*history.queue, target, arguments, output);
     for (std::size_t number = 0; number < history.falls.size(); ++number) {
         print_fall(history, history.falls[number], history.falls.size() - number <= most_commands,
-                   arguments, output);
+                   target, arguments, output);
     }
     if (history.falls.empty()) {
         const auto& last = history.depths[history.last_restorable];
         output.line("");
         output.line("No drop in these backups. If the queue lost messages since the last one:");
-        output.command(restore_command_line(*last.backup, *newest.backup, *last.queue, arguments));
+        output.command(restore_command_line(*last.backup, target, *last.queue, arguments));
     }
     const auto estimated =
         static_cast<std::size_t>(std::ranges::count_if(history.depths, [](const QueueDepth& depth) {
@@ -244,7 +265,8 @@ void print_history(const QueueHistory& history, const std::optional<LoggedPeriod
 }
 
 void print_deleted_queues(const DeletedQueues& deleted, const BackupOrigin& newest,
-                          const HistoryArguments& arguments, Output& output) {
+                          const HistoryTarget& target, const HistoryArguments& arguments,
+                          Output& output) {
     constexpr std::size_t messages_column = 12;
     if (!deleted.queues.empty()) {
         output.line(pad("LAST BACKUP", id_column) + pad("TIME", time_column) +
@@ -268,8 +290,8 @@ void print_deleted_queues(const DeletedQueues& deleted, const BackupOrigin& newe
         const auto& first = deleted.queues.front();
         output.line("");
         output.line("To restore the first of them:");
-        output.command(restore_command_line(*first.backup, newest, first.queue, arguments));
-        print_undo_advice({first.queue.statistics.vhost, first.queue.statistics.name}, newest,
+        output.command(restore_command_line(*first.backup, target, first.queue, arguments));
+        print_undo_advice({first.queue.statistics.vhost, first.queue.statistics.name}, target,
                           arguments, output);
     }
     print_limits(estimated, deleted.unread, output);
@@ -284,8 +306,8 @@ void print_backlogs(const std::vector<QueueBacklog>& backlogs, Output& output) {
         auto json = depth_json("backlog", *backlog.backup, &backlog.queue);
         json["vhost"] = backlog.queue.statistics.vhost;
         json["name"] = backlog.queue.statistics.name;
-        json["lost_below"] = backlog.lost_below;
-        json["standing"] = backlog.is_standing;
+        json["lost_below"] = backlog.limits.without_consumers;
+        json["lost_below_with_consumers"] = backlog.limits.with_consumers;
         output.message(json);
     }
 }

@@ -10,9 +10,11 @@
 #include "sidecar/cli/output/verdict_output.hpp"
 #include "sidecar/diagnostics/backup_description.hpp"
 #include "sidecar/diagnostics/backup_facts.hpp"
+#include "sidecar/diagnostics/check_storage.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/lineage/lineage.hpp"
 #include "sidecar/repository/maintenance/doubtful_parts.hpp"
+#include "sidecar/repository/maintenance/manual_backup.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/storage/object/cache_control.hpp"
 
@@ -27,10 +29,14 @@ struct ListArguments {
     std::optional<NodeState> node_state;  // from the plugin
     std::string source;                   // a node or cluster
     std::vector<std::string> tags;
+    std::optional<Timestamp> since;
+    std::optional<Timestamp> until;
     std::optional<std::size_t> latest;  // how many of the newest
     bool parts = false;
     std::optional<std::string> unless;  // a stamp from an earlier run
     bool only_changes = false;          // since that stamp
+
+    bool filters() const { return !source.empty() || !tags.empty() || since || until; }
 };
 
 void bind_list(CLI::App& command, ListArguments& arguments) {
@@ -44,6 +50,10 @@ void bind_list(CLI::App& command, ListArguments& arguments) {
         ->excludes(unless);
     add_tags(command, "--tag", arguments.tags,
              "List only the backups with this tag. If repeated, with all of them.")
+        ->excludes(unless);
+    add_time(command, "--since", arguments.since, "List only the backups from this time on.")
+        ->excludes(unless);
+    add_time(command, "--until", arguments.until, "List only the backups up to this time.")
         ->excludes(unless);
     add_value(command, "--latest", "N", arguments.latest,
               "List only the newest N of the matching backups.")
@@ -122,8 +132,13 @@ private:
 
     // `manifest`: the summary of a node's backup, or the manifest of a cluster's.
     bool is_wanted(const Entry& entry, const auto& manifest) const {
-        return (arguments_.source.empty() ||
-                origin_of(entry.id, manifest).is_of(arguments_.source)) &&
+        if (!arguments_.filters()) {
+            return true;
+        }
+        const auto origin = origin_of(entry.id, manifest);
+        const bool is_in_period = origin.instant >= arguments_.since.value_or(Timestamp::min()) &&
+                                  origin.instant <= arguments_.until.value_or(Timestamp::max());
+        return (arguments_.source.empty() || origin.is_of(arguments_.source)) && is_in_period &&
                has_wanted_tags(entry);
     }
 
@@ -142,7 +157,7 @@ private:
             for_programs(entry, to_json(entry.id, summary), manifest.path(),
                          origin_of(entry.id, summary));
         } else {
-            for_people(entry, origin_of(entry.id, summary), summary.bytes, new_bytes(summary),
+            for_people(entry, origin_of(entry.id, summary), summary, new_bytes(summary),
                        summary.cut ? format_pause(summary.cut->pause_us) : "-",
                        summary.node + (summary.not_bootable ? " (not bootable)" : ""));
         }
@@ -173,8 +188,7 @@ private:
             for_programs(entry, std::move(json), repository_.cluster_path(entry.id), origin);
         } else {
             for_people(
-                entry, origin, summary.bytes, summary.new_bytes,
-                format_pause(summary.stop.pause_us),
+                entry, origin, summary, summary.new_bytes, format_pause(summary.stop.pause_us),
                 "cluster of " + std::to_string(manifest.parts.size()) + ": " + summary.cluster);
         }
     }
@@ -194,7 +208,7 @@ private:
                                     : entry.id + "  UNREADABLE: " + printable(error.what());
     }
 
-    void for_people(Entry& entry, const BackupOrigin& origin, std::uint64_t bytes,
+    void for_people(Entry& entry, const BackupOrigin& origin, const BackupSummary& summary,
                     std::uint64_t new_bytes, const std::string& pause, std::string node) const {
         const Annotations annotations = annotations_of(entry);
         if (origin.timeline != initial_timeline) {
@@ -209,7 +223,7 @@ private:
         }
         row.time = moment_text(origin.instant);
         row.age = format_age(age_of(origin.instant));
-        row.size = format_bytes(bytes);
+        row.size = format_bytes(summary.bytes);
         row.new_size = format_bytes(new_bytes);
         row.pause = pause;
         row.queues = std::to_string(origin.queues);
@@ -218,6 +232,10 @@ private:
         row.node = printable(node);
         row.tags = printable(joined(annotations.tags, ","));
         row.is_protected = annotations.protection.has_value();
+        if (const auto until = kept_until(summary); until > now_) {
+            const auto time = moment_text(*until);
+            row.kept_until = time.substr(0, time.find(' '));
+        }
         entry.line = full_list_line(row);
     }
 
@@ -268,8 +286,7 @@ public:
             print_fitted_list(fitted_, output_.width().value(), output_);
         }
         if (backups_ == 0 && !only_changes) {
-            const bool filters = !arguments_.source.empty() || !arguments_.tags.empty();
-            output_.line((filters ? "no matching backups in " : "no backups in ") +
+            output_.line((arguments_.filters() ? "no matching backups in " : "no backups in ") +
                          repository_.directory().string());
         }
         print_doubtful();
@@ -346,18 +363,9 @@ private:
     ErrorCode code_ = ErrorCode::failed;
 };
 
-// What there is of the path: a repository is made by its first backup.
-Path existing_part(FileSystem& file_system, Path path) {
-    while (path.has_relative_path() && !file_system.status(path)) {
-        path = path.parent_path();
-    }
-    return path;
-}
-
 // `repository`: null where there is none yet.
 OrderedJson space_of(const Path& path, const Repository* repository) {
-    auto& file_system = storage_of(path);
-    const auto space = file_system.space(existing_part(file_system, path));
+    const auto space = storage_of(path).space(nearest_existing(path));
     OrderedJson json{{"message_type", "repository"}, {"path", path.string()}};
     if (repository != nullptr) {
         json["encrypted"] = repository->master_keys() != nullptr;

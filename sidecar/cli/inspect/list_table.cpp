@@ -10,10 +10,11 @@
 namespace hot_backup {
 namespace {
 
-constexpr std::size_t column_count = 12;
+constexpr std::size_t column_count = 13;
 
 std::string padded_list_line(const std::array<std::string, column_count>& cells) {
-    constexpr std::array<std::size_t, column_count> widths{20, 26, 6, 8, 8, 9, 6, 9, 22, 9, 20, 0};
+    constexpr std::array<std::size_t, column_count> widths{20, 26, 6,  8, 8,  9, 6,
+                                                           9,  22, 10, 9, 20, 0};
     std::string text;
     for (std::size_t i = 0; i < column_count; ++i) {
         text += (i == 0 ? "" : "  ") + pad(cells[i], widths[i]);
@@ -40,6 +41,7 @@ std::vector<FittedColumn> list_columns(const std::vector<ListRow>& rows, bool wi
     add("MESSAGES", 4, &ListRow::messages);
     add("STATE", 0, [](const ListRow& row) { return row.state + (row.is_protected ? "*" : ""); });
     add("VERIFIED", 10, &ListRow::checks);
+    add("KEPT UNTIL", 4, &ListRow::kept_until);
     if (with_node) {
         add("NODE", 1, &ListRow::node).may_shorten = true;
     }
@@ -61,14 +63,14 @@ std::string list_state(const BackupCondition& condition, const Annotations& anno
 
 std::string full_list_heading() {
     return padded_list_line({"ID", "TIME", "AGE", "SIZE", "NEW", "PAUSE", "QUEUES", "MESSAGES",
-                             "VERIFIED", "PROTECTED", "NODE", "TAGS"});
+                             "VERIFIED", "KEPT UNTIL", "PROTECTED", "NODE", "TAGS"});
 }
 
 std::string full_list_line(const ListRow& row) {
-    return padded_list_line({row.id, row.time, row.age, row.size, row.new_size, row.pause,
-                             row.queues, row.messages, row.checks, row.is_protected ? "yes" : "-",
-                             row.node + (row.problem.empty() ? "" : " (" + row.problem + ')'),
-                             row.tags});
+    return padded_list_line(
+        {row.id, row.time, row.age, row.size, row.new_size, row.pause, row.queues, row.messages,
+         row.checks, row.kept_until.empty() ? "-" : row.kept_until, row.is_protected ? "yes" : "-",
+         row.node + (row.problem.empty() ? "" : " (" + row.problem + ')'), row.tags});
 }
 
 void print_fitted_list(const std::vector<ListRow>& rows, std::size_t width, Output& output) {

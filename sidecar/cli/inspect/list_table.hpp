@@ -23,6 +23,7 @@ struct ListRow {
     std::string checks;
     std::string node;
     std::string tags;
+    std::string kept_until;  // the local date; empty: not a recent manual backup
     bool is_protected = false;
     std::vector<PlacedPart> parts;  // to print below it
 };

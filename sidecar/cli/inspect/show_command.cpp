@@ -198,7 +198,7 @@ ExitCode show_command(const ShowArguments& arguments, Output& output) {
     print_absent_files(absent, output);
     json["absent_files"] = to_json(absent);
     std::optional<OrderedJson> files;
-    if (std::ranges::count(arguments.without, "files") == 0) {
+    if (!std::ranges::contains(arguments.without, "files")) {
         files = show_files(manifest, arguments.files, output);
     }
     // Queues are metadata, which one part has for all of them.

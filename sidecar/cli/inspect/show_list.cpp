@@ -1,12 +1,12 @@
 #include "sidecar/cli/inspect/show_list.hpp"
 
+#include "sidecar/backup/configuration_secrets.hpp"
 #include "sidecar/backup/named_files.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/inspect/show_queues.hpp"
 #include "sidecar/cli/output/skipped_records_output.hpp"
 #include "sidecar/cli/pagination.hpp"
 #include "sidecar/contents/message_counts.hpp"
-#include "sidecar/diagnostics/notification.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/backup_log.hpp"
@@ -157,15 +157,16 @@ void list_files(const Backup& backup, Output& output) {
         output);
 }
 
+// Reads more than is shown, because a secret is recognized only if it is complete.
 std::string read_content(const Backup& backup, const FileEntry& file) {
     FileReader reader(backup.repository, file, backup.id);
     std::string content;
-    while (content.size() < most_content) {
+    while (content.size() < 2 * most_content) {
         const auto piece = reader.next();
         if (!piece) {
             break;
         }
-        content += piece->substr(0, most_content - content.size());
+        content += piece->substr(0, 2 * most_content - content.size());
     }
     return content;
 }
@@ -182,13 +183,14 @@ void print_lines(std::string_view content, Output& output) {
 void print_configuration(const Backup& backup, const FileEntry& file, Output& output) {
     const auto stored =
         file.path.starts_with(named_files_root) ? std::string() : read_content(backup, file);
-    const auto content = hide_notification_url(stored);
+    const auto masked = mask_configuration(file.path.substr(file.path.find('/') + 1), stored);
+    const auto content = masked.substr(0, most_content);
     print_file(file, output);
     print_lines(content, output);
     auto json = to_json(file);
     json.erase("checksums");
     json["content"] = content;
-    json["truncated"] = stored.size() < file.size;
+    json["truncated"] = stored.size() < file.size || content.size() < masked.size();
     output.message(typed("configuration", std::move(json)));
 }
 

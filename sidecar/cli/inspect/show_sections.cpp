@@ -7,6 +7,7 @@
 #include "sidecar/diagnostics/backup_description.hpp"
 #include "sidecar/repository/format/summary_fields.hpp"
 #include "sidecar/repository/lineage/absent_parts.hpp"
+#include "sidecar/repository/maintenance/manual_backup.hpp"
 
 namespace hot_backup {
 namespace {
@@ -63,6 +64,9 @@ void show_condition(const Repository& repository, const std::string& id,
     if (repository.master_keys()) {
         output.line("encrypted   " + std::string(encryption_name));
     }
+    if (const auto until = kept_until(summary); until > now()) {
+        output.line("kept        until " + to_text(*until) + ", because it was created manually");
+    }
     show_annotations(annotations, output);
     show_coverage(summary.coverage, output);
     show_slice(summary.message_log, output);
@@ -78,7 +82,7 @@ void show_condition(const Repository& repository, const std::string& id,
 void show_vhosts(const std::vector<StoredVhost>& vhosts, const std::vector<StrayBinding>& strays,
                  const ShowArguments& arguments, OrderedJson& json, Output& output) {
     print_stray_bindings(strays, stray_label, output);
-    const bool with_queues = std::ranges::count(arguments.without, "queues") == 0;
+    const bool with_queues = !std::ranges::contains(arguments.without, "queues");
     with_queues ? print_vhosts(vhosts, arguments.all, output) : print_vhost_totals(vhosts, output);
     if (output.json()) {
         json["vhosts"] = to_json(vhosts, with_queues ? QueueList::with : QueueList::without);

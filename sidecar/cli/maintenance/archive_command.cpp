@@ -1,6 +1,8 @@
 #include "sidecar/base/interrupt.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/output/absent_files.hpp"
 #include "sidecar/cli/output/framed_output.hpp"
 #include "sidecar/cli/output/output_file.hpp"
 #include "sidecar/cli/reader_pins.hpp"
@@ -20,6 +22,7 @@ struct ArchiveArguments {
     BackupArguments backup;
     std::string output_file;  // empty: standard output
     bool framed = false;
+    bool checks_download = false;
 };
 
 void bind_archive(CLI::App& command, ArchiveArguments& arguments) {
@@ -33,10 +36,15 @@ void bind_archive(CLI::App& command, ArchiveArguments& arguments) {
                   "standard input.")
         ->group(hidden_group)
         ->excludes(output);
+    command
+        .add_flag("--check-download", arguments.checks_download,
+                  "For programs: only check that --framed would not refuse the backup.")
+        ->group(hidden_group)
+        ->excludes(output);
 }
 
 void validate_archive(const CLI::App& command, ArchiveArguments& arguments) {
-    if (wants_json(command) && arguments.output_file.empty()) {
+    if (wants_json(command) && arguments.output_file.empty() && !arguments.checks_download) {
         throw Error(ErrorCode::usage, "archive --json needs --output",
                     "Without --output, standard output carries the archive.");
     }
@@ -63,6 +71,34 @@ void write_to_standard_output(const Archive& archive, Output& output) {
     output.finish();
 }
 
+// A download goes to an administrator of the broker, who need not have access to the machine. An
+// archive is verified byte by byte, so its secrets cannot be masked.
+void check_download(const Repository& repository, const std::string& id) {
+    if (repository.master_keys() != nullptr) {
+        return;
+    }
+    std::vector<std::string> node_backups;
+    if (!repository.has_cluster(id)) {
+        node_backups.push_back(id);
+    } else {
+        for (const auto& part : repository.read_cluster(id).parts) {
+            if (repository.has_part(part)) {
+                node_backups.push_back(part.backup);
+            }
+        }
+    }
+    for (const auto& backup : node_backups) {
+        if (const auto secrets = included_secrets(repository, backup); !secrets.empty()) {
+            throw Error(ErrorCode::usage,
+                        "cannot download backup " + id +
+                            ": it is not encrypted, and contains secrets of the machine (" +
+                            joined(secrets, ", ") + ")",
+                        "Run `rabbitmq-hot-backup archive` on the node, or download a new backup "
+                        "without --secrets.");
+        }
+    }
+}
+
 // The frames: what it is; the tar; an empty one; how it went. The empty one before all of the tar
 // says that it ends here. An error before the tar takes the first one's place.
 void write_framed(const ArchiveArguments& arguments, Output& output) {
@@ -71,6 +107,7 @@ void write_framed(const ArchiveArguments& arguments, Output& output) {
     try {
         const auto repository = open_repository(arguments.repository.path);
         const auto id = choose_backup_with({{repository}, has_all_parts}, arguments.backup, output);
+        check_download(repository, id);
         ReaderPins pins("archive", output, ReaderPins::Report::warning_only);
         pins.add_one({repository}, id);
         const Archive archive(repository, id);
@@ -94,6 +131,12 @@ void write_framed(const ArchiveArguments& arguments, Output& output) {
 }
 
 ExitCode export_archive(const ArchiveArguments& arguments, Output& output) {
+    if (arguments.checks_download) {
+        const auto repository = open_repository(arguments.repository.path);
+        check_download(repository,
+                       choose_backup_with({{repository}, has_all_parts}, arguments.backup, output));
+        return exit_done;
+    }
     if (arguments.framed) {
         write_framed(arguments, output);
         return exit_done;

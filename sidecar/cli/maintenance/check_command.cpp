@@ -1,7 +1,10 @@
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/maintenance/check_report.hpp"
+#include "sidecar/cli/recovery_file_option.hpp"
 #include "sidecar/diagnostics/check.hpp"
+#include "sidecar/diagnostics/recovery_point.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
+#include "sidecar/repository/open.hpp"
 
 namespace hot_backup {
 namespace {
@@ -18,7 +21,7 @@ void bind_check(CLI::App& command, CheckArguments& arguments) {
     add_repository(command, arguments.repository);
     add_inspected_node(command, arguments.node, arguments.request.node_given);
     command.add_flag("--strict", arguments.strict,
-                     "Exit with status 1 unless the verdict is `protected`.");
+                     "Also exit with status 1 if the verdict is `warning`.");
     command.add_flag("--offline", arguments.request.offline,
                      "Do not contact the node. Settings are read from the configuration files.");
     add_duration(
@@ -35,8 +38,9 @@ void bind_check(CLI::App& command, CheckArguments& arguments) {
 
 ExitCode check_command(const CheckArguments& arguments, Output& output) {
     auto request = arguments.request;
-    if (arguments.repository.given) {
-        request.repository = arguments.repository.path;
+    if (auto repository = arguments.repository; repository.given) {
+        use_recovery_file_and_key(repository, output);
+        request.repository = repository.path;
     }
     request.key_given = keys_at_hand().is_given();
     request.node = arguments.node.name;

@@ -125,7 +125,9 @@ ExitCode CheckReport::finish(const OrderedJson& outcome, bool is_strict) {
                      {"skipped", counts_[CheckResult::skipped]},
                      {"verdict", verdict_.name()},
                      {"outcome", outcome}});
-    if (failed_.empty() && is_strict && !verdict_.problems().empty()) {
+    const std::string_view verdict = verdict_.name();
+    const bool is_enough = verdict == "protected" || (verdict == "warning" && !is_strict);
+    if (failed_.empty() && !is_enough) {
         const auto& first = verdict_.problems().front();
         output_.error(Error(ErrorCode::failed, "not protected: " + first.message,
                             output_.is_brief() ? "" : first.fix));

@@ -3,12 +3,17 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/node_audit.hpp"
 #include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/copy/annotation_sync.hpp"
 #include "sidecar/repository/copy/copy_run.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
+#include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/maintenance/evidence.hpp"
 #include "sidecar/repository/open.hpp"
+#include "sidecar/repository/privacy.hpp"
+#include "sidecar/repository/ring_rollback.hpp"
 #include "sidecar/storage/object/cache_control.hpp"
 #include "sidecar/storage/store_address.hpp"
 
@@ -26,7 +31,8 @@ struct CopyArguments {
     bool all = false;
     bool newer = false;     // only backups that were never copied
     bool existing = false;  // do not initialize the destination
-    bool plain = false;     // --unencrypted
+    bool new_repository = false;
+    bool plain = false;  // --unencrypted
     bool annotations_only = false;
     bool follows_appends = false;
     bool is_upkeep = false;
@@ -40,7 +46,7 @@ void bind_copy(CLI::App& command, CopyArguments& arguments) {
     add_backup_criteria(command, arguments.backup);
     add_value(command, "--to", "DIR", arguments.to,
               "The destination repository: a directory or an object storage URL. It is "
-              "initialized if it does not exist.")
+              "initialized on first use.")
         ->required();
     command.add_flag("--all", arguments.all, "Copy all backups. Default without an ID.")
         ->excludes(id);
@@ -52,14 +58,23 @@ void bind_copy(CLI::App& command, CopyArguments& arguments) {
                   "Only update the protection and tags of existing copies.")
         ->excludes(id)
         ->excludes("--newer");
-    command.add_flag(
+    auto* existing = command.add_flag(
         "--existing", arguments.existing,
-        "Fail if the destination is not a repository yet, as when its disk is not mounted.");
-    auto* key_file = add_value(command, "--to-key-file", "FILE", arguments.to_key_file,
-                               "Key file of the destination. Default: the source's key.");
+        "Fail if the destination is not a repository, as when its disk is not mounted. Default "
+        "for a destination that was used before.");
+    command
+        .add_flag("--new-repository", arguments.new_repository,
+                  "Initialize a new repository to replace a lost destination. Not needed for the "
+                  "first copy.")
+        ->excludes(existing);
+    auto* key_file =
+        add_value(command, "--to-key-file", "FILE", arguments.to_key_file,
+                  "Key file of the destination. Default: hot_backup.copy_to.encryption.key_file "
+                  "for the node's destination, then the source's key.");
     command
         .add_flag("--unencrypted", arguments.plain,
-                  "Copy an encrypted repository to an unencrypted destination.")
+                  "Do not encrypt the copies. Needed if the source is encrypted, and for a new "
+                  "destination in a bucket or on a share that ignores file modes.")
         ->excludes(key_file);
     add_retry_lock(command, arguments.retry_lock);
     command.add_flag("--frequent", arguments.follows_appends)->group("");
@@ -76,9 +91,10 @@ void bind_copy(CLI::App& command, CopyArguments& arguments) {
 
 // It is encrypted as this one is, if nothing else was said.
 KeySource keys_of_target(const CopyArguments& copy) {
-    KeySource keys = keys_at_hand();
+    KeySource keys = keys_for(copy.to);
     if (copy.plain) {
         keys = {};
+        keys.may_create_unencrypted = true;
     } else if (!copy.to_key_file.empty()) {
         keys = {copy.to_key_file, {}, {}};
     }
@@ -104,14 +120,25 @@ std::string key_option(const CopyArguments& copy) {
                                       : " --to-key-file " + shell_word(copy.to_key_file);
 }
 
+std::string encryption_hint(const CopyArguments& copy) {
+    if (erlang::is_run_by_plugin()) {
+        return node_encryption_hint("copy_to", copy.to);
+    }
+    return "Run `rabbitmq-hot-backup key generate --key-file hot-backup.key`, keep that file, and "
+           "add `--to-key-file hot-backup.key`. If you trust the storage, add --unencrypted "
+           "instead.";
+}
+
 Repository open_target(const Repository& source, const CopyArguments& copy) {
     auto& file_system = storage_of(copy.to);
     const KeySource keys = keys_of_target(copy);
     // What was encrypted does not become plain because nobody thought of it.
     const bool needs_key = source.master_keys() && !copy.plain && !keys.is_given();
-    const bool must_exist = copy.existing || copy.annotations_only;
+    const bool must_exist =
+        copy.existing || copy.annotations_only ||
+        (!copy.new_repository && was_copied_to(source, absolute_directory(copy.to)));
     if (!must_exist && !needs_key) {
-        return Repository::open_or_create(file_system, copy.to, {}, keys);
+        return open_or_create_private(file_system, copy.to, keys, encryption_hint(copy));
     }
     auto target = open_existing(
         file_system, copy, keys,
@@ -120,7 +147,7 @@ Repository open_target(const Repository& source, const CopyArguments& copy) {
                   " To initialize a new repository there, run "
                   "`rabbitmq-hot-backup copy --repository " +
                   shell_word(source.directory().string()) + " --to " + shell_word(copy.to) +
-                  key_option(copy) + "` once."
+                  key_option(copy) + " --new-repository` once."
             : "Specify its key with --to-key-file FILE, or initialize it with `key create`.");
     target.refuse_if_plain(keys);
     if (source.master_keys() && !copy.plain && !target.master_keys()) {
@@ -179,6 +206,12 @@ public:
         output_.warning("backup " + id + " was deleted before it could be copied");
     }
 
+    void passed_over(const std::string& id) override {
+        output_.warning("backup " + id +
+                        " is not copied, because another broker's backup has its ID in the "
+                        "destination. A later backup takes its place");
+    }
+
     void not_copied(const std::string& id, const NotCopied& error) override {
         output_.line(id + "  NOT COPIED: " + printable(error.what()));
         output_.message({{"message_type", "not_copied"},
@@ -190,6 +223,26 @@ public:
 private:
     Output& output_;
 };
+
+// A member has only its own part, unless the cluster shares one repository.
+void warn_of_absent_parts(const Repository& target, const std::vector<std::string>& copied,
+                          Output& output) {
+    std::set<std::string> nodes;
+    for (const auto& id : copied) {
+        if (!target.has_cluster(id)) {
+            continue;
+        }
+        for (const auto& part : target.read_cluster(id).parts) {
+            if (!target.has_part(part)) {
+                nodes.insert(part.node);
+            }
+        }
+    }
+    if (!nodes.empty()) {
+        output.warning("the copies are incomplete until `copy` has also run on " +
+                       joined({nodes.begin(), nodes.end()}, ", "));
+    }
+}
 
 void print_copy_result(const CopyRequest& request, const CopyResult& result,
                        const Repository& target, Output& output) {
@@ -204,6 +257,10 @@ void print_copy_result(const CopyRequest& request, const CopyResult& result,
                        std::to_string(repair.left) + "). Run `verify --all` in that repository");
         repairs.repaired += repair.repaired;
         repairs.left += repair.left;
+    }
+    // Under the schedule, the other members are copying their parts now.
+    if (!erlang::is_run_by_plugin()) {
+        warn_of_absent_parts(target, result.copied, output);
     }
     if (request.requested.empty()) {
         output.warning("the source repository has no backups");
@@ -220,6 +277,7 @@ void print_copy_result(const CopyRequest& request, const CopyResult& result,
                     {"there", result.present},
                     {"not_copied", result.not_copied},
                     {"vanished", result.vanished},
+                    {"id_taken", result.id_taken},
                     {"skipped", result.skipped},
                     {"updated", result.updated},
                     {"bytes", result.bytes},
@@ -256,6 +314,8 @@ void copy_backups(const Repository& source, const CopyArguments& arguments, Outp
 ExitCode copy_command(const CopyArguments& arguments, Output& output) {
     const auto source = open_repository(arguments.repository.path);
     refuse_same_directory(source, arguments);
+    NodeAudit audit(absolute_directory(arguments.to), {}, output);
+    audit.add("copy", {{"source", source.directory().string()}});
     if (arguments.annotations_only) {
         const auto target = open_target(source, arguments);
         const auto updated = sync_annotations(source, target);
@@ -264,8 +324,13 @@ ExitCode copy_command(const CopyArguments& arguments, Output& output) {
                     target.directory().string());
         output.summary(
             {{"to", target.directory().string()}, {"to_id", target.id()}, {"updated", updated}});
-    } else {
+        return exit_done;
+    }
+    try {
         copy_backups(source, arguments, output);
+    } catch (const OutdatedRing&) {
+        // The copy may have waited for the lock of a key rotation.
+        copy_backups(open_repository(arguments.repository.path), arguments, output);
     }
     return exit_done;
 }

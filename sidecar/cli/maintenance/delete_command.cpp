@@ -2,7 +2,10 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/confirmation.hpp"
+#include "sidecar/cli/maintenance/broker_deletion.hpp"
+#include "sidecar/cli/maintenance/other_repositories.hpp"
 #include "sidecar/cli/maintenance/peer_repositories.hpp"
+#include "sidecar/cli/node_audit.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/cli/peer_options.hpp"
 #include "sidecar/cli/writer_lock.hpp"
@@ -12,6 +15,7 @@
 #include "sidecar/repository/open.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -24,6 +28,7 @@ struct DeleteArguments {
     bool force = false;
     bool dry_run = false;
     bool yes = false;
+    bool everywhere = false;
 };
 
 void bind_delete(CLI::App& command, DeleteArguments& arguments) {
@@ -38,6 +43,11 @@ void bind_delete(CLI::App& command, DeleteArguments& arguments) {
     add_all_nodes(command, arguments.peers,
                   "Delete a cluster backup from the repositories of all its nodes. Nothing is "
                   "deleted unless every node can delete it.");
+    command
+        .add_flag("--everywhere", arguments.everywhere,
+                  "Delete the backup from the repositories of all nodes, and from the off-site "
+                  "copies. Nothing is deleted unless all of them can delete it.")
+        ->excludes("--all-nodes");
 }
 
 }  // namespace
@@ -126,7 +136,7 @@ void warn_of_log_gap(const Repository& repository, const std::string& id, Ordere
 // Returns the summary.
 OrderedJson delete_locally(const Repository& repository, const Lock& lock, const std::string& id,
                            const DeleteArguments& arguments, const std::vector<LivePin>& all_pins,
-                           Output& output) {
+                           NodeAudit& audit, Output& output) {
     OrderedJson json{{"backup", id}, {"deleted", !arguments.dry_run}, {"bytes_freed", 0}};
     warn_of_log_gap(repository, id, json, output);
     if (arguments.dry_run) {
@@ -134,6 +144,7 @@ OrderedJson delete_locally(const Repository& repository, const Lock& lock, const
         return json;
     }
     const auto removed = delete_backup(repository, lock, id, pins_that_block(arguments));
+    audit.add("delete", {{"backup", id}});
     output.line("deleted " + id + ", " + format_bytes(removed.bytes) + " freed");
     if (const auto warning = removed.housekeeping.warning()) {
         output.warning(*warning);
@@ -186,6 +197,7 @@ std::vector<ClusterPart> report_peer_deletions(const std::vector<PeerDeletion>& 
 // held while another node works: a cluster backup needs both locks.
 void delete_on_all_nodes(const Repository& repository, const DeleteArguments& arguments,
                          Output& output) {
+    NodeAudit audit(repository.directory(), arguments.peers.node, output);
     lock_for_writing(repository, "delete", arguments.retry_lock, output).reset();
     PeerRepositories peers(repository, arguments.peers, output);
     std::map<std::string, std::vector<PeerDeletion>> plan;
@@ -211,12 +223,16 @@ void delete_on_all_nodes(const Repository& repository, const DeleteArguments& ar
         }
         const auto lock = lock_for_writing(repository, "delete", retry_lock, output);
         const bool of_cluster = repository.has_cluster(id);
-        auto json = delete_locally(repository, *lock, id, arguments, pins, output);
+        auto json = delete_locally(repository, *lock, id, arguments, pins, audit, output);
         if (of_cluster) {
             const auto skipped = report_peer_deletions(deletions, json, output);
             json["remaining"] = report_remaining(skipped, output);
         }
         output.summary(std::move(json));
+    }
+    if (!arguments.dry_run) {
+        const auto ids = std::views::keys(plan) | std::ranges::to<std::set>();
+        report_other_holders(repository, arguments.peers.node, ids, output);
     }
 }
 
@@ -246,26 +262,60 @@ DeleteArguments ask_to_delete(const Repository& repository, DeleteArguments argu
     return arguments;
 }
 
-ExitCode delete_command(const DeleteArguments& given, Output& output) {
-    const auto repository = open_repository(given.repository.path);
-    prepare_as_peer(repository, given.peers, given.backup.ids);
-    const bool asks = !given.yes && !given.dry_run && is_attended(output);
-    const auto arguments = asks ? ask_to_delete(repository, given, output) : given;
-    if (arguments.peers.all_nodes) {
-        delete_on_all_nodes(repository, arguments, output);
-        return exit_done;
-    }
-    const auto lock = lock_for_writing(repository, "delete", arguments.retry_lock, output);
+void delete_here(const Repository& repository, const DeleteArguments& arguments, Output& output) {
+    NodeAudit audit(repository.directory(), arguments.peers.node, output);
+    auto lock = lock_for_writing(repository, "delete", arguments.retry_lock, output);
     const auto ids = deletable_backups(repository, arguments, output);
     const auto pins = live_pins(repository);
     for (const auto& id : ids) {
         const auto elsewhere = parts_elsewhere(repository, id);
         const bool of_cluster = repository.has_cluster(id);
-        auto json = delete_locally(repository, *lock, id, arguments, pins, output);
+        auto json = delete_locally(repository, *lock, id, arguments, pins, audit, output);
         if (of_cluster) {
             json["remaining"] = report_remaining(elsewhere, output);
         }
         output.summary(std::move(json));
+    }
+    lock.reset();  // the other repositories may be slow to answer
+    report_other_holders(repository, arguments.peers.node, ids, output);
+}
+
+// A whole ID need not be in this repository any more.
+void delete_everywhere(const Repository& repository, const DeleteArguments& arguments, bool asks,
+                       Output& output) {
+    std::set<std::string> ids;
+    for (const auto& text : arguments.backup.ids) {
+        ids.insert(is_backup_id(text)
+                       ? text
+                       : resolve_for_deletion(repository, text, arguments.backup, output));
+    }
+    const auto command = [&](const std::string& id, bool dry_run) {
+        return peer_deletion(id, arguments, arguments.retry_lock, dry_run);
+    };
+    const BrokerDeletion deletion(repository, arguments.peers.node, ids, command, output);
+    if (arguments.dry_run) {
+        deletion.report_plan();
+        return;
+    }
+    if (asks) {
+        confirm_deletion(deletion.question());
+    }
+    deletion.run();
+}
+
+ExitCode delete_command(const DeleteArguments& given, Output& output) {
+    const auto repository = open_repository(given.repository.path);
+    prepare_as_peer(repository, given.peers, given.backup.ids);
+    const bool asks = !given.yes && !given.dry_run && is_attended(output);
+    if (given.everywhere) {
+        delete_everywhere(repository, given, asks, output);
+        return exit_done;
+    }
+    const auto arguments = asks ? ask_to_delete(repository, given, output) : given;
+    if (arguments.peers.all_nodes) {
+        delete_on_all_nodes(repository, arguments, output);
+    } else {
+        delete_here(repository, arguments, output);
     }
     return exit_done;
 }

@@ -1,7 +1,8 @@
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/given_keys.hpp"
-#include "sidecar/cli/writer_lock.hpp"
+#include "sidecar/cli/maintenance/key_rings.hpp"
+#include "sidecar/cli/node_audit.hpp"
 #include "sidecar/repository/encryption/key_text.hpp"
 #include "sidecar/repository/encryption/password.hpp"
 #include "sidecar/repository/encryption/secret_input.hpp"
@@ -43,7 +44,8 @@ void bind_key(CLI::App& command, KeyArguments& arguments) {
     command.add_option("KEY", arguments.name,
                        "remove: the name of the key, as shown by `key list`.");
     auto* new_key_file = add_value(command, "--new-key-file", "FILE", arguments.new_key_file,
-                                   "add: the new key file. It is created if it does not exist.");
+                                   "add, rotate: the new key file. It is created if it does not "
+                                   "exist. With rotate, it replaces the key of all nodes.");
     add_value(command, "--new-password-file", "FILE", arguments.new_password_file,
               "add: a file with the new password on its first line. Without either option, "
               "you are prompted for a password.")
@@ -52,6 +54,10 @@ void bind_key(CLI::App& command, KeyArguments& arguments) {
     command.callback([&arguments] {
         if ((arguments.action == "remove") == arguments.name.empty()) {
             throw CLI::RequiredError(arguments.name.empty() ? "KEY" : "no KEY");
+        }
+        if (arguments.action == "rotate" && !arguments.new_password_file.empty()) {
+            throw Error(ErrorCode::usage, "`key rotate` takes no --new-password-file",
+                        "The nodes use only key files. To add a password, use `key add`.");
         }
         // Only an option names the file to generate: the environment's is a key that is in use.
         if (arguments.action == "generate" && arguments.new_key_file.empty()) {
@@ -116,10 +122,15 @@ Path directory_of_key(const std::string& key_file) {
     return std::filesystem::absolute(key_file).parent_path();
 }
 
+bool is_missing_key_file(const std::string& key_file) {
+    return !key_file.empty() && !is_standard_input(key_file) &&
+           !posix_file_system().status(key_file);
+}
+
 // Makes the key file where there is none, for the owner of the repository. Object storage has no
 // owner, so the key file's directory decides. Returns whether it did.
 bool make_if_missing(const std::string& key_file, const Path& repository, Output& output) {
-    if (key_file.empty() || is_standard_input(key_file) || posix_file_system().status(key_file)) {
+    if (!is_missing_key_file(key_file)) {
         return false;
     }
     make_key_file(key_file, Secret::random());
@@ -130,44 +141,6 @@ bool make_if_missing(const std::string& key_file, const Path& repository, Output
 
 std::string kind_of(const RingKey& key) {
     return key.password ? "password" : "key file";
-}
-
-// The ring as it is while nobody else changes it, opened.
-struct HeldRing {
-    Repository repository;
-    std::unique_ptr<Lock> lock;
-    KeyRing ring;
-    KeyRing::Opened opened;
-
-    void write() {
-        lock->throw_unless_held();
-        ring.write(repository.file_system(), repository.keys());
-    }
-
-    // Writes the ring with a new master key, and returns its number.
-    std::uint32_t write_rotated() {
-        ring.rotate(opened.masters);
-        write();
-        repository.record_master_id(*lock, newest_master_id(opened.masters));
-        return opened.masters.rbegin()->first;
-    }
-};
-
-Error not_encrypted(const Path& directory) {
-    return {ErrorCode::failed, "repository " + directory.string() + " is not encrypted",
-            "Initialize an encrypted repository in another directory with `key create`, and copy "
-            "the backups to it with `copy --to`."};
-}
-
-HeldRing hold_ring(const KeyArguments& arguments, Output& output) {
-    auto repository = open_repository(arguments.repository.path);
-    if (!repository.master_keys()) {
-        throw not_encrypted(repository.directory());
-    }
-    auto lock = lock_for_writing(repository, "key", arguments.retry_lock, output);
-    KeyRing ring(repository.file_system(), repository.keys());
-    auto opened = open_ring(ring, repository.directory(), keys_at_hand());
-    return {std::move(repository), std::move(lock), std::move(ring), std::move(opened)};
 }
 
 // ---- The actions --------------------------------------------------------------------------------
@@ -209,7 +182,9 @@ ExitCode create_ring(const KeyArguments& arguments, Output& output) {
         keys.password = [password = type_new_password()] { return password; };
     }
     const bool made = make_if_missing(keys.key_file, directory, output);
+    NodeAudit audit(directory, {}, output);
     const auto repository = Repository::open_or_create(file_system, directory);
+    audit.add("initialize");
     const KeyRing ring(repository.file_system(), repository.keys());
     const auto& key = ring.keys().front();
     output.line("initialized encrypted repository in " + printable(directory.string()));
@@ -224,8 +199,8 @@ ExitCode create_ring(const KeyArguments& arguments, Output& output) {
     return exit_done;
 }
 
-ExitCode add_key_to_ring(const KeyArguments& arguments, Output& output) {
-    auto held = hold_ring(arguments, output);
+ExitCode add_key_to_rings(const KeyArguments& arguments, Output& output) {
+    KeyRings rings(arguments.repository, arguments.retry_lock, output);
     KeySource source{arguments.new_key_file, {}, {}};
     source.warn = keys_at_hand().warn;
     if (!arguments.new_password_file.empty()) {
@@ -233,14 +208,18 @@ ExitCode add_key_to_ring(const KeyArguments& arguments, Output& output) {
     } else if (arguments.new_key_file.empty()) {
         source.password = type_new_password;
     }
-    const bool made = make_if_missing(source.key_file, held.repository.directory(), output);
-    const auto name = held.ring.add(new_key_from(source), held.opened.masters);
-    held.write();
-    output.line("added key " + name);
-    output.summary({{"key", name},
-                    {"key_file", source.key_file},
-                    {"key_file_made", made},
-                    {"warnings", output.warnings()}});
+    const auto repository = absolute_directory(arguments.repository.path);
+    const bool made = make_if_missing(source.key_file, repository, output);
+    const auto key = new_key_from(source);
+    const auto name = key_name(key.secret);
+    output.line(rings.add(key).is_changed ? "added key " + name
+                                          : "key " + name + " already opens the repository");
+    OrderedJson summary{{"key", name},
+                        {"key_file", source.key_file},
+                        {"key_file_made", made},
+                        {"warnings", output.warnings()}};
+    rings.report(summary);
+    output.summary(std::move(summary));
     return exit_done;
 }
 
@@ -286,39 +265,57 @@ ExitCode list_ring(const KeyArguments& arguments, Output& output) {
     return exit_done;
 }
 
-ExitCode remove_from_ring(const KeyArguments& arguments, Output& output) {
+ExitCode remove_from_rings(const KeyArguments& arguments, Output& output) {
     const auto& name = arguments.name;
-    auto held = hold_ring(arguments, output);
-    const auto& keys = held.ring.keys();
-    if (std::ranges::find(keys, name, &RingKey::name) == keys.end()) {
-        throw Error(ErrorCode::usage, "the repository has no key named " + name, "See `key list`.");
-    }
-    if (keys.size() == 1) {
-        throw Error(ErrorCode::failed, "key " + name + " is the repository's only key",
-                    "The backups would be unreadable without it. Add another key with `key add` "
-                    "first.");
-    }
-    if (name == held.opened.name) {
-        throw Error(ErrorCode::failed, "key " + name + " is in use by this command",
-                    "Run the command with a key that you keep, to prove that it works.");
-    }
-    held.ring.remove(name);
-    // In the same write: a key that is put back before a separate rotation would get the new
-    // master.
-    const auto master = held.write_rotated();
+    KeyRings rings(arguments.repository, arguments.retry_lock, output);
+    const auto ring = rings.remove(name);
     output.line("key " + name + " removed; new backups are encrypted with master key " +
-                std::to_string(master));
-    output.line("if you kept that key for a recovery, keep " + held.opened.name + " instead");
-    output.summary({{"key", name}, {"keys", held.ring.keys().size()}, {"master_key", master}});
+                std::to_string(ring.master_key));
+    OrderedJson summary{{"key", name}, {"keys", ring.keys}, {"master_key", ring.master_key}};
+    rings.report(summary);
+    output.line("if you kept that key for a recovery, keep " + listed_keys(rings.keys_in_use()) +
+                " instead");
+    output.summary(std::move(summary));
     return exit_done;
 }
 
-ExitCode rotate_master(const KeyArguments& arguments, Output& output) {
-    auto held = hold_ring(arguments, output);
-    const auto newest = held.write_rotated();
-    output.line("master key " + std::to_string(newest) +
+ExitCode replace_key_of_nodes(const KeyArguments& arguments, KeyRings& rings, Output& output) {
+    rings.require_replaceable();
+    const auto& key_file = arguments.new_key_file;
+    const bool made = is_missing_key_file(key_file);
+    if (made) {
+        make_key_file(key_file, Secret::random());
+    }
+    const Secret key = read_key_file(key_file);
+    const auto ring = rings.replace(key);
+    auto removed = rings.keys_in_use();
+    removed.erase(key_name(key));
+    output.line("the nodes now use key " + key_name(key) + ", and key " + listed_keys(removed) +
+                " is removed");
+    OrderedJson summary{{"key", key_name(key)},  {"key_file", key_file},
+                        {"key_file_made", made}, {"removed", removed},
+                        {"keys", ring.keys},     {"master_key", ring.master_key}};
+    rings.report(summary);
+    output.warning("your recovery file and your old key no longer open the backups. Keep " +
+                   printable(key_file) +
+                   " away from these machines, and give it to any standby. Replace the recovery "
+                   "file with a new one: `rabbitmq-hot-backup setup --recovery-file NEW_FILE`");
+    summary["warnings"] = output.warnings();
+    output.summary(std::move(summary));
+    return exit_done;
+}
+
+ExitCode rotate_keys(const KeyArguments& arguments, Output& output) {
+    KeyRings rings(arguments.repository, arguments.retry_lock, output);
+    if (!arguments.new_key_file.empty()) {
+        return replace_key_of_nodes(arguments, rings, output);
+    }
+    const auto ring = rings.rotate();
+    output.line("master key " + std::to_string(ring.master_key) +
                 " encrypts all new data; existing keys still open the repository");
-    output.summary({{"master_key", newest}, {"keys", held.ring.keys().size()}});
+    OrderedJson summary{{"master_key", ring.master_key}, {"keys", ring.keys}};
+    rings.report(summary);
+    output.summary(std::move(summary));
     return exit_done;
 }
 
@@ -344,11 +341,24 @@ ExitCode export_key(const KeyArguments& arguments, Output& output) {
 
 using Action = ExitCode (*)(const KeyArguments&, Output&);
 const std::map<std::string, Action> key_actions{
-    {"generate", generate_key}, {"create", create_ring},      {"add", add_key_to_ring},
-    {"list", list_ring},        {"remove", remove_from_ring}, {"rotate", rotate_master},
+    {"generate", generate_key}, {"create", create_ring},       {"add", add_key_to_rings},
+    {"list", list_ring},        {"remove", remove_from_rings}, {"rotate", rotate_keys},
     {"export", export_key}};
 
-ExitCode key_command(const KeyArguments& arguments, Output& output) {
+// Whether the node's repository has no key to manage, but its copies have.
+bool means_copies(const KeyArguments& arguments) {
+    const bool needs_ring = arguments.action != "generate" && arguments.action != "create";
+    return needs_ring && !arguments.repository.given && !keys_at_hand().is_given() &&
+           !copy_key().key_file.empty() && !copy_key().destination.empty();
+}
+
+ExitCode key_command(const KeyArguments& given, Output& output) {
+    auto arguments = given;
+    if (means_copies(arguments)) {
+        arguments.repository.path = copy_key().destination;
+        keys_at_hand() = keys_for(arguments.repository.path);
+        output.name_repository(arguments.repository.path, "only the copies are encrypted");
+    }
     return key_actions.at(arguments.action)(arguments, output);
 }
 
@@ -357,8 +367,9 @@ ExitCode key_command(const KeyArguments& arguments, Output& output) {
 void define_key(Commands& commands) {
     commands.add<KeyArguments>({
         .name = "key",
-        .description = "Initialize an encrypted repository and manage its keys.",
+        .description = "Manage the keys of the broker's repositories and copies.",
         .examples =
+            "  sudo rabbitmq-hot-backup key rotate --new-key-file new.key\n"
             "  sudo rabbitmq-hot-backup key create --key-file /etc/rabbitmq/hot-backup.key\n"
             "  sudo rabbitmq-hot-backup key export --key-file /etc/rabbitmq/hot-backup.key\n"
             "  rabbitmq-hot-backup key generate --key-file hot-backup.key\n",

@@ -2,6 +2,7 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/maintenance/peer_repositories.hpp"
+#include "sidecar/cli/node_audit.hpp"
 #include "sidecar/cli/peer_options.hpp"
 #include "sidecar/repository/backup_log.hpp"
 #include "sidecar/repository/open.hpp"
@@ -41,7 +42,9 @@ ExitCode note_command(const NoteArguments& arguments, Output& output) {
     const auto id = choose_backup_to_change(repository, arguments.backup.id(), arguments.backup,
                                             BackupPurpose::annotate, output);
     const auto when = arguments.when.value_or(now());
+    NodeAudit audit(repository.directory(), arguments.peers.node, output);
     append_to_log(repository, id, {when, "note", arguments.text});
+    audit.add("note", {{"backup", id}});
     output.line("added a note to the log of " + id);
     OrderedJson summary{{"backup", id}, {"when", to_text(when)}, {"text", arguments.text}};
     // The plugin's notes describe the scheduled run of one node.

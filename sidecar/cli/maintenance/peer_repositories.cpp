@@ -115,7 +115,7 @@ void PeerRepositories::fail(const std::string& id, const PeerParts& parts, const
     }
     std::string options;
     for (const auto& part : parts) {
-        if (std::ranges::count(arguments_.allow_missing, part.node) == 0) {
+        if (!std::ranges::contains(arguments_.allow_missing, part.node)) {
             options += " --allow-missing=" + shell_word(part.node);
         }
     }

@@ -1,6 +1,7 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/maintenance/peer_repositories.hpp"
+#include "sidecar/cli/node_audit.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
 #include "sidecar/cli/peer_options.hpp"
 #include "sidecar/repository/open.hpp"
@@ -51,10 +52,12 @@ ExitCode protect_command(const ProtectArguments& arguments, Output& output) {
     const auto repository = open_repository(arguments.repository.path);
     prepare_as_peer(repository, arguments.peers, arguments.backup.ids);
     PeerRepositories peers(repository, arguments.peers, output);
+    NodeAudit audit(repository.directory(), arguments.peers.node, output);
     for (const auto& id :
          resolve_all(repository, arguments.backup, BackupPurpose::annotate, output)) {
         const auto when = now();
         protect(repository, id, {when, arguments.reason});
+        audit.add("protect", {{"backup", id}, {"reason", arguments.reason}});
         log_or_warn(repository, id, {when, "protected", arguments.reason}, output);
         output.line("protected " + id);
         PeerCommand command{{"protect", id}};
@@ -73,10 +76,12 @@ ExitCode unprotect_command(const UnprotectArguments& arguments, Output& output) 
     const auto repository = open_repository(arguments.repository.path);
     prepare_as_peer(repository, arguments.peers, arguments.backup.ids);
     PeerRepositories peers(repository, arguments.peers, output);
+    NodeAudit audit(repository.directory(), arguments.peers.node, output);
     for (const auto& id :
          resolve_all(repository, arguments.backup, BackupPurpose::remove, output)) {
         const bool was_protected = unprotect(repository, id);
         if (was_protected) {
+            audit.add("unprotect", {{"backup", id}});
             log_or_warn(repository, id, {now(), "unprotected", ""}, output);
         }
         output.line((was_protected ? "no longer protected: " : "was not protected: ") + id);

@@ -1,20 +1,27 @@
 #include "sidecar/cli/maintenance/prune_command.hpp"
 #include "sidecar/base/quantity.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/base/time_zone.hpp"
+#include "sidecar/cli/acting_node.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/confirmation.hpp"
 #include "sidecar/cli/maintenance/configured_retention.hpp"
+#include "sidecar/cli/node_audit.hpp"
 #include "sidecar/cli/writer_lock.hpp"
+#include "sidecar/repository/file_reader.hpp"
+#include "sidecar/repository/lineage/lineage.hpp"
 #include "sidecar/repository/maintenance/prune.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/storage/object/cache_control.hpp"
+#include "sidecar/undo/log/undo_table.hpp"
 
 #include <strings.h>
 #include <algorithm>
 #include <array>
 #include <ctime>
 #include <map>
+#include <set>
 
 namespace hot_backup {
 namespace {
@@ -41,6 +48,8 @@ void bind_prune(CLI::App& command, PruneArguments& arguments) {
         "Keep all backups newer than this duration, such as 90min, 2h, 7d, 4w, 6mo or 1y.")
         ->check(retention_period_problem);
     add_rule("--keep-last", rules.last, "Keep the last N backups.");
+    add_rule("--keep-minutely", rules.minutely,
+             "Keep the newest backup of each of the last N minutes that have one.");
     add_rule("--keep-hourly", rules.hourly,
              "Keep the last N hourly backups: the newest of each hour that has one.");
     add_rule("--keep-daily", rules.daily, "Keep the last N daily backups.");
@@ -50,14 +59,15 @@ void bind_prune(CLI::App& command, PruneArguments& arguments) {
     add_rule("--keep-yearly", rules.yearly, "Keep the last N yearly backups.");
     add_tags(command, "--keep-tag", rules.tags, "Keep all backups with this tag. Can be repeated.");
     add_value(command, "--source", "NODE", arguments.source,
-              "Prune only the backups of this node or its cluster. Default: all.");
+              "Prune only the backups of this node or its cluster. Default: the local broker.");
     add_value(command, "--identity", "IDENTITY", arguments.identity,
-              "Prune only the backups of this identity, as printed by `show`. Default: each "
-              "identity separately.");
+              "Prune only the backups of this identity, as printed by `show`.");
     add_value(command, "--timeline", "TIMELINE", arguments.timeline,
-              "Prune only the backups of this timeline, as printed by `show`. Default: each "
-              "timeline separately.");
+              "Prune only the backups of this timeline, as printed by `show`.");
     add_node_state(command, arguments.node_state);
+    command.add_flag("--no-keep-manual", arguments.no_keep_manual)->group("");
+    command.add_flag("--frequent", arguments.is_between_copies)->group("");
+    command.add_option("--confirmed", arguments.confirmed)->allow_extra_args(false)->group("");
     add_retry_lock(command, arguments.retry_lock);
     command.add_flag("-y,--yes", arguments.yes, "Do not ask for confirmation.");
     command.add_flag("--dry-run", arguments.dry_run,
@@ -69,9 +79,10 @@ void bind_prune(CLI::App& command, PruneArguments& arguments) {
     auto* configured = command.add_flag(
         "--configured", arguments.configured,
         "Apply the running node's hot_backup.retention to its own backups, as its schedule does.");
-    configured->excludes("--keep-within", "--keep-last", "--keep-hourly", "--keep-daily",
-                         "--keep-weekly", "--keep-monthly", "--keep-yearly", "--keep-tag",
-                         "--source", "--identity", "--timeline", "--time-zone", "--node-state");
+    configured->excludes("--keep-within", "--keep-last", "--keep-minutely", "--keep-hourly",
+                         "--keep-daily", "--keep-weekly", "--keep-monthly", "--keep-yearly",
+                         "--keep-tag", "--source", "--identity", "--timeline", "--time-zone",
+                         "--node-state");
     add_value(command, "-n,--node", "NODE", arguments.node.name,
               "With --configured: a node on this machine. Default: the local node.")
         ->needs(configured);
@@ -83,6 +94,9 @@ void validate_prune(const CLI::App&, PruneArguments& arguments) {
         throw Error(ErrorCode::usage, "prune needs a rule",
                     "Specify what to keep, such as --keep-daily 7. Nothing was deleted.");
     }
+    // Rules that a person or a script passes mean what they say. Otherwise `create` in cron would
+    // keep a week of backups despite `prune --keep-last 3`.
+    arguments.rules.manual = arguments.node_state && !arguments.no_keep_manual;
 }
 
 std::string describe_time_zone(const PruneArguments& prune) {
@@ -273,6 +287,62 @@ void refresh_from_node(PruneArguments& arguments, const PruneArguments& given) {
     arguments.node_state = current.node_state;
 }
 
+// One name for each broker. Lineages that share a node or cluster name are the same broker's.
+std::set<std::string> brokers_of(const std::vector<BackupOrigin>& origins) {
+    const auto lineages = lineages_of(origins);
+    std::set<std::string> brokers;
+    for (const Lineage& lineage : lineages) {
+        const bool has_successor = std::ranges::any_of(lineages, [&](const Lineage& other) {
+            return other.newest().position > lineage.newest().position &&
+                   other.shares_name_with(lineage);
+        });
+        if (!has_successor) {
+            brokers.insert(lineage.newest().nodes.begin()->first);
+        }
+    }
+    return brokers;
+}
+
+// Whose backups are meant. Nothing: the options say it, or the repository has only one broker.
+std::optional<NodeState> node_to_prune(const Repository& repository,
+                                       const PruneArguments& arguments) {
+    const bool names_scope =
+        !arguments.source.empty() || !arguments.identity.empty() || !arguments.timeline.empty();
+    if (arguments.node_state || names_scope) {
+        return arguments.node_state;
+    }
+    const auto origins = read_origins(repository).readable;
+    if (auto node = acting_node(repository, origins, {}); !node.node.empty()) {
+        return node;
+    }
+    if (const auto brokers = brokers_of(origins); brokers.size() > 1) {
+        throw Error(ErrorCode::usage,
+                    "the repository has backups of several brokers: " +
+                        printable(joined(std::vector(brokers.begin(), brokers.end()), ", ")),
+                    "Select one with --source NODE. Nothing was deleted.");
+    }
+    return std::nullopt;
+}
+
+std::string read_undo_exclusion(const Repository& repository, const std::string& manifest) {
+    FileReader reader(repository, repository.find_file(manifest, undo_table_path));
+    std::string bytes;
+    while (const auto piece = reader.next()) {
+        bytes += *piece;
+    }
+    return parse_undo_table(bytes).exclude;
+}
+
+// The audit log truncates a long list, so the count comes first.
+std::string describe_deletions(const PrunePlan& plan, std::vector<std::string> ids) {
+    for (const auto& decision : plan) {
+        if (!decision.kept()) {
+            ids.push_back(decision.backup.id);
+        }
+    }
+    return ids.empty() ? "none" : '(' + std::to_string(ids.size()) + ") " + joined(ids, " ");
+}
+
 ExitCode prune_command(const PruneArguments& given, Output& output) {
     auto arguments = given;
     if (given.configured) {
@@ -286,14 +356,24 @@ ExitCode prune_command(const PruneArguments& given, Output& output) {
     }
     const auto repository = open_repository(arguments.repository.path);
     const auto request = [&] {
-        return PruneRequest{arguments.rules,     arguments.utc,      now(),
-                            arguments.source,    arguments.identity, arguments.timeline,
-                            arguments.node_state};
+        return PruneRequest{.rules = arguments.rules,
+                            .utc = arguments.utc,
+                            .source = arguments.source,
+                            .identity = arguments.identity,
+                            .timeline = arguments.timeline,
+                            .node = node_to_prune(repository, arguments),
+                            .undo_exclusion = [&](const std::string& manifest) {
+                                return read_undo_exclusion(repository, manifest);
+                            }};
     };
     std::optional<std::vector<std::string>> confirmed;
-    if (!arguments.dry_run && !arguments.yes && is_interactive(output)) {
+    if (!arguments.confirmed.empty()) {
+        confirmed = arguments.confirmed;
+        std::ranges::sort(*confirmed);
+    } else if (!arguments.dry_run && !arguments.yes && is_interactive(output)) {
         confirmed = ask_about(repository, request(), arguments, output);
     }
+    NodeAudit audit(repository.directory(), given.node, output);
     const HeldListing listing(repository.file_system());
     const auto lock = arguments.dry_run
                           ? nullptr
@@ -314,8 +394,13 @@ ExitCode prune_command(const PruneArguments& given, Output& output) {
     } else {
         report_all(plan, arguments, arguments.dry_run, output);
     }
+    if (lock) {
+        audit.add("prune", {{"backup", describe_deletions(plan, failed)}});
+    }
     discard_failed_backups(repository, failed, lock.get(), output);
-    const auto result = lock ? prune(repository, *lock, plan) : predict_prune(repository, plan);
+    const auto limits = arguments.is_between_copies ? between_copies : TrimLimits();
+    const auto result =
+        lock ? prune(repository, *lock, plan, limits) : predict_prune(repository, plan);
     for (const auto& decision : plan) {
         if (!decision.kept() && !std::ranges::binary_search(result.removed, decision.backup.id)) {
             output.warning("backup " + decision.backup.id +

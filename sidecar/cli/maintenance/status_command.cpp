@@ -150,8 +150,9 @@ OrderedJson report_node_status(const StatusArguments& arguments, StatusReport& r
             json["protection"] = protection;
             return json;
         }
-        const auto settings = node.settings();
-        const auto jobs = node.running_jobs();
+        const auto status = node.status();
+        const auto& settings = status.settings;
+        const auto& jobs = status.running_jobs;
         const auto& next = settings.next_backups;
         report.line("node", node.name() + ", " +
                                 (jobs.empty() ? "idle" : "running: " + joined(jobs, ", ")));

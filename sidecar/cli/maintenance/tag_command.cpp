@@ -1,6 +1,7 @@
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/maintenance/peer_repositories.hpp"
+#include "sidecar/cli/node_audit.hpp"
 #include "sidecar/cli/peer_options.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/tags.hpp"
@@ -51,8 +52,10 @@ ExitCode tag_command(const TagArguments& arguments, Output& output) {
             repository,
             choose_backup_to_change(repository, text, arguments.backup, change, output)));
     }
+    NodeAudit audit(repository.directory(), arguments.peers.node, output);
     for (const auto& id : ids) {
         const auto tags = change_tags(repository, id, arguments.added, arguments.removed);
+        audit.add("tag", {{"backup", id}, {"tags", tags.empty() ? "none" : joined(tags, " ")}});
         output.line(id +
                     (tags.empty() ? " has no tags" : " tags: " + printable(joined(tags, ", "))));
         OrderedJson summary{{"backup", id}, {"tags", tags}};

@@ -1,4 +1,5 @@
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/node_audit.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
@@ -16,22 +17,6 @@ void bind_unlock(CLI::App& command, UnlockArguments& arguments) {
     add_repository(command, arguments.repository);
 }
 
-// The lock, the leases of a cluster backup, and the claims that are the lock in object storage.
-std::set<Path> list_locks(FileSystem& file_system, const Path& directory) {
-    std::set<Path> locks;
-    if (file_system.probe(directory / "lock")) {
-        locks.insert(directory / "lock");
-    }
-    for (const Path& folder : {directory / "writers", directory / "lock.claims"}) {
-        if (is_in_store(directory) || file_system.status(folder)) {
-            for (const std::string& name : file_system.list(folder)) {
-                locks.insert(folder / name);
-            }
-        }
-    }
-    return locks;
-}
-
 // Taking the lock removes exactly those that are provably stale, and fails on any other.
 ExitCode unlock_command(const UnlockArguments& arguments, Output& output) {
     const auto directory = absolute_directory(arguments.repository.path);
@@ -45,7 +30,9 @@ ExitCode unlock_command(const UnlockArguments& arguments, Output& output) {
     auto removed = found.size();
     // An idle repository is not locked even briefly: that could make a backup fail.
     if (!found.empty()) {
+        NodeAudit audit(directory, {}, output);
         const Lock lock(file_system, directory, "unlock");
+        audit.add("unlock");
         for (const Path& path : found) {
             if (path != lock.path() && file_system.probe(path)) {
                 output.warning("cannot remove the stale lock " + path.string() +

@@ -2,6 +2,7 @@
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/broker.hpp"
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/node_audit.hpp"
 #include "sidecar/cli/parser.hpp"
 #include "sidecar/cli/writer_lock.hpp"
 #include "sidecar/repository/format/names.hpp"
@@ -37,8 +38,10 @@ RepositoryBirth birth_known_to_node(const Path& location) {
 
 ExitCode upgrade_command(const UpgradeArguments& arguments, Output& output) {
     const auto location = absolute_directory(arguments.repository.path);
+    NodeAudit audit(location, {}, output);
     if (Repository::recreate_description(storage_of(location), location,
                                          [&] { return birth_known_to_node(location); })) {
+        audit.add("upgrade");
         output.paragraph(
             "Recreated repository.json, with format 5. Run `verify --all` to find out whether "
             "other files are missing.");
@@ -49,6 +52,9 @@ ExitCode upgrade_command(const UpgradeArguments& arguments, Output& output) {
     const bool upgraded = repository.version() != repository_version &&
                           repository.upgrade(*lock_for_writing(repository, "upgrade-repository",
                                                                arguments.retry_lock, output));
+    if (upgraded) {
+        audit.add("upgrade");
+    }
     output.line(upgraded ? "the repository now has format 5"
                          : "the repository already has format 5");
     output.summary({{"version", repository_version}, {"upgraded", upgraded}});

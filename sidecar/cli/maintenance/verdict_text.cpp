@@ -4,6 +4,7 @@
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/cli/output/terminal_layout.hpp"
 #include "sidecar/diagnostics/backup_description.hpp"
+#include "sidecar/diagnostics/recovery_point.hpp"
 
 #include <algorithm>
 #include <array>
@@ -33,9 +34,6 @@ std::string verdict_title(const Json& report) {
 
 // It names only what is proven. The lines of the outcome say what is not.
 std::string verdict_headline(const Json& report) {
-    const auto ago = [](std::int64_t seconds) {
-        return format_age(std::chrono::seconds(seconds)) + " ago";
-    };
     if (is_unconfigured(report)) {
         return verdict_title(report) + " Backups are not set up.";
     }
@@ -43,13 +41,16 @@ std::string verdict_headline(const Json& report) {
     if (backup.is_null()) {
         return verdict_title(report);
     }
-    auto line = verdict_title(report) + " Backup " + ago(backup);
+    const auto at_most = [](std::int64_t seconds) {
+        return format_loss(std::chrono::seconds(seconds)) + " ago";
+    };
+    auto line = verdict_title(report) + " Backup " + at_most(backup);
     if (const auto copy = outcome_field(report, "machine_loss_seconds"); copy.is_number()) {
-        line += ", off-site copy " + ago(copy);
+        line += ", off-site copy " + at_most(copy);
     }
     if (const auto drill = outcome_field(report, "restore_proven"); drill.is_string()) {
         const auto age = now() - parse_timestamp(drill.get<std::string>()).value();
-        line += ", drill " + ago(std::chrono::floor<std::chrono::seconds>(age).count());
+        line += ", drill " + format_age(std::chrono::floor<std::chrono::seconds>(age)) + " ago";
     }
     return line + '.';
 }
@@ -78,7 +79,7 @@ std::vector<std::string> verdict_lines(const Json& report, std::size_t width) {
     add("", verdict_headline(report));
     for (const auto& problem : report.at("problems")) {
         const std::string code = problem.at("code");
-        if (needs_setup && std::ranges::count(codes_solved_by_setup, code) > 0) {
+        if (needs_setup && std::ranges::contains(codes_solved_by_setup, code)) {
             continue;
         }
         add(pad(problem.at("severity") == "failed" ? "FAILED" : "WARNING", label_width),
@@ -92,7 +93,7 @@ std::vector<std::string> verdict_lines(const Json& report, std::size_t width) {
     }
     if (needs_setup) {
         add("",
-            "Run `rabbitmq-hot-backup setup --copy-to LOCATION --transient`, with a directory on "
+            "Run `rabbitmq-hot-backup setup --copy-to LOCATION`, with a directory on "
             "another machine's storage or s3://BUCKET/PREFIX.");
         return lines;
     }

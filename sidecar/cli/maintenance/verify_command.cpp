@@ -1,9 +1,12 @@
 #include "sidecar/cli/maintenance/verify_command.hpp"
+#include "erlang_port/shared_port.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/priority.hpp"
 #include "sidecar/base/quantity.hpp"
+#include "sidecar/base/sleep.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/maintenance/other_repositories.hpp"
 #include "sidecar/cli/maintenance/peer_verification.hpp"
 #include "sidecar/cli/maintenance/verify_stored.hpp"
 #include "sidecar/cli/output/annotations_output.hpp"
@@ -17,6 +20,7 @@
 
 #include <array>
 #include <optional>
+#include <set>
 
 namespace hot_backup {
 namespace {
@@ -24,7 +28,10 @@ namespace {
 void bind_verify(CLI::App& command, VerifyArguments& arguments) {
     add_repository(command, arguments.repository);
     add_backup(command, arguments.backup);
-    auto* all = command.add_flag("--all", arguments.all, "Verify every backup in the repository.")
+    auto* all = command
+                    .add_flag("--all", arguments.all,
+                              "Verify every backup. Without --repository, also those of the other "
+                              "nodes and the off-site copies.")
                     ->excludes("ID")
                     ->excludes("--at", "--tag");
     auto* boot = command
@@ -90,8 +97,8 @@ OrderedJson report_parts(const std::vector<PartVerdict>& parts, Output& output) 
     return json;
 }
 
-// Leaves out the parts that were verified in other repositories.
-void report_absent_parts(const std::string& id, std::vector<std::string> absent,
+// Leaves out the parts that were verified in other repositories. Returns whether any remain.
+bool report_absent_parts(const std::string& id, std::vector<std::string> absent,
                          const std::vector<PartVerdict>& parts, OrderedJson& json, Output& output) {
     for (const auto& [part, state] : parts) {
         if (state != PartVerdict::State::not_checked) {
@@ -104,12 +111,15 @@ void report_absent_parts(const std::string& id, std::vector<std::string> absent,
                        ". `list` shows the complete backups");
     }
     add_absent_parts(json, absent);
+    return !absent.empty();
 }
 
-// Returns whether the backup is whole. The first of the repositories has it.
-bool verify_one(const std::vector<Repository>& repositories, const std::string& id,
-                TrustedExtents trusted, const ReportsByNode& from_peers, const WorkDone& series,
-                AbsentPartFinder& absent, Output& output) {
+enum class VerifyOutcome { intact, incomplete, corrupt };
+
+// The first of the repositories has the backup.
+VerifyOutcome verify_one(const std::vector<Repository>& repositories, const std::string& id,
+                         TrustedExtents trusted, const ReportsByNode& from_peers,
+                         const WorkDone& series, AbsentPartFinder& absent, Output& output) {
     const auto callbacks = [&](const std::string& node) {
         const auto phase = "verify " + id + (node.empty() ? "" : " of " + printable(node));
         return VerifyCallbacks{[phase, &series, &output](std::uint64_t done, std::uint64_t total) {
@@ -136,11 +146,14 @@ bool verify_one(const std::vector<Repository>& repositories, const std::string& 
     if (verdict.check.partial) {
         json["partial"] = true;
     }
+    auto outcome = whole ? VerifyOutcome::intact : VerifyOutcome::corrupt;
     if (verdict.parts) {
         json["parts"] = report_parts(*verdict.parts, output);
         if (whole) {
             const auto origin = origin_in_manifest(repositories.front(), id);
-            report_absent_parts(id, absent.find(origin), *verdict.parts, json, output);
+            if (report_absent_parts(id, absent.find(origin), *verdict.parts, json, output)) {
+                outcome = VerifyOutcome::incomplete;
+            }
             if (!output.json()) {
                 warn_of_missing_nodes(origin, output);
             }
@@ -150,24 +163,24 @@ bool verify_one(const std::vector<Repository>& repositories, const std::string& 
         verdict.conclusive && report_recording(repositories.front(), id, CheckKind::verified,
                                                verdict.check, verdict.not_recorded, output);
     output.summary(std::move(json));
-    return whole;
+    return outcome;
 }
 
 // Verifies all of them, whatever is found on the way. One that was deleted meanwhile is none of
-// them. Returns how many are damaged; throws the first error that kept one from being verified,
+// them. Returns their outcomes; throws the first error that kept one from being verified,
 // unless damage was found, which is worse. `peers` is null without --all-nodes.
-std::size_t verify_all(const std::vector<Repository>& repositories,
-                       const std::vector<std::string>& ids, TrustedExtents trusted,
-                       PeerVerification* peers, Output& output) {
-    std::size_t damaged = 0;
+std::multiset<VerifyOutcome> verify_all(const std::vector<Repository>& repositories,
+                                        const std::vector<std::string>& ids, TrustedExtents trusted,
+                                        PeerVerification* peers, Output& output) {
+    std::multiset<VerifyOutcome> outcomes;
     std::optional<Error> first_error;
     AbsentPartFinder absent(repositories.front());
     for (std::size_t done = 0; const auto& id : ids) {
         const auto series = WorkDone::backups(done++, ids.size());
         try {
             const auto from_peers = peers != nullptr ? peers->verify(id) : ReportsByNode();
-            damaged +=
-                verify_one(repositories, id, trusted, from_peers, series, absent, output) ? 0U : 1U;
+            outcomes.insert(
+                verify_one(repositories, id, trusted, from_peers, series, absent, output));
         } catch (const Error& error) {
             if (error.code() == ErrorCode::interrupted) {
                 throw;
@@ -178,10 +191,27 @@ std::size_t verify_all(const std::vector<Repository>& repositories,
             }
         }
     }
-    if (damaged == 0 && first_error) {
+    if (!outcomes.contains(VerifyOutcome::corrupt) && first_error) {
         throw Error(*first_error);
     }
-    return damaged;
+    return outcomes;
+}
+
+// Each member copies its own part, so the newest copy may be incomplete for some seconds.
+void await_parts_on_their_way(const Repository& repository, const std::string& id) try {
+    constexpr std::chrono::seconds copy_time{20};
+    for (;;) {
+        const auto origin = origin_in_manifest(repository, id);
+        const bool is_incomplete =
+            origin.is_cluster_copy_in(repository) && !origin.parts_not_here.empty();
+        if (!is_incomplete || std::chrono::abs(now() - origin.instant) > copy_time) {
+            return;
+        }
+        sleep_interruptibly(std::chrono::seconds(1));
+        refresh_listing(repository.file_system(), repository.directory());
+    }
+} catch (const Error&) {
+    throw_if_interrupted();  // the verification reports any other problem
 }
 
 ExitCode verify_command(const VerifyArguments& arguments, Output& output) {
@@ -207,33 +237,58 @@ ExitCode verify_command(const VerifyArguments& arguments, Output& output) {
     const auto ids =
         arguments.all ? repository.list() : ids_of(repository, arguments.backup.id(), output);
     const auto count = ids.size();
+    if (arguments.all && !ids.empty() && !arguments.peers.expected_repository.empty()) {
+        await_parts_on_their_way(repository, ids.back());
+    }
     if (arguments.only_new) {
         // It follows each backup, beside the broker.
         lower_priority(10);
     }
-    WholeExtents just_read;
+    JustRead just_read;
     auto trusted =
         arguments.only_new ? trust_for_new(repository, arguments.reread_period) : TrustedExtents();
-    trusted.just_read = count > 1 ? &just_read : nullptr;
+    trusted.is_series = count > 1;
+    trusted.just_read = trusted.is_series ? &just_read : nullptr;
     PeerRepositories peers(repository, arguments.peers, output);
     PeerVerification on_peers(peers, arguments.all);
-    const auto damaged = verify_all(repositories, ids, trusted,
-                                    arguments.peers.all_nodes ? &on_peers : nullptr, output);
+    const auto outcomes = verify_all(repositories, ids, trusted,
+                                     arguments.peers.all_nodes ? &on_peers : nullptr, output);
     if (ids.empty()) {
         output.line("no backups in " + repository.directory().string());
     }
 
-    if (damaged > 0) {
-        throw Error(ErrorCode::damaged,
-                    std::to_string(damaged) + " of " + std::to_string(count) +
-                        (count == 1 ? " backup" : " backups") + " corrupt",
-                    "Create a new backup now, then check the storage that holds " +
-                        (arguments.peers.all_nodes ? "the corrupt parts"
-                                                   : repository.directory().string()) +
-                        ".");
+    const bool covers_broker = arguments.all && !arguments.repository.given;
+    const auto failure_elsewhere =
+        covers_broker ? verify_other_repositories(repository, arguments.peers, output)
+                      : std::nullopt;
+
+    const auto share = [&](VerifyOutcome outcome) {
+        return std::to_string(outcomes.count(outcome)) + " of " +
+               plural(count, "backup", "backups");
+    };
+    if (outcomes.contains(VerifyOutcome::corrupt)) {
+        throw Error(
+            ErrorCode::damaged,
+            share(VerifyOutcome::corrupt) + " corrupt" + (count == 1 ? ": " + ids.front() : ""),
+            "Create a new backup now, then check the storage that holds " +
+                (arguments.peers.all_nodes ? "the corrupt parts"
+                                           : repository.directory().string()) +
+                ".");
     }
     check_keys(repository);
+    if (failure_elsewhere) {
+        throw Error(*failure_elsewhere);
+    }
     peers.throw_if_failed("not verified on all nodes");
+    // The schedule verifies each member's copy while the others' parts are still on their way.
+    const bool is_scheduled = arguments.only_new && erlang::is_run_by_plugin();
+    if (outcomes.contains(VerifyOutcome::incomplete) && !is_scheduled) {
+        throw Error(
+            ErrorCode::failed,
+            share(VerifyOutcome::incomplete) + " not fully verified, because parts are absent",
+            "If a copy is still running, repeat this afterwards. Otherwise run "
+            "`rabbitmq-hot-backup check` on the nodes whose parts are absent.");
+    }
     return exit_done;
 }
 

@@ -42,7 +42,9 @@ ExitCode verify_stored(const NoKey& reason, Output& output) {
                     "Verify with a key to see which backups need them. Create a new backup now, "
                     "then check the storage.");
     }
-    return exit_done;
+    throw Error(ErrorCode::failed,
+                "the backups in " + directory.string() + " are not verified without their key",
+                "Give the key with --key-file, or the password with --password-file.");
 }
 
 }  // namespace hot_backup

@@ -1,10 +1,13 @@
 #include "sidecar/cli/output/absent_files.hpp"
 
+#include "sidecar/backup/configuration_secrets.hpp"
 #include "sidecar/backup/path_variables.hpp"
+#include "sidecar/base/text.hpp"
 #include "sidecar/repository/file_reader.hpp"
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <set>
 
 namespace hot_backup {
@@ -46,11 +49,15 @@ bool is_resolved_in(const std::vector<NamedFile>& named, const NamedFile& file) 
            });
 }
 
-}  // namespace
+struct StoredConfiguration {
+    std::map<std::string, std::string> texts;  // of the configuration files, by their names
+    std::vector<NamedFile> named;              // the files that those refer to
+    std::set<std::string> stored;              // the paths below named_files_root
+};
 
-std::vector<NamedFile> absent_files(const Repository& repository, const std::string& backup_id) {
-    std::set<std::string> stored;
-    std::vector<NamedFile> named;
+StoredConfiguration read_stored_configuration(const Repository& repository,
+                                              const std::string& backup_id) {
+    StoredConfiguration configuration;
     auto manifest = repository.read_manifest(backup_id);
     while (const auto file = manifest.next_file()) {
         if (file->path > configuration_root && !file->path.starts_with(configuration_root)) {
@@ -60,25 +67,74 @@ std::vector<NamedFile> absent_files(const Repository& repository, const std::str
             continue;
         }
         if (file->path.starts_with(named_files_root)) {
-            stored.insert(file->path);
+            configuration.stored.insert(file->path);
         } else if (file->size <= longest_configuration) {
-            std::ranges::move(named_files(file->path.substr(configuration_root.size()),
-                                          read(repository, backup_id, *file)),
-                              std::back_inserter(named));
+            const auto name = file->path.substr(configuration_root.size());
+            const auto& text = configuration.texts[name] = read(repository, backup_id, *file);
+            std::ranges::move(named_files(name, text), std::back_inserter(configuration.named));
         }
     }
+    return configuration;
+}
+
+void append_new(const std::vector<std::string>& more, std::vector<std::string>& names) {
+    for (const auto& name : more) {
+        if (!std::ranges::contains(names, name)) {
+            names.push_back(name);
+        }
+    }
+}
+
+}  // namespace
+
+std::vector<NamedFile> absent_files(const Repository& repository, const std::string& backup_id) {
+    const auto configuration = read_stored_configuration(repository, backup_id);
     std::vector<NamedFile> absent;
-    for (const auto& file : named) {
-        if (!has(stored, file) && !is_resolved_in(named, file)) {
+    for (const auto& file : configuration.named) {
+        if (!has(configuration.stored, file) && !is_resolved_in(configuration.named, file)) {
             add_new({file}, absent);
         }
     }
     return absent;
 }
 
+std::vector<std::string> omitted_secrets(const Repository& repository,
+                                         const std::string& backup_id) {
+    std::vector<std::string> names;
+    for (const auto& [name, text] : read_stored_configuration(repository, backup_id).texts) {
+        append_new(omitted_secrets_in(name, text), names);
+    }
+    return names;
+}
+
+std::vector<std::string> included_secrets(const Repository& repository,
+                                          const std::string& backup_id) {
+    const auto configuration = read_stored_configuration(repository, backup_id);
+    std::vector<std::string> names;
+    for (const auto& [name, text] : configuration.texts) {
+        append_new(access_secrets_in(name, text), names);
+    }
+    for (const auto& file : configuration.named) {
+        if (may_be_secret(file) && has(configuration.stored, file)) {
+            append_new({file.setting}, names);
+        }
+    }
+    return names;
+}
+
+void print_omitted_secrets(const std::vector<std::string>& names, Output& output) {
+    if (!names.empty()) {
+        output.line("omitted from rabbitmq-env.conf because the backup is not encrypted: " +
+                    joined(names, ", "));
+        output.line(
+            "  Set these again before you start the node. The file marks each one with "
+            "_OMITTED_FROM_BACKUP.");
+    }
+}
+
 void add_new(std::vector<NamedFile> more, std::vector<NamedFile>& files) {
     for (auto& file : more) {
-        if (std::ranges::find(files, file.path, &NamedFile::path) == files.end()) {
+        if (!std::ranges::contains(files, file.path, &NamedFile::path)) {
             files.push_back(std::move(file));
         }
     }

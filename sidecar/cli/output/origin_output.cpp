@@ -49,6 +49,12 @@ void warn_of_missing_nodes(const BackupOrigin& origin, Output& output) {
     }
 }
 
+void print_candidate(const BackupOrigin& candidate, Output& output) {
+    OrderedJson json{{"message_type", "candidate"}};
+    json.update(to_json(candidate));
+    output.message(json);
+}
+
 Error ambiguous_choice(const std::vector<const BackupOrigin*>& candidates, Output& output) {
     const bool timelines_differ = std::ranges::any_of(candidates, [&](const BackupOrigin* one) {
         return one->timeline != candidates.front()->timeline;
@@ -62,9 +68,7 @@ Error ambiguous_choice(const std::vector<const BackupOrigin*>& candidates, Outpu
                      : " (identity " + candidate->identity +
                            (timelines_differ ? ", timeline " + candidate->timeline : "") + ')') +
                 (candidate == candidates.back() ? '.' : ';');
-        OrderedJson json{{"message_type", "candidate"}};
-        json.update(to_json(*candidate));
-        output.message(json);
+        print_candidate(*candidate, output);
     }
     return {ErrorCode::usage,
             "the choice of a backup is ambiguous: the repository has backups of " +
@@ -82,6 +86,11 @@ void warn_of_other_data(const std::vector<BackupOrigin>& origins, const BackupOr
         output.message(json);
     };
     for (const BackupOrigin* other : other_identities(origins, chosen)) {
+        const bool is_predecessor = other->position < chosen.position &&
+                                    std::ranges::contains(chosen.supersedes, other->identity);
+        if (is_predecessor) {
+            continue;
+        }
         report("other_identity", *other,
                source_name(chosen) + " was also backed up with other data (identity " +
                    other->identity + ')');

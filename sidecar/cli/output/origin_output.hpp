@@ -23,4 +23,7 @@ void warn_of_other_data(const std::vector<BackupOrigin>& origins, const BackupOr
 // Reports the candidates, and returns the Error usage that lists them.
 Error ambiguous_choice(const std::vector<const BackupOrigin*>& candidates, Output& output);
 
+// With --json: one of the backups between which the user must choose.
+void print_candidate(const BackupOrigin& candidate, Output& output);
+
 }  // namespace hot_backup

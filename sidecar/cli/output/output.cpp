@@ -191,7 +191,9 @@ void Output::message(const OrderedJson& object) {
 }
 
 void Output::json_line(std::string_view line) {
-    if (json_) {
+    if (sink_) {
+        sink_(line);
+    } else if (json_) {
         std::cout << escape_controls(line) << '\n';
     }
 }
@@ -237,7 +239,8 @@ std::string error_line(const Error& error) {
 
 void Output::error(const Error& error) {
     if (json_) {
-        std::cout << escape_controls(error_line(error)) << '\n' << std::flush;
+        json_line(error_line(error));
+        std::cout << std::flush;
         return;
     }
     clear_progress();

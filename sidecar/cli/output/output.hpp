@@ -16,6 +16,7 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -26,6 +27,9 @@ namespace hot_backup {
 class Output {
 public:
     explicit Output(bool json);
+    // As with --json, but the lines go to `sink` instead of standard output.
+    using LineSink = std::function<void(std::string_view line)>;
+    explicit Output(LineSink sink) : Output(true) { sink_ = std::move(sink); }
 
     bool json() const noexcept { return json_; }
     // The width of standard output. Nothing if it is not a terminal, and with --json.
@@ -99,6 +103,7 @@ private:
     bool is_quiet() const noexcept { return verbosity_ < Verbosity::normal; }
 
     bool json_;
+    LineSink sink_;
     bool terminal_;
     std::optional<std::size_t> width_;
     bool goes_to_file_;

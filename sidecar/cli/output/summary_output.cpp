@@ -4,6 +4,7 @@
 #include "sidecar/cli/output/coverage_output.hpp"
 #include "sidecar/cli/output/output.hpp"
 #include "sidecar/repository/format/summary_fields.hpp"
+#include "sidecar/repository/maintenance/manual_backup.hpp"
 
 namespace hot_backup {
 
@@ -48,6 +49,9 @@ void add_summary(OrderedJson& json, const BackupSummary& summary, std::uint64_t 
     json["compression_ratio"] = compression_ratio(summary.bytes, summary.stored_bytes);
     json["counts"] = to_json(summary.counts);
     add_identity(json, summary.identity);
+    if (const auto until = kept_until(summary)) {
+        json["kept_until"] = to_text(*until);
+    }
     if (summary.not_bootable) {
         json["bootable"] = false;
         json["not_bootable_reason"] = *summary.not_bootable;

@@ -61,7 +61,7 @@ KnownOption known_option(const CLI::Option& option) {
     known.required = option.get_required();
     known.repeatable = option.get_expected_max() > 1 ||
                        option.get_multi_option_policy() == CLI::MultiOptionPolicy::TakeAll;
-    known.common = std::ranges::count(common_option_names, option.get_name()) > 0;
+    known.common = std::ranges::contains(common_option_names, option.get_name());
     return known;
 }
 
@@ -90,7 +90,7 @@ const std::string& KnownOption::long_name() const {
 
 const KnownOption* KnownCommand::find(std::string_view option_name) const {
     const auto has_name = [&](const KnownOption& option) {
-        return std::ranges::count(option.names, option_name) > 0;
+        return std::ranges::contains(option.names, option_name);
     };
     for (const auto* list : {&options, &hidden_options}) {
         if (const auto found = std::ranges::find_if(*list, has_name); found != list->end()) {
@@ -144,7 +144,7 @@ std::vector<std::string> with_command_first(const CommandTree& tree,
     if (command != words.end() && tree.find(*command) != nullptr) {
         std::rotate(words.begin(), command, command + 1);
     } else if (wants_help) {
-        words = {std::ranges::count(words, "-h") > 0 ? "-h" : "--help"};
+        words = {std::ranges::contains(words, "-h") ? "-h" : "--help"};
     } else {
         words.erase(words.begin(), command);
     }

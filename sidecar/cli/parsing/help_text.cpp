@@ -5,6 +5,7 @@
 #include "sidecar/cli/parsing/usage_error.hpp"
 
 #include <algorithm>
+#include <array>
 #include <span>
 #include <sstream>
 #include <utility>
@@ -24,6 +25,14 @@ constexpr std::ptrdiff_t closing_lines = 2;  // "More:" and "All options:"
 constexpr std::size_t command_column = 15;
 constexpr std::size_t option_column = 30;
 constexpr std::size_t short_option_column = 24;
+
+constexpr std::array essential_restore_options{
+    "--queue",   "--vhost", "--everything", "--at",         "--since",   "--grep",
+    "--missing", "--as",    "--into",       "--target-dir", "--dry-run", "--repository"};
+
+std::string full_help_command(const std::string& name) {
+    return std::string(program_name) + ' ' + name + " --help --verbose";
+}
 
 // `label`, then `text` wrapped between `column` and the right margin.
 std::string help_entry(const std::string& label, std::size_t column, const std::string& text,
@@ -108,14 +117,14 @@ std::string usage_line(const KnownCommand& command) {
     return usage + '\n';
 }
 
-std::string command_help(const KnownCommand& command) {
+std::string command_help(const KnownCommand& command, const std::string& options) {
     std::string arguments;
     for (const auto& argument : command.arguments) {
         arguments += option_entry(argument);
     }
     return help_entry("", 0, command.description) + '\n' + usage_line(command) + '\n' +
-           (arguments.empty() ? "" : "Arguments:\n" + arguments + '\n') + option_sections(command) +
-           command.footer + '\n';
+           (arguments.empty() ? "" : "Arguments:\n" + arguments + '\n') + options + command.footer +
+           '\n';
 }
 
 // As many names as fit on one line.
@@ -152,7 +161,19 @@ std::string help_for(const CommandTree& tree, const std::string& name) {
     if (command == nullptr) {
         throw unknown_command(tree, name);
     }
-    return command_help(*command);
+    return command_help(*command, option_sections(*command));
+}
+
+std::string essential_help_for(const CommandTree& tree, const std::string& name) {
+    const auto* command = tree.find(name);
+    if (command == nullptr || name != "restore") {
+        return help_for(tree, name);
+    }
+    std::string options = "Options:\n";
+    for (const auto* option : essential_restore_options) {
+        options += option_entry(*command->find(option));
+    }
+    return command_help(*command, options + "\nAll options: " + full_help_command(name) + "\n\n");
 }
 
 std::string short_help_for(const CommandTree& tree, const std::string& name) {
@@ -177,7 +198,7 @@ std::string short_help_for(const CommandTree& tree, const std::string& name) {
         }
         text = longer;
     }
-    return text + "All options: " + program_name + ' ' + name + " --help\n";
+    return text + "All options: " + full_help_command(name) + '\n';
 }
 
 }  // namespace hot_backup

@@ -15,13 +15,15 @@ constexpr std::array<OptionTask, 11> option_tasks{{
     {"choosing queues",
      "queue vhost exchange all everything exclude-queue exclude-vhost delayed delayed-only"},
     {"choosing a backup or period",
-     "at since until as-of event tag source identity timeline with consumed entered-only "
-     "skip-retries allow-minority"},
+     "at since until as-of event tag source identity timeline with consumed no-consumed "
+     "entered-only "
+     "skip-retries no-skip-retries allow-minority"},
     {"filtering",
      "missing message from count grep filter regex ignore-case header property "
      "routing-key only-ids skip-ids match-by sort reverse offset limit"},
     {"delivering messages",
-     "into as to-vhost via-exchange to-origin if-empty allow-eviction keep-deadlines "
+     "into as to-vhost via-exchange to-origin if-empty append allow-eviction keep-deadlines "
+     "default-exchange "
      "keep-dead-lettering overdue again rate-limit journal"},
     {"definitions",
      "definitions-only messages-only users permissions parameters queue-type hold-links user "
@@ -30,16 +32,18 @@ constexpr std::array<OptionTask, 11> option_tasks{{
      "target-dir from-directory part force owner as-node node-name rabbitmq-version salvage "
      "if-lost no-boot single-directory crash-recovery assume-down beside-cluster require-down"},
     {"retention",
-     "keep-within keep-last keep-hourly keep-daily keep-weekly keep-monthly keep-yearly keep-tag "
+     "keep-within keep-last keep-minutely keep-hourly keep-daily keep-weekly keep-monthly "
+     "keep-yearly keep-tag "
      "time-zone configured"},
-    {"clusters", "cluster this-node all-nodes allow-missing"},
+    {"clusters", "cluster this-node all-nodes allow-missing no-allow-missing"},
     {"following a primary", "delay check-interval local-copy once"},
     {"connecting over AMQP", "amqp-password-file amqp-ca-file amqp-cert-file amqp-key-file"},
     {"the sandbox", "boot rabbitmq-home scratch any-version boot-timeout"},
 }};
 
 constexpr std::string_view important_options =
-    "copy-to to queue vhost everything exchange target-dir keep-within keep-daily configured "
+    "copy-to recovery-file rehearse to queue vhost everything exchange target-dir keep-within "
+    "keep-daily configured "
     "dry-run grep at since missing as into transient key-file generate-key credentials-file "
     "endpoint";
 

@@ -58,6 +58,8 @@ OrderedJson dry_run_restore(const Repository& repository, const std::string& id,
         moved_aside.push_back(path.string());
     }
     print_absent_files(absent, output);
+    const auto omitted = omitted_secrets(repository, id);
+    print_omitted_secrets(omitted, output);
     warn_of_coverage(summary.coverage, output);
     OrderedJson json{{"backup", id},
                      {"dry_run", true},
@@ -67,6 +69,9 @@ OrderedJson dry_run_restore(const Repository& repository, const std::string& id,
                      {"data_dir", directory},
                      {"would_move_aside", moved_aside},
                      {"absent_files", to_json(absent)}};
+    if (!omitted.empty()) {
+        json["omitted_secrets"] = omitted;
+    }
     add_coverage(json, summary.coverage);
     return json;
 }

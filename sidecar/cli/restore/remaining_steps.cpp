@@ -1,21 +1,14 @@
 #include "sidecar/cli/restore/remaining_steps.hpp"
 
 #include "erlang_port/tcp.hpp"
-#include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/broker/conf_file.hpp"
 #include "sidecar/broker/configured_repository.hpp"
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/broker/setting_table.hpp"
-#include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/output/printable.hpp"
-#include "sidecar/cli/suggested_command.hpp"
 #include "sidecar/rabbitmq/node_name.hpp"
-#include "sidecar/repository/format/names.hpp"
-#include "sidecar/repository/stored_snapshot.hpp"
-#include "sidecar/standby/wanted_definitions.hpp"
-#include "sidecar/transfer/restore/overdue.hpp"
 
 namespace hot_backup {
 namespace {
@@ -24,19 +17,6 @@ bool is_known_host(const std::string& host) try {
     return !erlang::resolve_host(host, host_lookup()).empty();
 } catch (const Error&) {
     return false;
-}
-
-// None: the metadata is in another node's repository, or corrupt.
-std::optional<OverdueRisks> read_overdue_risks(const Repository& repository,
-                                               const BackupOrigin& origin) try {
-    const auto part = choose_part(repository, origin.id, "");
-    StoredSnapshot stored(repository, part);
-    Snapshot metadata(stored, SnapshotIndex::scan(stored));
-    return find_overdue_risks(metadata, repository.read_manifest(part).summary().rabbitmq_version,
-                              origin.of_cluster);
-} catch (const Error&) {
-    throw_if_interrupted();
-    return std::nullopt;
 }
 
 }  // namespace
@@ -53,7 +33,8 @@ std::vector<std::string> missing_key_warnings(const RestoredNode& node) {
         settings += '\n' + read_optional_file(part).value_or("");
     }
     const auto terms = read_optional_file(*node.configuration / "advanced.config").value_or("");
-    std::vector<setting_table::Setting> candidates{setting_table::encryption_key_file};
+    std::vector<setting_table::Setting> candidates{setting_table::encryption_key_file,
+                                                   setting_table::copy_encryption_key_file};
     std::ranges::copy(setting_table::store_settings, std::back_inserter(candidates));
     std::vector<std::string> warnings;
     for (const auto& setting : candidates) {
@@ -92,48 +73,6 @@ void print_peer_steps(const std::vector<Neighbour>& peers, OrderedJson& summary,
     for (const auto& host : hosts) {
         output.line("  echo " + printable(shell_word("ADDRESS " + host)) + " >> /etc/hosts");
     }
-}
-
-void print_overdue_step(const Repository& repository, const BackupOrigin& origin,
-                        const std::string& node, const RestoreArguments& arguments,
-                        OrderedJson& summary, Output& output) {
-    const auto risks = read_overdue_risks(repository, origin);
-    const auto [queues, chains] = risks.value_or(OverdueRisks());
-    if (risks ? queues.empty() && chains.empty() : !origin.of_cluster) {
-        return;
-    }
-    auto location = arguments.repository;
-    location.path = absolute_directory(repository.directory());
-    location.given = true;
-    const auto command = "rabbitmq-hot-backup restore " + origin.id + " --all --overdue" +
-                         into_options(node) + repository_options(location);
-    auto& json = summary["overdue"] = {{"queues", OrderedJson::array()}, {"restore", command}};
-    std::vector<std::string> names;
-    // Those with a TTL of their own come first.
-    for (const bool has_ttl : {true, false}) {
-        for (const auto& [queue, settings] : queues) {
-            if (settings.limits.message_ttl.has_value() == has_ttl) {
-                names.push_back(describe(queue));
-                json["queues"].push_back({{"vhost", replace_invalid_utf8(queue.vhost)},
-                                          {"name", replace_invalid_utf8(queue.name)}});
-            }
-        }
-    }
-    output.line("");
-    if (!risks || !queues.empty()) {
-        output.warning(
-            "at startup, RabbitMQ may drop expired messages instead of dead-lettering them" +
-            (names.empty() ? "" : ", in " + printable(abridged(names))));
-    }
-    if (!chains.empty()) {
-        output.warning(
-            "delayed messages of Celery or NServiceBus may be late by up to the age of the backup");
-    }
-    output.line(
-        "To recover exactly those, run this once all nodes are running, and before clients "
-        "connect:");
-    output.line("");
-    output.command(command);
 }
 
 }  // namespace hot_backup

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"
-#include "sidecar/cli/restore/restore_command.hpp"
 #include "sidecar/restore/neighbours.hpp"
 #include "sidecar/restore/restore.hpp"
 
@@ -13,10 +12,5 @@ std::vector<std::string> missing_key_warnings(const RestoredNode& node);
 
 // The other members must be reachable under their old host names.
 void print_peer_steps(const std::vector<Neighbour>& peers, OrderedJson& summary, Output& output);
-
-// `node` is one of the restored nodes.
-void print_overdue_step(const Repository& repository, const BackupOrigin& origin,
-                        const std::string& node, const RestoreArguments& arguments,
-                        OrderedJson& summary, Output& output);
 
 }  // namespace hot_backup

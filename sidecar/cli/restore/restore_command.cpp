@@ -1,6 +1,5 @@
 #include "sidecar/cli/restore/restore_command.hpp"
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/base/shell_word.hpp"
 #include "sidecar/broker/configured_repository.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/output/absent_files.hpp"
@@ -8,6 +7,7 @@
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/cli/reader_pins.hpp"
 #include "sidecar/cli/restore/dry_run.hpp"
+#include "sidecar/cli/restore/first_start.hpp"
 #include "sidecar/cli/restore/neighbour_output.hpp"
 #include "sidecar/cli/restore/proven_renaming.hpp"
 #include "sidecar/cli/restore/remaining_steps.hpp"
@@ -18,6 +18,7 @@
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/lineage/absent_parts.hpp"
 #include "sidecar/repository/maintenance/bootable.hpp"
+#include "sidecar/repository/maintenance/complete_backup.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/repository/repository.hpp"
 #include "sidecar/restore/lost_node.hpp"
@@ -30,13 +31,6 @@
 
 namespace hot_backup {
 namespace {
-
-// Restores what the node discards at startup.
-std::string restore_missing_command(const Repository& repository, const std::string& id,
-                                    const std::string& node) {
-    return "rabbitmq-hot-backup restore " + id + " --all --missing --into " + shell_word(node) +
-           " --repository " + shell_word(absolute_directory(repository.directory()).string());
-}
 
 void create_missing_parent(const Repository& repository, const Path& target,
                            const RestoreArguments& arguments) {
@@ -66,6 +60,14 @@ Restored restore(const Repository& repository, const std::string& id, const std:
     if (!arguments.as_node.empty() && arguments.as_node != repository.node_of(id)) {
         options.renaming = proven_renaming(repository, id, arguments, output);
     }
+    const auto summary = repository.read_manifest(id).summary();
+    PreparedStart first_start;
+    options.add_files = [&](const Path& directory, const RestoreOptions::Created& created) {
+        first_start =
+            prepare_or_warn(repository, summary,
+                            {cluster.empty() ? id : cluster, summary.node,
+                             links_to_hold(summary, target, arguments), directory, created});
+    };
     RestoreCallbacks callbacks;
     callbacks.interrupt = throw_if_interrupted;
     const auto task = id + ' ' + this_process().host + ' ' + absolute_directory(target).string();
@@ -83,12 +85,8 @@ Restored restore(const Repository& repository, const std::string& id, const std:
     }
     std::ranges::move(storage_warnings(node, machine_storage()), std::back_inserter(node.warnings));
     std::ranges::move(missing_key_warnings(node), std::back_inserter(node.warnings));
+    std::ranges::copy(first_start.problems, std::back_inserter(node.warnings));
     auto start_here = start_steps(node);
-    auto coverage = repository.read_manifest(id).summary().coverage;
-    auto transient_command =
-        coverage && coverage->transient_included > 0
-            ? restore_missing_command(repository, cluster.empty() ? id : cluster, node.node)
-            : std::string();
     const auto recovery = forecast_recovery(repository, id, cluster, node.clean_start.messages,
                                             !options.crash_recovery);
     return {std::move(node),
@@ -98,8 +96,9 @@ Restored restore(const Repository& repository, const std::string& id, const std:
             absent_files(repository, id),
             recovery,
             options.renaming.has_value(),
-            std::move(coverage),
-            std::move(transient_command)};
+            summary.coverage,
+            std::move(first_start),
+            omitted_secrets(repository, id)};
 }
 
 std::vector<Neighbour> checked_neighbours(const Repository& repository, const std::string& cluster,
@@ -121,6 +120,20 @@ void throw_if_lost(std::size_t files) {
     }
 }
 
+// The warnings have named the queues.
+void throw_if_omitted(const Repository& repository, const std::string& id, bool has_omitted) {
+    if (has_omitted) {
+        throw Error(ErrorCode::failed,
+                    "the node was restored, but backup " + id +
+                        " lacks transient messages that it could not include",
+                    omitted_messages_hint(repository, id));
+    }
+}
+
+bool omits_requested(const Restored& restored) {
+    return restored.coverage && restored.coverage->omits_requested();
+}
+
 void add_others(const Repository& repository, const std::string& cluster, const Restored& first,
                 const std::vector<Neighbour>& neighbours, OrderedJson& json, Output& output) {
     json["other_nodes"] = to_json(neighbours);
@@ -140,6 +153,21 @@ void add_others(const Repository& repository, const std::string& cluster, const 
         "khepri";
     print_start_alone(first, others, output);
     json["start_alone"] = start_alone_json(first, others);
+}
+
+void suggest_succession(const Repository& repository, const std::string& node,
+                        const RestoreArguments& arguments, OrderedJson& summary, Output& output) {
+    if (arguments.if_lost) {
+        return;
+    }
+    auto location = arguments.repository;
+    location.path = repository.directory();
+    const auto command = recover_command_line(location, node);
+    summary["recover"] = command;
+    output.line("");
+    output.paragraph(
+        "If the original is gone for good, make this broker its successor once all nodes run:");
+    output.command(command);
 }
 
 ExitCode finish_dry_run(OrderedJson json, const std::vector<Neighbour>& neighbours,
@@ -179,9 +207,15 @@ ExitCode restore_one(const Repository& repository, const std::string& id,
     auto json = to_json(restored);
     json.update(choice);
     add_others(repository, cluster, restored, neighbours, json, output);
-    print_overdue_step(repository, origin, restored.node.node, arguments, json, output);
+    const auto& links = restored.first_start.links;
+    print_held_links(links,
+                     start_links_command(repository, origin.id, restored.node.node, arguments),
+                     json, output);
+    suggest_succession(repository, restored.node.node, arguments, json, output);
     output.summary(std::move(json));
     throw_if_lost(restored.node.lost.size());
+    throw_if_omitted(repository, origin.id, omits_requested(restored));
+    throw_if_held_unasked(links, arguments);
     return exit_done;
 }
 
@@ -226,7 +260,7 @@ Parts find_parts(const Repository& repository, const std::string& cluster,
 
 // A manifest that somebody else has written must not lead out of the target.
 Path target_of(const Path& base, const std::string& node) {
-    if (node.empty() || node == "." || node == ".." || node.find('/') != std::string::npos) {
+    if (node.empty() || node == "." || node == ".." || node.contains('/')) {
         throw Error(ErrorCode::damaged, "invalid node name \"" + printable(node) + "\"",
                     "Restore another backup, or a single node with --part NODE.");
     }
@@ -269,7 +303,9 @@ ExitCode restore_cluster(const Repository& repository, const BackupOrigin& origi
         return finish_dry_run(std::move(json), neighbours, output);
     }
     std::size_t lost = 0;
+    bool has_omitted = false;
     std::optional<Restored> first;
+    std::vector<DefinitionKey> links;
     for (const auto& node : nodes) {
         auto restored =
             restore(repository, node.backup, cluster, node.target, arguments, pins, output);
@@ -277,6 +313,10 @@ ExitCode restore_cluster(const Repository& repository, const BackupOrigin& origi
         output.line("");
         json["parts"].push_back(to_json(restored));
         lost += restored.node.lost.size();
+        has_omitted |= omits_requested(restored);
+        if (links.empty()) {
+            links = restored.first_start.links;
+        }
         if (!first) {
             first = std::move(restored);
         }
@@ -284,9 +324,13 @@ ExitCode restore_cluster(const Repository& repository, const BackupOrigin& origi
     pins.complete();
     output.line("Start all nodes of the cluster at the same time: each waits for the others.");
     add_others(repository, cluster, *first, neighbours, json, output);
-    print_overdue_step(repository, origin, first->node.node, arguments, json, output);
+    print_held_links(links, start_links_command(repository, cluster, first->node.node, arguments),
+                     json, output);
+    suggest_succession(repository, first->node.node, arguments, json, output);
     output.summary(std::move(json));
     throw_if_lost(lost);
+    throw_if_omitted(repository, cluster, has_omitted);
+    throw_if_held_unasked(links, arguments);
     return exit_done;
 }
 

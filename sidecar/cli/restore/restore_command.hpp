@@ -13,6 +13,7 @@ struct RestoreArguments {
     BackupArguments backup;
     SandboxArguments sandbox;
     bool dry_run = false;
+    std::optional<bool> hold_links = {};  // none: the user has not chosen
 
     // For --into.
     TargetArguments target;  // a node restore uses its credentials to contact cluster members
@@ -34,7 +35,7 @@ struct RestoreArguments {
     bool crash_recovery = false;
     bool beside_cluster = false;
     std::vector<std::string> assumed_down = {};
-    bool require_down = false;
+    bool require_down = true;
     bool if_lost = false;
 };
 ExitCode restore_command(const RestoreArguments& arguments, Output& output);

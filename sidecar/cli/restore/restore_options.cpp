@@ -1,5 +1,7 @@
 #include "sidecar/base/shell_word.hpp"
+#include "sidecar/cli/argument_checks.hpp"
 #include "sidecar/cli/commands.hpp"
+#include "sidecar/cli/recovery_file_option.hpp"
 #include "sidecar/cli/restore/restore_command.hpp"
 #include "sidecar/restore/lost_node.hpp"
 
@@ -14,7 +16,17 @@ void add_restore_period(CLI::App& restore, PeriodArguments& period) {
     add_period_limit(restore, "--until", period.until, period.typed,
                      "End of the period. Default: now.")
         ->needs(since);
-    add_consumed(restore, period)->needs(since);
+    auto* consumed = add_consumed(restore, period)->needs(since);
+    consumed->description(
+        "Include what the logs have, such as the consumed messages of quorum queues. This is the "
+        "default. Gaps are reported, with exit status 1.");
+    restore
+        .add_flag_callback(
+            "--no-consumed", [&period] { period.typed += " --no-consumed"; },
+            "Leave out what only Raft logs and the undo log have.")
+        ->needs(since)
+        ->excludes(consumed);
+    period.skips_retries = true;
     add_replay_options(restore, period);
     auto* as_of = add_as_of(restore, period);
     for (const auto* other : {"--target-dir", "--at", "--tag", "--message", "--boot",
@@ -77,27 +89,38 @@ void add_choice(CLI::App& restore, MessageChoice& choice, CLI::Option* into) {
 }
 
 // Options that limit or accept a restore's effects on the live broker.
-void add_safeguards(CLI::App& restore, RestoreRequest& request) {
+void add_safeguards(CLI::App& restore, RestoreArguments& arguments) {
+    auto& request = arguments.request;
     auto& definitions = request.scope.definitions;
     add_exclusion(restore, request.scope.exclusion);
     restore.add_flag("--allow-eviction", request.allow_eviction,
                      "Restore even if a queue's limits would then drop live messages.");
+    restore
+        .add_flag(
+            "--restore-access", request.restore_access,
+            "With --everything: also restore the users and permissions that a broker in use lacks.")
+        ->needs("--everything");
+    restore.add_flag("--default-exchange", request.default_exchange,
+                     "Over AMQP: publish through the default exchange, which needs no permission "
+                     "for a temporary one, but replaces the routing keys.");
     add_allow_minority(restore, request.allow_minority)->needs("--into")->excludes("--boot");
     restore
         .add_flag("--keep-dead-lettering", definitions.keep_dead_lettering,
                   "With --as: keep the dead lettering, TTL and length limits. The copy may then "
                   "lose messages and feed other queues.")
         ->needs("--as");
-    restore.add_flag("--hold-links", definitions.hold_links,
-                     "Do not declare shovels and federation upstreams, which start consuming after "
-                     "the restore.");
+    restore.add_flag_function(
+        "--hold-links,!--no-hold-links",
+        [&arguments](std::int64_t count) { arguments.hold_links = count > 0; },
+        "Do not start shovels and federation upstreams. Default: on another broker or a clone, "
+        "hold those that name a host, and exit with status 1. --no-hold-links starts all.");
     restore
         .add_flag("--messages-only", definitions.messages_only,
                   "Restore messages into existing queues, and declare nothing.")
         ->excludes("--definitions-only", "--everything", "--users", "--permissions",
                    "--parameters");
     for (const auto* name : {"--exclude-queue", "--exclude-vhost", "--allow-eviction",
-                             "--hold-links", "--messages-only"}) {
+                             "--default-exchange", "--messages-only"}) {
         restore.get_option(name)->needs("--into");
     }
 }
@@ -125,9 +148,11 @@ void add_rerouting(CLI::App& restore, std::optional<Rerouting>& rerouting) {
 
 void add_delays(CLI::App& restore, RestoreArguments& arguments) {
     restore
-        .add_flag("--keep-deadlines", arguments.request.keep_deadlines,
-                  "In queues that dead-letter, messages expire at their original times. Otherwise "
-                  "their TTLs start again.")
+        .add_flag_function(
+            "--keep-deadlines,!--no-keep-deadlines",
+            [&arguments](std::int64_t count) { arguments.request.keep_deadlines = count > 0; },
+            "Messages expire at their original times. This is the default, except with --as. With "
+            "--no-keep-deadlines each TTL starts again, even if it has run out.")
         ->needs("--into")
         ->excludes("--via-exchange", "--to-origin");
     restore
@@ -185,7 +210,8 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
                   ->take_all());
     with_into(restore.add_flag("--all", scope.selection.all, "Restore all queues."));
     with_into(add_value(restore, "--as", "NAME", scope.as,
-                        "Restore a single queue under this name, without bindings."));
+                        "Restore a single queue under this name, without bindings.")
+                  ->check(queue_name_problem));
     add_scope(restore, scope, into);
     for (const auto* flag : {"--all", "--everything"}) {
         restore.get_option(flag)->each(
@@ -210,9 +236,14 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
     with_into(restore
                   .add_flag_callback(
                       "--missing", [&request] { request.non_empty = NonEmptyPolicy::only_missing; },
-                      "Restore only messages that are not in the live queue. Consumes "
-                      "nothing; a second run adds nothing.")
+                      "Restore all messages that are not in the live queue, even if an earlier "
+                      "restore has delivered them, and compare by content if necessary.")
                   ->excludes("--if-empty", "--definitions-only", "--delayed", "--delayed-only"));
+    with_into(restore
+                  .add_flag_callback(
+                      "--append", [&request] { request.non_empty = NonEmptyPolicy::append; },
+                      "Restore all messages, even those that the queue has or has had.")
+                  ->excludes("--if-empty", "--missing"));
     // Hidden: the HTTP API resolves `latest` itself, and passes the ID.
     restore.add_flag("--was-latest")->group("");
     add_choice(restore, request.messages, into);
@@ -223,7 +254,7 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
         .add_flag("--boot", request.boot,
                   "Read messages through a sandbox instead of from the queue files.")
         ->needs("--into");
-    add_safeguards(restore, request);
+    add_safeguards(restore, arguments);
     add_rerouting(restore, request.rerouting);
     add_delays(restore, arguments);
     add_connection(restore, arguments.target.credentials);
@@ -234,9 +265,9 @@ void add_restore_into(CLI::App& restore, RestoreArguments& arguments) {
 std::optional<std::string> quote_reusable_options(const CLI::App& restore) {
     // An eviction that was accepted for one backup is not accepted for another.
     static const std::set<std::string> replaced{
-        "ID",     "--at",         "--tag",           "--queue",   "--vhost",
-        "--all",  "--missing",    "--if-empty",      "--journal", "--dry-run",
-        "--json", "--was-latest", "--allow-eviction"};
+        "ID",        "--at",      "--tag",        "--queue",         "--vhost",
+        "--all",     "--missing", "--append",     "--if-empty",      "--journal",
+        "--dry-run", "--json",    "--was-latest", "--allow-eviction"};
     // Numbers belong to one backup, the command may contain the password, and an exchange also
     // feeds queues that lost nothing.
     static const std::set<std::string> obstacles{"--message", "--password-command",
@@ -308,9 +339,9 @@ void bind_restore(CLI::App& command, RestoreArguments& arguments) {
                      "Restore even if other nodes of the cluster are running. A restored node "
                      "that joins them brings back old messages and loses new ones.");
     command
-        .add_flag("--require-down", arguments.require_down,
-                  "Fail instead of warning if another node of the cluster is unreachable, and so "
-                  "may be running.")
+        .add_flag("--require-down,!--no-require-down", arguments.require_down,
+                  "Fail if another node of the cluster is unreachable, and so may be running. This "
+                  "is the default; --no-require-down only warns.")
         ->excludes("--beside-cluster");
     auto* as_node = command.add_option("--as-node", arguments.as_node,
                                        "Rename a single-node broker, such as to rabbit@NEW. Runs "
@@ -331,6 +362,8 @@ void validate_restore(const CLI::App& command, RestoreArguments& arguments) {
     check_backup_choice(arguments.backup);
     check_period(arguments.period);
     check_filter_options(arguments.request.messages);
+    arguments.period.consumed |=
+        command.count("--since") > 0 && command.count("--no-consumed") == 0;
     if (arguments.period.since && !arguments.backup.is_latest()) {
         throw Error(ErrorCode::usage,
                     std::string(arguments.period.as_of ? "--as-of" : "--since") +
@@ -370,6 +403,15 @@ void validate_restore(const CLI::App& command, RestoreArguments& arguments) {
     }
 }
 
+// --if-lost chooses by the node's name, and must work before the repository exists.
+void choose_broker_of_file(RestoreArguments& arguments, Output&) {
+    auto& backup = arguments.backup;
+    if (backup.is_latest() && backup.source.empty() && !arguments.if_lost) {
+        backup.source = broker_of_recovery_file(
+            arguments.repository, backup.moment ? backup.moment : arguments.period.until);
+    }
+}
+
 }  // namespace
 
 void define_restore(Commands& commands) {
@@ -394,6 +436,7 @@ void define_restore(Commands& commands) {
                     .password_in_url = arguments.target.password_in_url,
                     .scratch = {use, arguments.sandbox.scratch}};
         },
+        .prepare = choose_broker_of_file,
         .run =
             [](const auto& arguments, Output& output) {
                 return arguments.target.into.empty() ? restore_command(arguments, output)

@@ -113,6 +113,7 @@ void print_named_files(const Restored& restored, Output& output) {
     if (!restored.absent.empty()) {
         output.line("  Provide these files or remove the settings: RabbitMQ needs them to start.");
     }
+    print_omitted_secrets(restored.omitted_secrets, output);
 }
 
 void print_recovery(const RecoveryForecast& recovery, Output& output) {
@@ -124,17 +125,21 @@ void print_recovery(const RecoveryForecast& recovery, Output& output) {
                 ". Until a few seconds after that, queues may report too few messages.");
 }
 
-void print_transient_step(const Restored& restored, Output& output) {
-    output.line("");
-    output.line(
-        "The backup includes " +
-        plural(restored.coverage->transient_included, "transient message", "transient messages") +
-        ", which RabbitMQ discards at startup. The following command restores them, and also "
-        "messages that have expired or that a shovel has moved since the backup; to skip such "
-        "queues, name the others with --queue in place of --all. Once the node is running, and "
-        "before consumers connect, run:");
-    output.line("");
-    print_commands({restored.transient_command}, output);
+void print_first_start(const PreparedStart& prepared, Output& output) {
+    std::vector<std::string> messages;
+    if (prepared.transient > 0) {
+        messages.push_back(plural(prepared.transient, "transient message", "transient messages"));
+    }
+    if (prepared.expiring > 0) {
+        messages.push_back("the dead letters of " +
+                           plural(prepared.expiring, "expiring message", "expiring messages"));
+    }
+    if (!messages.empty()) {
+        output.line("");
+        output.line("RabbitMQ may drop " + joined(messages, " and ") +
+                    " at startup. The plugin delivers them before clients can connect, so it must "
+                    "be enabled at the first start.");
+    }
 }
 
 void print_start(const Restored& restored, Output& output) {
@@ -196,9 +201,7 @@ void print(const Restored& restored, Output& output) {
         output.line("");
         print_recovery(*restored.recovery, output);
     }
-    if (!restored.transient_command.empty()) {
-        print_transient_step(restored, output);
-    }
+    print_first_start(restored.first_start, output);
 }
 
 OrderedJson to_json(const Restored& restored) {
@@ -238,6 +241,9 @@ OrderedJson to_json(const Restored& restored) {
     }
     json["left_out"] = to_json(node.left_out);
     json["absent_files"] = to_json(restored.absent);
+    if (!restored.omitted_secrets.empty()) {
+        json["omitted_secrets"] = restored.omitted_secrets;
+    }
     if (const auto named = named_files_of(node)) {
         json["named_files"] = named->string();
     }
@@ -250,9 +256,8 @@ OrderedJson to_json(const Restored& restored) {
                            {"skipped", node.clean_start.skipped}};
     add_start(restored, json);
     add_coverage(json, restored.coverage);
-    if (!restored.transient_command.empty()) {
-        json["restore_transient"] = restored.transient_command;
-    }
+    json["pending"] = {{"transient", restored.first_start.transient},
+                       {"expiring", restored.first_start.expiring}};
     return json;
 }
 

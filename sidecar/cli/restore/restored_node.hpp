@@ -7,6 +7,7 @@
 #include "sidecar/restore/recovery_forecast.hpp"
 #include "sidecar/restore/restore.hpp"
 #include "sidecar/restore/start_steps.hpp"
+#include "sidecar/transfer/restore/pending_preparation.hpp"
 
 #include <optional>
 #include <string>
@@ -23,7 +24,8 @@ struct Restored {
     std::optional<RecoveryForecast> recovery;
     bool renamed = false;
     std::optional<Coverage> coverage = {};
-    std::string transient_command = {};  // restores its transient messages; empty: it has none
+    PreparedStart first_start = {};
+    std::vector<std::string> omitted_secrets = {};
 };
 
 void print(const Restored& restored, Output& output);

@@ -2,42 +2,15 @@
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/repository/stored_parameter.hpp"
+#include "sidecar/restore/stored_settings.hpp"
 
 namespace hot_backup {
 namespace {
 
-using RuntimeSettings = std::map<std::string, std::string>;
-
-std::string setting_text(const erlang::Term& term) {
-    const auto* text = term.as<erlang::Binary>();
-    return replace_invalid_utf8(text != nullptr ? text->bytes : erlang::to_string(term));
-}
-
-// RabbitMQ stores a JSON object as a map or as a list of pairs.
-RuntimeSettings settings_in(const erlang::Term& parameter) {
-    RuntimeSettings settings;
-    if (const auto* map = parameter.as<erlang::Map>()) {
-        for (const auto& [name, value] : map->pairs) {
-            settings[setting_text(name)] = setting_text(value);
-        }
-    } else if (const auto* list = parameter.as<erlang::List>()) {
-        for (const erlang::Term& element : list->elements) {
-            if (const auto* pair = element.as<erlang::Tuple>();
-                pair != nullptr && pair->elements.size() == 2) {
-                settings[setting_text(pair->elements[0])] = setting_text(pair->elements[1]);
-            }
-        }
-    }
-    return settings;
-}
-
-std::optional<RuntimeSettings> read_runtime_settings(const Repository& repository,
-                                                     const std::string& id, Output& output) {
+std::optional<SettingValues> readable_runtime_settings(const Repository& repository,
+                                                       const std::string& id, Output& output) {
     try {
-        const auto parameter =
-            read_global_parameter(repository, choose_part(repository, id, ""), "hot_backup");
-        return parameter ? settings_in(*parameter) : RuntimeSettings();
+        return read_runtime_settings(repository, choose_part(repository, id, ""));
     } catch (const Error& error) {
         throw_if_interrupted();
         output.line("The backup settings in " + id +
@@ -69,14 +42,14 @@ std::string newest_successor(const Repository& repository, const BackupOrigin& r
 
 void report_returning_settings(const Repository& repository, const BackupOrigin& restored,
                                Output& output) {
-    const auto returning = read_runtime_settings(repository, restored.id, output);
+    const auto returning = readable_runtime_settings(repository, restored.id, output);
     if (!returning) {
         return;
     }
     const auto newest_id = newest_successor(repository, restored);
     const auto newest =
-        newest_id.empty() ? std::nullopt : read_runtime_settings(repository, newest_id, output);
-    auto all = newest.value_or(RuntimeSettings());
+        newest_id.empty() ? std::nullopt : readable_runtime_settings(repository, newest_id, output);
+    auto all = newest.value_or(SettingValues());
     all.insert(returning->begin(), returning->end());
     if (all.empty()) {
         return;
@@ -85,7 +58,7 @@ void report_returning_settings(const Repository& repository, const BackupOrigin&
     std::vector<std::string> differing;
     for (const auto& entry : all) {
         const std::string& name = entry.first;
-        const auto value_in = [&](const RuntimeSettings& settings) {
+        const auto value_in = [&](const SettingValues& settings) {
             return settings.contains(name) ? settings.at(name) : "as in rabbitmq.conf";
         };
         std::string line = "  " + name + " = " + value_in(*returning);
@@ -94,6 +67,12 @@ void report_returning_settings(const Repository& repository, const BackupOrigin&
             line += "  (newest backup: " + value_in(*newest) + ')';
         }
         output.line(printable(line));
+    }
+    if (returning->contains("copy_to")) {
+        output.line(
+            "A node that never had this copy_to starts without it, because the original "
+            "may still be running. A clone gets its own with `rabbitmq-hot-backup setup --copy-to "
+            "DESTINATION`.");
     }
     OrderedJson json{
         {"message_type", "backup_settings"}, {"settings", *returning}, {"differing", differing}};

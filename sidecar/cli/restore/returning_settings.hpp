@@ -1,5 +1,5 @@
 // Returning settings: prints the backup settings that a node restore brings back. Those that were
-// set at runtime are part of the node's metadata, and apply as soon as it starts.
+// set at runtime are in the node's data directory, and apply as soon as it starts.
 #pragma once
 
 #include "sidecar/cli/output/output.hpp"

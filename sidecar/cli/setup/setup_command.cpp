@@ -1,16 +1,23 @@
 // The commands `setup` and `run-now`.
+#include "sidecar/base/environment.hpp"
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/broker/node_access.hpp"
 #include "sidecar/cli/commands.hpp"
 #include "sidecar/cli/confirmation.hpp"
+#include "sidecar/cli/given_keys.hpp"
 #include "sidecar/cli/maintenance/check_report.hpp"
 #include "sidecar/cli/output/printable.hpp"
+#include "sidecar/cli/setup/apply_setup.hpp"
 #include "sidecar/cli/setup/setup_report.hpp"
 #include "sidecar/rabbitmq/file_rules.hpp"
 #include "sidecar/repository/encryption/key_source.hpp"
+#include "sidecar/repository/encryption/key_text.hpp"
 #include "sidecar/repository/encryption/secret_input.hpp"
+#include "sidecar/setup/setup_encryption.hpp"
 #include "sidecar/setup/setup_plan.hpp"
+#include "sidecar/setup/setup_recovery_file.hpp"
 
+#include <algorithm>
 #include <filesystem>
 
 namespace hot_backup {
@@ -19,22 +26,37 @@ namespace {
 struct RoundArguments {
     NodeArguments node;
     bool node_given = false;
+    // The plugin runs it, and ends a program that stays silent. `run-now` then adds a drill.
+    bool is_job = false;
+    std::string user = "rabbitmq-hot-backup setup";  // for the broker's log
 };
 
 struct SetupArguments : RoundArguments {
     SetupWishes wishes;
     bool generates_key = false;
+    std::string plugin_key;  // the text of an HTTP request, which arrives on standard input
     std::string notify_url_file;
     bool prints_configuration = false;
     bool dry_run = false;
     bool yes = false;
-    bool is_job = false;  // the plugin runs it, and ends a program that stays silent
-    std::string user = "rabbitmq-hot-backup setup";  // for the broker's log
 };
 
 void bind_round(CLI::App& command, RoundArguments& arguments) {
+    command.add_option("--user", arguments.user)->group("");
+    command.add_flag("--as-job", arguments.is_job)->group("");
     add_inspected_node(command, arguments.node, arguments.node_given);
     add_json(command, "Print JSON, one object per line.");
+}
+
+// Adds --NAME and --no-NAME.
+void add_choice(CLI::App& command, const std::string& name, std::optional<bool>& choice,
+                const std::string& yes, const std::string& no) {
+    auto* positive = command.add_flag_callback(
+        "--" + name, [&choice] { choice = true; }, yes);
+    command
+        .add_flag_callback(
+            "--no-" + name, [&choice] { choice = false; }, no)
+        ->excludes(positive);
 }
 
 void bind_setup_storage(CLI::App& command, StorageWishes& wishes) {
@@ -53,12 +75,21 @@ void bind_setup_storage(CLI::App& command, StorageWishes& wishes) {
 
 void bind_setup_secrets(CLI::App& command, SetupArguments& arguments) {
     auto& wishes = arguments.wishes;
+    add_value(command, "--recovery-file", "FILE", wishes.recovery_file,
+              "Write the one file that `recover` needs: destination, credentials and key. It "
+              "generates a key if there is none.");
     add_value(command, "--key-file", "FILE", wishes.key_file,
-              "Encrypt backups and copies with this key.");
+              "Encrypt backups and copies with this key; only the copies if the repository is "
+              "unencrypted.");
     command
         .add_flag("--generate-key", arguments.generates_key,
                   "Create the key file if it does not exist.")
         ->needs("--key-file");
+    command.add_option("--key-from-plugin", arguments.plugin_key)->group("");
+    command
+        .add_flag("--unencrypted", wishes.unencrypted,
+                  "Allow backups without a key in a bucket, or on a share that ignores file modes.")
+        ->excludes("--key-file");
     add_value(
         command, "--notify-url", "URL", wishes.notify_url,
         "URL to call after each scheduled backup. Other users can see it in the process list.");
@@ -79,24 +110,25 @@ void bind_setup(CLI::App& command, SetupArguments& arguments) {
     add_value(command, "--message-log", "PATTERN", wishes.message_log,
               "Also log every message of the queues that match this regular expression, so that "
               "consumed messages can be replayed.");
-    command.add_flag(
-        "--continuous", wishes.continuous,
-        "Back up and copy every 10 seconds instead of every hour, and thin out older backups.");
+    add_choice(command, "continuous", wishes.continuous,
+               "Back up and copy every 10 seconds. The default, unless a schedule exists.",
+               "Back up and copy every hour instead of every 10 seconds.");
+    add_choice(command, "transient", wishes.transient,
+               "Back up the transient messages of durable classic queues. The default.",
+               "Omit transient messages from the backups.");
     command.add_flag("--no-undo-log", wishes.no_undo_log,
                      "Do not turn on the undo log, which makes `undo` exact.");
-    command.add_flag("--transient", wishes.transient,
-                     "Also back up the transient messages of durable classic queues.");
     command.add_flag("--replace", wishes.replaces,
                      "Let the other options replace existing values, such as a wrong destination.");
     add_value(command, "--unset", "NAME", wishes.unset,
               "Remove a setting that setup has stored on the nodes, such as notify.url.");
-    command.add_flag("--print-config", arguments.prints_configuration,
-                     "Print only the settings, as lines for rabbitmq.conf, and change nothing.");
+    command
+        .add_flag("--print-config", arguments.prints_configuration,
+                  "Print only the settings, as lines for rabbitmq.conf, and change nothing.")
+        ->excludes("--recovery-file");
     command.add_flag("--dry-run", arguments.dry_run, "Show what would be set, and change nothing.");
     command.add_flag("-y,--yes", arguments.yes,
                      "Agree that retention applies to existing backups.");
-    command.add_option("--user", arguments.user)->group("");
-    command.add_flag("--as-job", arguments.is_job)->group("");
     bind_round(command, arguments);
 }
 
@@ -125,33 +157,21 @@ NodeDataSize size_of_node_data(NodeControl& node) {
     return data;
 }
 
-// Returns the summary's `round`.
-OrderedJson run_reported_round(NodeControl& node, const NodeControl::Waiting& waiting,
-                               Output& output) {
-    output.line("running a scheduled round on " + printable(node.name()) + " ...");
-    output.finish();
-    const auto round = node.run_round(waiting);
-    return {{"id", round.id}, {"backup", round.backup}};
-}
-
 ExitCode end_with_verdict(NodeControl& node, OrderedJson summary, Output& output) {
     const auto report = node.protection();
     print_protection(report, output);
     summary["protection"] = report;
     output.summary(std::move(summary));
-    if (report.at("verdict") == "unprotected") {
-        const auto& problem = report.at("problems").at(0);
-        throw Error(ErrorCode::failed, "not protected: " + problem.at("message").get<std::string>(),
-                    problem.at("hint").get<std::string>());
-    }
+    throw_if_unprotected(report);
     return exit_done;
 }
 
 ExitCode round_command(const RoundArguments& arguments, Output& output) {
     NodeControl node(node_access(arguments.node.credentials, arguments.node.name));
     OrderedJson summary;
-    summary["round"] = run_reported_round(
-        node, [] {}, output);
+    const auto silently = [] {};
+    summary["round"] = arguments.is_job ? prove_setup(node, arguments.user, true, output)
+                                        : run_reported_round(node, silently, output);
     return end_with_verdict(node, std::move(summary), output);
 }
 
@@ -172,16 +192,60 @@ std::optional<Secret> key_to_generate(const SetupArguments& arguments) {
     return Secret::random();
 }
 
+Secret key_from_plugin(const SetupArguments& arguments) try {
+    if (arguments.wishes.unencrypted) {
+        throw Error(ErrorCode::usage, "a key contradicts the choice of no encryption",
+                    "Omit one of them.");
+    }
+    return key_from_text(arguments.plugin_key);
+} catch (const BadKeyText& bad) {
+    throw Error(ErrorCode::usage, std::string("invalid key file: ") + bad.what(),
+                "Use the file that you have downloaded, or one from `rabbitmq-hot-backup key "
+                "generate`.");
+}
+
+// The plan protects the keys of the settings. A node may also have one in its environment, which
+// this program inherits from it.
+void refuse_second_key_from_plugin(const SetupPlan& plan) {
+    GivenKeys inherited;
+    take_key_from_environment(inherited);
+    const bool has_key = names_key(inherited) || environment_value(copy_key_variable);
+    if (has_key && std::ranges::any_of(plan.local.changed, is_key_setting)) {
+        throw Error(ErrorCode::usage, "the broker already has a key, or requires one",
+                    "Omit the key, or run `rabbitmq-hot-backup setup` on a node. Nothing was "
+                    "changed.");
+    }
+}
+
 SetupWishes wishes_with_secrets(const SetupArguments& arguments,
                                 const std::optional<Secret>& new_key) {
     auto wishes = arguments.wishes;
     if (!wishes.key_file.empty()) {
         wishes.key_text = key_file_text(new_key ? *new_key : read_key_file(wishes.key_file));
     }
+    if (!arguments.plugin_key.empty()) {
+        wishes.key_text = key_file_text(key_from_plugin(arguments));
+    }
     if (!arguments.notify_url_file.empty()) {
         wishes.notify_url = read_option_file("--notify-url-file", arguments.notify_url_file);
     }
     return wishes;
+}
+
+// The key of the file that it replaces comes first: a failed run has left that file.
+void offer_key_for_recovery_file(const std::optional<RecoveryFile>& replaced, NodeControl& node,
+                                 SetupWishes& wishes) {
+    const bool has_choice = wishes.unencrypted || !wishes.key_text.empty();
+    if (wishes.recovery_file.empty() || has_choice) {
+        return;
+    }
+    const auto members = node.members();
+    const bool has_key = !recovery_key_file(members.front()).empty();
+    if (replaced && replaced->key && !has_key) {
+        wishes.key_text = key_file_text(key_from_text(*replaced->key));
+    } else if (existing_key_setting(members).empty()) {
+        wishes.key_text = key_file_text(Secret::random());
+    }
 }
 
 void seek_retention_consent(const SetupArguments& arguments, SetupPlan& plan, Output& output) {
@@ -208,76 +272,66 @@ ExitCode print_setup_configuration(const SetupPlan& plan, Output& output) {
 
 // Names the operator's own files where there are any, and otherwise those of the node.
 RecoveryInstructions recovery_after(const SetupPlan& plan, NodeControl& node) {
-    auto members = node.members();
-    std::ranges::stable_partition(
-        members, [&](const MemberSettings& member) { return member.node == node.name(); });
-    for (auto& member : members) {
-        member = plan.applied_to(member);
-    }
+    auto members = members_after(plan, node);
     for (const auto& [name, file] : plan.sources) {
         std::error_code error;
         const bool is_descriptor = is_standard_input(file) || file.starts_with("/dev/fd/");
-        if (!is_descriptor && std::filesystem::is_regular_file(file, error)) {
+        if (is_key_setting(name) && file.empty()) {
+            members.front().chosen[name] = "hot-backup.key";  // as the browser has saved it
+        } else if (!is_descriptor && std::filesystem::is_regular_file(file, error)) {
             members.front().chosen[name] = std::filesystem::absolute(file).string();
         }
     }
-    return recovery_instructions(members, node.store_variables(), node.identity());
+    return recovery_instructions(members, node.store_variables(), node.identity().id);
 }
 
-// Afterwards the nodes may lack the endpoint or the credentials of their old destination.
-void leave_move_notes(const SetupPlan& plan, NodeControl& node) {
-    const auto endpoint = std::ranges::find_if(plan.wanted.values, [&](const auto& setting) {
-        return setting.first.ends_with(".endpoint") && plan.local.replaced.contains(setting.first);
-    });
-    const auto server = endpoint != plan.wanted.values.end() ? " at " + endpoint->second : "";
-    for (const auto& member : node.members()) {
-        const auto location = recovery_location(member);
-        const auto destination = recovery_location(plan.applied_to(member)) + server;
-        if (plan.abandoned.contains(location) || !server.empty()) {
-            node.leave_move_note(member.node, location, destination);
-        }
-    }
-}
-
-void apply_setup(const SetupPlan& plan, NodeControl& node, const std::string& user) try {
-    leave_move_notes(plan, node);
-    node.store_local(plan.value("copy_to"));
-    if (!plan.changes.empty()) {
-        node.change_settings(plan.changes, user);
-    }
-} catch (const Error& error) {
-    if (plan.local.changed.empty()) {
-        throw;
-    }
-    throw Error(error, error.what(),
-                "Some nodes may have the new settings already. Remove the cause, and repeat "
-                "the command with the same files.");
-}
-
-void prove_setup(const SetupArguments& arguments, NodeControl& node, OrderedJson summary,
-                 Output& output) {
-    const char* phase = "backup and copy";
-    const auto waiting = [&] {
-        if (arguments.is_job) {
-            output.report_status(phase, 0, 0);
-        }
+// The files of the command do not exist yet, except a key that the page has sent. The page adds
+// that key to the recovery file itself, so that no answer has a secret.
+void preview_recovery(const SetupArguments& arguments, const SetupPlan& plan, NodeControl& node,
+                      OrderedJson& summary, Output& output) {
+    const auto is_at_hand = [&](const std::string& name) {
+        return !arguments.plugin_key.empty() && is_key_setting(name);
     };
-    summary["round"] = run_reported_round(node, waiting, output);
-    if (const auto backup = node.protection().at("last_backup"); backup.is_object()) {
-        output.line("running a restore drill ...");
-        output.finish();
-        phase = "restore drill";
-        node.run_drill(backup.at("id"), arguments.user, waiting);
+    if (!arguments.wishes.recovery_file.empty()) {
+        output.line("would write the recovery file " + printable(arguments.wishes.recovery_file));
+    } else if (std::ranges::all_of(plan.local.changed, is_at_hand)) {
+        const auto recovery = recovery_after(plan, node);
+        summary["recovery"] = recovery_json(recovery);
+        if (!plan.local.changed.empty()) {
+            summary["recovery"]["file"] =
+                to_text(describe_recovery(node, plan, false), node.name());
+        }
+        print_recovery_instructions(recovery, plan, SetupForm::full, output);
     }
-    end_with_verdict(node, std::move(summary), output);
+}
+
+// Before the nodes get the key, so that no backup is encrypted with a key that nobody has.
+RecoveryInstructions save_recovery_file(const SetupWishes& wishes, const SetupPlan& plan,
+                                        const std::optional<RecoveryFile>& replaced,
+                                        NodeControl& node, Output& output) {
+    const auto file = describe_recovery(node, plan, true);
+    write_recovery_file(wishes.recovery_file, file, replaced, node.name());
+    const auto path = std::filesystem::absolute(wishes.recovery_file).string();
+    output.line("recovery file written to " + printable(path));
+    auto recovery = recovery_instructions(file, path, plan.members);
+    recovery.is_new_file = true;
+    return recovery;
 }
 
 ExitCode setup_command(const SetupArguments& arguments, Output& output) {
     const auto new_key = key_to_generate(arguments);
-    const auto wishes = wishes_with_secrets(arguments, new_key);
+    auto wishes = wishes_with_secrets(arguments, new_key);
     NodeControl node(node_access(arguments.node.credentials, arguments.node.name));
+    const bool has_file = !wishes.recovery_file.empty();
+    const auto replaced_file =
+        has_file ? read_replaced_recovery_file(wishes.recovery_file, node.identity())
+                 : std::nullopt;
+    offer_key_for_recovery_file(replaced_file, node, wishes);
     auto plan =
         plan_setup(node, wishes, [&](const std::string& text) { output.warning(printable(text)); });
+    if (!arguments.plugin_key.empty()) {
+        refuse_second_key_from_plugin(plan);
+    }
     if (arguments.prints_configuration) {
         seek_retention_consent(arguments, plan, output);
         return print_setup_configuration(plan, output);
@@ -293,11 +347,7 @@ ExitCode setup_command(const SetupArguments& arguments, Output& output) {
     summary["warnings"] = output.warnings();
     summary["configuration"] = plan.configuration_lines();
     if (arguments.dry_run) {
-        if (plan.local.changed.empty()) {
-            const auto recovery = recovery_after(plan, node);
-            summary["recovery"] = recovery_json(recovery);
-            print_recovery_instructions(recovery, plan, form, output);
-        }
+        preview_recovery(arguments, plan, node, summary, output);
         output.line("dry run: nothing was changed");
         output.summary(std::move(summary));
         return exit_done;
@@ -306,13 +356,18 @@ ExitCode setup_command(const SetupArguments& arguments, Output& output) {
         make_key_file(wishes.key_file, *new_key);
         output.line("key " + key_name(*new_key) + " written to " + printable(wishes.key_file));
     }
+    auto recovery = has_file ? save_recovery_file(wishes, plan, replaced_file, node, output)
+                             : RecoveryInstructions();
     apply_setup(plan, node, arguments.user);
-    auto recovery = recovery_after(plan, node);
+    if (!has_file) {
+        recovery = recovery_after(plan, node);
+    }
     try {
         recovery.replaces_earlier = !node.review_recovery().empty();
         node.renew_recovery();
         summary["recovery"] = recovery_json(recovery);
-        prove_setup(arguments, node, std::move(summary), output);
+        summary["round"] = prove_setup(node, arguments.user, arguments.is_job, output);
+        end_with_verdict(node, std::move(summary), output);
     } catch (const Error&) {
         // The schedule already uses the key.
         print_recovery_instructions(recovery, plan, form, output);
@@ -328,10 +383,10 @@ void define_setup(Commands& commands) {
     commands.add<SetupArguments>({
         .name = "setup",
         .description = "Protect a broker: set up backups, copies and drills, and test them.",
-        .examples =
-            "  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite --dry-run\n"
-            "  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite --continuous --transient\n"
-            "  sudo rabbitmq-hot-backup setup --print-config\n",
+        .examples = "  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite --dry-run\n"
+                    "  sudo rabbitmq-hot-backup setup --copy-to /mnt/offsite\n"
+                    "  sudo rabbitmq-hot-backup setup --recovery-file broker.recovery\n"
+                    "  sudo rabbitmq-hot-backup setup --print-config\n",
         .bind = bind_setup,
         .traits = [](const auto&) -> CommandTraits {
             return {.prints_data = true, .setup = RepositorySetup::none};

@@ -24,14 +24,15 @@ bool is_recovery_new(const SetupPlan& plan) {
 SetupNote encryption_note(const SetupPlan& plan) {
     const std::string subject =
         plan.value("copy_to").empty() ? "Backups" : "Copies and local backups";
-    if (plan.local.is_encrypted) {
-        const auto text = subject + " are encrypted.";
+    if (plan.is_encrypted()) {
+        const auto text = plan.local.is_encrypted ? subject + " are encrypted."
+                                                  : "Copies are encrypted. Local backups are not.";
         return {text, is_recovery_new(plan) ? text : ""};
     }
     return {subject +
                 " are NOT encrypted: whoever can read the storage can read the messages. "
-                "To encrypt them, every node needs a key (--key-file FILE).",
-            subject + " are NOT encrypted (see --key-file)."};
+                "To encrypt them, give setup a key (--recovery-file FILE generates one).",
+            subject + " are NOT encrypted (see --recovery-file)."};
 }
 
 SetupNote consumed_messages_note(const SetupPlan& plan) {
@@ -50,8 +51,11 @@ std::vector<SetupNote> setup_notes(const SetupPlan& plan, const SetupWishes& wis
     };
     std::vector<SetupNote> notes{{describe_disk_use(plan, data), ""}};
     if (const auto copies = describe_monthly_copies(plan); !copies.empty()) {
-        const bool is_chosen_now = wishes.continuous || plan.changes.contains("copy_to");
-        notes.push_back({copies, is_chosen_now ? summarize_monthly_copies(plan) : ""});
+        const bool is_chosen_now = wishes.continuous == true || plan.changes.contains("schedule") ||
+                                   plan.changes.contains("copy_to");
+        const auto brief =
+            summarize_monthly_copies(plan) + " With --no-continuous, they are hourly.";
+        notes.push_back({copies, is_chosen_now ? brief : ""});
     }
     const bool is_undo_log_off = plan.undo_spool_bytes == 0;
     notes.push_back({plan.undo_note, is_undo_log_off ? plan.undo_note : ""});
@@ -74,9 +78,10 @@ std::vector<SetupNote> setup_notes(const SetupPlan& plan, const SetupWishes& wis
         notes.push_back(essential_note(
             "Transient messages cannot be backed up before RabbitMQ 3.13. Publish them as "
             "persistent."));
-    } else if (!has("transient_messages")) {
+    } else if (plan.value("transient_messages") == "false") {
         notes.push_back(essential_note(
-            "Transient messages are not backed up unless you include them (--transient)."));
+            "Transient messages are not backed up, because hot_backup.transient_messages is "
+            "false (--transient --replace includes them)."));
     }
     for (const auto& location : plan.abandoned) {
         notes.push_back(essential_note("Any backups in " + printable(location) +
@@ -99,7 +104,7 @@ void print_changes_briefly(const SetupPlan& plan, Output& output) {
     auto shown = plan.changes;
     if (plan.is_first_run && plan.effects.empty()) {
         std::erase_if(shown, [&](const auto& setting) {
-            return std::ranges::count(main_settings, setting.first) == 0;
+            return !std::ranges::contains(main_settings, setting.first);
         });
     }
     print_settings("set", shown, output);
@@ -159,10 +164,14 @@ OrderedJson report_setup_plan(const SetupPlan& plan, const SetupWishes& wishes,
                            {"removed", effect.removed},
                            {"kept", effect.kept}});
     }
-    return {{"set", plan.changes},          {"kept", plan.kept},
-            {"stored", plan.local.changed}, {"encrypted", plan.local.is_encrypted},
-            {"data_bytes", data.total},     {"notes", notes},
-            {"retention", effects}};
+    return {{"set", plan.changes},
+            {"kept", plan.kept},
+            {"stored", plan.local.changed},
+            {"encrypted", plan.is_encrypted()},
+            {"data_bytes", data.total},
+            {"notes", notes},
+            {"retention", effects},
+            {"transient", !plan.is_before_3_13 && plan.value("transient_messages") != "false"}};
 }
 
 OrderedJson recovery_json(const RecoveryInstructions& recovery) {
@@ -177,16 +186,12 @@ OrderedJson recovery_json(const RecoveryInstructions& recovery) {
 
 void print_recovery_instructions(const RecoveryInstructions& recovery, const SetupPlan& plan,
                                  SetupForm form, Output& output) {
-    if (form == SetupForm::brief && !is_recovery_new(plan) && !recovery.replaces_earlier) {
+    const bool is_new = is_recovery_new(plan) || recovery.replaces_earlier || recovery.is_new_file;
+    if (form == SetupForm::brief && !is_new) {
         output.paragraph("What to keep for a recovery is unchanged (see `setup --dry-run`).");
         return;
     }
     output.line("");
-    if (form == SetupForm::full) {
-        output.paragraph(
-            "A broker that loses its data loses these settings. `setup --print-config` prints them "
-            "for rabbitmq.conf.");
-    }
     if (recovery.replaces_earlier) {
         output.paragraph(
             "What you kept for a recovery is outdated. Replace it with the following.");
@@ -194,9 +199,6 @@ void print_recovery_instructions(const RecoveryInstructions& recovery, const Set
     output.line("Keep these away from this machine:");
     for (const auto& [what, file] : recovery.keep) {
         output.line(printable("  " + what + (file.empty() ? "" : ": " + file)));
-    }
-    if (form == SetupForm::brief) {
-        output.line("  the settings, which `setup --print-config` prints for rabbitmq.conf");
     }
     output.paragraph(
         "Also keep this command. On a new machine, start RabbitMQ with this plugin, and run it as "

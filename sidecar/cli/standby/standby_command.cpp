@@ -1,20 +1,15 @@
 // `standby`: follows, shows, promotes or resumes a warm standby. docs/standby.md.
-#include "erlang_port/node_channel.hpp"
 #include "sidecar/base/interrupt.hpp"
-#include "sidecar/broker/choose_repository.hpp"
-#include "sidecar/broker/node_access.hpp"
 #include "sidecar/cli/choose_backup.hpp"
 #include "sidecar/cli/commands.hpp"
-#include "sidecar/cli/sandbox_options.hpp"
+#include "sidecar/cli/recovery_file_option.hpp"
+#include "sidecar/cli/standby/promote_command.hpp"
+#include "sidecar/cli/standby/standby_access.hpp"
 #include "sidecar/cli/standby/standby_output.hpp"
-#include "sidecar/cli/transfer/transfer_ends.hpp"
-#include "sidecar/cli/transfer/transfer_output.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/open.hpp"
 #include "sidecar/standby/follower.hpp"
 #include "sidecar/storage/store_settings.hpp"
-#include "sidecar/transfer/restore/restore_job.hpp"
-#include "sidecar/transfer/source/exclusion.hpp"
 
 #include <thread>
 
@@ -22,25 +17,6 @@ namespace hot_backup {
 namespace {
 
 using namespace std::chrono_literals;
-
-struct StandbyArguments {
-    RepositoryArguments repository;
-    NodeArguments node;
-    std::string action = "follow";  // or "status", "promote", "resume"
-    std::string source;
-    std::optional<std::chrono::milliseconds> delay;
-    std::optional<std::chrono::milliseconds> check_interval;
-    std::optional<Timestamp> at;
-    Exclusion exclusion;
-    std::string local_copy;
-    std::vector<std::string> own_repositories;
-    bool dry_run = false;
-    bool quorum = false;  // --queue-type quorum
-    bool once = false;
-    bool as_is = false;
-    bool keep_deadlines = false;
-    bool new_source = false;
-};
 
 void check_standby(const CLI::App& standby, const std::string& action) {
     static const std::vector<std::pair<const char*, std::string>> owners{
@@ -66,7 +42,7 @@ void bind_standby(CLI::App& command, StandbyArguments& arguments) {
     add_repository(command, arguments.repository);
     command.get_option("--repository")
         ->description(
-            "The repository with the primary's backups: a directory or object storage. Default: "
+            "The repository with the primary's backups, or its recovery file. Default: "
             "the one that the standby follows.");
     command
         .add_option("ACTION", arguments.action,
@@ -115,9 +91,9 @@ void bind_standby(CLI::App& command, StandbyArguments& arguments) {
         .add_flag("--as-is", arguments.as_is,
                   "promote: apply no newer backup, and keep what clients have changed.")
         ->excludes(at);
-    command.add_flag(
-        "--keep-deadlines", arguments.keep_deadlines,
-        "promote: in queues that dead-letter, messages expire at their original times.");
+    command.add_flag("--keep-deadlines,!--no-keep-deadlines", arguments.keep_deadlines,
+                     "promote: messages expire at their original times. This is the default; with "
+                     "--no-keep-deadlines, a TTL counts from the arrival at the standby.");
     command.add_flag(
         "--new-source", arguments.new_source,
         "resume: follow the newest backup's source, which replaces the standby's data.");
@@ -126,34 +102,6 @@ void bind_standby(CLI::App& command, StandbyArguments& arguments) {
 }
 
 constexpr auto reconnect_interval = 1s;
-
-PluginTarget connect_to_standby(const StandbyArguments& arguments) {
-    return {std::make_unique<erlang::NodeChannel>(
-                node_access(arguments.node.credentials, arguments.node.name)),
-            throw_if_interrupted};
-}
-
-std::vector<Repository> open_source_repositories(RepositoryArguments repository, Broker& standby) {
-    if (!repository.given) {
-        repository.path = state_of_standby(standby).repository;
-        use_key_of(choose_configured_repository());
-    }
-    configure_object_storage(repository);
-    return open_repositories(repository);
-}
-
-AlarmListener alarm_printer(const StandbyArguments& arguments, Output& output) {
-    return [&](const std::vector<std::string>& alarms) {
-        print_blocked(arguments.node.name, alarms, output);
-    };
-}
-
-void throw_if_problems(const StandbyState& state, const std::string& what,
-                       const std::string& hint) {
-    if (!state.problems.empty()) {
-        throw Error(ErrorCode::failed, what + ": " + state.problems.front(), hint);
-    }
-}
 
 // A takeover by `promote` or `resume` cancels the session, which looks like an interrupt too.
 bool ends_following(const Error& error) {
@@ -177,8 +125,8 @@ public:
                     throw;
                 }
                 auto target = connect_to_standby(arguments_);
-                return print_standby_state(arguments_.node.name, state_of_standby(*target.plugin()),
-                                           {}, output_);
+                return output_.summary(print_standby_state(
+                    arguments_.node.name, state_of_standby(*target.plugin()), {}, output_));
             } catch (const Error& error) {
                 has_started_ |= error.code() == ErrorCode::locked;
                 if (!has_started_ || arguments_.once || ends_following(error)) {
@@ -202,15 +150,21 @@ private:
             throw_if_promoted(standby,
                               *state);  // before the repository, which may be gone for good
         }
-        const auto repositories = open_source_repositories(arguments_.repository, standby);
+        const auto location = source_location(arguments_.repository, standby, output_);
+        const auto repositories = open_source_repositories(location);
         FollowOptions options{arguments_.quorum, arguments_.delay};
         options.check_interval = arguments_.check_interval.value_or(options.check_interval);
         options.exclusion = arguments_.exclusion;
         options.choose_source = [&] {
+            const auto& source = arguments_.source;
             return choose_backup_to_restore(
-                repositories.front(), {.source = arguments_.source},
+                repositories.front(),
+                {.source = source.empty() ? broker_of_recovery_file(location) : source},
                 [] { return RestoreDestination(); }, output_);
         };
+        if (!location.recovery_file.empty()) {
+            options.recovery_file = std::filesystem::absolute(location.recovery_file);
+        }
         options.own_repositories = arguments_.own_repositories;
         options.blocked = alarm_printer(arguments_, output_);
         LocalCopy copy(standby, arguments_.local_copy, state, LocalCopy::Use::follow);
@@ -224,7 +178,7 @@ private:
         for (step(follower, standby); !arguments_.once; step(follower, standby)) {
             standby.wait(poll_interval);
         }
-        print_standby_state(arguments_.node.name, follower.state(), {}, output_);
+        output_.summary(print_standby_state(arguments_.node.name, follower.state(), {}, output_));
         throw_if_problems(follower.state(), "the standby does not match the backup",
                           "The next round tries again.");
     }
@@ -270,95 +224,13 @@ private:
     bool is_attached_ = false;
 };
 
-void restore_delayed_of_promotion(const PromotionSource& source, const StandbyState& state,
-                                  const StandbyArguments& arguments, Output& output) {
-    output.note("the broker is promoted and can serve clients; restoring its delayed messages");
-    const TargetArguments target{
-        .into = arguments.node.name, .amqp = {}, .credentials = arguments.node.credentials};
-    RestoreEnvironment environment;
-    environment.repositories = source.repositories;
-    environment.connect = [&] { return connect_to_target(target); };
-    environment.choose_backup = [&] {
-        return read_origin(source.repositories.front(), source.backup);
-    };
-    environment.boot = [&](const BackupSet& backup, const Poll& poll) {
-        return boot_backup(backup, {}, output, poll);
-    };
-    RestoreRequest request;
-    request.scope.selection.all = true;
-    request.scope.delayed_only = true;
-    request.scope.exclusion = state.exclusion;
-    request.scope.definitions.quorum = state.quorum;
-    request.scratch = scratch_parent({});
-    RestoreListener silent;
-    throw_if_incomplete(restore_queues(request, environment, silent).failures);
-}
-
-void promote(const StandbyArguments& arguments, Output& output) {
-    auto target = connect_to_standby(arguments);
-    Broker& standby = *target.plugin();
-    auto state = state_of_standby(standby);
-    const bool is_repeated = state.provisional && !arguments.dry_run;
-    if (!is_repeated) {
-        throw_if_promoted(standby, state);
-    }
-    PromotionRequest request{
-        arguments.as_is, arguments.dry_run, arguments.at,
-        [&] { return open_source_repositories(arguments.repository, standby); },
-        arguments.keep_deadlines};
-    if (!arguments.repository.given || arguments.as_is) {
-        use_key_of(choose_configured_repository());
-    } else if (!is_same_location(arguments.repository.path, state.repository)) {
-        request.open_sources();  // a mistyped location is no outage
-    }
-    LocalCopy copy(standby, arguments.local_copy, state, LocalCopy::Use::promote);
-    const auto alarms = look_at_standby(standby).alarms;
-    if (arguments.dry_run) {
-        for (const auto& alarm : alarms) {
-            state.add_problem("the standby accepts no messages until its " + alarm +
-                              " alarm clears");
-        }
-        const auto forecast = Promotion(target, state, copy, request, {}).rehearse();
-        print_standby_state(arguments.node.name, state, {}, output, forecast);
-        return throw_if_problems(state, "a promotion may be incomplete", "Nothing was changed.");
-    }
-    const auto blocked = alarm_printer(arguments, output);
-    if (!alarms.empty() && !state.applying.empty()) {
-        blocked(alarms);  // the takeover waits for the follower's round
-    }
-    if (is_repeated) {
-        lock_standby(standby, false);
-        state = state_of_standby(standby);
-    }
-    // Another promotion may have caught up meanwhile.
-    if (!state.provisional) {
-        state = take_over_standby(standby);
-    }
-    const auto round =
-        Promotion(target, state, copy, request, blocked).run([&](const PromotionSource& source) {
-            restore_delayed_of_promotion(source, state, arguments, output);
-        });
-    if (round) {
-        RoundPrinter(output).print(*round, state);
-    }
-    print_standby_state(arguments.node.name, state, {}, output);
-    throw_if_problems(
-        state, "the broker is promoted, but may be incomplete",
-        std::string(
-            state.provisional
-                ? "Until clients use it, `standby promote` catches up once the repository is back. "
-                : "") +
-            "It can serve clients. Before consumers connect, `restore --into --missing` adds what "
-            "a "
-            "queue lacks; afterwards it also restores what they have consumed.");
-}
-
 void resume(const StandbyArguments& arguments, Output& output) {
     auto target = connect_to_standby(arguments);
     Broker& standby = *target.plugin();
     std::optional<BackupOrigin> source;
     if (arguments.new_source) {
-        const auto repositories = open_source_repositories(arguments.repository, standby);
+        const auto repositories =
+            open_source_repositories(source_location(arguments.repository, standby, output));
         const auto& repository = repositories.front();
         if (arguments.source.empty()) {
             const auto choice = SourceBackups(repositories).choose(state_of_standby(standby), {});
@@ -375,7 +247,7 @@ void resume(const StandbyArguments& arguments, Output& output) {
     }
     auto state = take_over_standby(standby);
     resume_standby(standby, state, source);
-    print_standby_state(arguments.node.name, state, {}, output);
+    output.summary(print_standby_state(arguments.node.name, state, {}, output));
 }
 
 void show_status(const StandbyArguments& arguments, Output& output) {
@@ -383,7 +255,7 @@ void show_status(const StandbyArguments& arguments, Output& output) {
     Broker& standby = *target.plugin();
     const auto state = state_of_standby(standby);
     const auto view = look_at_standby(standby);
-    print_standby_state(arguments.node.name, state, view.locked, output);
+    output.summary(print_standby_state(arguments.node.name, state, view.locked, output));
     if (const auto fault = find_standby_fault(standby, view)) {
         throw Error(*fault);
     }
@@ -394,7 +266,7 @@ ExitCode standby_command(const StandbyArguments& arguments, Output& output) {
     if (action == "follow") {
         FollowCommand(arguments, output).run();
     } else if (action == "promote") {
-        promote(arguments, output);
+        promote_standby(arguments, output);
     } else if (action == "resume") {
         resume(arguments, output);
     } else {
@@ -412,14 +284,15 @@ void define_standby(Commands& commands) {
         .examples =
             "  sudo rabbitmq-hot-backup standby --into rabbit@HOST --repository /mnt/backups\n"
             "  sudo rabbitmq-hot-backup standby status\n"
-            "  sudo rabbitmq-hot-backup standby promote --keep-deadlines --at 14:05\n",
+            "  sudo rabbitmq-hot-backup standby promote --at 14:05\n",
         .bind = bind_standby,
         // A standby remembers the repository that it follows, which is not its own.
         .traits = [](const auto& arguments) -> CommandTraits {
             return {.prints_data = arguments.action == "status" || arguments.dry_run,
                     .setup = RepositorySetup::validate,
                     .node = arguments.node,
-                    .scratch = {ScratchUse::at_once}};
+                    .scratch = {ScratchUse::at_once},
+                    .follows_repository = true};
         },
         .run = standby_command,
     });

@@ -115,9 +115,9 @@ void RoundPrinter::print_recovery() {
     }
 }
 
-void print_standby_state(const std::string& node, const StandbyState& state,
-                         std::optional<bool> has_follower, Output& output,
-                         const std::optional<PromotionForecast>& forecast) {
+OrderedJson print_standby_state(const std::string& node, const StandbyState& state,
+                                std::optional<bool> has_follower, Output& output,
+                                const std::optional<PromotionForecast>& forecast) {
     const bool promoted = state.phase == StandbyState::Phase::promoted;
     const auto row = [&](std::string_view label, const std::string& text) {
         output.line("  " + pad(label, 15) + printable(text));
@@ -190,7 +190,7 @@ void print_standby_state(const std::string& node, const StandbyState& state,
     if (has_follower) {
         json["follower"] = *has_follower;
     }
-    output.summary(std::move(json));
+    return json;
 }
 
 }  // namespace hot_backup

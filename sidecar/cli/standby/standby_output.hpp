@@ -27,9 +27,9 @@ private:
     std::set<std::string> warnings_;
 };
 
-// `has_follower`: none where that does not matter.
-void print_standby_state(const std::string& node, const StandbyState& state,
-                         std::optional<bool> has_follower, Output& output,
-                         const std::optional<PromotionForecast>& forecast = {});
+// Returns the summary. `has_follower`: none where that does not matter.
+[[nodiscard]] OrderedJson print_standby_state(
+    const std::string& node, const StandbyState& state, std::optional<bool> has_follower,
+    Output& output, const std::optional<PromotionForecast>& forecast = {});
 
 }  // namespace hot_backup

@@ -43,6 +43,10 @@ Error EarlierBackupAdvice::explain(const Error& error) const {
                     "--vhost " +
                     shell_word(*absent.vhost) + "`."};
     }
+    if (arguments.backup.moment) {
+        return {error, error.what(),
+                error.hint() + " For a quorum queue that was declared later, use --as-of."};
+    }
     return error;
 }
 

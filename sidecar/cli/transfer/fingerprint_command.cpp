@@ -85,7 +85,7 @@ ExitCode fingerprint_command(Output& output) {
 
 // For the plugin: identifies the messages in a live queue on this machine.
 void define_fingerprint(Commands& commands) {
-    commands.add(plugin_request<fingerprint_command>("fingerprint"));
+    commands.add(plugin_command<fingerprint_command>("fingerprint"));
 }
 
 }  // namespace hot_backup

@@ -72,8 +72,7 @@ public:
         if (transient_ > 0) {
             output_.warning(
                 plural(transient_, "message is", "messages are") +
-                " transient: a classic queue loses transient messages when the broker restarts, "
-                "and backups omit them by default. "
+                " transient: a classic queue loses transient messages when the broker restarts. "
                 "To make a message persistent, set \"delivery_mode\": 2 in its \"properties\"");
         }
         print_renamed(notices.renamed, queue_, output_);

@@ -17,12 +17,12 @@
 namespace hot_backup {
 namespace {
 
-// A node whose log has messages of the period that the repository lacks.
+// A node whose logs have messages of the period that the repository lacks.
 struct LogBacklog {
     erlang::NodeOptions node;
     Repository repository;
     Timestamp last_backup;
-    std::string pattern;
+    std::optional<std::string> pattern;  // of the message log; none: it is off
 };
 
 std::optional<BackupOrigin> newest_backup_of(const Repository& repository,
@@ -43,11 +43,11 @@ std::optional<BackupOrigin> newest_backup_of(const Repository& repository,
 
 std::optional<LogBacklog> find_log_backlog(const erlang::NodeOptions& node,
                                            const std::string& location,
-                                           const PeriodArguments& period,
-                                           const std::string& source) {
+                                           const PeriodArguments& period, const std::string& source,
+                                           bool reads_all_logs = false) {
     NodeInquiry inquiry(node);
-    const auto spool = inquiry.spool();
-    if (!spool || !backs_up_into(inquiry, location)) {
+    const auto spool = inquiry.status().spool;
+    if (!(spool || reads_all_logs) || !backs_up_into(inquiry, location)) {
         return std::nullopt;
     }
     auto repository = open_repository(location);
@@ -55,12 +55,18 @@ std::optional<LogBacklog> find_log_backlog(const erlang::NodeOptions& node,
     if (!newest || !newest->matches(source) || (period.until && *period.until <= newest->instant)) {
         return std::nullopt;
     }
-    return LogBacklog{node, std::move(repository), newest->instant, spool->pattern};
+    return LogBacklog{node, std::move(repository), newest->instant,
+                      spool ? std::optional(spool->pattern) : std::nullopt};
 }
 
 void warn_of_failed_catch_up(const Error& error, Output& output) {
     output.warning("cannot back up the newest messages of the message log: " +
                    printable(error.what()));
+}
+
+PeriodArguments ending_now(PeriodArguments period) {
+    period.until = period.until.value_or(now());
+    return period;
 }
 
 PeriodArguments store_log_backlog(const LogBacklog& backlog, PeriodArguments period,
@@ -84,8 +90,8 @@ PeriodArguments store_log_backlog(const LogBacklog& backlog, PeriodArguments per
 PeriodArguments announce_log_backlog(const LogBacklog& backlog, PeriodArguments period,
                                      Output& output) {
     output.note(
-        "the restore will first create a backup, to include the newest messages of the "
-        "message log. This dry run ends at the last backup, " +
+        "the restore will first create a backup, to include the newest messages. "
+        "This dry run ends at the last backup, " +
         moment_text(backlog.last_backup));
     output.message(
         {{"message_type", "log_backup_needed"}, {"instant", to_text(backlog.last_backup)}});
@@ -114,9 +120,7 @@ PeriodArguments catch_up_for_reading(const RepositoryArguments& repository,
         const bool is_reported_by_reader = error.code() == ErrorCode::not_found;
         if (node.given || !(is_absent_node || is_reported_by_reader)) {
             warn_of_failed_catch_up(error, output);
-            auto until_now = period;
-            until_now.until = period.until.value_or(now());
-            return until_now;
+            return ending_now(period);
         }
     }
     return backlog ? store_log_backlog(*backlog, period, output) : period;
@@ -126,19 +130,33 @@ PeriodArguments catch_up_for_restore(const RestoreArguments& arguments,
                                      const RestoreRequest& request, Output& output) {
     const auto& period = arguments.period;
     const auto& target = arguments.target;
-    if (!request.period || target.amqp) {
+    // --at replays a quorum queue from the Raft log of the next backup.
+    const bool replays_moment =
+        request.moment && *request.moment < now() && !request.definitions_only && !request.dry_run;
+    if (!(request.period || replays_moment) || target.amqp) {
         return period;
     }
+    auto needed = period;
+    needed.until = replays_moment ? request.moment : period.until;
     std::optional<LogBacklog> backlog;
     try {
         backlog = find_log_backlog(node_access(target.credentials, target.node().name),
-                                   arguments.repository.path, period, arguments.backup.source);
+                                   arguments.repository.path, needed, arguments.backup.source,
+                                   period.consumed || replays_moment);
     } catch (const Error& error) {
         throw_if_interrupted();
         // The restore itself reports a node or repository that is unusable, but no failed call.
         if (error.code() == ErrorCode::failed) {
             throw;
         }
+        // If the node returns meanwhile, what its logs still hold is a gap.
+        if (request.period) {
+            return ending_now(period);
+        }
+    }
+    if (backlog && replays_moment) {
+        store_log_backlog(*backlog, needed, output);
+        return period;
     }
     if (!backlog || find_interrupted_period(request, backlog->repository,
                                             connect_to_target(target)->identity().cluster,

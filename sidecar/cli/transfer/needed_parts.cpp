@@ -12,7 +12,7 @@ namespace {
 bool needs_every_part(const BackupSet& backup, const RestoreRequest& request,
                       const TransferPlan& plan) {
     const auto& plugins = backup.with_metadata().summary.plugins;
-    const bool has_mqtt = std::ranges::count(plugins, "rabbitmq_mqtt", &PluginVersion::name) > 0;
+    const bool has_mqtt = std::ranges::contains(plugins, "rabbitmq_mqtt", &PluginVersion::name);
     const bool wants_retained = request.scope.definitions.everything && !request.scope.delayed_only;
     const bool has_delayed = std::ranges::any_of(plan.delayed, [](const DelayedMessages& delayed) {
         return delayed.wanted && delayed.obstacle.empty() && delayed.messages != 0U;
@@ -44,19 +44,15 @@ bool has_parts_for_restore(const BackupSet& backup, const RestoreRequest& reques
     if (request.definitions_only) {
         return true;
     }
-    if (request.boot && !has_parts_for_boot(backup)) {
-        return false;
+    if (request.boot) {
+        return backup.unavailable.empty();
     }
     BackupQueues files(backup, [](std::uint64_t) { throw_if_interrupted(); });
     auto snapshot = files.metadata();
     const auto plan = plan_transfer(snapshot, backup.rabbitmq_version, *environment.connect(),
                                     request.full_scope());
-    if (needs_every_part(backup, request, plan)) {
-        return backup.unavailable.empty();
-    }
-    return std::ranges::all_of(plan.queues, [&](const PlannedQueue& queue) {
-        return has_parts_of_queue(backup, files, queue.move.from, request.allow_minority);
-    });
+    // A queue that lacks a part comes from an earlier backup by itself.
+    return !needs_every_part(backup, request, plan) || backup.unavailable.empty();
 }
 
 }  // namespace hot_backup

@@ -1,37 +1,17 @@
-#include "sidecar/cli/choose_backup.hpp"
-#include "sidecar/cli/cluster_repositories.hpp"
-#include "sidecar/cli/confirmation.hpp"
-#include "sidecar/cli/output/origin_output.hpp"
+#include "sidecar/broker/node_inquiry.hpp"
 #include "sidecar/cli/restore/restore_command.hpp"
-#include "sidecar/cli/sandbox_options.hpp"
 #include "sidecar/cli/suggested_command.hpp"
 #include "sidecar/cli/transfer/earlier_backup.hpp"
-#include "sidecar/cli/transfer/log_catch_up.hpp"
-#include "sidecar/cli/transfer/needed_parts.hpp"
+#include "sidecar/cli/transfer/held_definitions.hpp"
+#include "sidecar/cli/transfer/live_restore.hpp"
 #include "sidecar/cli/transfer/restore_printer.hpp"
-#include "sidecar/cli/transfer/transfer_ends.hpp"
 #include "sidecar/repository/format/log_pattern.hpp"
 #include "sidecar/transfer/restore/overdue.hpp"
-#include "sidecar/undo/plan/restore_leads.hpp"
 
 #include <algorithm>
 
 namespace hot_backup {
 namespace {
-
-// Adds the fields that no option sets directly.
-RestoreRequest restore_request(const RestoreArguments& arguments, Output& output) {
-    auto request = arguments.request;
-    request.dry_run = arguments.dry_run;
-    request.scratch = scratch_parent(arguments.sandbox);
-    if (request.non_empty == NonEmptyPolicy::append && is_interactive(output)) {
-        request.non_empty = NonEmptyPolicy::ask;
-    }
-    if (arguments.period.since) {
-        request.period = {arguments.period.typed, arguments.backup.source, *arguments.period.since};
-    }
-    return request;
-}
 
 // A backup lacks what arrived between it and an accident, but a log may have that.
 void suggest_undo(const RestoreArguments& arguments, const RestoreResult& result,
@@ -40,6 +20,12 @@ void suggest_undo(const RestoreArguments& arguments, const RestoreResult& result
     if (arguments.period.since || result.plan.queues.size() != 1 || !request.messages.is_all() ||
         request.rerouting || request.definitions_only || request.scope.to_vhost ||
         request.scope.as) {
+        return;
+    }
+    const auto is_from_log = [](const QueueResult& one) {
+        return one.source != QueueResult::Source::backup;
+    };
+    if (std::ranges::any_of(result.queues, is_from_log)) {
         return;
     }
     const auto& queue = result.plan.queues.front().move.from;
@@ -61,7 +47,8 @@ void suggest_undo(const RestoreArguments& arguments, const RestoreResult& result
 // A dry run does not total its messages, so it counts only with --definitions-only.
 bool adds_nothing(const RestoreRequest& request, const RestoreResult& result) {
     const bool knows_messages = !request.dry_run || request.definitions_only;
-    const bool has_delivered = result.messages > 0 || result.earlier > 0 || result.delayed > 0;
+    const bool has_delivered = result.messages > 0 || result.earlier > 0 || result.delayed > 0 ||
+                               result.restored_earlier > 0 || result.expired > 0;
     return knows_messages && !has_delivered && result.plan.difference.missing.empty() &&
            result.failures.empty();
 }
@@ -81,75 +68,63 @@ void suggest_earlier_backups(const RestoreArguments& arguments, const RestoreRes
     if (alternatives.empty()) {
         return;
     }
-    output.paragraph(std::string("This backup adds nothing. To use an earlier one, give its ID") +
-                     (request.definitions_only ? ":" : " and --missing:"));
+    output.paragraph("This backup adds nothing. To use an earlier one, give its ID:");
     for (const auto& text : alternatives) {
         output.line("  " + printable(text));
     }
 }
 
-// The recovery command that `setup` prints runs on a new machine, which may have been backed up.
-void reject_restore_of_replacement(const RestoreArguments& arguments, const BackupOrigin& chosen,
-                                   const RestoreEnvironment& environment, Output& output) {
-    const auto& wanted = arguments.backup;
-    const bool is_recovery = arguments.request.scope.definitions.everything && wanted.is_latest() &&
-                             !wanted.has_criteria() && wanted.source.empty();
-    if (const auto replaced =
-            is_recovery ? find_replaced_broker(chosen, environment) : std::nullopt) {
-        throw ambiguous_choice({&*replaced, &chosen}, output);
+// `recover` would add what this restore has left out on purpose.
+void suggest_protection(const RestoreArguments& arguments, const RestoreResult& result,
+                        Output& output) {
+    const auto& request = arguments.request;
+    const bool is_like_recovery =
+        restores_whole_broker(request) && request.scope.exclusion.empty() &&
+        !request.scope.definitions.quorum && !request.definitions_only &&
+        request.messages.is_all() && !arguments.period.since && !arguments.target.amqp;
+    if (!is_like_recovery) {
+        output.paragraph(
+            "The backup schedule is not restored. To protect this broker, run `rabbitmq-hot-backup "
+            "setup`.");
+        return;
     }
+    output.paragraph(
+        "The backup schedule is not restored. If this broker replaces a lost one, this command "
+        "finishes the recovery, and adds no message twice:");
+    output.command(recover_command_line(arguments.repository, arguments.target.node().name) +
+                   " --source " + result.origin.id);
 }
 
-RestoreResult restore_with_advice(const RestoreArguments& arguments, const RestoreRequest& request,
-                                  const RestoreEnvironment& environment, RestorePrinter& printer) {
-    const auto earlier = [&] {
-        return EarlierBackupAdvice{environment.repositories, arguments, printer.backup()};
-    };
-    try {
-        auto result = restore_queues(request, environment, printer);
-        for (const auto& text : earlier().warnings(printer.empty_queues(), "empty")) {
-            printer.warning(text);
-        }
-        for (const auto& text : earlier().warnings(printer.unreadable_queues(), "unreadable")) {
-            printer.warning(text);
-        }
-        return result;
-    } catch (const Error& error) {
-        throw printer.backup().empty() ? error : earlier().explain(error);
+// Up to 1.4.0, a node restore printed these commands, so runbooks still have them. They would
+// repeat the messages that have expired or been moved since the node started.
+bool repeats_finished_node_restore(const RestoreArguments& arguments,
+                                   const RestoreEnvironment& environment) {
+    const auto& request = arguments.request;
+    const bool is_follow_up =
+        arguments.overdue || request.non_empty == NonEmptyPolicy::only_missing;
+    const auto& scope = request.scope;
+    if (!is_follow_up || !scope.selection.all || scope.definitions.everything || scope.to_vhost ||
+        request.period || arguments.target.amqp) {
+        return false;
     }
+    const auto node = arguments.target.node();
+    const auto finished = NodeInquiry(node_access(node.credentials, node.name)).finished_restore();
+    return !finished.empty() && finished == environment.choose_backup().id;
 }
 
 }  // namespace
 
 ExitCode restore_into_command(const RestoreArguments& arguments, Output& output) {
-    const auto request = restore_request(arguments, output);
-    const auto limits = catch_up_for_restore(arguments, request, output);
-    RestoreEnvironment environment;
-    environment.repositories = open_cluster_repositories(
-        arguments.repository, {arguments.backup.ids, arguments.target.node()}, output);
-    environment.connect = [&] { return connect_to_target(arguments.target); };
-    const auto& repository = environment.repositories.front();
-    const auto destination = [&] {
-        const auto target = environment.connect();
-        return RestoreDestination{target->identity().node, true, target->identity().data};
-    };
-    environment.choose_backup = [&] {
-        // --overdue is about the backup that the node was restored from.
-        const auto suffice = [&](const BackupSet& backup) {
-            return arguments.overdue || has_parts_for_restore(backup, request, environment);
-        };
-        auto chosen = choose_backup_to_restore(repository, arguments.backup, destination, output,
-                                               {environment.repositories, suffice});
-        reject_restore_of_replacement(arguments, chosen, environment, output);
-        return chosen;
-    };
-    environment.choose_period = [&] {
-        return choose_period(repository, limits, arguments.backup.source, destination, output);
-    };
-    environment.boot = [&](const BackupSet& backup, const Poll& poll) {
-        return boot_backup(backup, arguments.sandbox, output, poll);
-    };
-
+    LiveRestore restore(arguments, output);
+    const auto& request = restore.request();
+    const auto& environment = restore.environment();
+    if (repeats_finished_node_restore(arguments, environment)) {
+        output.line(
+            "Nothing was restored: the node has finished the restore of this backup by itself. To "
+            "compare queues with the backup anyway, name them with --queue.");
+        output.summary({{"messages", 0}, {"finished_by_node", true}});
+        return exit_done;
+    }
     RestorePrinter printer(request, output);
     if (arguments.overdue) {
         const auto result = restore_overdue(request, environment, printer);
@@ -164,23 +139,24 @@ ExitCode restore_into_command(const RestoreArguments& arguments, Output& output)
         printer.conclude(result, {{"rescheduled", result.rescheduled}});
         return exit_done;
     }
-    const auto result = restore_with_advice(arguments, request, environment, printer);
+    const auto result = restore.run(printer);
     if (adds_nothing(request, result)) {
         suggest_earlier_backups(arguments, result, environment, output);
     }
+    const auto held = find_held_definitions(arguments, result);
     auto summary = OrderedJson::object();
+    for (const auto& [key, text, command] : held) {
+        summary[key] = command;
+    }
     if (printer.is_own_backup()) {
         suggest_undo(arguments, result, summary, output);
     }
-    printer.conclude(result, summary);
-    if (request.scope.definitions.everything && !request.dry_run && !printer.is_own_backup()) {
-        // Without its options, setup would print a recovery command for local backups alone.
-        output.paragraph(
-            std::string("The backup schedule is not restored. If this broker replaces a lost one, "
-                        "repeat its `rabbitmq-hot-backup setup` command with all its options") +
-            (repository.master_keys() ? " and the same key." : ".") +
-            " A clone needs its own destination.");
-    }
+    printer.conclude(result, summary, [&] {
+        if (request.scope.definitions.everything && !request.dry_run && !printer.is_own_backup()) {
+            suggest_protection(arguments, result, output);
+        }
+        print_held_definitions(held, output);
+    });
     return exit_done;
 }
 

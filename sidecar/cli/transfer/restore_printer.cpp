@@ -1,7 +1,6 @@
 #include "sidecar/cli/transfer/restore_printer.hpp"
 
 #include "sidecar/base/moment.hpp"
-#include "sidecar/cli/confirmation.hpp"
 #include "sidecar/cli/output/origin_output.hpp"
 #include "sidecar/cli/output/result_output.hpp"
 #include "sidecar/cli/output/summary_output.hpp"
@@ -12,6 +11,20 @@
 #include <algorithm>
 
 namespace hot_backup {
+
+std::size_t count_complete_queues(const RestoreResult& result) {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(result.queues, &QueueResult::is_complete));
+}
+
+void RestorePrinter::announce(const BackupOrigin& origin) {
+    if (std::exchange(announced_, origin.id) == origin.id) {
+        return;
+    }
+    output_.line(printable(is_undo_ ? "definitions from " + describe_origin(origin)
+                                    : describe_restored(origin)));
+    warn_of_missing_nodes(origin, output_);
+}
 
 void RestorePrinter::not_pinned(const std::string& reason) {
     ReaderPins::print_failure(reason, output_, ReaderPins::Report::message);
@@ -30,16 +43,14 @@ void RestorePrinter::started(const BackupOrigin& origin, const BackupSet& backup
     if (period) {
         print_period(*period);
     }
-    output_.line(printable(is_undo_ ? "definitions from " + describe_origin(origin)
-                                    : describe_restored(origin)));
-    warn_of_missing_nodes(origin, output_);
+    announce(origin);
     warn_of_synthesized_metadata(backup.id, backup.with_metadata().summary, output_);
 }
 
 void RestorePrinter::planned(const TransferPlan& plan) {
     warn_about_vhost_with_queue(plan);
     if (stream_warning_ &&
-        std::ranges::count(plan.queues, QueueType::stream, &PlannedQueue::type) > 0) {
+        std::ranges::contains(plan.queues, QueueType::stream, &PlannedQueue::type)) {
         output_.warning(*stream_warning_);
     }
     print_plan(plan, is_summarized() ? Declarations::omitted : Declarations::listed, output_);
@@ -56,11 +67,6 @@ void RestorePrinter::appending_to(const PlannedQueue& queue) {
                      {"queue", queue.move.to.name},
                      {"messages", queue.there->messages},
                      {"consumers", queue.there->consumers}});
-}
-
-bool RestorePrinter::confirm_append(const Poll& poll) {
-    return confirm("Restore anyway? Messages that are still in the queue will be duplicated.",
-                   poll);
 }
 
 void RestorePrinter::surveyed(const QueueSurvey& survey) {
@@ -102,7 +108,7 @@ void RestorePrinter::declaring(const WorkDone& work) {
 }
 
 void RestorePrinter::declared(const TransferPlan& plan, std::uint64_t definitions) {
-    progress_.begin(delivery_order(plan, request_.keep_deadlines));
+    progress_.begin(delivery_order(plan, request_.keeps_deadlines()));
     const auto is_declared = [&](const DefinitionFinding& finding, const char* kind) {
         return finding.state == DefinitionFinding::State::missing && finding.kind == kind;
     };
@@ -154,24 +160,26 @@ void RestorePrinter::finished(const TransferPlan& plan) {
     const bool is_short = is_summarized() || (is_undo_ && !output_.json());
     if (request_.dry_run) {
         output_.line("nothing was changed");
-    } else if (!request_.definitions_only && !is_short) {
+    } else if (!request_.definitions_only && !is_short && !request_.keeps_deadlines()) {
         print_lifetimes(plan, output_);
     }
 }
 
-void RestorePrinter::conclude(const RestoreResult& result, const OrderedJson& summary) {
+// A person would take "complete" for a restore that has happened.
+bool RestorePrinter::may_say_complete() const {
+    return !request_.dry_run || !output_.width();
+}
+
+OrderedJson RestorePrinter::print_result(const RestoreResult& result) {
     print_id_matches(request_.messages, output_);
-    // A person would take "complete" for a restore that has happened.
-    const bool may_say_complete = !request_.dry_run || !output_.width();
-    const bool lists_complete_queues = may_say_complete && !is_summarized();
+    const bool lists_complete_queues = may_say_complete() && !is_summarized();
     for (const auto& queue : result.queues) {
         if (lists_complete_queues || !queue.is_complete()) {
             output_.line(result_line(queue));
         }
         output_.message(to_json(queue));
     }
-    const auto complete =
-        static_cast<std::size_t>(std::ranges::count_if(result.queues, &QueueResult::is_complete));
+    const auto complete = count_complete_queues(result);
     OrderedJson totals({{"backup", result.origin.id},
                         {"node", node_},
                         {"source", to_json(result.origin)},
@@ -181,6 +189,8 @@ void RestorePrinter::conclude(const RestoreResult& result, const OrderedJson& su
                         {"messages", result.messages},
                         {"earlier", result.earlier},
                         {"already_present", result.present},
+                        {"restored_earlier", result.restored_earlier},
+                        {"expired", result.expired},
                         {"doubtful", result.doubtful},
                         {"delayed", result.delayed},
                         {"unroutable", result.unroutable},
@@ -190,12 +200,19 @@ void RestorePrinter::conclude(const RestoreResult& result, const OrderedJson& su
     if (!result.plan.queues.empty()) {
         totals["first_queue"] = result.plan.queues.front().move.to.name;
     }
-    totals.update(summary);
-    output_.summary(std::move(totals));
     if (is_summarized()) {
         print_summary(result, complete);
     }
-    throw_if_incomplete(result.failures, may_say_complete ? complete : 0);
+    return totals;
+}
+
+void RestorePrinter::conclude(const RestoreResult& result, const OrderedJson& summary,
+                              const std::function<void()>& print_next_steps) {
+    auto totals = print_result(result);
+    totals.update(summary);
+    output_.summary(std::move(totals));
+    print_next_steps();
+    throw_if_incomplete(result.failures, may_say_complete() ? count_complete_queues(result) : 0);
 }
 
 bool RestorePrinter::is_summarized() const {
@@ -218,6 +235,8 @@ void RestorePrinter::print_summary(const RestoreResult& result, std::size_t comp
     };
     print_count(result.earlier, " of those in an earlier run");
     print_count(result.present, " already there");
+    print_count(result.restored_earlier, " delivered by an earlier restore");
+    print_count(result.expired, " expired, and left in the backup");
     print_count(result.delayed, " into delayed message exchanges");
 }
 
@@ -240,9 +259,7 @@ void RestorePrinter::print_period(const Period& period) {
 
 void RestorePrinter::warn_about_vhost_with_queue(const TransferPlan& plan) {
     const auto& selection = request_.scope.selection;
-    const auto has_vhost = [](const std::string& queue) {
-        return queue.find('/') != std::string::npos;
-    };
+    const auto has_vhost = [](const std::string& queue) { return queue.contains('/'); };
     if (selection.vhosts.empty() || selection.all ||
         std::ranges::none_of(selection.queues, has_vhost)) {
         return;

@@ -8,10 +8,15 @@
 
 namespace hot_backup {
 
+std::size_t count_complete_queues(const RestoreResult& result);
+
 class RestorePrinter final : public RestoreListener {
 public:
     RestorePrinter(const RestoreRequest& request, Output& output, bool is_undo = false)
         : request_(request), output_(output), is_undo_(is_undo) {}
+
+    // Names the backup before the job starts, which then does not repeat that.
+    void announce(const BackupOrigin& origin);
 
     void not_pinned(const std::string& reason) override;
     void started(const BackupOrigin& origin, const BackupSet& backup,
@@ -19,7 +24,6 @@ public:
     void planned(const TransferPlan& plan) override;
     void resuming(const std::string& journal) override;
     void appending_to(const PlannedQueue& queue) override;
-    bool confirm_append(const Poll& poll) override;
     void surveyed(const QueueSurvey& survey) override;
     void already_present(const QueueName& queue, const PresentCounts& present) override;
     void predicted(const TransferPlan& plan,
@@ -46,13 +50,18 @@ public:
     const std::vector<QueueName>& empty_queues() const { return empty_queues_; }
     const std::vector<QueueName>& unreadable_queues() const { return unreadable_queues_; }
 
-    // Prints the closing lines, and throws if anything failed. `summary` has the command's own
-    // fields.
-    void conclude(const RestoreResult& result, const OrderedJson& summary);
+    // Prints the closing lines, and returns the totals for a summary.
+    OrderedJson print_result(const RestoreResult& result);
+    // Also prints the summary, and throws if anything failed. `summary` has the command's own
+    // fields, and `print_next_steps` follows it even after a failure.
+    void conclude(
+        const RestoreResult& result, const OrderedJson& summary,
+        const std::function<void()>& print_next_steps = [] {});
 
 private:
     // Whether one summary replaces the lines about what went as planned.
     bool is_summarized() const;
+    bool may_say_complete() const;
     void print_summary(const RestoreResult& result, std::size_t complete);
     void print_period(const Period& period);
     // With VHOST/NAME beside --vhost, either reading may have been meant.
@@ -63,6 +72,7 @@ private:
     RestoreProgress progress_;
     std::string node_;
     std::string backup_;
+    std::string announced_;
     bool is_own_backup_ = false;
     std::vector<QueueName> empty_queues_;
     std::vector<QueueName> unreadable_queues_;

@@ -114,8 +114,7 @@ void throw_if_not_all_searched(const std::vector<Error>& errors) {
     if (errors.empty()) {
         return;
     }
-    const bool damaged =
-        std::ranges::find(errors, ErrorCode::damaged, &Error::code) != errors.end();
+    const bool damaged = std::ranges::contains(errors, ErrorCode::damaged, &Error::code);
     throw Error(
         damaged ? ErrorCode::damaged : ErrorCode::failed,
         std::string("the search is incomplete: ") + errors.front().what() +

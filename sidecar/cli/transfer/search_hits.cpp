@@ -85,6 +85,10 @@ OrderedJson hit_json(const FoundMessage& found, const SearchResult& result,
     json["excerpt_matches"] = highlighted_ranges(replace_invalid_utf8(found.excerpt.body), choice);
     json["found_in_matches"] =
         highlighted_ranges(replace_invalid_utf8(found.excerpt.field), choice);
+    if (found.preview) {
+        json["message"] = found.preview->to_json(0);
+        json["message"].erase("number");
+    }
     json["selector"] = hit_selector(found, result, repository);
     return json;
 }

@@ -72,8 +72,7 @@ void print_delayed(const DelayedMessages& delayed, Output& output) {
     } else if (!delayed.obstacle.empty()) {
         output.warning(text + " cannot be restored: " + printable(delayed.obstacle));
     } else {
-        output.line("  to deliver: " + text +
-                    (delayed.to_declare ? "" : ", in addition to those already waiting"));
+        output.line("  to deliver: " + text + (delayed.to_declare ? "" : ", which exists"));
     }
     OrderedJson json{{"message_type", "delayed"},
                      {"vhost", exchange.vhost},
@@ -153,7 +152,6 @@ void print_plan(const TransferPlan& plan, Declarations declarations, Output& out
     }
     print_limitations(plan.limitations, output);
     for (const auto& left_out : plan.left_out) {
-        output.warning(printable(describe(left_out.queue)) + " is skipped: " + left_out.reason);
         output.message({{"message_type", "left_out"},
                         {"vhost", left_out.queue.vhost},
                         {"queue", left_out.queue.name},
@@ -183,8 +181,10 @@ void print_differences(const std::vector<DefinitionFinding>& differences, Output
 
 void print_evictions(const std::vector<Eviction>& evictions, Output& output) {
     for (const auto& eviction : evictions) {
-        output.warning(printable(describe(eviction.queue)) + " " + eviction.reason +
-                       ": it would drop " + (eviction.live > 0 ? "live" : "restored") +
+        output.warning(printable(describe(eviction.queue)) + " " + eviction.reason + ": it would " +
+                       (eviction.rejects    ? "reject restored"
+                        : eviction.live > 0 ? "drop live"
+                                            : "drop restored") +
                        " messages");
         output.message({{"message_type", "eviction"},
                         {"vhost", eviction.queue.vhost},
@@ -248,6 +248,11 @@ void print_incomplete(const QueueName& queue, const QueueCounts& counts, Output&
 
 void print_matched_by_content(const QueueName& queue, const PresentCounts& present,
                               Output& output) {
+    if (present.restored_earlier > 0) {
+        output.warning(printable(describe(queue)) + ": an earlier restore has delivered " +
+                       plural(present.restored_earlier, "message that has", "messages that have") +
+                       " left it since. --missing delivers them again");
+    }
     if (present.by_content > 0) {
         output.warning(plural(present.by_content, "message was", "messages were") + " found in " +
                        printable(describe(queue)) +
@@ -272,6 +277,7 @@ void print_outcome(const QueueOutcome& outcome, Output& output) {
     output.line(
         "  " + plural(outcome.messages, "message", "messages") + " into " + queue +
         (outcome.present ? ", " + std::to_string(present.messages) + " already there" : "") +
+        (outcome.expired == 0 ? "" : ", " + std::to_string(outcome.expired) + " expired") +
         (outcome.earlier == 0
              ? std::string()
              : ", " + std::to_string(outcome.earlier) + " of them in an earlier run"));
@@ -308,6 +314,8 @@ void print_outcome(const QueueOutcome& outcome, Output& output) {
         {"messages", outcome.messages},
         {"earlier", outcome.earlier},
         {"already_present", present.messages},
+        {"restored_earlier", present.restored_earlier},
+        {"expired", outcome.expired},
         {"matched_by_content", present.by_content},
         {"doubtful_begin", outcome.doubtful_begin},
         {"doubtful_end", outcome.doubtful_end},

@@ -6,6 +6,7 @@
 #include "sidecar/cli/suggested_command.hpp"
 #include "sidecar/cli/transfer/lead_texts.hpp"
 #include "sidecar/transfer/source/queue_argument.hpp"
+#include "sidecar/undo/plan/queue_event_choice.hpp"
 #include "sidecar/undo/plan/undo_leads.hpp"
 
 namespace hot_backup {
@@ -44,9 +45,12 @@ public:
 
     Advice operator()(const EventLead& lead) const {
         const auto& event = lead.event;
+        const bool needs_yes = event.object == UndoObject::queue && is_guess(event, {}) &&
+                               cautious_options(true).empty();
         return with_command("Event " + event.id() + " is " + describe(event) + '.',
-                            "To undo it, run",
-                            undo_of(event.object, event.name) + " --event " + event.id());
+                            needs_yes ? "To undo it as a guess, run" : "To undo it, run",
+                            undo_of(event.object, event.name) + " --event " + event.id() +
+                                (needs_yes ? " --yes" : ""));
     }
 
     Advice operator()(const NameLead& lead) const {
@@ -101,7 +105,8 @@ public:
     Advice operator()(const TransientLead& lead) const {
         return {"Backup " + describe(lead.backup) + " omitted " +
                     plural(lead.messages, "transient message", "transient messages") +
-                    " of this queue. To include such messages in later backups, run:",
+                    " of this queue. Backups include them from RabbitMQ 3.13. If that was turned "
+                    "off, run:",
                 "rabbitmqctl set_hot_backup transient_messages true"};
     }
 
@@ -192,7 +197,9 @@ AdvisedError with_undo_advice(const UndoAdviceContext& context, const UndoSubjec
         return {Error(error, error.what(), "Nothing was restored."),
                 {UndoAdviser(context)(*former)}};
     }
-    return {error, advice_for_leads(leads, context)};
+    auto advice = context.replaced_brokers();
+    advice.append_range(advice_for_leads(leads, context));
+    return {error, advice};
 }
 
 void advise_on_empty_list(const UndoAdviceContext& context, Output& output) {

@@ -18,6 +18,7 @@ struct UndoAdviceContext {
     std::string copy_options;  // --as and --keep-dead-lettering
     std::string undo_limits;   // --since and --hold-links
     bool is_dry_run = false;
+    std::function<std::vector<Advice>()> replaced_brokers;  // may read the off-site copy
 };
 
 // Returns the error with the leads in its hint, the most likely first.

@@ -3,6 +3,7 @@
 #include "sidecar/base/checksum.hpp"
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/shell_word.hpp"
+#include "sidecar/cli/argument_checks.hpp"
 #include "sidecar/cli/suggested_command.hpp"
 
 #include <unistd.h>
@@ -81,7 +82,12 @@ void bind_undo_query(CLI::App& command, UndoArguments& arguments) {
 }  // namespace
 
 std::string UndoArguments::digest() const {
-    return checksum(undo_subject_options(query) + '\n' + typed_period).hex().substr(0, 12);
+    const auto typed = undo_subject_options(query) + '\n' + typed_period + source;
+    return checksum(typed).hex().substr(0, 12);
+}
+
+std::string UndoArguments::source_options() const {
+    return repository_options(repository) + (source.empty() ? "" : undo_option("--source", source));
 }
 
 std::string UndoArguments::copy_options() const {
@@ -94,15 +100,17 @@ std::string UndoArguments::command_line(const std::vector<UndoStep>& steps) cons
     const auto& access = target.credentials;
     const auto node_options = (node == default_node() ? "" : undo_option("--node", node)) +
                               (access.long_names ? " --longnames" : "");
+    const bool needs_no_backup = no_backup && repository.given && source.empty();
     const auto shared = copy_options() +
                         (request.scope.definitions.hold_links ? " --hold-links" : "") +
-                        (no_backup && repository.given ? " --no-backup" : "") + node_options +
+                        (needs_no_backup ? " --no-backup" : "") + node_options +
                         undo_option("--cookie-file", access.cookie_file) +
-                        undo_option("--tls", access.tls_file) + repository_options(repository);
+                        undo_option("--tls", access.tls_file) + source_options();
     std::vector<std::string> commands;
     commands.reserve(steps.size());
     for (const auto& [kind, text] : steps) {
-        const auto own = kind == UndoStep::Kind::repeat ? undo_query_options(query) : "";
+        const auto own =
+            kind == UndoStep::Kind::repeat ? undo_query_options(query) + (yes ? " --yes" : "") : "";
         commands.push_back(kind == UndoStep::Kind::shell
                                ? with_ctl_options(text, node_options)
                                : "rabbitmq-hot-backup undo" + own + text + shared);
@@ -121,9 +129,10 @@ void bind_undo(CLI::App& command, UndoArguments& arguments) {
     command.add_flag("--dry-run", request.dry_run,
                      "Show what would be restored, and change nothing in the broker.");
     command.add_flag("-y,--yes", arguments.yes,
-                     "Do not ask before restoring a guess or several events.");
+                     "Restore a guess, which may repeat processed messages, and ask no question.");
     add_value(command, "--as", "NAME", request.scope.as,
               "Restore the messages into a queue of this name, without bindings.")
+        ->check(queue_name_problem)
         ->needs("--queue");
     command
         .add_flag("--keep-dead-lettering", request.scope.definitions.keep_dead_lettering,
@@ -146,6 +155,9 @@ void bind_undo(CLI::App& command, UndoArguments& arguments) {
               "A node of the broker. Default: the local node.");
     add_connection(command, arguments.target.credentials);
     add_repository(command, arguments.repository);
+    add_value(command, "--source", "NODE", arguments.source,
+              "Find the events in the backups of this lost node, cluster or identity, as after a "
+              "recovery. Creates no backup.");
     add_value(command, "--with", "DIR", arguments.repository.with,
               "Another repository that holds parts of a cluster's backups. Can be repeated.")
         ->allow_extra_args(false);
@@ -156,10 +168,11 @@ void validate_undo(const CLI::App& command, UndoArguments& arguments) {
     auto& query = arguments.query;
     std::ranges::move(std::exchange(arguments.more_queues, {}), std::back_inserter(query.queues));
     std::erase(query.events, "");
+    arguments.no_backup = arguments.no_backup || !arguments.source.empty();
     arguments.typed_period =
         given_value(command, "--since") + '\n' + given_value(command, "--until");
     const auto& as = arguments.request.scope.as;
-    if (std::ranges::count(query.queues, "") > 0 || query.exchange == "" || query.vhost == "" ||
+    if (std::ranges::contains(query.queues, "") || query.exchange == "" || query.vhost == "" ||
         query.user == "" || as == "") {
         throw Error(ErrorCode::usage, "the name of a queue, exchange, vhost or user is empty",
                     "Give a name, or omit it to list the recent events.");
@@ -175,7 +188,7 @@ void validate_undo(const CLI::App& command, UndoArguments& arguments) {
     if (query.until && query.until < query.since) {
         throw Error(ErrorCode::usage, "--until is earlier than --since", "Swap the two times.");
     }
-    if (arguments.target.into.find("://") != std::string::npos) {
+    if (arguments.target.into.contains("://")) {
         throw Error(ErrorCode::usage, "undo needs a node with the plugin, not a URL",
                     "Name the node with --node rabbit@HOST, or use `restore --into URL`.");
     }

@@ -17,12 +17,15 @@ struct UndoArguments {
     UndoQuery query;
     std::vector<std::string> more_queues;  // validate_undo() moves them into the query
     std::string typed_period;              // --since and --until, which may be relative
+    std::string source;                    // empty: the node's own backups
     bool no_backup = false;
     bool yes = false;
 
     Timestamp recent_start() const { return query.since.value_or(now() - recent_event_age); }
     // The same whenever the command is repeated.
     std::string digest() const;
+    // Where the backups are and whose they are, with a space before each option.
+    std::string source_options() const;
     // --as and --keep-dead-lettering, with a space before each.
     std::string copy_options() const;
     // One line for a shell, for the same broker and repository. It is never a dry run.

@@ -7,10 +7,10 @@
 #include "sidecar/cli/output/advice.hpp"
 #include "sidecar/cli/suggested_command.hpp"
 #include "sidecar/cli/transfer/log_catch_up.hpp"
+#include "sidecar/cli/undo/replaced_brokers.hpp"
 #include "sidecar/cli/undo/undo_list.hpp"
 #include "sidecar/cli/undo/undo_report.hpp"
 #include "sidecar/repository/tags.hpp"
-#include "sidecar/undo/plan/queue_event_choice.hpp"
 
 namespace hot_backup {
 namespace {
@@ -41,7 +41,7 @@ void back_up_after_undo(const UndoArguments& arguments, const UndoResult& result
                         Output& output) try {
     const bool has_revived =
         result.restore.declared > 0 ||
-        std::ranges::count(result.events, RemovalEvent::Kind::deletion, &RemovalEvent::kind) > 0;
+        std::ranges::contains(result.events, RemovalEvent::Kind::deletion, &RemovalEvent::kind);
     const auto& request = arguments.request;
     if (has_revived && !request.dry_run && !request.scope.as && !arguments.no_backup) {
         output.detail("creating a backup of what was restored");
@@ -58,13 +58,14 @@ void back_up_after_undo(const UndoArguments& arguments, const UndoResult& result
 }
 
 std::shared_ptr<BackupChain> open_undo_chain(const std::vector<Repository>& repositories,
-                                             const NodeIdentity& node, Output& output) {
+                                             const NodeIdentity& node, const std::string& source,
+                                             Output& output) {
     PeriodArguments history;
     history.is_whole_history = true;
     const auto destination = [&] { return RestoreDestination{node.node, true, node.data}; };
     return std::make_shared<BackupChain>(
         repositories,
-        choose_period(repositories.front(), history, node.data.id, destination, output).backups,
+        choose_period(repositories.front(), history, source, destination, output).backups,
         [&output, bytes = std::uint64_t{0}](std::uint64_t size) mutable {
             throw_if_interrupted();
             output.progress("search", bytes += size, 0);
@@ -79,11 +80,14 @@ UndoAdviceContext advice_context(const UndoArguments& arguments, const Repositor
             .receipts = past.receipts,
             .since = arguments.recent_start(),
             .node = arguments.target.node().name,
-            .repository_options = repository_options(arguments.repository),
+            .repository_options = arguments.source_options(),
             .copy_options = arguments.copy_options(),
             .undo_limits = (since ? " --since " + to_text(*since) : "") +
                            (arguments.request.scope.definitions.hold_links ? " --hold-links" : ""),
-            .is_dry_run = arguments.request.dry_run};
+            .is_dry_run = arguments.request.dry_run,
+            .replaced_brokers = [&] {
+                return advice_on_replaced_brokers(arguments, repository, past.chain.ids().back());
+            }};
 }
 
 // "10 minutes ago" is a later time in each attempt. A prompt one still means the first period.
@@ -111,35 +115,35 @@ UndoSelection select_or_advise(const BrokerPast& past, const UndoArguments& argu
     auto selection = select_events(past, query);
     if (selection.event_ids().empty() && selection.not_undone.empty() &&
         selection.additions.empty()) {
+        auto steps = advice.replaced_brokers();
+        steps.push_back({"Nothing was restored. To list the recent events:",
+                         arguments.command_line({UndoStep()})});
         throw AdvisedError(
             Error(ErrorCode::failed,
                   "the backups show no event" + (query.vhost ? " in vhost " + *query.vhost : "") +
                       " since " + moment_text(arguments.recent_start()) +
                       (query.until ? " and until " + moment_text(*query.until) : "")),
-            {{"Nothing was restored. To list the recent events:",
-              arguments.command_line({UndoStep()})}});
+            steps);
     }
     return selection;
 } catch (const NoSuchEvent& error) {
     throw with_undo_advice(advice, subject_of_query(arguments.query), error);
 }
 
-// An event that is already undone delivers nothing.
-bool delivers_guess(const UndoInput& input) {
-    return std::ranges::any_of(input.selection.removals, [&](const ChosenEvent& chosen) {
-        return std::ranges::any_of(chosen.queues, [&](const RemovalEvent& removal) {
-            return (input.options.again || !input.past.is_undone({removal})) &&
-                   is_guess(removal, chosen.doubts);
-        });
-    });
+bool delivers_guess(const UndoSelection& selection) {
+    return std::ranges::any_of(selection.removals, &ChosenEvent::is_guess);
 }
+
+constexpr const char* guess_warning =
+    "this is a guess: it may deliver messages that consumers have processed, or that were removed "
+    "on purpose.";
 
 // Shows the plan and asks, unless it is about one certain event that the user has named.
 void confirm_undo(const UndoInput& input, const UndoArguments& arguments, UndoReport& report,
                   Output& output) {
     const auto& selection = input.selection;
     const bool is_named = selection.is_single || arguments.query.events.size() == 1;
-    const bool has_guess = delivers_guess(input);
+    const bool has_guess = delivers_guess(selection);
     if (is_named && !has_guess) {
         return;
     }
@@ -159,10 +163,7 @@ void confirm_undo(const UndoInput& input, const UndoArguments& arguments, UndoRe
                      "them."
                    : " `undo QUEUE --as NAME` restores a queue's messages into another queue, "
                      "where you can inspect them.";
-        output.warning(
-            "this is a guess: it may deliver messages that consumers have processed, or that were "
-            "removed on purpose." +
-            copy);
+        output.warning(guess_warning + copy);
     }
     output.print_held_lines();
     if (!confirm(has_guess ? "Restore them anyway?" : "Undo these events?", throw_if_interrupted)) {
@@ -178,6 +179,11 @@ void undo_selected(UndoArguments arguments, UndoOptions options, const BrokerPas
     if (const auto journal = find_undo_journal(options, repository)) {
         adopt_interrupted_period(*journal, query, output);
     }
+    const auto& request = options.request;
+    // A copy reaches no consumer.
+    const bool needs_consent = !arguments.yes && !request.dry_run && !request.scope.as;
+    const bool can_ask = is_attended(output);
+    query.allows_guesses = !needs_consent || can_ask;
     const auto advice = advice_context(arguments, repository, past);
     const auto selection = select_or_advise(past, arguments, advice);
     auto& undo = options.request.undo.value();
@@ -191,15 +197,16 @@ void undo_selected(UndoArguments arguments, UndoOptions options, const BrokerPas
     }
     const UndoInput input{past, selection, options, environment};
     UndoReport report(arguments, selection, output);
-    // A copy reaches no consumer.
-    const auto& request = options.request;
-    if (!arguments.yes && !request.dry_run && !request.scope.as && is_attended(output)) {
+    if (needs_consent && can_ask) {
         confirm_undo(input, arguments, report, output);
     }
     RestorePrinter printer(request, output, true);
     report.begin();
     auto result = undo_events(input, printer);
     report.print(result, request.dry_run);
+    if (request.dry_run && !request.scope.as && delivers_guess(selection)) {
+        output.warning(guess_warning);
+    }
     if (selection.is_single && !query.queues.empty() && query.events.empty()) {
         const auto& chosen = selection.removals.front();
         const bool is_explained =
@@ -227,7 +234,8 @@ ExitCode undo_command(const UndoArguments& arguments, Output& output) {
     environment.boot = [&](const BackupSet& backup, const Poll& poll) {
         return boot_backup(backup, arguments.sandbox, output, poll);
     };
-    const auto chain = open_undo_chain(environment.repositories, node, output);
+    const auto& source = arguments.source.empty() ? node.data.id : arguments.source;
+    const auto chain = open_undo_chain(environment.repositories, node, source, output);
     const auto read_live = [&](const std::set<std::string>& vhosts) {
         return environment.connect()->read_definitions({vhosts, true}, {}, {});
     };
@@ -237,7 +245,7 @@ ExitCode undo_command(const UndoArguments& arguments, Output& output) {
         list_events(past, arguments, advice, output);
         return exit_done;
     }
-    if (arguments.no_backup) {
+    if (arguments.no_backup && arguments.source.empty()) {
         const auto last = chain->open(chain->ids().size() - 1)->set().instant;
         output.note("with --no-backup, no event after " + moment_text(last) + " is found");
     }

@@ -12,6 +12,7 @@
 #include "sidecar/undo/plan/live_check.hpp"
 #include "sidecar/undo/plan/merged_definitions.hpp"
 #include "sidecar/undo/plan/queue_event_choice.hpp"
+#include "sidecar/undo/plan/receipt_rules.hpp"
 #include "sidecar/undo/plan/selected_definitions.hpp"
 
 #include <algorithm>
@@ -20,11 +21,15 @@
 namespace hot_backup {
 namespace {
 
+// However long it takes. A continuous schedule keeps all backups of this period.
+constexpr std::chrono::minutes always_listed{15};
+
 struct ListedEvent {
     std::string id;
     EventTime time;
     OrderedJson json;
     bool is_undone = false;
+    bool is_undo_incomplete = false;
     bool is_guess = false;
     bool is_access = false;
     bool is_repair = false;  // it has probably corrected an earlier event
@@ -51,6 +56,9 @@ public:
         output_.paragraph(total + hidden_rows_text() + " --since looks further back.");
         if (std::ranges::all_of(rows_, &ListedEvent::is_routine)) {
             advise_on_empty_list(advice, output_);
+        }
+        for (const auto& step : advice.replaced_brokers()) {
+            print_advice(step, output_);
         }
         suggest();
         output_.summary({{"events", count("message_type", "event")},
@@ -95,7 +103,7 @@ private:
     void search() {
         const auto warn = [&](const std::string& text) { output_.warning(printable(text)); };
         const auto end = deadline();
-        auto list = list_removals(past_.chain, arguments_.recent_start(), end, warn);
+        auto list = list_removals(past_.chain, arguments_.recent_start(), end, warn, always_listed);
         auto found = find_definition_events(past_.chain, {list.from, Timestamp::max(), deadline()});
         std::ranges::for_each(found.warnings, warn);
         from_ = std::max(list.from, std::min(found.from, list.to));
@@ -171,10 +179,18 @@ private:
         return has_topology_of(key, stored.definitions, live_);
     }
 
+    bool has_incomplete_undo(const Episode& episode) const {
+        return std::ranges::any_of(episode.parts, [&](const RemovalEvent& part) {
+            const auto undo = find_undo(past_.receipts.of(part.name), part);
+            return undo && !(undo->is_proven && part.is_proven());
+        });
+    }
+
     void add(const Episode& episode) {
         const auto& event = episode.whole;
         const bool is_queue = event.object == RemovalEvent::Object::queue;
         const bool undone = is_undone(episode);
+        const bool is_incomplete = undone && is_queue && has_incomplete_undo(episode);
         std::string messages = is_queue ? "?" : "-";
         if (event.messages) {
             messages = (event.is_proven() ? "" : "~") + std::to_string(*event.messages);
@@ -185,7 +201,7 @@ private:
             (event.discard ? ", by " + describe(*event.discard) : "") +
             (event.is_by_restart ? ", transient messages at a restart" : "") +
             (event.is_expiry ? ", expired" : "") + (event.is_routine ? " (routine)" : "") +
-            (undone ? " (undone)" : "");
+            (undone ? " (undone)" : "") + (is_incomplete ? ", not proven complete" : "");
         // A discard stands at its beginning, so that this time works with --since.
         EventTime time{event.from, event.to};
         if (const auto& discard = episode.parts.front().discard) {
@@ -202,6 +218,7 @@ private:
                          .time = time,
                          .json = event_json(event, line),
                          .is_undone = undone,
+                         .is_undo_incomplete = is_incomplete,
                          .is_guess = is_queue && is_guess(event, {}),
                          .is_routine = event.is_routine});
     }
@@ -264,6 +281,7 @@ private:
                 print_row(event, std::exchange(previous, &event));
             }
             event.json["undone"] = event.is_undone;
+            event.json["undo_incomplete"] = event.is_undo_incomplete;
             event.json["guess"] = event.is_guess;
             event.json["repair"] = event.is_repair;
             event.json["routine"] = event.is_routine;
@@ -322,7 +340,7 @@ private:
                           needs_ids ? by_id(with_access) : period + " --restore-access");
         }
         if (with_access.empty()) {
-            print_command(heading(guesses) + ", as a guess:", by_id(guesses));
+            print_command(heading(guesses) + ", as a guess:", by_id(guesses) + " --yes");
         }
     }
 

@@ -25,6 +25,7 @@ std::vector<OrderedJson> UndoReport::events() const {
     };
     for (const auto& chosen : selection_.removals) {
         add(chosen.event, event_size(chosen.event));
+        lines.back()["guess"] = chosen.is_guess;
     }
     for (const auto& event : selection_.definitions) {
         add(event, "");

@@ -75,6 +75,9 @@ std::string delivery_in_prose(const UndoSelection& selection, const UndoResult& 
            (restore.present == 0 ? ""
                                  : ", except " + messages_in_prose(restore.present) +
                                        " that had been restored already") +
+           (restore.expired == 0
+                ? ""
+                : ", except " + messages_in_prose(restore.expired) + " that expired") +
            '.';
 }
 

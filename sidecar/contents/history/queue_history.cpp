@@ -19,12 +19,6 @@ std::optional<std::uint64_t> depth_of(const QueueDepth& depth) {
     return depth.queue ? messages_of(*depth.queue) : std::nullopt;
 }
 
-bool is_sharp_fall(std::uint64_t before, std::uint64_t after, std::uint64_t highest) {
-    constexpr std::uint64_t noticeable = 10;
-    return before > 0 && after <= before / 2 &&
-           (before - after >= noticeable || (before - after) * noticeable >= highest);
-}
-
 // Indexes are those of the series until finish().
 class HistoryReader {
 public:
@@ -38,6 +32,7 @@ public:
     QueueHistory read() {
         sampler_.sample(ReadDeadline(series_.budget));
         if (choose_name()) {
+            read_suspects();
             if (const std::size_t newest = points_.rbegin()->first; is_uncounted(newest)) {
                 count(newest);
             }
@@ -106,6 +101,17 @@ private:
         return chosen_.has_value();
     }
 
+    void read_suspects() {
+        const ReadDeadline deadline(series_.budget);
+        suspects_ = search_.suspects({names_[*chosen_]}, deadline);
+        for (const auto& [index, queues] : suspects_) {
+            if (!deadline.has_passed()) {
+                sampler_.read(index - 1);
+                sampler_.read(index);
+            }
+        }
+    }
+
     bool is_worth_counting(std::size_t index) const {
         if (series_.trusts_flush() && index + sample_counts < series_.backups.size()) {
             return false;
@@ -141,15 +147,11 @@ private:
         return before;
     }
 
-    std::vector<QueueFall> falls() const {
-        std::uint64_t highest = 0;
-        for (const auto& [index, point] : points_) {
-            highest = std::max(highest, depth_of(point.depth).value_or(0));
-        }
+    // The deletions, and the changes of depth that `is_fall` accepts.
+    std::vector<QueueFall> falls(const auto& is_fall) const {
         std::vector<QueueFall> found;
         std::optional<std::size_t> present;  // the last backup so far, while they have the queue
-        std::size_t known = 0;               // the last of these with a depth,
-        std::uint64_t known_depth = 0;       // and that
+        std::optional<DepthPoint> known;     // the last of these with a depth
         for (const auto& [index, point] : points_) {
             if (point.depth.is_node_absent) {
                 continue;
@@ -159,18 +161,36 @@ private:
                     found.push_back({*present, index, restore_point(*present)});
                 }
                 present.reset();
-                known_depth = 0;
+                known.reset();
                 continue;
             }
             present = index;
             if (const auto depth = depth_of(point.depth)) {
-                if (is_sharp_fall(known_depth, *depth, highest)) {
-                    found.push_back({known, index, restore_point(known)});
+                if (known && is_fall(*known, DepthPoint{index, *depth})) {
+                    found.push_back({known->backup, index, restore_point(known->backup)});
                 }
-                known = index;
-                known_depth = *depth;
+                known = {index, *depth};
             }
         }
+        return found;
+    }
+
+    // The latest are examined first, because the time may not suffice for all.
+    std::vector<QueueFall> losses() {
+        auto found = falls([&](DepthPoint before, DepthPoint after) {
+            return is_sharp_fall(before, after) || suspects_.contains(after.backup);
+        });
+        const ReadDeadline deadline(series_.budget);
+        const auto point_at = [&](std::size_t index) {
+            return DepthPoint{index, depth_of(points_.at(index).depth).value()};
+        };
+        std::ranges::reverse(found);
+        std::erase_if(found, [&](const QueueFall& fall) {
+            const bool is_deletion = !points_.at(fall.after).depth.queue;
+            return !is_deletion && !search_.find_loss(names_[*chosen_], point_at(fall.before),
+                                                      point_at(fall.after), deadline);
+        });
+        std::ranges::reverse(found);
         return found;
     }
 
@@ -195,7 +215,7 @@ private:
     // Refines the `limit` latest falls.
     void refine_falls(const ReadDeadline& deadline, std::size_t limit) {
         for (bool refined = true; refined && !deadline.has_passed();) {
-            auto latest = falls();
+            auto latest = falls(is_sharp_fall);
             std::ranges::reverse(latest);
             latest.resize(std::min(latest.size(), limit));
             refined =
@@ -232,8 +252,22 @@ private:
         return std::find_if(points_.rbegin(), points_.rend(), has_queue)->first;
     }
 
+    LiveLimits live_limits() const {
+        const auto& newest = points_.rbegin()->second.depth;
+        if (!depth_of(newest) || newest.queue->type == QueueType::stream) {
+            return {};
+        }
+        std::vector<DepthPoint> depths;
+        for (const auto& [index, point] : points_) {
+            if (const auto depth = depth_of(point.depth)) {
+                depths.push_back({index, *depth});
+            }
+        }
+        return limits_after(depths);
+    }
+
     QueueHistory finish() {
-        auto found = falls();
+        auto found = losses();
         for (auto& fall : found) {
             fall.restore_from = with_parts(fall.restore_from);
         }
@@ -254,6 +288,7 @@ private:
             }
         }
         history.last_restorable = places.at(last);
+        history.limits = live_limits();
         for (const auto& fall : found) {
             history.falls.push_back(
                 {places.at(fall.before), places.at(fall.after), places.at(fall.restore_from)});
@@ -266,6 +301,8 @@ private:
     std::optional<std::size_t> chosen_;
     std::shared_ptr<const QueueCatalogue> newest_queues_;
     std::map<std::size_t, Point> points_;  // of the backups that were read
+    LossSearch search_{series_};
+    LossSearch::Suspects suspects_;
     BackupSampler sampler_;
 };
 

@@ -1,4 +1,4 @@
-// Queue history: the depth of one queue across a broker's backups, and where it fell.
+// Queue history: the depth of one queue across a broker's backups, and where it lost messages.
 //
 // Depths start as the numbers that the backups record. Those may be the broker's statistics, which
 // lag by seconds: a backup taken just after a purge still has the old number. So the backups on
@@ -6,7 +6,7 @@
 // that a fall recommends has the messages. Counts from files are never cached.
 #pragma once
 
-#include "sidecar/contents/history/backup_sampler.hpp"
+#include "sidecar/contents/history/queue_losses.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
 
 namespace hot_backup {
@@ -18,8 +18,8 @@ struct QueueDepth {
     bool is_node_absent = false;  // the queue existed, but the backup has none of its nodes
 };
 
-// A drop in depth: the queue was deleted, or lost at least half of its messages, amounting to at
-// least ten or a tenth of its peak depth. The fields index QueueHistory::depths.
+// The queue was deleted, or lost messages by the rule of queue_losses.hpp. The fields index
+// QueueHistory::depths.
 struct QueueFall {
     std::size_t before = 0;
     std::size_t after = 0;
@@ -32,6 +32,7 @@ struct QueueHistory {
     std::vector<QueueDepth> depths;   // oldest first, from the first backup that has the queue
     std::vector<QueueFall> falls;     // oldest first
     std::size_t last_restorable = 0;  // the last depth with the queue and, if possible, its parts
+    LiveLimits limits;                // for the backlog in the last depth
     std::vector<UnreadableBackup> unreadable;
     std::size_t unread = 0;  // backups that the budget did not reach
 };

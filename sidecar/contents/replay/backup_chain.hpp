@@ -21,6 +21,9 @@ public:
     const std::vector<std::string>& ids() const noexcept { return ids_; }
     // Throws like find_backup_set().
     std::shared_ptr<LoggedBackup> open(std::size_t index);
+    // A node that misses a backup, or whose undo log does, keeps its records for its next one.
+    // Returns that backup. Nothing: this one did not miss them, or no later one has them.
+    std::optional<std::size_t> late_undo_log(std::size_t index, const std::string& node);
     // For a reader that visits the same backups for each of many queues.
     void keep_open(std::size_t backups) noexcept { most_open_ = backups; }
     // Also applies to the backups that are open. Returns the previous function.
@@ -29,10 +32,14 @@ public:
     }
 
 private:
+    std::optional<std::size_t> next_undo_log(std::size_t index, const std::string& node);
+
     const std::vector<Repository>& repositories_;
     std::vector<std::string> ids_;
     BackupDirectory::BeforeRead before_read_;
-    std::map<std::string, RaSystem::Shared> shared_logs_;
+    SharedContents shared_;
+    // An outage may span many backups, and each of the node's queues asks for its end.
+    std::map<std::pair<std::size_t, std::string>, std::optional<std::size_t>> late_undo_logs_;
     std::size_t most_open_ = 3;
     std::deque<std::pair<std::size_t, std::shared_ptr<LoggedBackup>>> open_;  // the last used first
 };

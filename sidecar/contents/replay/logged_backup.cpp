@@ -8,11 +8,8 @@ namespace hot_backup {
 
 BackupQueues& LoggedBackup::files() {
     if (!files_) {
-        files_.emplace(backup_, options_.before_read, options_.caches);
+        files_.emplace(backup_, options_.before_read, options_.caches, options_.shared);
         files_->allow_minority(options_.minority);
-        if (options_.shared_logs != nullptr) {
-            files_->share_logs(*options_.shared_logs);
-        }
     }
     return *files_;
 }

@@ -40,7 +40,7 @@ public:
         MinorityWarning minority = {};
         // Called if a slice's table is unreadable. The backup then counts as lacking that slice.
         std::function<void(const Error&)> unreadable = {};
-        std::map<std::string, RaSystem::Shared>* shared_logs = nullptr;
+        SharedContents* shared = nullptr;
     };
 
     LoggedBackup(BackupSet backup, Options options)

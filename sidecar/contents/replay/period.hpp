@@ -44,6 +44,7 @@ struct Period {
     std::vector<std::string> older = {};
     bool entered_only = false;  // without the messages that were waiting at `since`
     bool skips_retries = false;
+    bool warns_of_classic = false;  // the user has asked for `consumed`, which those lack
 
     // `since` and `until`, extended to whole milliseconds like the times in Raft logs.
     Timestamp first_time() const;

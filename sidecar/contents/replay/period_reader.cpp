@@ -71,6 +71,17 @@ WorkDone PeriodReader::work_done() const {
                              queues.fraction());
 }
 
+Sighting PeriodReader::last_seen(const QueueName& name, std::size_t number, bool from_log) {
+    if (from_log) {
+        return logged_.at(name).last_seen(number);
+    }
+    auto& messages = followed_.at(name).messages;
+    if (watched_.contains(name)) {
+        messages.repeat(backups_.size() - 1);
+    }
+    return messages.last_seen(number);
+}
+
 // Returns false if no backup is left.
 bool PeriodReader::open_next_backup() {
     const bool is_earlier = next_backup_ < period_.earlier.size();
@@ -85,6 +96,7 @@ bool PeriodReader::open_next_backup() {
     chosen_.clear();
     next_queue_ = 0;
     try {
+        callbacks_.before_read(0);
         LoggedBackup::Options options{callbacks_.before_read, &caches_};
         if (callbacks_.minority) {
             options.minority = [this](const std::string& text) {
@@ -98,14 +110,15 @@ bool PeriodReader::open_next_backup() {
             std::make_unique<LoggedBackup>(find_backup_set(repositories_, id), std::move(options));
         backup->files().queues_digest();  // an unreadable backup must not count as covered
         context_.advance(std::move(backup), is_earlier);
+        update_choice(is_later);
         chosen_ = choose_queues(is_earlier, is_later);
         backups_.push_back({id, context_.backup().set().instant});
         check_deleted_streams();
         // Nothing enters a queue that does not exist.
         std::set<QueueName> present;
         std::ranges::transform(chosen_, std::inserter(present, present.end()), &Chosen::queue);
-        for (const auto& [name, gaps] : gaps_) {
-            if (!present.contains(name) && !files().has_queue(name)) {
+        for (const auto& name : unwatched_) {
+            if (!present.contains(name) && gaps_.contains(name) && !files().has_queue(name)) {
                 prove_current(name);
             }
         }
@@ -117,7 +130,7 @@ bool PeriodReader::open_next_backup() {
     return true;
 }
 
-std::vector<PeriodReader::Chosen> PeriodReader::choose_queues(bool is_earlier, bool is_later) {
+void PeriodReader::update_choice(bool is_later) {
     auto active =
         period_.patterns.empty() ? std::set<QueueName>() : context_.backup().active_queues();
     if (const auto digest = files().queues_digest();
@@ -128,7 +141,29 @@ std::vector<PeriodReader::Chosen> PeriodReader::choose_queues(bool is_earlier, b
         auto metadata = files().metadata();
         last_choice_ = {digest, callbacks_.choose(metadata, active)};
         in_slices_ = std::move(active);
+        end_watch(watched_.take_all());
+        unwatched_.insert_range(last_choice_.second);
     }
+    end_watch(is_later ? watched_.take_all() : watched_.take_changed(files()));
+}
+
+// The current backup is not yet in backups_.
+void PeriodReader::end_watch(const std::set<QueueName>& names) {
+    for (const auto& name : names) {
+        followed_.at(name).messages.repeat(backups_.size() - 1);
+        unwatched_.insert(name);
+    }
+}
+
+// All of the queue's messages in the current backup have been seen.
+void PeriodReader::watch_if_classic(const QueueName& name) {
+    if (files().has_type(name, QueueType::classic) && !period_.logs(name)) {
+        watched_.add(files(), name, following_->uses_shared_store);
+        unwatched_.erase(name);
+    }
+}
+
+std::vector<PeriodReader::Chosen> PeriodReader::choose_queues(bool is_earlier, bool is_later) {
     std::vector<Chosen> chosen;
     const auto& names = last_choice_.second;
     for (const auto& [name, replay] : logged_) {
@@ -137,13 +172,17 @@ std::vector<PeriodReader::Chosen> PeriodReader::choose_queues(bool is_earlier, b
             chosen.push_back({name, true});
         }
     }
-    for (const auto& name : names) {
+    for (const auto& name : unwatched_) {
+        if (!std::ranges::binary_search(names, name)) {
+            continue;
+        }
         const bool from_log = is_replayed(name);
         if (from_log || (!is_earlier && (!is_later || files().is_stream(name)) &&
                          (files().has_queue(name) || !in_slices_.contains(name)))) {
             chosen.push_back({name, from_log});
         }
-        if (period_.consumed && !period_.logs(name) && files().has_type(name, QueueType::classic)) {
+        if (period_.warns_of_classic && !period_.logs(name) &&
+            files().has_type(name, QueueType::classic)) {
             warn_once(
                 callbacks_.log_warning,
                 describe(name) + " is a classic queue, so its consumed messages cannot be read");
@@ -192,8 +231,9 @@ void PeriodReader::prove_current(const QueueName& name) {
 
 void PeriodReader::check_deleted_streams() {
     auto before = std::exchange(streams_, {});
-    for (const auto& name : last_choice_.second) {
-        if (files().is_stream(name) && period_.logs(name)) {
+    for (const auto& name : unwatched_) {
+        if (files().is_stream(name) && period_.logs(name) &&
+            std::ranges::binary_search(last_choice_.second, name)) {
             streams_[name] = files().definitions().at(name).placement.directory;
         }
     }
@@ -233,6 +273,7 @@ void PeriodReader::open_next_queue() {
             if (files().is_stream(name)) {
                 prove_current(name);
             }
+            watch_if_classic(name);
             return;
         }
         following_->fingerprint.reset();
@@ -280,6 +321,7 @@ std::optional<Message> PeriodReader::read_queue() {
         if (open_ && !damaged_) {
             following_->uses_shared_store = open_->counts().in_shared_store > 0;
             following_->fingerprint = files().fingerprint(queue(), following_->uses_shared_store);
+            watch_if_classic(queue());
         }
     } catch (const Error& error) {
         const bool is_damage = error.code() == ErrorCode::damaged;

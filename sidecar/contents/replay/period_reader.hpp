@@ -3,12 +3,14 @@
 // that are replayed from a log.
 //
 // The cost is about that of the stored data: a queue whose files have not changed is not opened,
-// the readers scan only what has changed (NodeCache), and so does DistinctMessages.
+// the readers scan only what has changed (NodeCache), and so does DistinctMessages. A classic queue
+// that is not logged is not even looked at until its files change (QueueWatch).
 #pragma once
 
 #include "sidecar/contents/replay/distinct_messages.hpp"
 #include "sidecar/contents/replay/period.hpp"
 #include "sidecar/contents/replay/queue_replay.hpp"
+#include "sidecar/contents/replay/queue_watch.hpp"
 
 namespace hot_backup {
 
@@ -54,10 +56,7 @@ public:
     const std::vector<Backup>& backups() const noexcept { return backups_; }
     // The last sighting of the queue's `number`th message (from 0) returned by next(). Messages
     // from its log are numbered separately and have no position.
-    Sighting last_seen(const QueueName& name, std::size_t number, bool from_log = false) const {
-        return from_log ? logged_.at(name).last_seen(number)
-                        : followed_.at(name).messages.last_seen(number);
-    }
+    Sighting last_seen(const QueueName& name, std::size_t number, bool from_log = false);
 
 private:
     struct Followed {
@@ -74,6 +73,9 @@ private:
     };
 
     bool open_next_backup();
+    void update_choice(bool is_later);
+    void end_watch(const std::set<QueueName>& names);
+    void watch_if_classic(const QueueName& name);
     std::vector<Chosen> choose_queues(bool is_earlier, bool is_later);
     bool is_replayed(const QueueName& name);
     BackupQueues& files() { return context_.backup().files(); }
@@ -108,6 +110,10 @@ private:
     std::size_t next_backup_ = 0;
     std::pair<Digest, std::vector<QueueName>> last_choice_;  // with BackupQueues::queues_digest()
     std::set<QueueName> in_slices_;                          // the input to last_choice_
+    // Each queue that was ever chosen is in one of these. A watched one is unchanged up to the last
+    // of backups_.
+    QueueWatch watched_;
+    std::set<QueueName> unwatched_;
     bool is_finished_ = false;
     std::set<std::string> warnings_;  // already reported
 

@@ -231,8 +231,7 @@ void convert_current(const Amqp10Message& message, RabbitmqVersion version,
                    });
     basic.type = message.annotations.find("x-basic-type").string();
     basic.app_id = message.properties.at(group_id_at).string();
-    if (basic.user_id &&
-        (!is_utf8(*basic.user_id) || basic.user_id->find('\0') != std::string::npos)) {
+    if (basic.user_id && (!is_utf8(*basic.user_id) || basic.user_id->contains('\0'))) {
         basic.user_id.reset();
     }
     constexpr std::string_view queue_address = "/queues/";

@@ -91,7 +91,7 @@ std::optional<DeadLetterOrigin> find_dead_letter_origin(std::string_view propert
 
 std::uint64_t count_deaths_in(std::string_view queue, std::string_view properties) try {
     std::uint64_t count = 0;
-    if (properties.find("x-death") != std::string_view::npos) {
+    if (properties.contains("x-death")) {
         const auto headers = BasicProperties::decode(properties).headers.value_or(MessageHeaders());
         for (const auto& death : read_death_entries(headers)) {
             count += death.queue == queue ? death.count : 0;
@@ -117,7 +117,7 @@ void undo_deaths(const std::vector<std::string>& queues, BasicProperties& basic,
     deaths.push_back(first);
     std::set<std::string_view> earlier_queues;
     for (auto death = deaths.rbegin(); death != deaths.rend(); ++death) {
-        if (std::ranges::find(queues, death->queue) != queues.end()) {
+        if (std::ranges::contains(queues, death->queue)) {
             arrival = {std::string(death->exchange), std::string(death->routing_key)};
             if (!death->expiration.empty()) {
                 basic.expiration = death->expiration;

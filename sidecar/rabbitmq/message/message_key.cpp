@@ -16,9 +16,7 @@ constexpr std::string_view header_key_prefix = "header:";
 // Empty for a type that cannot be an ID.
 std::string id_of_field(std::string_view field) {
     const auto value = field.substr(1);
-    const auto has_type = [&](std::string_view codes) {
-        return codes.find(field.front()) != std::string_view::npos;
-    };
+    const auto has_type = [&](std::string_view codes) { return codes.contains(field.front()); };
     if (has_type("Sx")) {
         return std::string(FieldReader(value).long_string());
     }

@@ -61,8 +61,7 @@ Message message_of_basic(TermView basic) {
 }
 
 bool is_short_text(std::string_view text) {
-    return text.size() <= longest_short_string && is_utf8(text) &&
-           text.find('\0') == std::string_view::npos;
+    return text.size() <= longest_short_string && is_utf8(text) && !text.contains('\0');
 }
 
 // {mqtt_msg, Retain, Qos, Topic, Dup, PacketId, Payload, Properties, Time}
@@ -318,7 +317,7 @@ void undo_annotations(const StoredForm& stored, MessageHeaders& headers) {
         }
     });
     const auto is_annotated = [&](const MessageHeader& header) {
-        return std::ranges::find(names, header.name) != names.end();
+        return std::ranges::contains(names, header.name);
     };
     if (std::erase_if(headers, is_annotated) > 0) {
         Message published;

@@ -75,13 +75,17 @@ public:
         }
         incomplete_ =
             std::erase_if(locations_, [](const Location& place) { return place.file == absent; });
+        for (const auto& location : locations_) {
+            stored_bytes_ += location.size;
+        }
     }
 
     QueueCounts counts() const override {
         return {.messages = locations_.size(),
                 .incomplete = incomplete_,
                 .in_shared_store = in_shared_store_,
-                .transient = transient_};
+                .transient = transient_,
+                .stored_bytes = stored_bytes_};
     }
 
     StoredMessage read(std::uint64_t position) override {
@@ -285,6 +289,7 @@ private:
     std::uint64_t incomplete_ = 0;
     std::uint64_t in_shared_store_ = 0;
     std::uint64_t transient_ = 0;
+    std::uint64_t stored_bytes_ = 0;
 };
 
 std::string directory_of_vhost(std::string_view vhost) {

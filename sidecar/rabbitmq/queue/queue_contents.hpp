@@ -45,6 +45,7 @@ struct QueueCounts {
     std::uint64_t transient = 0;   // included in `messages`
     // The queue was being declared or deleted, and has no usable files.
     bool unfinished = false;
+    std::uint64_t stored_bytes = 0;  // of `messages`, roughly; 0 also if that is unknown
 };
 
 struct StoredMessage {

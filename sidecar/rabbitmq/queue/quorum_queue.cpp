@@ -80,10 +80,11 @@ public:
             if (!log_.has(index)) {
                 throw UnsupportedQueue("its log lacks message " + std::to_string(index));
             }
+            counts_.stored_bytes += log_.locate(index).size;
         }
     }
 
-    QueueCounts counts() const override { return backlog_.counts(); }
+    QueueCounts counts() const override { return counts_; }
 
     std::uint64_t index_size() const override { return log_.size(); }
 
@@ -103,6 +104,7 @@ public:
 private:
     RaLog log_;
     QuorumMessages backlog_;
+    QueueCounts counts_ = backlog_.counts();
 };
 
 }  // namespace

@@ -28,8 +28,8 @@ std::optional<WholeChunk> read_stream_chunk(DataDirectory& data, const DataFile&
     if (crc32_of(entries) != header.checksum) {
         return std::nullopt;
     }
-    return WholeChunk{header.records, header.entries, header.trailer_size,
-                      content.substr(0, header.filter_size), entries};
+    return WholeChunk{header.records, header.entries, content.substr(0, header.filter_size),
+                      entries};
 }
 
 ChunkRecords::ChunkRecords(std::shared_ptr<const StreamChunkData> chunk, DataFile segment,

@@ -12,7 +12,6 @@ namespace hot_backup {
 struct WholeChunk {
     std::uint64_t records = 0;
     std::uint64_t entry_count = 0;
-    std::uint64_t trailer_size = 0;
     // Valid until the next read of the DataDirectory.
     std::string_view filter;
     std::string_view entries;

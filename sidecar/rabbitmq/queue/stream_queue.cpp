@@ -19,33 +19,12 @@ StreamIndexRecord read_stream_index_record(DataDirectory& data, const DataFile& 
     return StreamIndexRecord(data.read(index, place_in_stream_index(chunk), stream_index_record));
 }
 
-// The tracking chunks since the last chunk of messages, as in StreamChunkData.
-struct TrackingGap {
-    std::vector<std::uint32_t> sizes = {};
-    // A copy writes its own snapshots. These are empty, so the chunk after one makes up for its
-    // size.
-    std::uint32_t owed = 0;
-
-    // `size` is that of the whole chunk. The oldest one of a stream is no snapshot in a copy.
-    void add(std::uint64_t size, bool is_snapshot) {
-        constexpr std::uint64_t overhead = StreamChunkHeader::size + 4;
-        constexpr std::size_t most = 50'000;
-        const auto tracking = static_cast<std::uint32_t>(
-            std::clamp(size, overhead, overhead + (1U << 20U)) - overhead);
-        if (sizes.size() < most) {
-            sizes.push_back(is_snapshot ? 0U : std::max(shortest_tracking, tracking + owed));
-        }
-        owed = is_snapshot ? tracking : 0U;
-    }
-};
-
 struct StreamSegment {
     DataFile index;
     DataFile file;
     std::uint64_t chunks = 0;
     std::uint64_t end_offset = 0;      // after its last record
     std::uint64_t first_position = 0;  // among the stream's messages
-    TrackingGap gap = {};              // before it
 };
 
 struct SegmentSummary {
@@ -55,7 +34,6 @@ struct SegmentSummary {
     std::uint64_t messages = 0;
     std::uint64_t first_offset = 0;  // of those
     std::uint64_t last_offset = 0;
-    TrackingGap gap = {};  // after them
 
     std::uint64_t end() const { return index_size; }
     auto bounds() const { return std::tuple(index_size, file_size, end_offset); }
@@ -118,7 +96,6 @@ class StreamQueue final : public QueueContents {
 public:
     explicit StreamQueue(StreamReplica replica)
         : data_(*replica.data), segments_(std::move(replica.segments)) {
-        TrackingGap gap;
         for (std::size_t n = 0; n < segments_.size(); ++n) {
             StreamSegment& segment = segments_[n];
             if (segment.file.size == 0) {
@@ -129,14 +106,13 @@ public:
                     ? read_stream_index_record(data_, segments_[n + 1].index, 0).first_offset
                     : replica.end_offset;
             segment.first_position = counts_.messages;
-            segment.gap = std::move(gap);
-            SegmentSummary summary = summarize(segment);
+            const SegmentSummary summary = summarize(segment);
             if (summary.messages > 0) {
                 counts_.messages += summary.messages;
+                counts_.stored_bytes += segment.file.size;
                 counts_.first_offset = counts_.first_offset.value_or(summary.first_offset);
                 counts_.last_offset = summary.last_offset;
             }
-            gap = std::move(summary.gap);
         }
         counts_.end_offset = replica.end_offset;
     }
@@ -192,7 +168,6 @@ private:
         std::uint64_t time = 0;
         std::uint32_t records = 0;
         std::uint32_t place = 0;
-        TrackingGap gap = {};  // before it
     };
 
     // The index of a full segment is read once for successive backups.
@@ -204,7 +179,7 @@ private:
         if (known && !known->empty() && known->front().bounds() == summary.bounds()) {
             return known->front();
         }
-        summary.gap = for_each_chunk(segment, [&](const Chunk& chunk) {
+        for_each_chunk(segment, [&](const Chunk& chunk) {
             if (chunk.records > 0) {
                 if (summary.messages == 0) {
                     summary.first_offset = chunk.first_offset;
@@ -213,8 +188,7 @@ private:
                 summary.last_offset = chunk.first_offset + chunk.records - 1;
             }
         });
-        // Without messages, its gap depends on the segments before it.
-        if (known && summary.messages > 0) {
+        if (known) {
             *known = {summary};
         }
         return summary;
@@ -241,10 +215,8 @@ private:
     }
 
     // Of the chunks of messages. Each has as many records as there are offsets up to the next.
-    // Returns the tracking chunks after the last one.
     template <typename Consume>
-    TrackingGap for_each_chunk(const StreamSegment& segment, Consume consume) {
-        TrackingGap gap = segment.gap;
+    void for_each_chunk(const StreamSegment& segment, Consume consume) {
         std::uint64_t position = segment.first_position;
         StreamIndexRecord next = read_stream_index_record(data_, segment.index, 0);
         for (std::uint64_t n = 0; n < segment.chunks; ++n) {
@@ -253,7 +225,6 @@ private:
                 next = read_stream_index_record(data_, segment.index, n + 1);
             } else {
                 next.first_offset = segment.end_offset;
-                next.place = segment.file.size;
             }
             const std::uint64_t records = next.first_offset - record.first_offset;
             if (records > std::numeric_limits<std::uint32_t>::max()) {
@@ -263,14 +234,10 @@ private:
             if (record.has_messages) {
                 consume(Chunk{position, record.first_offset, record.time,
                               static_cast<std::uint32_t>(records),
-                              static_cast<std::uint32_t>(record.place), std::exchange(gap, {})});
+                              static_cast<std::uint32_t>(record.place)});
                 position += records;
-            } else {
-                gap.add(next.place - record.place,
-                        record.is_snapshot && &segment != &segments_.front());
             }
         }
-        return gap;
     }
 
     const StreamSegment& segment_of(std::uint64_t position) const {
@@ -292,13 +259,6 @@ private:
 
     void load_chunk() {
         const StreamSegment& segment = segment_of(chunk_.first_position);
-        // A copy gets its snapshot only if it tracks something when its segment is full.
-        const std::uint64_t least_padding =
-            &segment != &segments_.back() &&
-                    chunk_.first_offset + chunk_.records == segment.end_offset &&
-                    read_stream_index_record(data_, (&segment + 1)->index, 0).is_snapshot
-                ? shortest_tracking
-                : 0;
         const auto whole =
             read_stream_chunk(data_, segment.file, chunk_.place, chunk_.first_offset);
         if (!whole) {
@@ -317,9 +277,6 @@ private:
             .entry_count = whole->entry_count,
             .entries = std::string(whole->entries),
             .filter = std::string(whole->filter),
-            .gaps = chunk_.gap.sizes,
-            .padding =
-                is_newest ? 0 : std::max(least_padding, whole->trailer_size + chunk_.gap.owed),
             .joinable = is_newest && chunk_.first_position + chunk_.records < counts_.messages});
         records_.emplace(chunk_data_, segment.file, chunk_.place);
     }

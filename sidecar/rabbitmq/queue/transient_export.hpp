@@ -9,6 +9,16 @@ namespace hot_backup {
 // The kind of these files in a backup, and their top directory.
 inline constexpr std::string_view transient_kind = "transient";
 
+enum TransientTag : char {
+    transient_end_tag,
+    transient_lane_tag,
+    transient_message_tag,
+    transient_live_tag
+};
+inline constexpr std::size_t transient_header_size = 17;
+
+std::string transient_header(TransientTag tag, std::uint64_t sequence, std::uint64_t size);
+
 // One priority of the queue.
 struct TransientLane {
     struct Message {

@@ -9,9 +9,7 @@ bool is_khepri_server(const RaRemains& remains, const RaServerRemains& server) {
     if (server.config.is_intact || server.name == khepri_server) {
         return server.name == khepri_server;
     }
-    const auto names_khepri = [](std::string_view bytes) {
-        return bytes.find("khepri") != std::string_view::npos;
-    };
+    const auto names_khepri = [](std::string_view bytes) { return bytes.contains("khepri"); };
     return server.name != "rabbit_stream_coordinator" &&
            ((server.saved_state && names_khepri(remains.read_state(*server.saved_state))) ||
             std::ranges::any_of(server.entries.all(), [&](const RaEntry& entry) {

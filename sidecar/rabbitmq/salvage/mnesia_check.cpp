@@ -109,8 +109,7 @@ void check_mnesia_store(NodeCheck& check) {
     for (const auto& file : data.list("")) {
         const std::string_view path = file.path;
         const bool is_table = path.ends_with(".DCD");
-        if (path.find('/') != std::string_view::npos ||
-            !(is_table || path.ends_with(".DCL") || path.ends_with(".LOG"))) {
+        if (path.contains('/') || !(is_table || path.ends_with(".DCL") || path.ends_with(".LOG"))) {
             continue;
         }
         if (const auto fault = fault_in_mnesia_log(

@@ -42,7 +42,7 @@ std::optional<QueueName> queue_resource_in(std::string_view bytes) {
 }
 
 bool may_hold_metadata(std::string_view path) {
-    return path.find('/') == std::string_view::npos || path.starts_with("coordination/");
+    return !path.contains('/') || path.starts_with("coordination/");
 }
 
 }  // namespace

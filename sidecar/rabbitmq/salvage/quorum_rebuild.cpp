@@ -12,7 +12,7 @@ namespace {
 using erlang::TermView;
 
 bool is_one_of_commands(std::string_view name, std::initializer_list<std::string_view> names) {
-    return std::ranges::find(names, name) != names.end();
+    return std::ranges::contains(names, name);
 }
 
 class BacklogRecovery {

@@ -40,7 +40,7 @@ bool is_likely_token(const ErlangPart& part, std::string_view server) {
         return false;
     }
     if (text.front() >= 'a' && text.front() <= 'z') {
-        return text.find('@') != std::string_view::npos ||
+        return text.contains('@') ||
                std::ranges::none_of(text, [](char c) { return c >= 'A' && c <= 'Z'; });
     }
     return std::string_view("0123456789#{}[]<>,./-").find(text.front()) != std::string_view::npos;
@@ -49,7 +49,7 @@ bool is_likely_token(const ErlangPart& part, std::string_view server) {
 // The parser also overlooks missing and surplus separators, which stop RabbitMQ's boot.
 bool is_wrongly_separated(const ErlangPart& first, const ErlangPart& second) {
     const auto is_any_of = [](const ErlangPart& part, std::string_view symbols) {
-        return part.text.size() == 1 && symbols.find(part.text) != std::string_view::npos;
+        return part.text.size() == 1 && symbols.contains(part.text);
     };
     const bool is_empty_term = is_any_of(first, "{[<") && is_any_of(second, "}]>");
     const bool needs_term = first.text == "=>" || is_any_of(first, "#{[<,./-");

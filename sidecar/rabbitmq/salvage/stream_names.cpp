@@ -82,7 +82,7 @@ std::map<std::string, std::string> vhosts_by_stream_prefix(NodeCheck& check) {
     constexpr std::uint64_t longest_name = 255;
     std::map<std::string, std::string> vhosts;
     const auto add = [&](const std::string& vhost) {
-        if (!vhost.empty() && vhost.find('\0') == std::string::npos) {
+        if (!vhost.empty() && !vhost.contains('\0')) {
             vhosts.emplace(as_in_stream_directory(vhost) + '_', vhost);
         }
     };

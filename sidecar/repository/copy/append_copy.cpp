@@ -6,6 +6,7 @@
 #include "sidecar/repository/copy/source_pack.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
+#include "sidecar/repository/maintenance/manual_backup.hpp"
 #include "sidecar/repository/maintenance/pack_rewrite.hpp"
 #include "sidecar/repository/maintenance/undo_window.hpp"
 #include "sidecar/repository/object_lock.hpp"
@@ -15,6 +16,7 @@
 #include "sidecar/storage/object/object_file_system.hpp"
 
 #include <algorithm>
+#include <cstring>
 
 namespace hot_backup {
 namespace {
@@ -47,28 +49,55 @@ SourceBackup read_source_backup(const Repository& source, const std::string& id)
     return backup;
 }
 
+using RelocatedManifests = std::map<std::string, RelocatedManifest>;  // by ID
+
 class Appender {
 public:
-    Appender(const Repository& source, const Repository& target, const Lock& lock)
-        : source_(source), target_(target), files_(target.file_system()), lock_(lock) {}
+    // `memory` is null unless the lock was kept from an earlier append.
+    Appender(const Repository& source, const Repository& target, const Lock& lock,
+             AppendMemory* memory)
+        : source_(source),
+          target_(target),
+          files_(target.file_system()),
+          lock_(lock),
+          memory_(memory) {}
 
-    // A relocated manifest has another length.
-    bool has_exact_copy(const SourceBackup& backup) const {
-        return std::ranges::all_of(backup.manifests, [&](const std::string& id) {
+    // Nothing unless the destination has all of its manifests.
+    std::optional<CopiedBackup> find_copy(const SourceBackup& backup) const {
+        bool is_exact = true;
+        for (const auto& id : backup.manifests) {
             const auto path = target_.manifest_path(id);
-            return files_.probe(path) &&
-                   files_.status(path)->size ==
-                       source_.file_system().status(source_.manifest_path(id))->size;
-        });
+            if (!files_.probe(path)) {
+                return std::nullopt;
+            }
+            // A relocated manifest has another length.
+            is_exact =
+                is_exact && files_.status(path)->size ==
+                                source_.file_system().status(source_.manifest_path(id))->size;
+        }
+        return is_exact ? CopiedBackup{backup.manifests, backup.pieces} : read_relocated(backup);
     }
 
-    bool append(const SourceBackup& parent, const SourceBackup& backup) const {
-        if (files_.probe(target_.manifest_path(backup.manifests.front()))) {
-            return has_copy_of(backup);
+    // Returns the copy, or nothing if it takes more than an append.
+    std::optional<CopiedBackup> append(const CopiedBackup& parent,
+                                       const SourceBackup& backup) const {
+        if (is_any_id_used(backup)) {
+            // Another run may have copied it meanwhile.
+            auto copy = find_copy(backup);
+            return copy && has_copy(source_, target_, backup.id) ? copy : std::nullopt;
         }
-        const auto packs = new_packs(parent, backup);
+        const bool reads_parent = applies_object_lock(target_) || !parent.relocated.empty();
+        if (memory_ != nullptr && reads_parent) {
+            look_up_manifests(parent);
+        }
+        auto packs = new_packs(parent, backup, backup.pieces);
+        RelocatedManifests relocated;
+        if (!packs && !parent.relocated.empty()) {
+            relocated = relocate(parent, backup);
+            packs = new_packs(parent, backup, pieces_of(relocated));
+        }
         if (!packs) {
-            return false;
+            return std::nullopt;
         }
         require_space(*packs);
         for (const auto& [name, pieces] : *packs) {
@@ -77,30 +106,118 @@ public:
         files_.sync_directory(target_.packs());
         copy_annotations(source_, target_, backup.id, CopiedLog::of_creation);
         for (const auto& id : backup.manifests) {
-            publish(id, parent.manifests.back());
+            publish(id, relocated.empty() ? stage(id) : relocated.at(id).stage(target_),
+                    parent.manifests.back());
         }
         if (source_.has_cluster(backup.id)) {
             target_.publish_cluster(
                 lock_, backup.id,
                 read_whole(source_.file_system(), source_.cluster_path(backup.id)));
         }
-        return true;
+        return relocated.empty() ? CopiedBackup{backup.manifests, backup.pieces}
+                                 : read_relocated(backup);
     }
 
 private:
-    // Another run may have copied it meanwhile.
-    bool has_copy_of(const SourceBackup& backup) const {
-        if (source_.has_cluster(backup.id)) {
-            files_.probe(target_.cluster_path(backup.id));
+    // Before they are read. The assumed listing has only what was probed since it began, and so
+    // lacks a copy that is remembered from an earlier append.
+    void look_up_manifests(const CopiedBackup& copy) const {
+        for (const auto& id : copy.manifests) {
+            files_.probe(target_.manifest_path(id));
         }
-        return has_exact_copy(backup) && has_copy(source_, target_, backup.id);
     }
 
-    // Nothing if a pack of the destination would have to change.
-    std::optional<PiecesByPack> new_packs(const SourceBackup& parent,
-                                          const SourceBackup& backup) const {
+    // For a name that no ally writes. While the lock is kept, nobody else can take such a name, so
+    // one listing answers for all IDs of ten minutes.
+    bool is_taken(const Path& path) const {
+        if (memory_ == nullptr) {
+            return files_.probe(path);
+        }
+        const auto period = path.filename().native().substr(0, std::strlen("20270108T154"));
+        const Path prefix = path.parent_path() / period;
+        auto& listed = memory_->listed;
+        if (!listed.contains(prefix)) {
+            const auto paths = object_storage_of(files_)->list_by_prefix(prefix);
+            std::erase_if(listed, [&](const auto& old) { return old.first.filename() < period; });
+            listed[prefix].insert_range(paths);
+        }
+        return listed.at(prefix).contains(path);
+    }
+
+    // Other members publish the same cluster manifest, so that one is no obstacle.
+    bool is_any_id_used(const SourceBackup& backup) const {
+        const auto has_manifest = [&](const auto& id) {
+            return is_taken(target_.manifest_path(id));
+        };
+        const auto has_cluster = [&](const auto& id) { return is_taken(target_.cluster_path(id)); };
+        if (source_.has_cluster(backup.id)) {
+            const auto text = read_whole(source_.file_system(), source_.cluster_path(backup.id));
+            const auto path = target_.cluster_path(backup.id);
+            if (has_manifest(backup.id) ||
+                (files_.probe(path) && read_whole(files_, path) != text)) {
+                return true;
+            }
+        }
+        return std::ranges::any_of(backup.manifests, has_manifest) ||
+               std::ranges::any_of(backup.manifests, has_cluster);
+    }
+
+    // Nothing if they are another backup's manifests, or cannot be read.
+    std::optional<CopiedBackup> read_relocated(const SourceBackup& backup) const try {
+        CopiedBackup copy{backup.manifests, {}};
+        for (const auto& id : backup.manifests) {
+            auto manifest = target_.read_manifest(id);
+            if (original_of(target_, manifest) != original_of(source_, source_.read_manifest(id))) {
+                return std::nullopt;
+            }
+            copy.relocated[manifest.summary().node] = id;
+            add_pieces(manifest, copy.pieces);
+        }
+        return copy;
+    } catch (const Error& error) {
+        if (error.code() != ErrorCode::not_found && !is_damage(error)) {
+            throw;
+        }
+        return std::nullopt;
+    }
+
+    // With the aliases that the parent uses.
+    RelocatedManifests relocate(const CopiedBackup& parent, const SourceBackup& backup) const {
+        PackAliases aliases;
+        for (const auto& [pack, pieces] : backup.pieces) {
+            if (auto alias = pack_alias(source_, pack); parent.pieces.contains(alias)) {
+                aliases[pack] = std::move(alias);
+            }
+        }
+        RelocatedManifests relocated;
+        for (const auto& id : backup.manifests) {
+            RelocatedManifest manifest(source_, id, aliases);
+            const auto earlier = parent.relocated.find(manifest.node());
+            if (earlier != parent.relocated.end() && earlier->second < id) {
+                manifest.build_upon(ParentFiles(target_.read_manifest(earlier->second)));
+            }
+            relocated.emplace(id, std::move(manifest));
+        }
+        return relocated;
+    }
+
+    static PiecesByPack pieces_of(const RelocatedManifests& manifests) {
         PiecesByPack packs;
-        for (const auto& [name, pieces] : backup.pieces) {
+        for (const auto& [id, manifest] : manifests) {
+            for (const auto& [name, pieces] : manifest.pieces()) {
+                std::ranges::copy(pieces, std::back_inserter(packs[name]));
+            }
+        }
+        sort_pieces(packs);
+        return packs;
+    }
+
+    // Those of `needed` that the parent lacks. Nothing if a pack of the destination would have to
+    // change.
+    std::optional<PiecesByPack> new_packs(const CopiedBackup& parent, const SourceBackup& backup,
+                                          const PiecesByPack& needed) const {
+        PiecesByPack packs;
+        for (const auto& [name, pieces] : needed) {
             const auto known = parent.pieces.find(name);
             if (known != parent.pieces.end()) {
                 const auto is_there = [&](const Piece& piece) {
@@ -112,10 +229,9 @@ private:
                 continue;
             }
             // Other packs are those of backups that were skipped as unchanged.
-            const bool is_new = backup.own_packs.contains(name) ||
-                                (backup_of_pack(name) > parent.manifests.back() &&
-                                 !files_.probe(target_.pack_path(name)));
-            if (!is_new) {
+            const bool is_new =
+                backup.own_packs.contains(name) || backup_of_pack(name) > parent.manifests.back();
+            if (!is_new || is_taken(target_.pack_path(name))) {
                 return std::nullopt;
             }
             packs[name] = pieces;
@@ -147,13 +263,18 @@ private:
                       .source = &reader});
     }
 
-    void publish(const std::string& id, const std::string& parent) const {
-        const auto text = read_whole(source_.file_system(), source_.manifest_path(id));
-        ManifestReader manifest(source_.file_system(),
-                                ChecksummedTextReader(source_.manifest_path(id), text), id);
+    std::unique_ptr<NewFile> stage(const std::string& id) const {
+        auto file = files_.new_file(target_.manifest_path(id));
+        file->append(read_whole(source_.file_system(), source_.manifest_path(id)));
+        return file;
+    }
+
+    void publish(const std::string& id, std::unique_ptr<NewFile> file,
+                 const std::string& parent) const {
+        ManifestReader manifest(
+            files_, ChecksummedTextReader(target_.manifest_path(id), read_whole(file->content())),
+            id);
         const auto check_lock = [&] { lock_.throw_unless_held(); };
-        const auto file = files_.new_file(target_.manifest_path(id));
-        file->append(text);
         retain_backup(target_, *file, manifest, parent, check_lock);
         file->commit(check_lock);
         confirm_publication(target_, lock_, id);
@@ -163,6 +284,7 @@ private:
     const Repository& target_;
     FileSystem& files_;  // of the target
     const Lock& lock_;
+    AppendMemory* memory_;
 };
 
 }  // namespace
@@ -183,7 +305,7 @@ bool is_routine_backup(const Repository& repository, const std::string& id) try 
     const auto annotations = read_annotations(repository, id);
     const auto summary = repository.read_summary(id);
     return !annotations.protection && annotations.tags.empty() && !summary.message_log &&
-           undo_content_of(summary) != UndoContent::needed;
+           !is_manual(summary) && undo_content_of(summary) != UndoContent::needed;
 } catch (const Error& error) {
     if (error.code() != ErrorCode::not_found && !is_damage(error)) {
         throw;
@@ -195,25 +317,38 @@ bool append_copy(const Repository& source, const Repository& target, const Appen
     if (!source.has_backup(request.parent)) {
         return false;
     }
-    auto parent = read_source_backup(source, request.parent);
+    AppendMemory* memory = request.memory;
+    const bool is_continued = memory != nullptr && memory->last_id == request.parent;
+    const auto original_parent =
+        is_continued ? SourceBackup() : read_source_backup(source, request.parent);
     auto& files = target.file_system();
     const AssumedListing listing(files, {"manifests", "clusters", "packs", "marks"});
     const auto lock = request.lock_target();
-    const auto* objects = object_storage_of(files);
-    if (objects != nullptr && objects->object_lock().count() > 0 && target.master_keys()) {
+    if (applies_object_lock(target) && target.master_keys()) {
         refresh_listing(files, target.keys());  // they are locked with each backup
     }
-    const Appender appender(source, target, *lock);
-    if (parent.manifests.empty() || !appender.has_exact_copy(parent)) {
+    const Appender appender(source, target, *lock, is_continued ? memory : nullptr);
+    std::optional<CopiedBackup> parent;
+    if (is_continued) {
+        parent = std::move(memory->last_copy);
+        memory->last_id.clear();
+    } else if (!original_parent.manifests.empty()) {
+        parent = appender.find_copy(original_parent);
+    }
+    if (!parent) {
         return false;
     }
     target.upgrade(*lock);
     for (const auto& id : request.ids) {
-        auto backup = read_source_backup(source, id);
-        if (backup.manifests.empty() || !appender.append(parent, backup)) {
+        const auto backup = read_source_backup(source, id);
+        parent = backup.manifests.empty() ? std::nullopt : appender.append(*parent, backup);
+        if (!parent) {
             return false;
         }
-        parent = std::move(backup);
+    }
+    if (memory != nullptr && lock->is_standing() && !request.ids.empty()) {
+        memory->last_id = request.ids.back();
+        memory->last_copy = std::move(*parent);
     }
     return true;
 }

@@ -72,10 +72,30 @@ auto from_source(Read&& read) {
     }
 }
 
-NotCopied taken(const std::string& id, const Repository& target) {
+IdTaken taken(const std::string& id, const Repository& target) {
     return {ErrorCode::failed,
             "a different backup with the ID " + id + " is in " + target.directory().string(),
-            "Copy each repository to its own directory."};
+            "Another broker has made a backup in the same millisecond. Create a new backup, and "
+            "copy that one."};
+}
+
+// Whether both have the same manifest, apart from relocations. Throws like ManifestReader.
+bool has_same_original(const Repository& source, const Repository& target, const std::string& id) {
+    return original_of(source, source.read_manifest(id)) ==
+           original_of(target, target.read_manifest(id));
+}
+
+// Those that it needs or has made.
+std::set<std::string> packs_of(const Repository& repository, const std::string& manifest_id) {
+    auto manifest = repository.read_manifest(manifest_id);
+    std::set<std::string> packs;
+    for (const PackSize& pack : manifest.summary().packs) {
+        packs.insert(pack.name);
+    }
+    for (const PackUse& use : manifest.uses()) {
+        packs.insert(use.pack);
+    }
+    return packs;
 }
 
 void forget(std::vector<Piece>& pieces) {
@@ -110,8 +130,12 @@ bool has_copy(const Repository& source, const Repository& target,
               const std::string& backup_id) try {
     if (!source.has_cluster(backup_id)) {
         const auto there = sealed_at(target, target.manifest_path(backup_id));
-        return there && there == sealed_at(source, source.manifest_path(backup_id)) &&
-               !has_damaged_manifest(target, backup_id);
+        if (!there || has_damaged_manifest(target, backup_id)) {
+            return false;
+        }
+        return there == sealed_at(source, source.manifest_path(backup_id)) ||
+               (has_same_original(source, target, backup_id) &&
+                !is_broken_relocation(target, backup_id));
     }
     const auto there = sealed_at(target, target.cluster_path(backup_id));
     if (!there || there != sealed_at(source, source.cluster_path(backup_id))) {
@@ -159,12 +183,13 @@ BackupCopy::BackupCopy(const Repository& source, const Repository& target, const
         target_.file_system().make_directory(target_.manifests());
         target_.file_system().make_directory(target_.packs());
     }
-    for (const std::string& pack :
-         list_by_suffix(target_.file_system(), target_.packs(), temporary_suffix)) {
-        lock_.throw_unless_held();
-        housekeeping_.attempt([&] {
-            target_.file_system().remove(target_.packs() / (pack + std::string(temporary_suffix)));
-        });
+    for (const std::string& file : target_.file_system().list(target_.packs())) {
+        if (file.ends_with(pack_suffix)) {
+            names_.insert(file.substr(0, file.size() - pack_suffix.size()));
+        } else if (file.ends_with(temporary_suffix)) {
+            lock_.throw_unless_held();
+            housekeeping_.attempt([&] { target_.file_system().remove(target_.packs() / file); });
+        }
     }
     retire_old_findings(target_, AnnotationIndex(target_).once_damaged(), housekeeping_);
 }
@@ -223,10 +248,11 @@ bool BackupCopy::repair_unrecorded(const std::set<std::string>& packs) {
 }
 
 void BackupCopy::repair_from_source(const std::string& pack) {
+    const auto original = pack_behind(source_, pack);
     std::optional<SourcePack> from;
     const auto read = [&](const Piece& piece) -> std::optional<std::string> {
         try {
-            return std::string((from ? *from : from.emplace(source_, pack)).read({&piece, 1}));
+            return std::string((from ? *from : from.emplace(source_, original)).read({&piece, 1}));
         } catch (const DamagedPack&) {
             return std::nullopt;
         }
@@ -291,7 +317,7 @@ void BackupCopy::distrust_damaged(PiecesByPack& packs) {
 void BackupCopy::copy_pack(PackEditor& editor, const std::string& pack, std::vector<Piece> pieces,
                            const std::function<void(std::uint64_t)>& advance) {
     std::erase_if(pieces, std::mem_fn(&Piece::done));
-    SourcePack from(source_, pack);
+    SourcePack from(source_, pack_behind(source_, pack));
     const PieceSource source{[&](std::span<const Piece> batch) { return from.read(batch); },
                              advance};
     // Returns the error if the target's pack is corrupt.
@@ -331,27 +357,14 @@ std::uint64_t BackupCopy::add(const std::string& backup_id) {
         }
         const auto manifests =
             cluster ? choose_parts(backup_id, *cluster) : choose_manifest(backup_id);
-        std::optional<RelocatedPart> relocated;
-        // Of all parts together: rewriting a pack drops what no published manifest names.
-        PiecesByPack packs;
-        for (const std::string& id : manifests) {
-            // What is checked has to be what is copied.
-            bypass_cache(source_.file_system(), source_.manifest_path(id));
-            auto manifest = from_source([&] { return source_.read_manifest(id); });
-            if (relocates_ && cluster && manifests.size() == 1 && manifest.summary().shared_bytes) {
-                relocated = relocate(*cluster, id);
-            }
-            auto needed = relocated ? relocated->pieces() : read_pieces(manifest);
-            mark_what_is_there(id, manifest.summary().node, needed);
-            for (const auto& [name, pieces] : needed) {
-                std::ranges::copy(pieces, std::back_inserter(packs[name]));
+        for (std::set<std::string> renamed;;) {
+            auto layout = lay_out(manifests, cluster);
+            target_.upgrade(lock_);
+            if (const auto bytes = copy_packs(manifests, std::move(layout.packs), renamed)) {
+                publish(backup_id, manifests, text, std::move(layout.relocated));
+                return *bytes;
             }
         }
-        sort_pieces(packs);
-        target_.upgrade(lock_);
-        const auto bytes = copy_packs(manifests, std::move(packs));
-        publish(backup_id, manifests, text, std::move(relocated));
-        return bytes;
     } catch (const NotCopied& error) {
         // A deletion removes the manifest before it gives back what the backup needed.
         if (error.code() == ErrorCode::damaged && !source_.has_backup(backup_id)) {
@@ -367,6 +380,34 @@ std::uint64_t BackupCopy::add(const std::string& backup_id) {
     }
 }
 
+BackupCopy::Layout BackupCopy::lay_out(const std::vector<std::string>& manifests,
+                                       const std::optional<ClusterManifest>& cluster) {
+    const auto is_copied_by_another = [&](const ClusterPart& part) {
+        return known_.contains(part.node) && !source_.has_part(part);
+    };
+    // The packs of all parts together: rewriting a pack drops what no published manifest names.
+    Layout layout;
+    for (const std::string& id : manifests) {
+        // What is checked has to be what is copied.
+        bypass_cache(source_.file_system(), source_.manifest_path(id));
+        auto manifest = from_source([&] { return source_.read_manifest(id); });
+        const bool shares = relocates_ && cluster && manifests.size() == 1 &&
+                            manifest.summary().shared_bytes &&
+                            std::ranges::any_of(cluster->parts, is_copied_by_another);
+        auto relocated = relocate(id, shares ? &*cluster : nullptr);
+        auto needed = relocated ? relocated->pieces() : read_pieces(manifest);
+        mark_what_is_there(id, manifest.summary().node, needed);
+        for (const auto& [name, pieces] : needed) {
+            std::ranges::copy(pieces, std::back_inserter(layout.packs[name]));
+        }
+        if (relocated) {
+            layout.relocated.emplace(id, std::move(*relocated));
+        }
+    }
+    sort_pieces(layout.packs);
+    return layout;
+}
+
 // Removes partially copied data, best effort, so that the target's disk is not left full.
 void BackupCopy::give_up() const noexcept {
     try {
@@ -379,18 +420,29 @@ void BackupCopy::give_up() const noexcept {
 std::vector<std::string> BackupCopy::choose_manifest(const std::string& manifest_id) const {
     FileSystem& file_system = target_.file_system();
     const Path path = target_.manifest_path(manifest_id);
-    if (target_.has_cluster(manifest_id) || file_system.probe(path)) {
-        const auto size = from_source([&] {
-            return source_.file_system()
-                .open(source_.read_manifest(manifest_id).path())
-                ->status()
-                .size;
-        });
-        // A damaged manifest of the same length is this backup's, and is replaced.
-        if (!has_damaged_manifest(target_, manifest_id) ||
-            file_system.open(path)->status().size != size) {
+    if (target_.has_cluster(manifest_id)) {
+        throw taken(manifest_id, target_);
+    }
+    if (!file_system.probe(path)) {
+        return {manifest_id};
+    }
+    const auto manifest = from_source([&] { return source_.read_manifest(manifest_id); });
+    if (!has_damaged_manifest(target_, manifest_id)) {
+        const auto there = target_.read_manifest(manifest_id);
+        const bool is_own_relocation = there.summary().relocated ==
+                                       from_source([&] { return original_of(source_, manifest); });
+        if (!is_own_relocation) {
             throw taken(manifest_id, target_);
         }
+        return {manifest_id};
+    }
+    // A damaged manifest of the same length is this backup's, and is replaced.
+    const auto size =
+        from_source([&] { return source_.file_system().open(manifest.path())->status().size; });
+    if (file_system.open(path)->status().size != size) {
+        throw NotCopied(ErrorCode::failed,
+                        path.string() + " is corrupt, and may belong to a different backup",
+                        "Delete that backup in the destination, and copy again.");
     }
     return {manifest_id};
 }
@@ -423,21 +475,24 @@ std::vector<std::string> BackupCopy::choose_parts(const std::string& cluster_id,
     return manifests;
 }
 
-std::optional<RelocatedPart> BackupCopy::relocate(const ClusterManifest& cluster,
-                                                  const std::string& part_id) {
-    const auto is_copied_by_another = [&](const ClusterPart& part) {
-        return known_.contains(part.node) && !source_.has_part(part);
-    };
-    if (std::ranges::none_of(cluster.parts, is_copied_by_another)) {
+// `shares_with`: the cluster backup whose other parts may have equal extents, or null.
+std::optional<RelocatedManifest> BackupCopy::relocate(const std::string& manifest_id,
+                                                      const ClusterManifest* shares_with) {
+    PackAliases aliases;
+    for (const auto& pack : from_source([&] { return packs_of(source_, manifest_id); })) {
+        if (auto alias = pack_alias(source_, pack); names_.contains(alias)) {
+            aliases[pack] = std::move(alias);
+        }
+    }
+    if (aliases.empty() && shares_with == nullptr) {
         return std::nullopt;
     }
-    auto part = from_source([&] {
-        return RelocatedPart(source_.read_manifest(part_id),
-                             *std::ranges::find(cluster.parts, part_id, &ClusterPart::backup));
-    });
+    auto manifest = from_source([&] { return RelocatedManifest(source_, manifest_id, aliases); });
     const auto repair_packs = std::bind_front(&BackupCopy::repair_unrecorded, this);
-    return part.relocate(target_, known_, cluster, repair_packs) ? std::optional(std::move(part))
-                                                                 : std::nullopt;
+    manifest.build_upon_nearest(target_, known_, repair_packs);
+    const bool has_moved = shares_with != nullptr &&
+                           manifest.share_extents(target_, known_, *shares_with, repair_packs);
+    return has_moved || !aliases.empty() ? std::optional(std::move(manifest)) : std::nullopt;
 }
 
 PiecesByPack BackupCopy::read_pieces(ManifestReader& manifest) const {
@@ -454,8 +509,9 @@ PiecesByPack BackupCopy::read_pieces(ManifestReader& manifest) const {
     return packs;
 }
 
-std::uint64_t BackupCopy::copy_packs(const std::vector<std::string>& manifests,
-                                     PiecesByPack packs) {
+std::optional<std::uint64_t> BackupCopy::copy_packs(const std::vector<std::string>& manifests,
+                                                    PiecesByPack packs,
+                                                    std::set<std::string>& renamed) {
     distrust_damaged(packs);
 
     std::uint64_t total = 0;
@@ -484,12 +540,25 @@ std::uint64_t BackupCopy::copy_packs(const std::vector<std::string>& manifests,
         }
         try {
             copy_pack(editor, name, pieces, advance);
+        } catch (const ForeignPack& error) {
+            const auto original = pack_behind(source_, name);
+            if (!renamed.insert(original).second) {
+                throw NotCopied(error, error.what(), error.hint());
+            }
+            // An alias that is taken belongs to a clone of the source.
+            if (original == name) {
+                names_.insert(pack_alias(source_, name));
+            } else {
+                names_.erase(name);
+            }
+            return std::nullopt;
         } catch (const PackConflict& error) {
             throw NotCopied(error, error.what(), error.hint());
         } catch (const DamagedPack& error) {
             std::string file;
             for (const auto& id : manifests) {
-                file = file.empty() ? file_at(id, name, error.offset()) : file;
+                file =
+                    file.empty() ? file_at(id, pack_behind(source_, name), error.offset()) : file;
             }
             throw NotCopied(ErrorCode::damaged,
                             error.what() + (file.empty() ? "" : "; " + file + " needs it"));
@@ -563,13 +632,14 @@ std::unique_ptr<NewFile> BackupCopy::stage(const ManifestReader& manifest) const
 
 void BackupCopy::publish(const std::string& backup_id, const std::vector<std::string>& manifests,
                          const std::optional<std::string>& cluster,
-                         std::optional<RelocatedPart> relocated) {
+                         std::map<std::string, RelocatedManifest> relocated) {
     // All are staged first: a damaged one leaves no other part behind.
     std::vector<std::pair<ManifestReader, std::unique_ptr<NewFile>>> staged;
     for (const std::string& id : manifests) {
         auto manifest = from_source([&] { return source_.read_manifest(id); });
-        auto file = relocated ? relocated->stage(target_) : stage(manifest);
-        if (relocated) {
+        const bool is_relocated = relocated.contains(id);
+        auto file = is_relocated ? relocated.at(id).stage(target_) : stage(manifest);
+        if (is_relocated) {
             manifest = {
                 target_.file_system(),
                 ChecksummedTextReader(target_.manifest_path(id), read_whole(file->content())), id};

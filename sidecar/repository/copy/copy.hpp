@@ -4,15 +4,15 @@
 //     for (id : ids) copy.add(id);   // oldest first, so that each pack is written once
 //     copy.finish();
 //
-// Except for a RelocatedPart, manifests are copied byte for byte, so packs keep their names and
-// extents their offsets. Ranges of a pack that no backup in the target needs are holes, which a
-// later copy may fill. An interrupted copy resumes, unless another writer has garbage-collected the
-// target since.
+// Except for a RelocatedManifest, manifests are copied byte for byte, so packs keep their names and
+// extents their offsets. A pack whose name another repository has used gets an alias. Ranges of a
+// pack that no backup in the target needs are holes, which a later copy may fill. An interrupted
+// copy resumes, unless another writer has garbage-collected the target since.
 //
 // The source is only read, and may change during the copy: the caller pins what it needs.
 #pragma once
 
-#include "sidecar/repository/copy/relocated_part.hpp"
+#include "sidecar/repository/copy/relocated_manifest.hpp"
 #include "sidecar/repository/format/needed_extents.hpp"
 #include "sidecar/repository/maintenance/housekeeping.hpp"
 #include "sidecar/repository/maintenance/repair.hpp"
@@ -34,11 +34,16 @@ struct CopyCallbacks {
 };
 
 // One backup cannot be copied; others are unaffected. Code damaged: it is corrupt; not_found: it
-// was deleted meanwhile; failed: another backup in the target has its ID, or the ID of a pack that
-// it needs.
+// was deleted meanwhile; failed: something in the target is in its way.
 class NotCopied : public Error {
 public:
     using Error::Error;
+};
+
+// Another backup in the target has its ID, or that of one of its parts.
+class IdTaken : public NotCopied {
+public:
+    using NotCopied::NotCopied;
 };
 
 // Whether the target has every part of the backup that the source has. The target may have
@@ -86,10 +91,20 @@ private:
     std::vector<std::string> choose_manifest(const std::string& manifest_id) const;
     std::vector<std::string> choose_parts(const std::string& cluster_id,
                                           const ClusterManifest& cluster) const;
-    std::optional<RelocatedPart> relocate(const ClusterManifest& cluster,
-                                          const std::string& part_id);
+    // What the manifests of one backup become in the target.
+    struct Layout {
+        std::map<std::string, RelocatedManifest> relocated;  // by ID
+        PiecesByPack packs;
+    };
+
+    Layout lay_out(const std::vector<std::string>& manifests,
+                   const std::optional<ClusterManifest>& cluster);
+    std::optional<RelocatedManifest> relocate(const std::string& manifest_id,
+                                              const ClusterManifest* shares_with);
     PiecesByPack read_pieces(ManifestReader& manifest) const;
-    std::uint64_t copy_packs(const std::vector<std::string>& manifests, PiecesByPack packs);
+    // Returns nothing if a pack has turned out to need another name, and so another layout.
+    std::optional<std::uint64_t> copy_packs(const std::vector<std::string>& manifests,
+                                            PiecesByPack packs, std::set<std::string>& renamed);
     void mark_what_is_there(const std::string& manifest_id, const std::string& node,
                             PiecesByPack& packs);
     bool repair_unrecorded(const std::set<std::string>& packs);
@@ -103,7 +118,8 @@ private:
     std::unique_ptr<NewFile> stage(const ManifestReader& manifest) const;
     // `cluster`: the manifest text, for a cluster backup.
     void publish(const std::string& backup_id, const std::vector<std::string>& manifests,
-                 const std::optional<std::string>& cluster, std::optional<RelocatedPart> relocated);
+                 const std::optional<std::string>& cluster,
+                 std::map<std::string, RelocatedManifest> relocated);
     // The name of a backup file that references this pack offset; empty if there is none.
     std::string file_at(const std::string& manifest_id, const std::string& pack,
                         std::uint64_t offset) const;
@@ -117,6 +133,7 @@ private:
     std::map<std::string, RepairResult> repairs_;
     bool has_repaired_ = false;        // another pack, since repair_revealed()
     std::set<std::string> inspected_;  // packs checked by repair_missing()
+    std::set<std::string> names_;      // of the target's packs, and aliases that are about to be
     ManifestsByNode known_;            // in the target
 };
 

@@ -129,7 +129,7 @@ std::vector<std::string> CopyLedger::outstanding(const std::vector<std::string>&
         auto all = read_source_backups(source_, source_ids_);
         sort_by_data(all);
         if (!all.empty() && !is_present(all.back().id) &&
-            std::ranges::count(ids, all.back().id) > 0) {
+            std::ranges::contains(ids, all.back().id)) {
             wanted.push_back(all.back().id);
         }
     }

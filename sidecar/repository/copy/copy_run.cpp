@@ -11,6 +11,7 @@
 #include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace hot_backup {
@@ -47,6 +48,7 @@ const CopyResult& CopyRun::copy() {
         }
         copy_each(backups, ids);
         copy_successors(backups);
+        settle_taken_ids();
     } catch (const Error&) {
         save_progress();
         throw;
@@ -63,6 +65,10 @@ const CopyResult& CopyRun::copy() {
 }
 
 void CopyRun::conclude() const {
+    if (!result_.copied.empty()) {
+        record_destination(source_,
+                           {result_.copied.back(), now(), true, target_.directory().string()});
+    }
     if (!last_damaged_.empty()) {
         locate_damage({source_}, last_damaged_);
     }
@@ -84,12 +90,13 @@ void CopyRun::record_appends() {
     }
 }
 
-// An append does not notice packs that were deleted from the target.
+// An append does not notice packs that were deleted from the target. The next one waits for the
+// lock, so only those copies are read that a listing shows to be incomplete.
 void CopyRun::repair_earlier_copies(BackupCopy& backups) const {
-    for (const std::string& id : request_.listed) {
+    for (const std::string& id : incomplete_copies()) {
         throw_if_interrupted();
         try {
-            if (ledger_.is_present(id) && has_copy(source_, target_, id)) {
+            if (std::ranges::contains(request_.listed, id) && has_copy(source_, target_, id)) {
                 backups.repair_missing(id);
             }
         } catch (const Error& error) {
@@ -100,6 +107,11 @@ void CopyRun::repair_earlier_copies(BackupCopy& backups) const {
             }
         }
     }
+}
+
+std::set<std::string> CopyRun::incomplete_copies() const {
+    const HeldListing held(target_.file_system());
+    return backups_with_missing_packs(target_);
 }
 
 std::vector<std::string> CopyRun::choose_outstanding() {
@@ -168,6 +180,8 @@ void CopyRun::copy_one(BackupCopy& backups, const std::string& id) {
         listener_.copied(id, bytes);
         result_.copied.push_back(id);
         result_.bytes += bytes;
+    } catch (const IdTaken& error) {
+        taken_.emplace(id, error);
     } catch (const NotCopied& error) {
         if (error.code() == ErrorCode::not_found && request_.all) {
             listener_.vanished(id);
@@ -191,6 +205,28 @@ void CopyRun::copy_successors(BackupCopy& backups) {
         pin_absent(ids);
         copy_each(backups, ids);
     }
+}
+
+// A frequent schedule makes the successor within seconds.
+void CopyRun::settle_taken_ids() {
+    for (const auto& [id, error] : taken_) {
+        result_.id_taken.push_back(id);
+        const bool is_replaced =
+            request_.follows_appends || (request_.newer && has_copied_successor(id));
+        if (is_replaced && is_routine_backup(source_, id)) {
+            listener_.passed_over(id);
+        } else {
+            note_not_copied(id, error);
+        }
+    }
+}
+
+bool CopyRun::has_copied_successor(const std::string& id) const {
+    const auto is_successor = [&](const std::string& other) {
+        return other > id && source_.has_cluster(other) == source_.has_cluster(id) &&
+               source_.node_of(other) == source_.node_of(id) && has_copy(source_, target_, other);
+    };
+    return std::ranges::any_of(request_.listed | std::views::reverse, is_successor);
 }
 
 void CopyRun::note_not_copied(const std::string& id, const NotCopied& error) {
@@ -227,8 +263,8 @@ void CopyRun::throw_unless_complete() const {
 void CopyRun::record_copy(const std::string& id) const {
     const HeldListing held(target_.file_system());
     record_evidence(source_, EvidenceKind::copy,
-                    {id, target_.read_summary(id).instant,
-                     backups_with_missing_packs(target_).empty(), target_.directory().string()});
+                    {id, target_.read_summary(id).instant, incomplete_copies().empty(),
+                     target_.directory().string()});
 }
 
 }  // namespace hot_backup

@@ -39,6 +39,8 @@ public:
                           std::uint64_t total) = 0;
     virtual void copied(const std::string& id, std::uint64_t bytes) = 0;
     virtual void vanished(const std::string& id) = 0;
+    // Another broker's backup has its ID, and a later backup stands in for it.
+    virtual void passed_over(const std::string& id) = 0;
     virtual void not_copied(const std::string& id, const NotCopied& error) = 0;
 };
 
@@ -46,6 +48,7 @@ struct CopyResult {
     std::vector<std::string> copied;
     std::vector<std::string> not_copied;
     std::vector<std::string> vanished;  // deleted from the source before they could be copied
+    std::vector<std::string> id_taken;  // passed over, or among `not_copied`
     std::vector<std::string> updated;
     std::size_t present = 0;
     std::size_t skipped = 0;  // by `newer`, because their copies were deleted
@@ -71,12 +74,15 @@ public:
 private:
     void record_appends();
     void repair_earlier_copies(BackupCopy& backups) const;
+    std::set<std::string> incomplete_copies() const;
     std::vector<std::string> choose_outstanding();
     void save_progress();
     void pin_absent(std::vector<std::string> ids);
     void copy_each(BackupCopy& backups, const std::vector<std::string>& ids);
     void copy_one(BackupCopy& backups, const std::string& id);
     void copy_successors(BackupCopy& backups);
+    void settle_taken_ids();
+    bool has_copied_successor(const std::string& id) const;
     void note_not_copied(const std::string& id, const NotCopied& error);
     bool lost_all() const { return !result_.vanished.empty() && result_.copied.empty(); }
     void throw_unless_complete() const;
@@ -92,6 +98,7 @@ private:
     WorkDone series_ = WorkDone::backups(0, 0);
     std::string phase_;
     CopyResult result_;
+    std::map<std::string, IdTaken> taken_;
     std::optional<Error> first_error_;
     std::string last_damaged_;
 };

@@ -11,8 +11,7 @@ namespace hot_backup {
 bool EncryptedFileSystem::is_encrypted(const Path& path) const {
     const Path directory = path.parent_path();
     return directory.parent_path() == repository_ &&
-           std::ranges::find(backup_directories, directory.filename().native()) !=
-               backup_directories.end();
+           std::ranges::contains(backup_directories, directory.filename().native());
 }
 
 std::unique_ptr<OpenFile> EncryptedFileSystem::create(const Path& path) {
@@ -52,6 +51,15 @@ std::optional<FileStatus> EncryptedFileSystem::status(const Path& path) {
         status->size = content_size(status->size);
     }
     return status;
+}
+
+void EncryptedFileSystem::prefetch(const Path& path, ByteRange range) {
+    if (is_encrypted(path)) {
+        const std::uint64_t first = range.offset / block_content;
+        const std::uint64_t end = (range.offset + range.size + block_content - 1) / block_content;
+        range = {first * block_size, (end - first) * block_size};
+    }
+    below_.prefetch(path, range);
 }
 
 bool EncryptedFileSystem::punch_holes(const Path& path, const std::vector<ByteRange>& ranges) {

@@ -29,6 +29,8 @@ public:
     // Deallocates only the blocks that are entirely within the ranges.
     bool punch_holes(const Path& path, const std::vector<ByteRange>& ranges) override;
     void remove(const Path& path) override { below_.remove(path); }
+    void remove_together(std::span<const Path> paths) override { below_.remove_together(paths); }
+    std::size_t removals_at_once() const noexcept override { return below_.removals_at_once(); }
     void inherit_owner(const Path& path) override { below_.inherit_owner(path); }
     void sync_directory(const Path& directory) override { below_.sync_directory(directory); }
     void sync_parent(const Path& path) override { below_.sync_parent(path); }
@@ -38,6 +40,7 @@ public:
     }
     std::uint64_t used(const Path& directory) override { return below_.used(directory); }
     unsigned reads_at_once() const noexcept override { return below_.reads_at_once(); }
+    void prefetch(const Path& path, ByteRange range) override;
     FileSystem& back_end() noexcept override { return below_.back_end(); }
 
 private:

@@ -175,9 +175,7 @@ std::optional<KeyRing::Opened> KeyRing::open(const Secret& secret) const {
     if (key == keys_.end()) {
         return std::nullopt;
     }
-    // Before the rest of the result is made: GCC 12 destroys that twice when this throws within it.
-    auto masters = unwrap_masters(*key, pair);
-    return Opened{key->name, std::move(masters)};
+    return Opened{key->name, unwrap_masters(*key, pair)};
 }
 
 std::optional<KeyRing::Opened> KeyRing::open_with_password(std::string_view password) const {
@@ -205,7 +203,7 @@ bool KeyRing::has_password() const {
 std::string KeyRing::add(const OpeningKey& opening, const MasterKeys& masters) {
     const KeyPairOfKey pair(opening.secret);
     RingKey key{name_of_key(pair.public_key()), now(), pair.public_key(), opening.password, {}};
-    if (std::ranges::find(keys_, key.name, &RingKey::name) != keys_.end()) {
+    if (std::ranges::contains(keys_, key.name, &RingKey::name)) {
         throw Error(ErrorCode::failed, "the repository already has this key",
                     "Name another file. If it does not exist, a new key is generated.");
     }

@@ -3,6 +3,7 @@
 #include "sidecar/repository/encryption/key_text.hpp"
 #include "sidecar/repository/encryption/password.hpp"
 #include "sidecar/repository/encryption/secret_input.hpp"
+#include "sidecar/repository/format/names.hpp"
 
 #include <algorithm>
 
@@ -25,11 +26,30 @@ KeySource& keys_at_hand() {
     return source;
 }
 
+CopyKey& copy_key() {
+    static CopyKey key;
+    return key;
+}
+
+KeySource keys_for(const Path& location) {
+    const auto is_at = [&](const std::string& other) {
+        return !other.empty() && absolute_directory(other) == absolute_directory(location);
+    };
+    KeySource keys = keys_at_hand();
+    const CopyKey& own = copy_key();
+    if (!own.key_file.empty() && is_at(own.destination) && !is_at(own.overridden_at)) {
+        keys.key_file = own.key_file;
+        keys.password = nullptr;
+    }
+    return keys;
+}
+
 NoKey::NoKey(const Path& repository)
     : Error(ErrorCode::failed,
             "repository " + repository.string() + " is encrypted, and no key was given",
             "Use --key-file FILE, --password-file FILE or --password-command COMMAND. On a node, "
-            "set hot_backup.encryption.key_file."),
+            "set hot_backup.encryption.key_file, or hot_backup.copy_to.encryption.key_file for "
+            "the copies alone."),
       repository_(repository) {}
 
 Secret read_key_file(const Path& path) {

@@ -1,7 +1,8 @@
 // Key source: a key file, a password, or an interactive password prompt.
 //
-// A process configures keys_at_hand() once at startup and opens all repositories with it. A caller
-// that needs a different key for a repository passes its own source.
+// A process configures keys_at_hand() once at startup and opens all repositories with it, except a
+// copy destination that has a key of its own: keys_for(). A caller that needs a different key for a
+// repository passes its own source.
 #pragma once
 
 #include "sidecar/repository/encryption/key_ring.hpp"
@@ -22,6 +23,8 @@ struct KeySource {
     bool allow_unencrypted = false;
     // Receives the warning about a weak new password. May be null.
     std::function<void(const std::string& text)> warn = {};
+    // The user's choice that sidecar/repository/privacy.hpp asks for. It never overrides a key.
+    bool may_create_unencrypted = false;
 
     // Whether a key is configured. If so, nothing is written unencrypted.
     bool is_given() const { return !key_file.empty() || password; }
@@ -29,6 +32,25 @@ struct KeySource {
 
 // The process-wide key source. Set before the first repository is opened; constant afterwards.
 KeySource& keys_at_hand();
+
+// With these variables, the plugin passes its settings `unencrypted` (as `true`) and
+// `copy_to.encryption.key_file`.
+inline constexpr const char* unencrypted_variable = "RABBITMQ_HOT_BACKUP_UNENCRYPTED";
+inline constexpr const char* copy_key_variable = "HOT_BACKUP_COPY_KEY_FILE";
+
+// The key of a node's copies alone.
+struct CopyKey {
+    std::string destination;
+    std::string key_file;  // empty: none
+    // A location for which the user has named a key, which has precedence there. May be empty.
+    std::string overridden_at = {};
+};
+
+// Process-wide, as keys_at_hand().
+CopyKey& copy_key();
+
+// The keys of the repository at this location.
+KeySource keys_for(const Path& location);
 
 // A repository is encrypted and no key is available.
 class NoKey : public Error {

@@ -59,7 +59,7 @@ std::optional<std::string> letters_of(std::string_view line) {
     for (const char typed : line) {
         const char letter = static_cast<char>(std::toupper(static_cast<unsigned char>(typed)));
         const char meant = letter == 'O' ? '0' : letter == 'I' || letter == 'L' ? '1' : letter;
-        if (key_letters.find(meant) != std::string_view::npos) {
+        if (key_letters.contains(meant)) {
             letters += meant;
         } else if (std::string_view(" \t\r-").find(letter) == std::string_view::npos) {
             return std::nullopt;
@@ -88,6 +88,16 @@ bool is_key_on_one_line(std::string_view letters) {
     return false;
 }
 
+std::string_view key_block_or_all(std::string_view text) {
+    const auto first_line = "-----BEGIN " + std::string(key_block_name) + "-----";
+    const auto begin = text.find(first_line);
+    if (begin == std::string_view::npos) {
+        return text;
+    }
+    text.remove_prefix(begin + first_line.size());
+    return text.substr(0, text.find("-----END "));
+}
+
 }  // namespace
 
 std::string key_to_text(const Secret& key) {
@@ -101,7 +111,7 @@ std::string key_to_text(const Secret& key) {
 
 Secret key_from_text(std::string_view file) {
     const std::string decoded = decode_text_file(file);
-    std::string_view text = decoded;
+    std::string_view text = key_block_or_all(decoded);
     std::string key;
     std::size_t lines = 0;
     while (!text.empty()) {

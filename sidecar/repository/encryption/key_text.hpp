@@ -19,10 +19,14 @@ public:
     using std::runtime_error::runtime_error;
 };
 
+// In a recovery file, the key is between -----BEGIN key----- and -----END key-----.
+inline constexpr std::string_view key_block_name = "key";
+
 // Formats the key as four lines such as "9M3K-W0QX-7TRE-1ZPA".
 std::string key_to_text(const Secret& key);
 // Case, blanks and dashes do not matter, nor lines that begin with '#', and O, I and L are taken
-// for the digits that they look like. The four lines may be joined into one. Throws BadKeyText.
+// for the digits that they look like. The four lines may be joined into one. Of a recovery file,
+// only the key is read. Throws BadKeyText.
 Secret key_from_text(std::string_view file);
 
 }  // namespace hot_backup

@@ -25,7 +25,7 @@ std::string canonical_password(std::string_view input) {
 std::vector<std::string> password_variants(std::string_view input) {
     std::vector<std::string> variants;
     const auto add = [&](std::string variant) {
-        if (!variant.empty() && std::ranges::find(variants, variant) == variants.end()) {
+        if (!variant.empty() && !std::ranges::contains(variants, variant)) {
             variants.push_back(std::move(variant));
         }
     };

@@ -29,6 +29,9 @@ void Coverage::add(const Coverage& other) {
     for (const auto& queue : other.largest_omitted) {
         rank_backlog(largest_omitted, queue);
     }
+    if (other.transient_read && (!transient_read || *other.transient_read < *transient_read)) {
+        transient_read = other.transient_read;
+    }
     non_durable += other.non_durable;
     in_transit += other.in_transit;
     if (included && other.included) {

@@ -2,6 +2,8 @@
 // docs/internals/format.md, "coverage". statistics/queues has the details of every queue.
 #pragma once
 
+#include "sidecar/base/timestamp.hpp"
+
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -32,6 +34,13 @@ struct Coverage {
     std::uint64_t in_transit = 0;         // those of them that are no backlog, such as RPC requests
     // The messages in the backup. Unlike the statistics, this does not lag. None: unknown.
     std::optional<std::uint64_t> included = {};
+    // When the export of transient messages began. Those that arrived later may be missing.
+    std::optional<Timestamp> transient_read = {};
+
+    // Whether the backup lacks transient messages although they were requested.
+    bool omits_requested() const { return transient_requested && transient_omitted_queues > 0; }
+    // Whether it omits, or may omit, messages that it was meant to contain.
+    bool lacks_messages() const { return omits_requested() || unflushed_queues > 0; }
 
     void add_omitted(const TransientBacklog& queue);
     // Adds another node of the same cluster backup.

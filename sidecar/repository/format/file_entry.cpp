@@ -65,8 +65,16 @@ bool Extent::operator==(const Extent& other) const {
            digest == other.digest && same_encoding;
 }
 
+std::uint64_t FileEntry::stored_size() const noexcept {
+    std::uint64_t bytes = 0;
+    for (const Extent& extent : extents) {
+        bytes += extent.stored_size();
+    }
+    return bytes;
+}
+
 bool is_path_in_backup(std::string_view path) {
-    if (path.find('\0') != std::string_view::npos) {
+    if (path.contains('\0')) {
         return false;
     }
     for (std::size_t begin = 0; begin <= path.size();) {

@@ -71,6 +71,8 @@ struct FileEntry {
     std::vector<Extent> extents;
     std::string target;  // of a symbolic link; empty for all others
     std::optional<FileState> state = {};
+
+    std::uint64_t stored_size() const noexcept;
     bool operator==(const FileEntry&) const = default;
 };
 

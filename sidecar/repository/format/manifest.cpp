@@ -48,6 +48,9 @@ OrderedJson to_json(const Summary& summary) {
                      {"plugin_version", summary.plugin_version},
                      {"plugins", plugins},
                      {"data_dir", summary.data_dir}};
+    if (!summary.federation_name.empty()) {
+        json["federation_name"] = summary.federation_name;
+    }
     add_identity(json, summary.identity);
     add_stamp(json, summary.stamp);
     if (const auto& part = summary.part) {
@@ -159,6 +162,9 @@ Summary read_summary(const Fields& fields, std::string_view backup_id) {
         summary.plugins.push_back({plugin.text("name"), plugin.text("version")});
     }
     summary.data_dir = fields.text("data_dir");
+    if (fields.has("federation_name")) {
+        summary.federation_name = fields.text("federation_name");
+    }
     if (summary.kind == part_kind) {
         summary.part = read_part(fields.object("part"), backup_id);
     }
@@ -184,6 +190,14 @@ Summary read_summary(const Fields& fields, std::string_view backup_id) {
 }
 
 }  // namespace
+
+Timestamp oldest_read(const BackupSummary& summary) {
+    if (!summary.coverage || !summary.coverage->transient_requested) {
+        return summary.instant;
+    }
+    // Versions before 2.0 did not record the start of the export.
+    return std::min(summary.instant, summary.coverage->transient_read.value_or(summary.started));
+}
 
 std::optional<std::uint64_t> estimate_messages(const BackupSummary& summary) {
     if (summary.coverage && summary.coverage->included) {
@@ -410,9 +424,7 @@ std::optional<ListedFile> ManifestReader::next_listed() {
 void ManifestReader::add_to_totals(const FileEntry& entry) {
     ++files_;
     bytes_ += entry.size;
-    for (const Extent& extent : entry.extents) {
-        stored_bytes_ += extent.stored_size();
-    }
+    stored_bytes_ += entry.stored_size();
 }
 
 void ManifestReader::check_totals() const {

@@ -9,12 +9,11 @@
 #include "sidecar/repository/format/checksummed_text.hpp"
 #include "sidecar/repository/format/coverage.hpp"
 #include "sidecar/repository/format/data_identity.hpp"
-#include "sidecar/repository/format/file_lists.hpp"
+#include "sidecar/repository/format/file_table.hpp"
 #include "sidecar/repository/format/log_event.hpp"
 #include "sidecar/repository/format/slice_summary.hpp"
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -117,6 +116,10 @@ struct BackupSummary {
 // lacks those has the broker's statistics, which lag and include omitted transient messages.
 std::optional<std::uint64_t> estimate_messages(const BackupSummary& summary);
 
+// The oldest moment at which any content was read: the instant, or the start of the transient
+// export. A message that was confirmed before it is in the backup, unless the coverage says so.
+Timestamp oldest_read(const BackupSummary& summary);
+
 // What tells a published manifest from any other.
 struct PublishedManifest {
     Digest digest;  // in its seal
@@ -133,6 +136,8 @@ struct Summary : BackupSummary {
     std::string erlang_version;
     std::vector<PluginVersion> plugins;
     std::string data_dir;
+    std::string federation_name =
+        {};  // the cluster's name for this node's links; empty: it has none
     std::optional<PartSummary> part;  // none: a backup of its own
     std::optional<CutSummary> cut;    // a bootable backup without one holds no messages
     std::vector<PackSize> packs;
@@ -185,19 +190,6 @@ Digest write_manifest(OpenFile& file, std::string_view backup_id, const Summary&
 std::vector<PackUse> read_uses(FileSystem& file_system, const Path& path,
                                const std::string& backup_id);
 
-// All files of a backup, in memory. The tables of successive backups share their common lists.
-struct FileTable {
-    struct List {
-        FileList stored;
-        std::deque<ListedFile> lines;
-    };
-    std::vector<std::shared_ptr<const List>> lists;
-    std::vector<const FileEntry*> files;  // in `lists`, ordered by path
-
-    // Null if there is none.
-    const FileEntry* find(std::string_view path) const;
-};
-
 class ManifestReader {
 public:
     // Checks the seal and reads the summary. Error not_found: no such manifest; damaged: it is not
@@ -226,7 +218,7 @@ public:
     // Instead of next_file(), with the same errors. Parses only the lists that `earlier` lacks.
     FileTable read_table(const FileTable& earlier = {});
     // As FileListsReader::damage(), for what was read so far.
-    std::string damaged_list() const { return reader_ ? reader_->damage() : std::string(); }
+    std::string damaged_list() const { return reader_ ? reader_->damage() : table_damage_; }
 
 private:
     // Throws BadField when there is none.
@@ -247,6 +239,7 @@ private:
     std::vector<FileList> lists_;
     std::optional<std::vector<PackUse>> uses_;
     std::optional<FileListsReader> reader_;
+    std::string table_damage_;
     PackNames names_;
     std::string last_path_;
     std::uint64_t files_ = 0;

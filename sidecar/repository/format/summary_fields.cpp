@@ -65,6 +65,9 @@ OrderedJson to_json(const Coverage& coverage) {
     if (coverage.included) {
         json["included_messages"] = *coverage.included;
     }
+    if (coverage.transient_read) {
+        json["transient_read"] = to_text(*coverage.transient_read);
+    }
     return json;
 }
 
@@ -192,6 +195,9 @@ Coverage read_coverage(const Fields& fields) {
     }
     if (fields.has("included_messages")) {
         coverage.included = fields.number("included_messages");
+    }
+    if (fields.has("transient_read")) {
+        coverage.transient_read = fields.time("transient_read");
     }
     return coverage;
 }

@@ -51,7 +51,7 @@ Contenders own_contenders(const std::vector<BackupOrigin>& origins, const Choice
 }
 
 bool is_listed(const std::vector<std::string>& identities, const Contender& contender) {
-    return std::ranges::find(identities, contender.lineage.identity()) != identities.end();
+    return std::ranges::contains(identities, contender.lineage.identity());
 }
 
 bool has_same_identity(const Contender& one, const Contender& other) {

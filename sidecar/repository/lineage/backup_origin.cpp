@@ -22,11 +22,11 @@ BackupOrigin common_origin(const std::string& backup_id, const BackupSummary& su
     origin.succeeds = summary.identity.succeeds;
     origin.recoveries = summary.identity.recoveries;
     origin.rabbitmq_version = summary.rabbitmq_version;
-    if (const auto& coverage = summary.coverage) {
-        origin.lacks_messages = coverage->unflushed_queues > 0 ||
-                                (coverage->transient_requested && coverage->transient_omitted > 0);
-    }
+    origin.oldest_read = oldest_read(summary);
+    origin.lacks_messages = summary.coverage && summary.coverage->lacks_messages();
     origin.bootable = !summary.not_bootable;
+    origin.is_needed_for_undo =
+        std::ranges::contains(summary.log, undo_needed_event, &LogEvent::event);
     origin.message_log = summary.message_log;
     origin.queues = summary.counts.queues;
     origin.messages = estimate_messages(summary);
@@ -52,7 +52,7 @@ std::string read_internal_cluster_id(const Repository& repository, const std::st
 }  // namespace
 
 bool BackupOrigin::is_of(std::string_view node) const {
-    return name == node || std::ranges::find(members, node) != members.end();
+    return name == node || std::ranges::contains(members, node);
 }
 
 bool BackupOrigin::lacks_identity() const {
@@ -74,7 +74,7 @@ bool BackupOrigin::has_part_here(const std::string& node) const {
 }
 
 bool BackupOrigin::is_cluster_copy_in(const Repository& repository) const {
-    return of_cluster && std::ranges::count(parts, repository.id(), &PartOrigin::repository) == 0;
+    return of_cluster && !std::ranges::contains(parts, repository.id(), &PartOrigin::repository);
 }
 
 std::uint64_t sequence_at(Timestamp time) {

@@ -10,6 +10,10 @@
 
 namespace hot_backup {
 
+// The events of a backup's log that describe its undo table. docs/internals/format.md, "The log".
+inline constexpr std::string_view undo_needed_event = "undo";
+inline constexpr std::string_view undo_quiet_event = "quiet";
+
 // How the identity of a backup is known.
 enum class IdentityBasis {
     unread,     // the manifest has none, and the metadata was not read yet
@@ -29,6 +33,7 @@ struct PartOrigin {
 struct BackupOrigin {
     std::string id;
     Timestamp instant;
+    Timestamp oldest_read = {};  // of any of its content; not after the instant
     bool of_cluster = false;
     std::string name;                                       // of the node, or of the cluster
     std::vector<std::string> members;                       // of a cluster, including missing ones
@@ -48,6 +53,7 @@ struct BackupOrigin {
     std::optional<std::uint64_t> messages;
     bool lacks_messages = false;  // omits messages that it was meant to contain
     bool bootable = true;
+    bool is_needed_for_undo = false;  // its undo table has an event or a gap
     std::optional<SliceSummary> message_log = {};
     std::vector<PartOrigin> parts = {};  // of a cluster, by node
     // The nodes whose parts are not in the repository that it was read from. Sorted.

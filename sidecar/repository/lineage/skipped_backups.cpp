@@ -18,7 +18,7 @@ void skip_beside_majority(auto&& origins) {
         }
         auto& apart = lacking[{origin.identity, origin.timeline}];
         const auto is_apart = [&](const auto& node) {
-            return std::ranges::count(apart, node.first) > 0;
+            return std::ranges::contains(apart, node.first);
         };
         if (!origin.is_of_minority()) {
             apart = origin.missing_nodes();
@@ -35,7 +35,7 @@ bool is_fenced_by(const BackupOrigin& origin, const RecordedRecovery& recovery) 
         !origin.recoveries.empty() && origin.recoveries.back().sequence >= recovery.sequence;
     const bool misses_members = origin.nodes.size() < origin.members.size();
     const auto is_lost = [&](const auto& node) {
-        return std::ranges::count(recovery.lost, node.first) > 0;
+        return std::ranges::contains(recovery.lost, node.first);
     };
     return origin.sequence > recovery.sequence && !knows_of_it && misses_members &&
            std::ranges::all_of(origin.nodes, is_lost);
@@ -74,7 +74,7 @@ void skip_partitioned(std::vector<BackupOrigin>& origins) {
 void skip_recovery_backups(const Repository& repository, std::vector<BackupOrigin>& origins) try {
     for (auto& origin : origins | std::views::drop(1) | std::views::reverse) {
         if (origin.missing_nodes().empty() ||
-            std::ranges::count(read_tags(repository, origin.id), recovery_tag) == 0) {
+            !std::ranges::contains(read_tags(repository, origin.id), recovery_tag)) {
             return;
         }
         origin.skipped_because = "`recover-cluster` created it without the lost nodes";
@@ -88,7 +88,7 @@ void mark_incidental(const Repository& repository, std::vector<BackupOrigin>& or
         return origin.lineage == origins.back().lineage;
     };
     const auto is_for_undo = [&](const BackupOrigin& origin) {
-        return std::ranges::count(read_tags(repository, origin.id), undo_tag) > 0;
+        return std::ranges::contains(read_tags(repository, origin.id), undo_tag);
     };
     auto newest = origins | std::views::filter(is_of_newest);
     if (!std::ranges::all_of(origins, is_of_newest) && std::ranges::all_of(newest, is_for_undo)) {

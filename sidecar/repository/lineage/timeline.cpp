@@ -119,7 +119,7 @@ std::optional<std::uint64_t> foreign_sequence(const BackupOrigin& origin, const 
     const BackupStamp& stamp = own->second;
     const bool is_own =
         stamp.instance == node.instance &&
-        (stamp.sequence <= node.forgotten || std::ranges::count(node.issued, stamp.sequence) > 0);
+        (stamp.sequence <= node.forgotten || std::ranges::contains(node.issued, stamp.sequence));
     const bool is_of_predecessor =
         stamp.instance != node.instance && node.joined &&
         (node.issued.empty() || lowest_sequence(origin) < node.issued.back());

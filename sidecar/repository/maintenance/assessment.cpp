@@ -104,15 +104,17 @@ void judge_newest(const Repository& repository, const RepositoryOrigins& origins
     }
 }
 
-std::optional<JudgedBackup> find_last_complete(const Repository& repository,
-                                               const std::vector<const BackupOrigin*>& own,
-                                               const BackupJudge& judge,
-                                               const std::optional<JudgedBackup>& last_good) {
-    if (!last_good || last_good->origin.absent_parts.empty()) {
+// The newest of the wanted backups that is not bad.
+std::optional<JudgedBackup> find_last(const Repository& repository,
+                                      const std::vector<const BackupOrigin*>& own,
+                                      const BackupJudge& judge,
+                                      const std::optional<JudgedBackup>& last_good,
+                                      const auto& is_wanted) {
+    if (!last_good || is_wanted(last_good->origin)) {
         return last_good;
     }
     for (const BackupOrigin* origin : own | std::views::reverse) {
-        if (!origin->absent_parts.empty()) {
+        if (!is_wanted(*origin)) {
             continue;
         }
         const auto condition = judge.judge(*origin, read_annotations(repository, origin->id));
@@ -125,6 +127,10 @@ std::optional<JudgedBackup> find_last_complete(const Repository& repository,
 
 }  // namespace
 
+bool omits_nothing(const BackupOrigin& origin) {
+    return !origin.lacks_messages && origin.absent_parts.empty() && origin.missing_nodes().empty();
+}
+
 Assessment assess(const Repository& repository, const RepositoryOrigins& origins,
                   const NodeState& node, const BackupJudge& judge) {
     const auto timelines = find_other_timelines(origins.readable, node);
@@ -134,7 +140,7 @@ Assessment assess(const Repository& repository, const RepositoryOrigins& origins
     const auto lineages = lineages_of(origins.readable);
     const bool has_lost_own =
         node.data.since > 0 &&
-        std::ranges::count(origins.readable, node.data.timeline, &BackupOrigin::timeline) == 0;
+        !std::ranges::contains(origins.readable, node.data.timeline, &BackupOrigin::timeline);
     std::vector<const BackupOrigin*> own;
     std::vector<const BackupOrigin*> history;
     for (const BackupOrigin& origin : origins.readable) {
@@ -163,10 +169,19 @@ Assessment assess(const Repository& repository, const RepositoryOrigins& origins
         }
     }
     judge_newest(repository, origins, own, judge, assessment);
-    assessment.last_complete = find_last_complete(repository, own, judge, assessment.last_good);
+    const auto last = [&](const auto& is_wanted) {
+        return find_last(repository, own, judge, assessment.last_good, is_wanted);
+    };
+    assessment.last_complete = last([](const auto& one) { return one.absent_parts.empty(); });
+    assessment.recovery = last(omits_nothing);
+    assessment.cluster_recovery =
+        last([](const auto& one) { return one.of_cluster && omits_nothing(one); });
     for (const auto* origin : own) {
         if (!judge.has_damage(origin->id)) {
             assessment.restore_points.push_back(origin->instant);
+        }
+        if (origin->of_cluster) {
+            assessment.last_cluster_instant = origin->instant;
         }
     }
     assessment.corrupt = own.size() - assessment.restore_points.size() + origins.unreadable.size();

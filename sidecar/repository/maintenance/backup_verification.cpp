@@ -15,9 +15,17 @@ namespace {
 
 // A bug in the writer can produce invalid data with valid checksums, so files in known formats are
 // parsed completely.
-void read_through(std::string_view path, VerifyReport& report, const std::function<void()>& read) {
+void read_through(std::string_view path, VerifyReport& report, LastVerified& last,
+                  const std::function<void()>& read) {
+    const auto* file = last.files.find(path);
+    if (file != nullptr && last.parsed.contains(path) && last.parsed.at(path) == file->extents) {
+        return;
+    }
     try {
         read();
+        if (file != nullptr) {
+            last.parsed[path] = file->extents;
+        }
     } catch (const Error& error) {
         if (error.code() != ErrorCode::damaged) {
             throw;
@@ -30,14 +38,17 @@ void read_through(std::string_view path, VerifyReport& report, const std::functi
     }
 }
 
-void read_contents_through(const Repository& repository, VerifyReport& report) {
-    if (has_metadata(repository.read_manifest(report.backup_id).summary())) {
-        read_through(snapshot_path, report, [&] {
+void read_contents_through(const Repository& repository, VerifyReport& report,
+                           JustRead& just_read) {
+    const auto summary = repository.read_manifest(report.backup_id).summary();
+    auto& last = just_read[repository.directory() / summary.node];
+    if (has_metadata(summary)) {
+        read_through(snapshot_path, report, last, [&] {
             StoredSnapshot snapshot(repository, report.backup_id);
             SnapshotIndex::scan(snapshot);
         });
     }
-    read_through(statistics_path, report,
+    read_through(statistics_path, report, last,
                  [&] { read_statistics(repository, report.backup_id, [](QueueStatistics) {}); });
 }
 
@@ -73,10 +84,14 @@ private:
         return callbacks_ ? callbacks_(node) : VerifyCallbacks();
     }
 
+    JustRead& just_read() {
+        return trusted_.just_read != nullptr ? *trusted_.just_read : read_by_parts_;
+    }
+
     // Returns whether it is intact. `repository`: null for a part that is missing.
     bool add(const Repository* repository, const std::string& node, VerifyReport report) {
         if (report.whole() && !report.skipped_contents) {
-            read_contents_through(*repository, report);
+            read_contents_through(*repository, report, just_read());
         }
         update_damage_records(repository, report);
         return count(node, report);
@@ -134,9 +149,7 @@ private:
                 {Finding::What::manifest, "clusters/" + id_ + ".cluster", {}, 0, 0, error.what()});
             return;
         }
-        if (trusted_.just_read == nullptr) {
-            trusted_.just_read = &read_by_parts_;
-        }
+        trusted_.just_read = &just_read();
         bool any_checked = false;
         for (const PlacedPart& placed : place_parts(repositories_, id_, manifest)) {
             parts.push_back({placed.part, check_part(placed)});
@@ -182,7 +195,7 @@ private:
     const Repository& home_;
     const std::string& id_;
     TrustedExtents trusted_;
-    WholeExtents read_by_parts_;
+    JustRead read_by_parts_;
     const CallbacksOfNode& callbacks_;
     const ReportsByNode& from_peers_;
     BackupVerdict verdict_;

@@ -34,7 +34,7 @@ std::vector<LogGap> unfilled_periods(const LogGap& gap, const std::vector<PartSl
     left.front().other_members.clear();
     for (const PartSlice& part : parts) {
         if (part.slice && part.slice->unlisted_gaps == 0 &&
-            std::ranges::count(gap.other_members, part.node) > 0) {
+            std::ranges::contains(gap.other_members, part.node)) {
             left = shared_holes(left, *part.slice);
         }
     }

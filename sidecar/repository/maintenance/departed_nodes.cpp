@@ -25,7 +25,7 @@ struct BackupsOfMember {
 bool has_departed(const std::string& node, const BackupOrigin& last, const BackupOrigin& next) {
     const auto present = next.nodes.find(node);
     if (present == next.nodes.end()) {
-        return next.of_cluster && std::ranges::count(next.members, node) == 0;
+        return next.of_cluster && !std::ranges::contains(next.members, node);
     }
     // A restore creates a new instance too, but with the node's data.
     const std::string& before = last.nodes.at(node).instance;

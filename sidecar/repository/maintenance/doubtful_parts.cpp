@@ -12,7 +12,7 @@ namespace {
 // Whether the cluster backup has the nodes and the data of these parts.
 bool covers_parts(const ClusterManifest& cluster, const std::vector<Summary>& parts) {
     return std::ranges::all_of(parts, [&](const Summary& part) {
-        return std::ranges::count(cluster.parts, part.node, &ClusterPart::node) > 0 &&
+        return std::ranges::contains(cluster.parts, part.node, &ClusterPart::node) &&
                part.identity.timeline == cluster.summary.identity.timeline &&
                (part.identity.id.empty() || part.identity.id == cluster.summary.identity.id);
     });

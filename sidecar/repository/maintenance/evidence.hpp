@@ -24,4 +24,14 @@ Evidence read_evidence(const Repository& repository, EvidenceKind kind, const Ba
 // Keeps evidence about a newer backup.
 void record_evidence(const Repository& repository, EvidenceKind kind, const Evidence& evidence);
 
+// The move of that backup's broker to another place, unless it has made a backup here since.
+std::optional<Evidence> find_move(const Repository& repository,
+                                  const std::vector<BackupOrigin>& origins,
+                                  const BackupOrigin& origin);
+
+// Whether backups of this repository were ever copied to the destination, an absolute location.
+bool was_copied_to(const Repository& repository, const Path& destination);
+// Records that. It also ignores storage errors.
+void record_destination(const Repository& repository, const Evidence& first_copy);
+
 }  // namespace hot_backup

@@ -1,5 +1,6 @@
 #include "sidecar/repository/maintenance/garbage_collection.hpp"
 
+#include "sidecar/base/parallel.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
@@ -10,6 +11,7 @@
 #include "sidecar/storage/object/object_file_system.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 namespace hot_backup {
@@ -57,13 +59,14 @@ void confirm_unused(const Repository& repository, std::vector<std::string> ids,
             throw omitted_from_listing(repository.manifest_path(id));
         }
     }
-    std::set<std::string_view> owners;
-    std::ranges::transform(unused, std::inserter(owners, owners.end()), backup_of_pack);
-    for (const std::string_view owner : owners) {
-        if (repository.file_system().probe(repository.manifest_path(owner))) {
-            throw omitted_from_listing(repository.manifest_path(owner));
+    const auto owners = unused | std::views::transform(backup_of_pack) |
+                        std::ranges::to<std::set>() | std::ranges::to<std::vector>();
+    FileSystem& file_system = repository.file_system();
+    for_each_index(owners.size(), file_system.reads_at_once(), [&](std::size_t index) {
+        if (const Path path = repository.manifest_path(owners[index]); file_system.probe(path)) {
+            throw omitted_from_listing(path);
         }
-    }
+    });
 }
 
 void remove_stray_annotations(const Repository& repository, const Lock& lock,
@@ -88,17 +91,20 @@ void remove_stray_annotations(const Repository& repository, const Lock& lock,
 }
 
 void remove_unused_packs(PackEditor& editor, const std::vector<std::string>& packs,
-                         GcResult& result) {
-    for (const std::string& pack : packs) {
-        const bool removed = result.housekeeping.attempt([&] {
-            if (const auto bytes = editor.remove_if_unused(pack)) {
-                result.packs += 1;
-                result.bytes += *bytes;
+                         std::size_t at_once, GcResult& result) {
+    const auto remove = [&](std::span<const std::string> some) {
+        for (const auto bytes : editor.remove_if_unused(some)) {
+            result.packs += 1;
+            result.bytes += bytes;
+        }
+    };
+    for (const auto batch : std::span(packs) | std::views::chunk(at_once)) {
+        const auto removed = result.housekeeping.attempt_batch(batch, remove);
+        for (const std::string& pack : batch) {
+            // A new backup must not get the ID of a pack that remains.
+            if (!std::ranges::contains(removed, pack) && backup_of_pack(pack) > result.last_id) {
+                result.last_id = backup_of_pack(pack);
             }
-        });
-        // A new backup must not get the ID of a pack that remains.
-        if (!removed && backup_of_pack(pack) > result.last_id) {
-            result.last_id = backup_of_pack(pack);
         }
     }
 }
@@ -116,7 +122,8 @@ void retire_old_findings(const Repository& repository, const std::vector<std::st
 }
 
 GcResult collect_garbage(const Repository& repository, const Lock& lock,
-                         const std::map<std::string, std::uint64_t>& released) {
+                         const std::map<std::string, std::uint64_t>& released,
+                         const TrimLimits& limits) {
     lock.throw_unless_held();
     FileSystem& file_system = repository.file_system();
     const std::string spared = lock.begin_of_others();
@@ -170,9 +177,10 @@ GcResult collect_garbage(const Repository& repository, const Lock& lock,
         // the clock. No part has a manifest yet: that follows the pause, which waits for this one.
         confirm_unused(repository, ids, unused, lock.share() ? "" : spared);
     }
-    remove_unused_packs(editor, unused, result);
+    remove_unused_packs(editor, unused, file_system.removals_at_once(), result);
     if (!released.empty()) {
-        housekeeping.attempt([&] { result.bytes += editor.free_unused(released, housekeeping); });
+        housekeeping.attempt(
+            [&] { result.bytes += editor.free_unused(released, limits, housekeeping); });
     }
     // Last, because it writes: the disk may have been full until now.
     retire_old_findings(repository, annotations.once_damaged(), housekeeping);

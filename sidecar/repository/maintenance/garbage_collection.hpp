@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sidecar/repository/maintenance/housekeeping.hpp"
+#include "sidecar/repository/maintenance/trim_limits.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <cstdint>
@@ -25,7 +26,8 @@ struct GcResult {
 // other writers in the lock's group. `released`: as for PackEditor::free_unused(). Stops with Error
 // locked if the lock was lost, or Error failed if the storage contradicts its own listing.
 GcResult collect_garbage(const Repository& repository, const Lock& lock,
-                         const std::map<std::string, std::uint64_t>& released = {});
+                         const std::map<std::string, std::uint64_t>& released = {},
+                         const TrimLimits& limits = {});
 
 // Converts the damage marks of older versions, as adopt_old_findings(), and removes them.
 void retire_old_findings(const Repository& repository, const std::vector<std::string>& backup_ids,

@@ -22,6 +22,28 @@ bool Housekeeping::attempt(const std::function<void()>& step) {
     }
 }
 
+std::vector<std::string> Housekeeping::attempt_batch(std::span<const std::string> items,
+                                                     const BatchStep& step) {
+    if (items.size() > 1) {
+        Housekeeping trial = *this;
+        if (trial.attempt([&] { step(items); })) {
+            return {items.begin(), items.end()};
+        }
+        // Only a failure that used up the patience is final.
+        patience_ = trial.patience_;
+        if (patience_.count() <= 0) {
+            first_failure_ = trial.first_failure_;
+        }
+    }
+    std::vector<std::string> done;
+    for (const std::string& item : items) {
+        if (attempt([&] { step({&item, 1}); })) {
+            done.push_back(item);
+        }
+    }
+    return done;
+}
+
 void Housekeeping::merge(const Housekeeping& other) {
     if (!first_failure_) {
         first_failure_ = other.first_failure_;

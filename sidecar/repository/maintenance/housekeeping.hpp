@@ -7,7 +7,9 @@
 #include <chrono>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
+#include <vector>
 
 namespace hot_backup {
 
@@ -20,6 +22,11 @@ public:
 
     // Returns whether the step succeeded. A lost lock and an interrupt are still thrown.
     bool attempt(const std::function<void()>& step);
+    // Runs `step` once for all items. If that fails, it runs it for each, so that one item does not
+    // keep the others. Returns those for which it succeeded.
+    using BatchStep = std::function<void(std::span<const std::string> items)>;
+    std::vector<std::string> attempt_batch(std::span<const std::string> items,
+                                           const BatchStep& step);
     void merge(const Housekeeping& other);
 
     const std::optional<Error>& first_failure() const noexcept { return first_failure_; }

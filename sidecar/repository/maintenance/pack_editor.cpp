@@ -7,6 +7,7 @@
 #include "sidecar/storage/object/cache_control.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -27,6 +28,12 @@ bool is_worth_repacking(const Repository& repository, const FileStatus& status,
     const std::uint64_t least_gain = is_in_store(repository.directory()) ? 32U << 10 : 0U;
     return needed > 0 && status.taken() > needed + least_gain &&
            status.taken() > (pack_header_size + PackTable::text_size(ranges) + needed) * 13 / 10;
+}
+
+std::uint64_t least_gain_for_age(const Repository& repository, const FileStatus& status,
+                                 const TrimLimits& limits) {
+    const bool is_recent = now().time_since_epoch() - status.changed < std::chrono::days(1);
+    return is_recent && is_in_store(repository.directory()) ? limits.least_gain_if_recent : 0;
 }
 
 bool overlaps(const std::vector<ByteRange>& ranges, const Piece& piece) {
@@ -130,39 +137,67 @@ bool PackEditor::can_change_in_place(const FileStatus& status) const {
     return supports_sparse_files(repository_) && status.links <= 1;
 }
 
-std::optional<std::uint64_t> PackEditor::remove_if_unused(const std::string& pack) {
-    if (live().ask(pack) != LivePacks::Answer::no) {
-        return std::nullopt;
-    }
+std::vector<std::uint64_t> PackEditor::remove_if_unused(std::span<const std::string> packs) {
     FileSystem& file_system = repository_.file_system();
-    const auto status = file_system.status(repository_.pack_path(pack));
-    // Without the lock, it may be the pack of a new holder's unfinished backup.
+    std::vector<std::string_view> unused;
+    std::vector<Path> paths;
+    std::vector<std::uint64_t> sizes;
+    for (const std::string& pack : packs) {
+        if (live().ask(pack) == LivePacks::Answer::no) {
+            unused.push_back(pack);
+            paths.push_back(repository_.pack_path(pack));
+            if (const auto status = file_system.status(paths.back())) {
+                sizes.push_back(status->taken());
+            }
+        }
+    }
+    // Without the lock, one may be the pack of a new holder's unfinished backup.
     lock_.throw_unless_held();
-    file_system.remove(repository_.pack_path(pack));
-    remove_damage_record(repository_, pack);
-    return status ? std::optional(status->taken()) : std::nullopt;
+    file_system.remove_together(paths);
+    for (const auto pack : unused) {
+        remove_damage_record(repository_, pack);
+    }
+    return sizes;
 }
 
-std::uint64_t PackEditor::free_unused(const std::map<std::string, std::uint64_t>& released,
-                                      Housekeeping& housekeeping) {
-    std::vector<std::string> packs;
-    for (const auto& [pack, used] : released) {
+// Those with the most unused bytes first.
+std::vector<std::string> PackEditor::packs_to_shrink(
+    const std::map<std::string, std::uint64_t>& released, const TrimLimits& limits) {
+    std::multimap<std::uint64_t, std::string, std::greater<>> by_gain;
+    for (const auto& pack : released | std::views::keys) {
         const auto status = live().has_owner(pack)
                                 ? std::nullopt
                                 : repository_.file_system().status(repository_.pack_path(pack));
+        if (!status || status->archived) {
+            continue;
+        }
         // A backup that needs as many bytes may need other ones, so only the extents tell whether
         // there is a hole to punch.
-        if (status && !status->archived &&
-            (can_change_in_place(*status) ||
-             is_worth_repacking(repository_, *status, live().bytes_of(pack, status->size * 10 / 13),
-                                1))) {
-            packs.push_back(pack);
+        if (can_change_in_place(*status)) {
+            by_gain.emplace(status->taken(), pack);
+            continue;
+        }
+        const auto needed = live().bytes_of(pack, status->size * 10 / 13);
+        if (is_worth_repacking(repository_, *status, needed, 1) &&
+            status->taken() - needed >= least_gain_for_age(repository_, *status, limits)) {
+            by_gain.emplace(status->taken() - needed, pack);
         }
     }
+    return by_gain | std::views::values | std::ranges::to<std::vector>();
+}
+
+std::uint64_t PackEditor::free_unused(const std::map<std::string, std::uint64_t>& released,
+                                      const TrimLimits& limits, Housekeeping& housekeeping) {
+    const auto deadline = std::chrono::steady_clock::now() + limits.time;
+    const auto packs = packs_to_shrink(released, limits);
+    const auto extents = live().extents_of(packs);
     std::uint64_t bytes = 0;
-    for (const auto& [pack, named] : live().extents_of(packs)) {
-        if (named.complete) {
+    for (const std::string& pack : packs) {
+        if (const auto& named = extents.at(pack); named.complete) {
             housekeeping.attempt([&] { bytes += shrink(pack, named, released.at(pack)); });
+        }
+        if (std::chrono::steady_clock::now() >= deadline) {
+            break;
         }
     }
     return bytes;
@@ -202,7 +237,7 @@ void PackEditor::refuse_conflicts(const std::string& pack, std::uint64_t length,
     const auto taken = ranges_of(kept);
     const auto contested = contested_ranges(kept);
     const auto conflict = [&] {
-        return PackConflict(
+        return ForeignPack(
             ErrorCode::failed,
             path + " belongs to another backup with the ID " + std::string(backup_of_pack(pack)),
             "Copy each repository to its own directory.");

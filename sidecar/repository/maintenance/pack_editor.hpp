@@ -10,6 +10,7 @@
 #include "sidecar/repository/format/needed_extents.hpp"
 #include "sidecar/repository/maintenance/housekeeping.hpp"
 #include "sidecar/repository/maintenance/live_packs.hpp"
+#include "sidecar/repository/maintenance/trim_limits.hpp"
 
 #include <functional>
 #include <span>
@@ -21,6 +22,12 @@ namespace hot_backup {
 class PackConflict : public Error {
 public:
     using Error::Error;
+};
+
+// The pack has the data of another repository, which has used the same ID.
+class ForeignPack : public PackConflict {
+public:
+    using PackConflict::PackConflict;
 };
 
 struct PieceSource {
@@ -56,15 +63,15 @@ public:
 
     LivePacks& live();
 
-    // Removes the pack and its damage record if no manifest can name it. Returns the space that it
-    // took; nothing when it is kept or was not there.
-    std::optional<std::uint64_t> remove_if_unused(const std::string& pack);
+    // Removes those packs that no manifest can name, and their damage records, after one check of
+    // the lock. Returns the space that each took, if it was there.
+    std::vector<std::uint64_t> remove_if_unused(std::span<const std::string> packs);
 
     // Frees unreferenced ranges in packs whose own backup is deleted: by punching holes, or by
     // repacking where that saves enough. `released`: the most bytes that a deleted backup needed of
     // each pack. Returns the bytes freed.
     std::uint64_t free_unused(const std::map<std::string, std::uint64_t>& released,
-                              Housekeeping& housekeeping);
+                              const TrimLimits& limits, Housekeeping& housekeeping);
 
     // Writes the sorted `pieces` into the pack, which is `length` bytes long. Skips pieces already
     // present and keeps all other referenced data. The content is durable on return; a new pack's
@@ -77,6 +84,8 @@ private:
     // As live(), after relist_manifests().
     LivePacks& confirmed_live();
     bool can_change_in_place(const FileStatus& status) const;
+    std::vector<std::string> packs_to_shrink(const std::map<std::string, std::uint64_t>& released,
+                                             const TrimLimits& limits);
     std::uint64_t shrink(const std::string& pack, const NamedExtents& named,
                          std::uint64_t released);
     void refuse_conflicts(const std::string& pack, std::uint64_t length,

@@ -6,10 +6,14 @@
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/lineage/lineage.hpp"
 #include "sidecar/repository/lineage/timeline.hpp"
+#include "sidecar/repository/maintenance/assessment.hpp"
 #include "sidecar/repository/maintenance/cluster_parts.hpp"
 #include "sidecar/repository/maintenance/departed_nodes.hpp"
 #include "sidecar/repository/maintenance/doubtful_parts.hpp"
+#include "sidecar/repository/maintenance/lasting_bindings.hpp"
 #include "sidecar/repository/maintenance/log_window.hpp"
+#include "sidecar/repository/maintenance/manual_backup.hpp"
+#include "sidecar/repository/maintenance/predecessors.hpp"
 #include "sidecar/repository/maintenance/removal.hpp"
 #include "sidecar/repository/maintenance/undo_window.hpp"
 #include "sidecar/repository/object_lock.hpp"
@@ -39,17 +43,20 @@ std::uint64_t total_pack_bytes(const Summary& summary) {
 BackupOrigin read_candidate(const Repository& repository, PruneDecision& candidate,
                             UndoCandidate& undo) {
     auto& backup = candidate.backup;
-    const auto describe_for_undo = [&](const BackupSummary& summary) {
-        undo = {.content = undo_content_of(summary), .counts = summary.counts};
+    const auto describe = [&](const BackupSummary& summary) {
+        backup.instant = summary.instant;
+        backup.kept_until = kept_until(summary);
+        undo = {.content = undo_content_of(summary),
+                .counts = summary.counts,
+                .metadata_items = summary.metadata.items};
     };
     if (!repository.has_cluster(backup.id)) {
         const auto manifest = repository.read_manifest(backup.id);
         const Summary& summary = manifest.summary();
         backup.node = summary.node;
-        backup.instant = summary.instant;
         candidate.pack_bytes = total_pack_bytes(summary);
         candidate.manifests = {backup.id};
-        describe_for_undo(summary);
+        describe(summary);
         return origin_of(backup.id, summary);
     }
     // One backup, whichever nodes it is of: no rule of one node counts it. One that lacks nodes
@@ -59,8 +66,7 @@ BackupOrigin read_candidate(const Repository& repository, PruneDecision& candida
     for (const auto& missing : manifest.missing) {
         backup.node += (&missing == &manifest.missing.front() ? " without " : ", ") + missing.node;
     }
-    backup.instant = manifest.summary.instant;
-    describe_for_undo(manifest.summary);
+    describe(manifest.summary);
     auto origin = origin_of(backup.id, manifest);
     const std::vector<Repository> at_hand{repository};
     for (const auto& [part, state, place] : place_parts(at_hand, backup.id, manifest)) {
@@ -173,7 +179,7 @@ private:
         condition = judge.judge(origin, annotations);
         backup.is_protected = annotations.protection.has_value();
         backup.is_tagged = has_kept_tag(annotations.tags);
-        backup.is_for_undo = std::ranges::count(annotations.tags, undo_tag) > 0;
+        backup.is_for_undo = std::ranges::contains(annotations.tags, undo_tag);
         backup.drill_failed = condition.has(BackupProblem::drill_failed);
         backup.lacks_messages = condition.has(BackupProblem::missing_messages);
         backup.bootable = !condition.has(BackupProblem::not_bootable);
@@ -249,8 +255,15 @@ private:
         arrange(samples);
         mark_scope();
         const auto branches = branches_of(origins_.readable);
+        const auto ended = include_predecessors(branches);
         for (const Lineage& branch : branches) {
-            apply_rules(branch, is_superseded(branch, branches, scope_));
+            const auto end = std::ranges::find(ended, &branch, &EndedBranch::branch);
+            if (end == ended.end()) {
+                apply_rules(branch, is_superseded(branch, branches, scope_), {});
+            } else {
+                apply_rules(branch, false, backups_after(branch));
+                keep_last_of_predecessor(*end);
+            }
             keep_departed(branch);
             keep_message_log(branch);
             keep_start_of_undo_log(branch);
@@ -259,7 +272,56 @@ private:
         keep_locked();
     }
 
-    void apply_rules(const Lineage& branch, bool superseded) {
+    // Only a node's own retention does that, and only where it has backups itself.
+    std::vector<EndedBranch> include_predecessors(const std::vector<Lineage>& branches) {
+        const bool has_own = std::ranges::any_of(plan_, &PruneDecision::in_scope);
+        if (!request_.node || !has_own || branches.size() == 1) {
+            return {};
+        }
+        try {
+            successions_ = read_successions(repository_);
+        } catch (const Error&) {
+            throw_if_interrupted();
+            return {};  // nothing is proven, so they all stay
+        }
+        auto ended = find_ended_branches(branches, successions_, scope_);
+        for (const auto& [branch, succession] : ended) {
+            for (const BackupOrigin* origin : branch->backups) {
+                decision_of(*origin).in_scope = true;
+            }
+        }
+        return ended;
+    }
+
+    // Those of its successors that can take the place of any backup.
+    std::vector<const BackupOrigin*> backups_after(const Lineage& branch) {
+        std::vector<const BackupOrigin*> later;
+        for (const BackupOrigin& origin : origins_.readable) {
+            const bool is_later = origin.position > branch.newest().position;
+            if (is_later && decision_of(origin).in_scope && omits_nothing(origin)) {
+                later.push_back(&origin);
+            }
+        }
+        return later;
+    }
+
+    // They show what the lost broker had, for as long as that of a departed node.
+    void keep_last_of_predecessor(const EndedBranch& ended) {
+        if (request_.time - ended.succession->time >= departure_grace) {
+            return;
+        }
+        for (const BackupOrigin* origin : ended.branch->backups) {
+            const bool is_last =
+                origin == &ended.branch->newest() || origin->id == ended.succession->backup;
+            if (PruneDecision& decision = decision_of(*origin); is_last && !decision.kept()) {
+                decision.reasons = {RetentionReason::departed_node};
+            }
+        }
+    }
+
+    // `rivals` count for the rules in each group of the branch, but nothing is decided about them.
+    void apply_rules(const Lineage& branch, bool superseded,
+                     const std::vector<const BackupOrigin*>& rivals) {
         std::vector<RetentionBackup> backups;
         for (const BackupOrigin* origin : branch.backups) {
             if (const PruneDecision& decision = decision_of(*origin); decision.in_scope) {
@@ -271,11 +333,24 @@ private:
                 backup.needs_other_repository = !origin->parts_not_here.empty();
             }
         }
+        const auto decided = backups.size();
+        std::set<std::string> groups;
+        for (const RetentionBackup& backup : backups) {
+            groups.insert(backup.node);
+        }
+        for (const std::string& group : groups) {
+            for (const BackupOrigin* origin : rivals) {
+                RetentionBackup& rival = backups.emplace_back(decision_of(*origin).backup);
+                rival.node = group;
+                rival.position = origin->position;
+                rival.needs_other_repository = !origin->parts_not_here.empty();
+            }
+        }
         const auto offset = [this](Timestamp time) {
             return request_.utc ? std::chrono::seconds{0} : local_offset(time);
         };
         auto reasons = apply_retention(backups, request_.rules, offset, request_.time);
-        for (std::size_t index = 0; index < backups.size(); ++index) {
+        for (std::size_t index = 0; index < decided; ++index) {
             decisions_[backups[index].position]->reasons = std::move(reasons[index]);
         }
     }
@@ -344,7 +419,13 @@ private:
         const auto may_have_table = [&](std::size_t index) {
             return may_have_undo_log(repository_, decision_of(*branch.backups[index]));
         };
-        for (const auto index : needed_for_undo(backups, request_.time, may_have_table)) {
+        BindingComparison comparison(repository_, request_.undo_exclusion);
+        const auto has_lost_bindings = [&](std::size_t index) {
+            return comparison.has_lost(decision_of(*branch.backups[index - 1]).manifests,
+                                       decision_of(*branch.backups[index]).manifests);
+        };
+        for (const auto index :
+             needed_for_undo(backups, request_.time, {may_have_table, has_lost_bindings})) {
             decision_of(*branch.backups[index]).reasons = {RetentionReason::undo};
         }
     }
@@ -416,7 +497,7 @@ private:
             const Source source(origin.lineage, origin.head, retention_group(origin),
                                 origin.bootable);
             const bool is_last_complete =
-                std::ranges::count(decision.reasons, RetentionReason::last_complete) > 0;
+                std::ranges::contains(decision.reasons, RetentionReason::last_complete);
             if (is_last_complete && successors.contains(source)) {
                 bypass(decision);
             }
@@ -453,6 +534,7 @@ private:
     LockedBackups& locked_;
     std::map<std::string, Candidate> candidates_;
     RepositoryOrigins origins_;
+    std::vector<BrokerSuccession> successions_;
     PrunePlan plan_;
     std::vector<PruneDecision*> decisions_;    // of the readable backups, by position
     std::vector<BackupCondition> conditions_;  // likewise
@@ -498,10 +580,11 @@ PruneResult predict_prune(const Repository& repository, const PrunePlan& plan) {
     return {ids_to_remove(plan), bytes_freed_without(repository, manifests)};
 }
 
-PruneResult prune(const Repository& repository, const Lock& lock, const PrunePlan& plan) {
+PruneResult prune(const Repository& repository, const Lock& lock, const PrunePlan& plan,
+                  const TrimLimits& limits) {
     Removal removal(repository, lock);
     auto removed = removal.delete_manifests(ids_to_remove(plan), throw_if_interrupted);
-    const auto collected = removal.finish();
+    const auto collected = removal.finish(limits);
     return {std::move(removed), collected.bytes, collected.housekeeping.warning()};
 }
 

@@ -11,6 +11,7 @@
 
 #include "sidecar/repository/format/node_state.hpp"
 #include "sidecar/repository/maintenance/retention.hpp"
+#include "sidecar/repository/maintenance/trim_limits.hpp"
 #include "sidecar/repository/repository.hpp"
 
 #include <cstdint>
@@ -31,6 +32,8 @@ struct PruneRequest {
     std::string timeline = {};
     // Only the backups that this node manages. It replaces the three fields above.
     std::optional<NodeState> node = {};
+    // Reads `undo_log.exclude` from the undo table of a manifest. Empty: no queue is excluded.
+    std::function<std::string(const std::string&)> undo_exclusion = {};
 };
 
 // One backup and the decision about it.
@@ -66,6 +69,7 @@ PruneResult predict_prune(const Repository& repository, const PrunePlan& plan);
 
 // Deletes what the plan does not keep, except backups that were protected since, and collects
 // garbage, including that of an interrupted earlier run.
-PruneResult prune(const Repository& repository, const Lock& lock, const PrunePlan& plan);
+PruneResult prune(const Repository& repository, const Lock& lock, const PrunePlan& plan,
+                  const TrimLimits& limits = {});
 
 }  // namespace hot_backup

@@ -1,5 +1,6 @@
 #include "sidecar/repository/maintenance/removal.hpp"
 
+#include "sidecar/base/parallel.hpp"
 #include "sidecar/repository/annotations.hpp"
 #include "sidecar/repository/format/identifier.hpp"
 #include "sidecar/repository/format/names.hpp"
@@ -91,18 +92,29 @@ std::vector<std::string> Removal::delete_manifests(const std::vector<std::string
     // the repository. So batches grow too, but are cut short in time, because others wait for it.
     constexpr std::size_t shortest_batch = 20;
     constexpr std::chrono::seconds longest_hold{1};
-    const std::size_t under_one_lock = std::max(shortest_batch, backup_ids.size() / 20);
+    const std::size_t at_once = repository_.file_system().removals_at_once();
+    const std::size_t under_one_lock = std::max({shortest_batch, at_once, backup_ids.size() / 20});
     const auto last_manifest = last_of(repository_.list_manifests());
     const auto newest = std::max(last_manifest, last_of(repository_.clusters()));
+    const auto prepare_for = [&](const std::string& id) {
+        const auto last = last_of(manifests_.at(id));
+        if (last == last_manifest) {
+            put_directory_markers(repository_);
+        }
+        if (id == newest || last == newest) {
+            remember_id(repository_, lock_, highest_deleted_ = newest);
+        }
+    };
     std::vector<std::string> deleted;
     Housekeeping deletions;
-    std::deque<std::pair<std::string, std::vector<std::string>>> batch;
+    std::deque<std::string> batch;
     for (auto next = backup_ids.begin(); next != backup_ids.end() || !batch.empty();) {
         if (!batch.empty()) {
             std::this_thread::sleep_for(std::chrono::milliseconds(100));  // lets a waiter in
         }
         for (; next != backup_ids.end() && batch.size() < under_one_lock; ++next) {
-            for (const std::string& id : batch.emplace_back(*next, manifests_of(*next)).second) {
+            batch.push_back(*next);
+            for (const std::string& id : manifests_[*next] = manifests_of(*next)) {
                 note_uses(repository_, id, used_);
             }
         }
@@ -112,21 +124,16 @@ std::vector<std::string> Removal::delete_manifests(const std::vector<std::string
         const auto deadline = std::chrono::steady_clock::now() + longest_hold;
         for (std::size_t done = 0; !batch.empty() && (done < shortest_batch ||
                                                       std::chrono::steady_clock::now() < deadline);
-             ++done) {
-            const auto [id, manifests] = std::move(batch.front());
-            batch.pop_front();
-            before_each();
-            if (!reason_to_keep(repository_, id, pins)) {
-                if (last_of(manifests) == last_manifest) {
-                    put_directory_markers(repository_);
-                }
-                if (id == newest || last_of(manifests) == newest) {
-                    remember_id(repository_, lock_, highest_deleted_ = newest);
-                }
-                if (deletions.attempt([&] { remove_manifests(id, manifests); })) {
-                    deleted.push_back(id);
-                }
+             done += at_once) {
+            std::vector<std::string> ids;
+            for (; !batch.empty() && ids.size() < at_once; batch.pop_front()) {
+                before_each();
+                ids.push_back(batch.front());
             }
+            ids = deletable(std::move(ids), pins);
+            std::ranges::for_each(ids, prepare_for);
+            deleted.append_range(
+                deletions.attempt_batch(ids, [&](const auto& some) { remove_manifests(some); }));
         }
     }
     if (const auto& failure = deletions.first_failure()) {
@@ -138,31 +145,56 @@ std::vector<std::string> Removal::delete_manifests(const std::vector<std::string
     return deleted;
 }
 
-void Removal::remove_manifests(const std::string& backup_id,
-                               const std::vector<std::string>& manifests) {
+std::vector<std::string> Removal::deletable(std::vector<std::string> backup_ids,
+                                            const std::vector<LivePin>& pins) const {
+    const auto at_once = repository_.file_system().reads_at_once();
+    for_each_index(backup_ids.size(), at_once, [&](std::size_t index) {
+        if (reason_to_keep(repository_, backup_ids[index], pins)) {
+            backup_ids[index].clear();
+        }
+    });
+    std::erase(backup_ids, "");
+    return backup_ids;
+}
+
+void Removal::remove_manifests(std::span<const std::string> backup_ids) {
     auto& file_system = repository_.file_system();
+    std::vector<Path> clusters;
+    std::vector<Path> manifests;
+    for (const std::string& id : backup_ids) {
+        const auto& parts = manifests_.at(id);
+        const Path cluster = repository_.cluster_path(id);
+        const bool is_of_cluster = parts != std::vector{id};
+        if (is_of_cluster && (repository_.has_cluster(id) || file_system.probe(cluster))) {
+            clusters.push_back(cluster);
+        }
+        for (const std::string& part : parts) {
+            manifests.push_back(repository_.manifest_path(part));
+        }
+    }
     lock_.throw_unless_held();
-    if (manifests != std::vector{backup_id} &&
-        file_system.probe(repository_.cluster_path(backup_id))) {
+    if (!clusters.empty()) {
         // First, and for good: what is left without its parts must not look like a backup.
-        file_system.remove(repository_.cluster_path(backup_id));
+        file_system.remove_together(clusters);
         file_system.sync_directory(repository_.cluster_manifests());
     }
-    for (const std::string& id : manifests) {
-        file_system.remove(repository_.manifest_path(id));
-    }
+    file_system.remove_together(manifests);
     // It saves taking the lock of the marks again. On a disk the manifest's removal is not durable
     // yet, so there they are left to the garbage collection.
     if (is_in_store(repository_.directory())) {
-        for (const std::string& name : list_annotations(repository_, backup_id)) {
-            // Garbage collection retries and reports a failure.
-            Housekeeping().attempt([&] { file_system.remove(repository_.annotations() / name); });
+        std::vector<Path> marks;
+        for (const std::string& id : backup_ids) {
+            for (const std::string& name : list_annotations(repository_, id)) {
+                marks.push_back(repository_.annotations() / name);
+            }
         }
+        // Garbage collection retries and reports a failure.
+        Housekeeping().attempt([&] { file_system.remove_together(marks); });
     }
 }
 
-GcResult Removal::finish() {
-    auto collected = collect_garbage(repository_, lock_, used_);
+GcResult Removal::finish(const TrimLimits& limits) {
+    auto collected = collect_garbage(repository_, lock_, used_, limits);
     remember_id(repository_, lock_, highest_deleted_);
     return collected;
 }

@@ -44,16 +44,20 @@ public:
         const std::vector<std::string>& backup_ids,
         const std::function<void()>& before_each = [] {});
     // Like collect_garbage(). `bytes` includes the space freed inside packs that are kept.
-    GcResult finish();
+    GcResult finish(const TrimLimits& limits = {});
 
 private:
     std::vector<std::string> manifests_of(const std::string& backup_id);
-    void remove_manifests(const std::string& backup_id, const std::vector<std::string>& manifests);
+    // Those without a reason_to_keep().
+    std::vector<std::string> deletable(std::vector<std::string> backup_ids,
+                                       const std::vector<LivePin>& pins) const;
+    void remove_manifests(std::span<const std::string> backup_ids);
 
     const Repository& repository_;
     const Lock& lock_;
     HonoredPins honored_;
     std::optional<PartsByCluster> parts_;
+    std::map<std::string, std::vector<std::string>> manifests_;  // of the backups to delete
     std::string highest_deleted_;  // if no backup with a higher ID is left
     // By pack: the most bytes that any one deleted backup referenced.
     std::map<std::string, std::uint64_t> used_;

@@ -29,8 +29,11 @@ Period period_of(RetentionReason rule, Timestamp time, std::chrono::seconds offs
     const LocalTime local{time.time_since_epoch() + offset};
     const auto date = date_of(local);
     switch (rule) {
+        // When clocks are put back, an hour and its minutes come twice.
+        case RetentionReason::minutely:
+            return {std::chrono::floor<std::chrono::minutes>(local).time_since_epoch().count(),
+                    offset.count()};
         case RetentionReason::hourly:
-            // When clocks are put back, an hour comes twice.
             return {std::chrono::floor<std::chrono::hours>(local).time_since_epoch().count(),
                     offset.count()};
         case RetentionReason::daily:
@@ -68,8 +71,9 @@ public:
         const RetentionBackup& newest = *members_.front().backup;
         keep_within(rules.within, newest.superseded ? std::min(now, newest.instant) : now);
         keep_last(rules.last);
-        const std::array<std::pair<RetentionReason, unsigned>, 5> periodic{
-            {{RetentionReason::hourly, rules.hourly},
+        const std::array<std::pair<RetentionReason, unsigned>, 6> periodic{
+            {{RetentionReason::minutely, rules.minutely},
+             {RetentionReason::hourly, rules.hourly},
              {RetentionReason::daily, rules.daily},
              {RetentionReason::weekly, rules.weekly},
              {RetentionReason::monthly, rules.monthly},
@@ -78,6 +82,9 @@ public:
             keep_one_of_each_period(rule, count, offset);
         }
         keep_marked();
+        if (rules.manual) {
+            keep_manual(now);
+        }
         keep_awaiting_parts(now);
         keep_newest_good();
         keep_last_without(all, &RetentionBackup::lacks_messages);
@@ -143,6 +150,14 @@ private:
         }
     }
 
+    void keep_manual(Timestamp now) {
+        for (const Member& member : members_) {
+            if (member.backup->kept_until > now) {
+                member.reasons->push_back(RetentionReason::manual);
+            }
+        }
+    }
+
     // Otherwise the fastest node would delete each of its parts before the others arrive.
     void keep_awaiting_parts(Timestamp now) {
         for (const Member& member : members_) {
@@ -178,7 +193,7 @@ private:
         const auto found = std::ranges::find_if(
             all, [&](const Member& member) { return member.usable() && !lacks(member); });
         if (found != all.end() && std::any_of(all.begin(), found, lacks) &&
-            std::ranges::count(*found->reasons, RetentionReason::last_complete) == 0) {
+            !std::ranges::contains(*found->reasons, RetentionReason::last_complete)) {
             found->reasons->push_back(RetentionReason::last_complete);
         }
     }
@@ -207,6 +222,8 @@ std::string_view name_of(RetentionReason reason) {
             return "within";
         case RetentionReason::last:
             return "last";
+        case RetentionReason::minutely:
+            return "minutely";
         case RetentionReason::hourly:
             return "hourly";
         case RetentionReason::daily:
@@ -241,6 +258,8 @@ std::string_view name_of(RetentionReason reason) {
             return "undo";
         case RetentionReason::tag:
             return "tag";
+        case RetentionReason::manual:
+            return "manual";
         case RetentionReason::last_complete:
             return "last_complete";
         case RetentionReason::awaits_parts:

@@ -37,17 +37,20 @@ struct RetentionBackup {
     bool is_for_undo = false;                    // see undo_tag
     std::vector<std::string> absent_parts = {};  // sorted; see absent_parts.hpp
     bool needs_other_repository = false;         // for any part, even one that does not belong here
+    std::optional<Timestamp> kept_until = {};    // of a manual backup
 };
 
 enum class RetentionReason {
     within,
     last,
+    minutely,
     hourly,
     daily,
     weekly,
     monthly,
     yearly,
     tag,
+    manual,
     undo,  // see undo_tag; or an event within the time needs it
     is_protected,
     newest_intact,      // the newest that is known to be intact

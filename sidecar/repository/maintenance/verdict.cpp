@@ -17,7 +17,7 @@ std::string_view name_of(BackupProblem problem) {
 }
 
 bool BackupCondition::has(BackupProblem problem) const {
-    return std::ranges::count(problems, problem) > 0;
+    return std::ranges::contains(problems, problem);
 }
 
 std::string_view BackupCondition::verdict() const {

@@ -95,6 +95,10 @@ Digest fingerprint_of(const Extent& extent) {
                     (extent.encoding ? extent.encoding->codec : ""));
 }
 
+void add_fingerprints(std::vector<Digest>& fingerprints, const FileEntry& file) {
+    std::ranges::transform(file.extents, std::back_inserter(fingerprints), fingerprint_of);
+}
+
 class Verification {
 public:
     Verification(const Repository& repository, const std::string& backup_id,
@@ -106,6 +110,7 @@ public:
                                  : TrustedCheck{}),
           period_(trusted.period),
           just_read_(trusted.just_read),
+          is_series_(trusted.is_series && just_read_ != nullptr && !trusted.since),
           usable_(repository) {
         report_.backup_id = backup_id;
         report_.skipped_contents = period_ && !trusted_.backup_id.empty();
@@ -119,22 +124,17 @@ public:
             ManifestReader manifest = repository_.read_manifest(report_.backup_id);
             total_ = manifest.summary().stored_bytes;
             if (just_read_ != nullptr) {
-                whole_now_ = &(*just_read_)[repository_.directory() / manifest.summary().node];
-                whole_before_.swap(*whole_now_);
-                // Members share extents.
-                for (const auto& [node, whole] : *just_read_) {
-                    if (manifest.summary().shared_bytes &&
-                        Path(node).parent_path() == repository_.directory()) {
-                        whole_before_.insert(whole_before_.end(), whole.begin(), whole.end());
-                    }
-                }
-                std::ranges::sort(whole_before_, {}, &Digest::bytes);
+                take_last_verified(manifest.summary());
             }
             check_made_packs(manifest.summary().packs);
             lists = manifest.lists();
             check_copies(lists);
-            while (const auto entry = manifest.next_file()) {
-                check_file(*entry);
+            if (is_series_) {
+                check_changed_files(manifest);
+            } else {
+                while (const auto entry = manifest.next_file()) {
+                    check_file(*entry);
+                }
             }
             const auto damage = manifest.damaged_list();
             lists_intact = damage.empty();
@@ -154,10 +154,58 @@ public:
         if (!report_.whole()) {
             refuse_if_deleted();
         }
+        if (last_ != nullptr) {
+            leave_files_to_next();
+        }
         return std::move(report_);
     }
 
 private:
+    void take_last_verified(const Summary& summary) {
+        last_ = &(*just_read_)[repository_.directory() / summary.node];
+        whole_before_.swap(last_->extents);
+        intact_before_ = std::exchange(last_->files, {});
+        // Members share extents.
+        for (const auto& [node, other] : *just_read_) {
+            if (summary.shared_bytes && node.parent_path() == repository_.directory()) {
+                whole_before_.append_range(other.extents);
+            }
+        }
+        std::ranges::sort(whole_before_, {}, &Digest::bytes);
+    }
+
+    // After a finding, the next backup goes through all its files, but reads only the new extents.
+    void leave_files_to_next() {
+        if (report_.whole()) {
+            last_->files = std::move(files_);
+            return;
+        }
+        for (const auto* file : intact_before_.files()) {
+            add_fingerprints(last_->extents, *file);
+        }
+    }
+
+    void check_changed_files(ManifestReader& manifest) {
+        files_ = manifest.read_table(intact_before_);
+        std::vector<const FileEntry*> changed;
+        done_ = total_;
+        for (const auto [before, after] : changes_between(intact_before_, files_)) {
+            if (before != nullptr) {
+                add_fingerprints(whole_before_, *before);
+            }
+            if (after != nullptr) {
+                changed.push_back(after);
+                done_ -= after->stored_size();
+            }
+        }
+        std::ranges::sort(whole_before_, {}, &Digest::bytes);
+        report_.files += files_.files().size() - changed.size();
+        report_.bytes += done_;
+        for (const auto* file : changed) {
+            check_file(*file);
+        }
+    }
+
     void add(Finding finding) { report_.findings.push_back(std::move(finding)); }
 
     void add_manifest(const std::string& reason) {
@@ -245,6 +293,9 @@ private:
     // The lists themselves are read for the files.
     void check_copies(const std::vector<FileList>& lists) {
         for (const FileList& list : lists) {
+            if (intact_before_.has_list(list)) {
+                continue;
+            }
             for (const Extent& extent : list.copy) {
                 if (period_ && is_trusted(extent)) {
                     report_.partial = true;
@@ -301,7 +352,7 @@ private:
 
     // The header of each pack is looked at all the same.
     bool was_just_read(const Extent& extent) {
-        return whole_now_ != nullptr &&
+        return last_ != nullptr &&
                (checked_.contains(extent.pack) || open_pack(extent.pack) != nullptr) &&
                std::ranges::binary_search(whole_before_, fingerprint_of(extent).bytes, {},
                                           &Digest::bytes);
@@ -334,8 +385,8 @@ private:
     void record_result(const std::string& path, const Extent& extent, const std::string& problem) {
         if (problem.empty()) {
             report_.bytes += extent.stored_size();
-            if (whole_now_ != nullptr) {
-                whole_now_->push_back(fingerprint_of(extent));
+            if (last_ != nullptr) {
+                last_->extents.push_back(fingerprint_of(extent));
             }
             return;
         }
@@ -383,12 +434,15 @@ private:
     const TrustedCheck trusted_;  // the extents that it names are not read
     const std::optional<std::chrono::milliseconds> period_;
     const Timestamp begun_ = now();
-    WholeExtents* just_read_;
+    JustRead* just_read_;
+    const bool is_series_;
     UsablePacks usable_;
     std::map<std::string, std::optional<std::vector<Piece>>> records_;
     std::set<std::string> malformed_;  // packs with a finding of their own
     std::vector<Digest> whole_before_;
-    std::vector<Digest>* whole_now_ = nullptr;
+    LastVerified* last_ = nullptr;  // receives what this backup proves
+    FileTable intact_before_;
+    FileTable files_;  // only in a series
     VerifyReport report_;
     std::uint64_t done_ = 0;
     std::uint64_t total_ = 0;

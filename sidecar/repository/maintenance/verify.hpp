@@ -43,8 +43,16 @@ struct VerifyCallbacks {
     std::function<void()> interrupt;
 };
 
-// Of each node, fingerprints of the extents that were whole in the backup that was verified last.
-using WholeExtents = std::map<std::string, std::vector<Digest>>;
+// What is known from the backup of a node that was verified last.
+struct LastVerified {
+    // Fingerprints of the extents that were whole, apart from those in `files`.
+    std::vector<Digest> extents;
+    // Only in a series, and only if the backup was intact.
+    FileTable files;
+    // By path, the last metadata and statistics that were parsed successfully.
+    std::map<std::string_view, std::vector<Extent>> parsed;
+};
+using JustRead = std::map<Path, LastVerified>;  // by the repository's path and the node's name
 
 // What is not read again.
 struct TrustedExtents {
@@ -52,7 +60,9 @@ struct TrustedExtents {
     // pack with a damage record, and nothing of a backup that was found damaged.
     std::optional<Timestamp> since = {};
     // For several backups in a row: what they share is read once, and counted for each.
-    WholeExtents* just_read = nullptr;
+    JustRead* just_read = nullptr;
+    // With `just_read` and without `since`: a backup costs only as much as its changed files.
+    bool is_series = false;
     // Each extent has its turn once in such a period, and is read if that has come since the check
     // that is trusted. So a series of checks reads all shared bytes once in each period.
     std::optional<std::chrono::milliseconds> period = {};
@@ -69,7 +79,7 @@ TrustedExtents trust_for_new(const Repository& repository,
 // Damage is a finding, and the verification goes on to the end. Throws Error where it cannot tell:
 // no such backup (not_found, also when it is deleted meanwhile), one of a newer version, no
 // permission to read. Memory: a Decompressor and one file's line; with `just_read` 32 bytes an
-// extent.
+// extent; in a series, the list of each node's files.
 VerifyReport verify_backup(const Repository& repository, const std::string& backup_id,
                            const VerifyCallbacks& callbacks = {}, TrustedExtents trusted = {});
 

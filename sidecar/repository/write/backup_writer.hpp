@@ -89,6 +89,7 @@ public:
     BackupWriter& operator=(const BackupWriter&) = delete;
 
     const std::string& id() const noexcept { return id_; }
+    const Repository& repository() const noexcept { return repository_; }
     const GcResult& collected() const noexcept { return collected_; }
     // Describes the space that could not be freed; complete after publish().
     std::optional<std::string> cleanup_warning() const { return collected_.housekeeping.warning(); }

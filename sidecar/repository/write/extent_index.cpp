@@ -41,7 +41,7 @@ const Extent* ExtentIndex::find(const Extent& wanted) const {
 }
 
 bool ExtentIndex::has_stored(const Digest& stored) const {
-    return std::ranges::find(extents_, stored, &Extent::stored_digest) != extents_.end();
+    return std::ranges::contains(extents_, stored, &Extent::stored_digest);
 }
 
 }  // namespace hot_backup

@@ -12,12 +12,13 @@ void confirm_publication(const Repository& repository, const Lock& lock,
         return;
     }
     try {
-        lock.throw_unless_held();
+        lock.throw_unless_still_held();
     } catch (const Error& error) {
         if (error.code() == ErrorCode::locked) {
             refresh_listing(repository.file_system(), repository.directory());
             // The new holder may have copied the same backup, which must then stay.
-            if (!verify_backup(repository, manifest_id).whole()) {
+            if (repository.has_manifest(manifest_id) &&
+                !verify_backup(repository, manifest_id).whole()) {
                 repository.file_system().remove(repository.manifest_path(manifest_id));
             }
         }

@@ -47,7 +47,7 @@ std::vector<Extent> SharedExtents::store(std::span<const std::string_view> chunk
     const auto taken = keys.empty() ? keys : peers_->claim(keys);
     for (std::size_t n = 0; n < chunks.size(); ++n) {
         if (extents[n].pack.text().empty() &&
-            std::ranges::count(taken, claim_key(extents[n])) == 0) {
+            !std::ranges::contains(taken, claim_key(extents[n]))) {
             extents[n] = writer_.store_shared(chunks[n]);
             if (!keys.empty()) {
                 const std::lock_guard lock(mutex_);

@@ -24,7 +24,7 @@ void read_address(std::string_view url, AzurePlace& place) {
                     "of the location: set hot_backup.azure.account or AZURE_STORAGE_ACCOUNT.");
     }
     // Azure would drop the dot when it writes, but not when it lists.
-    if (place.prefix.find("./") != std::string::npos) {
+    if (place.prefix.contains("./")) {
         throw Error(ErrorCode::usage,
                     "the prefix " + place.prefix + " has a component that ends with a dot",
                     "Azure does not preserve such names. Choose another prefix.");
@@ -71,7 +71,7 @@ void read_account(const ConnectionString& connection, AzurePlace& place) {
 
 void read_blob_endpoint(const ConnectionString& connection, AzurePlace& place) {
     const auto url = parse_http_url(connection.endpoint);
-    if (!url || !url->user_info.empty() || url->target.find('?') != std::string::npos) {
+    if (!url || !url->user_info.empty() || url->target.contains('?')) {
         throw Error(ErrorCode::usage, "the Azure endpoint is not a valid blob service URL",
                     "Set HOT_BACKUP_AZURE_ENDPOINT to a URL such as "
                     "https://ACCOUNT.blob.core.windows.net, without a container or a signature.");

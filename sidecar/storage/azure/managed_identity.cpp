@@ -28,7 +28,7 @@ void add_identity_query(HttpUrl& url, std::map<std::string, std::string> query) 
     query["resource"] = azure_storage_resource;
     for (const auto& [name, value] : query) {
         if (!value.empty()) {
-            url.target += url.target.find('?') == std::string::npos ? '?' : '&';
+            url.target += url.target.contains('?') ? '&' : '?';
             url.target += name + '=' + percent_encode(value);
         }
     }

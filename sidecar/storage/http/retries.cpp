@@ -8,7 +8,7 @@ namespace hot_backup {
 
 bool is_transient_status(unsigned status) {
     static constexpr std::array<unsigned, 6> statuses{408, 429, 500, 502, 503, 504};
-    return std::ranges::find(statuses, status) != statuses.end();
+    return std::ranges::contains(statuses, status);
 }
 
 HttpAnswer Retries::run(const std::string& subject,

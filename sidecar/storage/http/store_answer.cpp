@@ -18,7 +18,7 @@ std::optional<XmlElement> xml_in(const HttpAnswer& answer) {
 
 std::optional<XmlElement> error_document_in(const HttpAnswer& answer) {
     // Spares a long listing from being parsed twice.
-    auto document = answer.body.find("Error") == std::string::npos ? std::nullopt : xml_in(answer);
+    auto document = answer.body.contains("Error") ? xml_in(answer) : std::nullopt;
     return document && document->name == "Error" ? document : std::nullopt;
 }
 

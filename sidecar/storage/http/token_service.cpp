@@ -32,7 +32,7 @@ std::string stated_reason(const HttpAnswer& answer, const std::string& secret) {
         const std::size_t length = std::min(telling_length, secret.size());
         bool is_safe = !text.empty();
         for (std::size_t at = 0; is_safe && length > 0 && at + length <= text.size(); ++at) {
-            is_safe = secret.find(text.substr(at, length)) == std::string::npos;
+            is_safe = !secret.contains(text.substr(at, length));
         }
         if (is_safe) {
             reason += ", " + text;
@@ -115,7 +115,7 @@ std::string read_credentials_file(const std::string& path) try {
     if (text.empty()) {
         throw UnreadableText("it is empty");
     }
-    if (!is_utf8(text) || text.find('\0') != std::string::npos) {
+    if (!is_utf8(text) || text.contains('\0')) {
         throw UnreadableText("it is not UTF-8 text");
     }
     return text;

@@ -13,6 +13,11 @@ void AbandonedClaims::add(const std::string& key) {
     }
 }
 
+bool AbandonedClaims::empty() {
+    const std::lock_guard lock(mutex_);
+    return expiry_.empty();
+}
+
 bool AbandonedClaims::contains(const std::string& key) {
     const std::lock_guard lock(mutex_);
     return expiry_.contains(key);

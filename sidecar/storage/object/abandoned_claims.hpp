@@ -21,6 +21,7 @@ public:
 
     void add(const std::string& key);
     bool contains(const std::string& key);
+    bool empty();
 
 private:
     void remove_all();

@@ -33,7 +33,7 @@ void refresh_listing(FileSystem& file_system, const Path& directory) {
     if (auto* objects = object_storage_of(file_system)) {
         const auto key = objects->key_below_root(directory).value_or("");
         ObjectIndex& index = objects->index_;
-        ask_store(directory, "list", [&] { key.empty() ? index.forget() : index.refresh(key); });
+        ask_store(directory, "list", [&] { key.empty() ? index.assume({}) : index.refresh(key); });
     }
 }
 

@@ -39,7 +39,7 @@ private:
 };
 
 // Makes all earlier changes in the directory visible. The repository's root stands for all of its
-// directories.
+// directories, and ends the assumption of an AssumedListing.
 void refresh_listing(FileSystem& file_system, const Path& directory);
 
 // From now on this process reads the file from the storage. Returns whether that is a change.

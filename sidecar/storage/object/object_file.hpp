@@ -150,6 +150,11 @@ public:
         return claim() != nullptr &&
                ask_store(path(), "examine", [&] { return claim()->confirm(); });
     }
+    // As those of StoreLock. The lock has been taken.
+    void review() {
+        ask_store(path(), "examine", [&] { claim()->review(); });
+    }
+    bool is_wanted() const { return claim()->is_wanted(); }
 
 private:
     const std::string holder_;

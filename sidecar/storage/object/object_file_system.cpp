@@ -70,7 +70,7 @@ private:
     std::shared_ptr<NewObject> object_;
 };
 
-ObjectFileSystem::ObjectFileSystem(std::unique_ptr<ObjectStore> store, Path root,
+ObjectFileSystem::ObjectFileSystem(std::shared_ptr<ObjectStore> store, Path root,
                                    const StoreLockTimes& times, std::chrono::days object_lock)
     : store_(std::move(store)),
       root_(root.string()),
@@ -173,8 +173,8 @@ bool ObjectFileSystem::is_bypassed(const std::string& key) {
     return bypassed_.contains(key);
 }
 
-std::unique_ptr<OpenFile> ObjectFileSystem::open_claim(const Path& path, std::string_view holder,
-                                                       std::string_view token) {
+std::unique_ptr<ClaimedLock> ObjectFileSystem::open_claim(const Path& path, std::string_view holder,
+                                                          std::string_view token) {
     return std::make_unique<ClaimedLock>(path, key_of(path), locks_, holder, token);
 }
 
@@ -209,7 +209,7 @@ std::optional<FileStatus> ObjectFileSystem::status(const Path& path) {
         if (const auto found = index_.find(*key)) {
             return status_of(*found);
         }
-        const bool is_directory = key->find('/') == std::string::npos && index_.has_directory(*key);
+        const bool is_directory = !key->contains('/') && index_.has_directory(*key);
         return is_directory ? std::optional(directory_status(path.string())) : std::nullopt;
     });
 }
@@ -228,6 +228,15 @@ std::vector<std::string> ObjectFileSystem::list(const Path& directory) {
     }
     std::ranges::sort(names);
     return names;
+}
+
+std::vector<Path> ObjectFileSystem::list_by_prefix(const Path& prefix) {
+    const auto listing = ask_store(prefix, "list", [&] { return store_->list(key_of(prefix)); });
+    std::vector<Path> paths;
+    for (const StoredObject& object : listing.objects) {
+        paths.emplace_back(root_ + '/' + object.key);
+    }
+    return paths;
 }
 
 Space ObjectFileSystem::space(const Path&) {
@@ -249,12 +258,28 @@ bool ObjectFileSystem::punch_holes(const Path&, const std::vector<ByteRange>&) {
 }
 
 void ObjectFileSystem::remove(const Path& path) {
-    const auto key = key_of(path);
-    ask_store(path, "remove", [&] { store_->remove({key}); });
-    index_.note_removed(key);
-    if (cache_) {
-        cache_->remove(key);
+    remove_together({&path, 1});
+}
+
+void ObjectFileSystem::remove_together(std::span<const Path> paths) {
+    std::vector<std::string> keys;
+    for (const Path& path : paths) {
+        keys.push_back(key_of(path));
     }
+    if (!keys.empty()) {
+        ask_store(paths.front(), "remove", [&] { store_->remove(keys); });
+    }
+    for (const std::string& key : keys) {
+        index_.note_removed(key);
+        if (cache_) {
+            cache_->remove(key);
+        }
+    }
+}
+
+// More would save little, and the proofs of a batch precede it under a lock that others wait for.
+std::size_t ObjectFileSystem::removals_at_once() const noexcept {
+    return store_->removes_together() ? 100 : 1;
 }
 
 bool ObjectFileSystem::probe(const Path& path) {
@@ -296,6 +321,10 @@ std::chrono::nanoseconds ObjectFileSystem::names_changed(const Path& directory) 
 
 unsigned ObjectFileSystem::reads_at_once() const noexcept {
     return 24;
+}
+
+void ObjectFileSystem::prefetch(const Path& path, ByteRange range) {
+    prefetcher_.start(key_of(path), range, [&] { return locate(path); });
 }
 
 void ObjectFileSystem::forget_unfinished(const Path& directory,

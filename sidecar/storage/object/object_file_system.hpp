@@ -12,6 +12,7 @@
 #include "sidecar/storage/object/new_object.hpp"
 #include "sidecar/storage/object/object_cache.hpp"
 #include "sidecar/storage/object/object_file.hpp"
+#include "sidecar/storage/object/prefetcher.hpp"
 
 #include <memory>
 
@@ -23,7 +24,7 @@ enum class UploadCleanup { always, daily };
 class ObjectFileSystem final : public FileSystem {
 public:
     // The store's keys are below `root`, such as s3://BUCKET/PREFIX.
-    ObjectFileSystem(std::unique_ptr<ObjectStore> store, Path root,
+    ObjectFileSystem(std::shared_ptr<ObjectStore> store, Path root,
                      const StoreLockTimes& times = {}, std::chrono::days object_lock = {});
 
     // Enables caching across runs. Call before any other use.
@@ -40,12 +41,15 @@ public:
     void make_directory(const Path& path) override;
     bool punch_holes(const Path& path, const std::vector<ByteRange>& ranges) override;
     void remove(const Path& path) override;
+    void remove_together(std::span<const Path> paths) override;
+    std::size_t removals_at_once() const noexcept override;
     void inherit_owner(const Path&) override {}
     void sync_directory(const Path&) override {}
     void sync_parent(const Path&) override {}
     bool probe(const Path& path) override;
     bool is_called(const Path& path, OpenFile& file) override;
     unsigned reads_at_once() const noexcept override;
+    void prefetch(const Path& path, ByteRange range) override;
 
     // Replaces the modification time of a directory: it changes when a name is added or removed.
     std::chrono::nanoseconds names_changed(const Path& directory);
@@ -53,8 +57,13 @@ public:
     void forget_unfinished(const Path& directory, const ObjectStore::KeyFilter& is_spared);
     // A lock that needs no file, to try_lock() for `holder`. After a failed attempt, its content is
     // the current holder. `token`: as for StoreLock::make().
-    std::unique_ptr<OpenFile> open_claim(const Path& path, std::string_view holder,
-                                         std::string_view token);
+    std::unique_ptr<ClaimedLock> open_claim(const Path& path, std::string_view holder,
+                                            std::string_view token);
+    // The files whose paths begin with this one, from a listing of only those.
+    std::vector<Path> list_by_prefix(const Path& prefix);
+
+    // Whether a lock was released, but its claim could not be removed from the storage yet.
+    bool has_abandoned_claims() { return !locks_.abandoned.empty(); }
 
     // How long backups are to be kept under object lock; 0: not at all.
     std::chrono::days object_lock() const noexcept { return object_lock_; }
@@ -86,12 +95,13 @@ private:
     std::unique_ptr<OpenFile> open_or_create(const Path& path);
     bool is_bypassed(const std::string& key);
 
-    std::unique_ptr<ObjectStore> store_;
+    std::shared_ptr<ObjectStore> store_;
     const std::string root_;
     const std::chrono::days object_lock_;
     ObjectIndex index_;
     LockContext locks_;
     BlockCache blocks_;
+    Prefetcher prefetcher_{blocks_};
     std::optional<ObjectCache> cache_;
     UploadCleanup cleanup_ = UploadCleanup::always;
     std::mutex bypassed_mutex_;

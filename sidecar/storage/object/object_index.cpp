@@ -107,6 +107,9 @@ std::optional<StoredObject> ObjectIndex::probe(const std::string& key) {
     auto found = store_.find(key);
     const auto [name, file] = place_of(key);
     const std::lock_guard lock(mutex_);
+    if (!assumed_.empty() && !has_all_) {
+        read_all();  // later, it would forget this answer
+    }
     auto& files = directories_[name].names.files;
     if (found) {
         files[file] = found;

@@ -9,6 +9,10 @@
 // if it was released, or if its process ran on this machine and has ended. The holder detects a
 // failed renewal by its own clock, and a pause of its machine by the storage's. A lost lease is
 // never regained.
+//
+// A standing claim is kept between the rounds of a schedule. It expires sooner than others, because
+// a crash almost always leaves it behind. A contender that loses to one leaves its own claim behind
+// as released: the holder takes that as a request to yield.
 #pragma once
 
 #include "sidecar/storage/object/abandoned_claims.hpp"
@@ -32,6 +36,11 @@ struct StoreLockTimes {
     std::chrono::milliseconds undecided_for = std::chrono::seconds(1);
     std::function<std::chrono::milliseconds()> clock = time_since_boot;
 };
+
+// The token for the standing claims of a group of writers, which only add files.
+std::string standing_token(std::string_view group);
+// By the claim's key or path.
+bool is_standing_claim(std::string_view key);
 
 // What an attempt to lock has learned from the claims of others.
 struct RivalClaims {
@@ -59,15 +68,24 @@ public:
     // False if the lease was not renewed in time: another process may hold the lock.
     bool is_held() const;
     // As is_held(), and proves that the claim exists and has never expired; usually one request.
+    // For a standing claim, such a proof lasts half a second.
     bool confirm();
     // The same for a caller that has just learned the storage's time; usually without a request.
     bool confirm_at(StoreTime time);
+    // For a standing claim: renews that proof, and learns whether another process wants the lock.
+    void review();
+    bool is_wanted() const;
 
 private:
-    StoreLock(ObjectStore& store, std::string key, const StoreLockTimes& times,
-              std::string_view holder, AbandonedClaims* abandoned);
+    StoreLock(ObjectStore& store, std::string prefix, std::string_view token,
+              const StoreLockTimes& times, std::string_view holder, AbandonedClaims* abandoned);
     // Requests the claim's metadata. Nothing if the lock is lost.
     std::optional<StoredObject> examine();
+    // The same for metadata that was requested at `asked`.
+    std::optional<StoredObject> judge(std::optional<StoredObject> claim,
+                                      std::chrono::milliseconds asked);
+    bool confirm_by_request();
+    bool is_ally(const StoredObject& claim) const;
     void put();
     bool renew();
     void release();
@@ -75,20 +93,27 @@ private:
     struct Others {
         std::string first;       // key; empty: there are none
         bool undecided = false;  // all are newer than `undecided_for`
+        bool has_standing = false;
         RivalClaims claims;
     };
-    // Lists the other live claims and removes stale ones. Ignores keys that begin with `allies`.
-    Others look(const std::string& prefix, const std::string& allies);
+    // Lists the live claims that are not of allies, and removes stale ones.
+    Others look();
     // Returns the claim's content; nothing if it has been released meanwhile.
     std::optional<std::string> read(const StoredObject& claim) const;
 
     ObjectStore& store_;
+    const std::string prefix_;
     const std::string key_;
-    const StoreLockTimes times_;
+    const std::string allies_;        // the beginning of their keys, and of this claim's
+    const StoreLockTimes times_;      // of ordinary claims
+    const StoreLockTimes own_times_;  // of this one
     const std::string owner_;
     AbandonedClaims* const abandoned_;
-    mutable std::mutex mutex_;  // guards the next two
+    bool asks_to_yield_ = false;
+    mutable std::mutex mutex_;  // guards the next four
     std::chrono::milliseconds held_until_;
+    std::chrono::milliseconds proven_until_ = std::chrono::milliseconds::min();
+    bool is_wanted_ = false;
     std::optional<StoreTime> written_;  // the claim's newest timestamp that was seen
     std::jthread renewal_;
 };

@@ -130,7 +130,7 @@ bool S3Client::renew(const HttpRequest& sent, const AccessKey& key, const HttpAn
     }
     static constexpr std::array<std::string_view, 4> codes{"ExpiredToken", "InvalidAccessKeyId",
                                                            "InvalidToken", "TokenRefreshRequired"};
-    return std::ranges::find(codes, complaint.code) != codes.end() && !place_.dialect.key &&
+    return std::ranges::contains(codes, complaint.code) && !place_.dialect.key &&
            credentials_.replace(key);
 }
 

@@ -54,7 +54,7 @@ void read_path_style(S3Place& place) {
     const std::string style = setting ? setting->value : "auto";
     if (style == "auto") {
         // No certificate of AWS is good for a bucket with dots in its name as a host.
-        place.path_style = !place.endpoint.empty() || place.bucket.find('.') != std::string::npos;
+        place.path_style = !place.endpoint.empty() || place.bucket.contains('.');
     } else if (style == "true" || style == "path") {
         place.path_style = true;
     } else if (style == "false" || style == "virtual") {

@@ -39,7 +39,7 @@ bool hides_missing_key(S3Client& client, const S3Request& request, const S3Refus
     }
     try {
         const auto objects = list_objects(client, request.key, "/").objects;
-        return std::ranges::find(objects, request.key, &StoredObject::key) == objects.end();
+        return !std::ranges::contains(objects, request.key, &StoredObject::key);
     } catch (const S3Refusal&) {
         return false;
     }

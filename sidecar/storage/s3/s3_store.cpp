@@ -4,6 +4,7 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/base/timestamp.hpp"
 #include "sidecar/storage/http/xml.hpp"
+#include "sidecar/storage/s3/s3_claim_versions.hpp"
 #include "sidecar/storage/s3/s3_client.hpp"
 #include "sidecar/storage/s3/s3_directory.hpp"
 #include "sidecar/storage/s3/s3_listing.hpp"
@@ -42,7 +43,7 @@ public:
         if (key.ends_with('/') && bytes.empty()) {
             put_directory_marker(client_, key);
         } else {
-            put_object(client_, key, bytes);
+            claim_versions_.note_written(key, put_object(client_, key, bytes));
         }
     }
 
@@ -53,6 +54,7 @@ public:
     }
 
     void remove(const std::vector<std::string>& keys) override;
+    bool removes_together() const noexcept override { return removes_together_; }
     void retain(const std::string& key, StoreTime until) override {
         object_lock().retain(key, until);
     }
@@ -79,6 +81,7 @@ private:
 
     S3Client client_;
     S3ObjectLock object_lock_{client_};
+    S3ClaimVersions claim_versions_{client_};
     // Some stores cannot delete several objects by one request.
     std::atomic<bool> removes_together_{client_.place().dialect.removes_together};
 };
@@ -127,7 +130,9 @@ void S3Store::remove(const std::vector<std::string>& keys) {
     std::vector<std::string> together;
     std::vector<std::string> single;
     for (const std::string& key : keys) {
-        (fits_xml(key) ? together : single).push_back(key);
+        if (!claim_versions_.remove(key)) {
+            (fits_xml(key) ? together : single).push_back(key);
+        }
     }
     std::span<const std::string> rest = together;
     while (!rest.empty()) {

@@ -42,7 +42,7 @@ struct S3Place {
     std::string ca_file;      // empty: the system trust store
     EndpointVariant variant;  // of AWS's own endpoint
 
-    // Sent with each new object, unless empty; the storage class only with packs.
+    // Sent with each new object, unless empty; the storage class only with large packs.
     std::string sse;
     std::string kms_key_id;
     std::string storage_class;

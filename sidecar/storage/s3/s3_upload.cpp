@@ -21,11 +21,16 @@ std::map<std::string, std::string> headers_of_encryption(const S3Place& place) {
     return headers;
 }
 
+// The cheaper storage classes bill at least this size, for at least 30 days. The small packs of a
+// frequent schedule would cost far more in them.
+constexpr std::uint64_t smallest_billed_size = 128 << 10;
+
 std::map<std::string, std::string> headers_of_new_object(const S3Place& place,
-                                                         const std::string& key) {
+                                                         const std::string& key,
+                                                         std::uint64_t least_size) {
     auto headers = headers_of_encryption(place);
-    // The cheaper classes bill a minimum size and age, which only packs reach.
-    if (!place.storage_class.empty() && key.ends_with(".pack")) {
+    const bool is_large_pack = key.ends_with(".pack") && least_size >= smallest_billed_size;
+    if (!place.storage_class.empty() && is_large_pack) {
         headers["x-amz-storage-class"] = place.storage_class;
     }
     return headers;
@@ -52,12 +57,13 @@ S3Upload::S3Upload(S3Client& client, std::string key) : client_(client), key_(st
         id_ = document ? (*document)["UploadId"] : "";
         return id_.empty() ? "it has no upload ID" : "";
     };
-    const HttpAnswer answer = client_.call({.purpose = "write",
-                                            .method = "POST",
-                                            .key = key_,
-                                            .query = {{"uploads", ""}},
-                                            .headers = headers_of_new_object(client_.place(), key_),
-                                            .doubt = doubt});
+    const HttpAnswer answer =
+        client_.call({.purpose = "write",
+                      .method = "POST",
+                      .key = key_,
+                      .query = {{"uploads", ""}},
+                      .headers = headers_of_new_object(client_.place(), key_, smallest_billed_size),
+                      .doubt = doubt});
     begun_ = parse_http_date(answer.header("date"));
 }
 
@@ -163,10 +169,10 @@ void abort_upload(S3Client& client, const std::string& key, const std::string& i
                 patience);
 }
 
-void put_object(S3Client& client, const std::string& key, std::string_view bytes,
-                std::map<std::string, std::string> headers) {
+std::string put_object(S3Client& client, const std::string& key, std::string_view bytes,
+                       std::map<std::string, std::string> headers) {
     headers.merge(headers_of_content(bytes));
-    headers.merge(headers_of_new_object(client.place(), key));
+    headers.merge(headers_of_new_object(client.place(), key, bytes.size()));
     S3Request request{.purpose = "write",
                       .method = "PUT",
                       .key = key,
@@ -176,7 +182,7 @@ void put_object(S3Client& client, const std::string& key, std::string_view bytes
     if (!key.ends_with('/') || !bytes.empty()) {
         request.doubt = doubt_about_put;
     }
-    client.call(request);
+    return std::string(client.call(request).header("x-amz-version-id"));
 }
 
 void delete_object(S3Client& client, const std::string& key) {

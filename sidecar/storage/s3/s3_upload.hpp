@@ -40,9 +40,10 @@ private:
 void abort_upload(S3Client& client, const std::string& key, const std::string& id,
                   std::chrono::milliseconds patience);
 
-// As ObjectStore::put(), with additional headers.
-void put_object(S3Client& client, const std::string& key, std::string_view bytes,
-                std::map<std::string, std::string> headers = {});
+// As ObjectStore::put(), with additional headers. Returns the version's ID, or an empty one if the
+// bucket has no versioning.
+std::string put_object(S3Client& client, const std::string& key, std::string_view bytes,
+                       std::map<std::string, std::string> headers = {});
 // Deletes the object. A missing object is ignored.
 void delete_object(S3Client& client, const std::string& key);
 

@@ -44,7 +44,7 @@ AmqpRefusal refusal_of(const amqp_method_t& method) {
 std::vector<std::string> alarms_of(const std::string& reason) {
     std::vector<std::string> alarms;
     for (const char* alarm : {"disk", "memory"}) {
-        if (reason.find(alarm) != std::string::npos) {
+        if (reason.contains(alarm)) {
             alarms.emplace_back(alarm);
         }
     }
@@ -66,7 +66,7 @@ amqp_frame_t frame_of_type(std::uint8_t type) {
 }
 
 const char* login_hint(const AmqpRefusal& refusal) {
-    if (refusal.text.find("connection limit") != std::string::npos) {
+    if (refusal.text.contains("connection limit")) {
         return "Close other connections or raise the limit. A restore needs two connections.";
     }
     return refusal.code == AMQP_NOT_ALLOWED

@@ -38,7 +38,7 @@ public:
             append_table_row(encoded, name, value);
         }
         if (!queue_type.empty() &&
-            std::ranges::find(rows, "x-queue-type", &MessageHeader::name) == rows.end()) {
+            !std::ranges::contains(rows, "x-queue-type", &MessageHeader::name)) {
             append_table_row(encoded, "x-queue-type", sized_field('S', queue_type));
         }
         append_long_string(bytes_, encoded);

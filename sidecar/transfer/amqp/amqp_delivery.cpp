@@ -58,6 +58,16 @@ void AmqpDelivery::add(Message message) {
     }
 }
 
+// It takes a position, but no delivery tag.
+void AmqpDelivery::skip() {
+    await_confirms();
+    callbacks_.sending(confirmed_ + 1);
+    if (channel_start_) {
+        ++*channel_start_;
+    }
+    callbacks_.confirmed(++confirmed_);
+}
+
 // The broker accepts another user's ID from a user with the tag `impersonator`.
 bool AmqpDelivery::is_accepted_user(const std::string& user_id) {
     if (const auto known = accepted_.user_ids.find(user_id); known != accepted_.user_ids.end()) {
@@ -264,9 +274,9 @@ void AmqpDelivery::throw_failure() {
 std::optional<DeliveryExtent> AmqpDelivery::settle() {
     const auto deadline = std::chrono::steady_clock::now() + settling_time;
     const auto is_due = [&] {
-        return std::ranges::find(published_, Verdict::none) != published_.end() &&
-               !connection_->refusal() && !connection_->returned() &&
-               connection_->alarms().empty() && std::chrono::steady_clock::now() < deadline;
+        return std::ranges::contains(published_, Verdict::none) && !connection_->refusal() &&
+               !connection_->returned() && connection_->alarms().empty() &&
+               std::chrono::steady_clock::now() < deadline;
     };
     try {
         connection_->cork(false);

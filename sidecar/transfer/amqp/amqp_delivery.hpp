@@ -33,6 +33,7 @@ public:
     std::string keep_routing_keys() override;
     std::uint64_t frame_max() const override { return connection_->frame_max(); }
     void add(Message message) override;
+    void skip() override;
     void flush() override;
     void await_confirms() override;
     void end() override;

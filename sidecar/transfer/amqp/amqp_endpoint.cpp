@@ -33,23 +33,22 @@ std::string url_for_librabbitmq(std::string_view url) {
 }  // namespace
 
 std::string AmqpEndpoint::name() const {
-    const bool is_ipv6 = host.find(':') != std::string::npos;
+    const bool is_ipv6 = host.contains(':');
     return (tls ? "amqps://" : "amqp://") + (is_ipv6 ? "[" + host + "]" : host) + ":" +
            std::to_string(port);
 }
 
 bool is_url(std::string_view text) {
     const auto colon = text.find(':');
-    return colon != std::string_view::npos &&
-           (colon < text.find('@') || text.find("://") != std::string_view::npos);
+    return colon != std::string_view::npos && (colon < text.find('@') || text.contains("://"));
 }
 
 AmqpEndpoint parse_amqp_url(const std::string& url) {
     auto buffer = url_for_librabbitmq(url);
     amqp_connection_info info{};
     // The library would end a part at an encoded zero byte.
-    if (url.find("%00") != std::string::npos ||
-        amqp_parse_url(buffer.data(), &info) != AMQP_STATUS_OK || info.port == 0) {
+    if (url.contains("%00") || amqp_parse_url(buffer.data(), &info) != AMQP_STATUS_OK ||
+        info.port == 0) {
         throw Error(ErrorCode::usage, "the value of --into is not a valid AMQP URL",
                     "Write it as amqp[s]://USER@HOST:PORT/VHOST, without a query. Percent-encode "
                     "special characters: the default vhost is %2F.");

@@ -20,7 +20,7 @@ constexpr auto poll_interval = 100ms;
 // releases word differently. Empty if the refusal has another cause.
 std::optional<QueueType> current_type_in(const std::string& refusal) {
     const auto current = refusal.rfind("but current is ");
-    if (refusal.find("arg 'x-queue-type'") == std::string::npos || current == std::string::npos) {
+    if (!refusal.contains("arg 'x-queue-type'") || current == std::string::npos) {
         return {};
     }
     for (const auto type : {QueueType::quorum, QueueType::stream}) {

@@ -10,7 +10,7 @@ bool make_publishable(std::string& properties,
                       const std::function<bool(const std::string& user_id)>& is_accepted) {
     // Saves decoding nearly all messages.
     if ((FieldReader(properties).number(2) & AMQP_BASIC_USER_ID_FLAG) == 0 &&
-        properties.find("CC") == std::string::npos) {
+        !properties.contains("CC")) {
         return false;
     }
     auto decoded = BasicProperties::decode(properties);

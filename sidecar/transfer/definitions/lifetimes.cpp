@@ -36,9 +36,8 @@ std::vector<QueueNotice> find_lifetimes(const std::vector<RestoredQueue>& queues
         if (const auto ttl = settings.limits.message_ttl; ttl && gets_messages) {
             const bool is_delay = settings.limits.dead_letters;
             by_notice["its messages expire " +
-                      (is_delay && keeps_deadlines
-                           ? "at their original times"
-                           : "in " + seconds(std::chrono::milliseconds(*ttl))) +
+                      (keeps_deadlines ? "at their original times"
+                                       : "in " + seconds(std::chrono::milliseconds(*ttl))) +
                       " and are then " + fate_of_expired(settings) +
                       (is_delay && !keeps_deadlines ? std::string(". Their ") + restarted_delays
                                                     : "") +

@@ -10,7 +10,7 @@
 namespace hot_backup {
 
 inline constexpr const char* restarted_delays =
-    "delays start again; --keep-deadlines keeps the due times";
+    "delays start again, because deadlines are not kept";
 
 struct RestoredQueue {
     QueueName name;

@@ -1,5 +1,6 @@
 #include "sidecar/transfer/definitions/links.hpp"
 
+#include "sidecar/base/secrets.hpp"
 #include "sidecar/base/text.hpp"
 
 #include <algorithm>
@@ -57,8 +58,9 @@ bool is_link(const DefinitionKey& key) {
 }
 
 std::string without_credentials(const DefinitionKey& key, const std::string& refusal) {
-    const bool quotes_uri = is_link(key) && refusal.find("://") != std::string::npos;
-    return quotes_uri ? "RabbitMQ rejects its URI" : refusal;
+    const bool quotes_uri = is_link(key) && refusal.contains("://");
+    return quotes_uri ? "RabbitMQ rejects its URI"
+                      : mask_spans(refusal, secrets_in_uris(refusal), "***");
 }
 
 std::vector<StateNotice> find_starting_links(const DefinitionDifference& difference,

@@ -1,13 +1,16 @@
 #include "sidecar/transfer/definitions/missing_definitions.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/secrets.hpp"
 #include "sidecar/base/text.hpp"
 #include "sidecar/definitions/declaration.hpp"
 #include "sidecar/definitions/definition_comparison.hpp"
+#include "sidecar/definitions/link_hosts.hpp"
 #include "sidecar/transfer/definitions/adaptation.hpp"
 #include "sidecar/transfer/definitions/isolated_copy.hpp"
 #include "sidecar/transfer/definitions/links.hpp"
 #include "sidecar/transfer/definitions/reversal_plan.hpp"
+#include "sidecar/transfer/definitions/shards.hpp"
 #include "sidecar/transfer/definitions/type_conflicts.hpp"
 
 #include <algorithm>
@@ -36,6 +39,10 @@ std::string_view exchange_type_plugin(std::string_view exchange_type) {
         plugins, exchange_type, &std::pair<std::string_view, std::string_view>::first);
     return found == plugins.end() ? std::string_view() : found->second;
 }
+
+constexpr const char* held_link =
+    "held back; to start it, restore this backup with --parameters --definitions-only "
+    "--no-hold-links";
 
 // A cluster keeps its own name, tags and backup settings.
 bool is_cluster_setting(const DefinitionKey& key) {
@@ -72,6 +79,9 @@ public:
         collect_whole_vhosts();
         for (const auto& name : wishes_.exchanges) {
             collect_exchange(exchange_key(name));
+        }
+        for (const auto& name : wishes_.sharded_exchanges) {
+            collect_sharded_exchange(name);
         }
         if (wishes_.permissions) {
             collect_restricted_exchanges();
@@ -119,8 +129,19 @@ private:
             "user",  "vhost",   "permission", "policy",    "exchange",        "topic permission",
             "queue", "binding", "limits",     "parameter", "global parameter"};
         std::ranges::stable_sort(result_.missing, {}, [&](const MissingDefinition& missing) {
-            return std::ranges::find(order, result_.findings[missing.finding].kind) - order.begin();
+            const auto& kind = result_.findings[missing.finding].kind;
+            const bool is_early = kind == "limits" && admits_all_queues(missing);
+            return std::ranges::find(order, is_early ? "permission" : kind) - order.begin();
         });
+    }
+
+    // A new vhost has the broker's default limits, which may be too low for its queues. But so may
+    // its own be, if they were tightened later.
+    bool admits_all_queues(const MissingDefinition& limits) const {
+        const auto most = part_of(limits.text, "value").value("max-queues", Json(-1));
+        const auto queues = std::ranges::count_if(
+            queues_, [&](const auto& queue) { return queue.first.vhost == limits.key.vhost; });
+        return !most.is_number() || most < 0 || most >= queues;
     }
 
     void find(State state, const Key& key, const std::string& detail = {}) {
@@ -144,7 +165,7 @@ private:
             verdict.detail = resource_difference(ours.text, theirs.text);
             verdict.same = verdict.detail.empty();
         } else if (key.category == Category::policies && !verdict.same) {
-            verdict.detail = "it is " + to_line(theirs.text);
+            verdict.detail = "it is " + to_line(mask_secrets(theirs.text));
         }
         find(verdict.same ? State::same : State::differs, key, verdict.detail);
         return true;
@@ -184,7 +205,9 @@ private:
             if (!key.is_parameter("vhost-limits") || !vhosts_.contains(key.vhost)) {
                 continue;
             }
-            if (!has_vhost(key.vhost)) {
+            const auto live = target_.find(key);
+            const bool is_same = live != target_.end() && live->second.text == ours.text;
+            if (!has_vhost(key.vhost) || (key.vhost == wishes_.seeded_vhost && !is_same)) {
                 declare(key, ours);
             } else if (is_whole(key.vhost) && !rules_.only_amqp && !report_existing(key, ours)) {
                 find(State::withheld, key,
@@ -310,7 +333,7 @@ private:
         if (key.category == Category::exchanges) {
             return exchanges_.contains(key) || wishes_.exchanges.contains(key.resource());
         }
-        return std::ranges::count(result_.missing, key, &MissingDefinition::key) > 0;
+        return std::ranges::contains(result_.missing, key, &MissingDefinition::key);
     }
 
     void collect_exchange(const Key& exchange) {
@@ -327,6 +350,18 @@ private:
                 bindings_.push_back(&binding);
             } else {
                 find(State::withheld, binding.first, other.name + " no longer exists");
+            }
+        }
+    }
+
+    void collect_sharded_exchange(const QueueName& name) {
+        vhost(name.vhost);
+        exchanges_.insert(exchange_key(name));
+        for (const auto& [key, policy] : in_category(backup_, Category::policies)) {
+            if (key.vhost == name.vhost &&
+                part_of(policy.text, "definition").contains(sharding_key) &&
+                PolicyMatcher(policy).applies_to_exchange(name.name)) {
+                policies_.insert(key);
             }
         }
     }
@@ -381,7 +416,7 @@ private:
             if (rules_.only_amqp) {
                 find(State::withheld, name,
                      "AMQP cannot declare policies; it defines " +
-                         to_line(part_of(ours.text, "definition")));
+                         to_line(mask_secrets(part_of(ours.text, "definition"))));
                 continue;
             }
             auto adapted = ours;
@@ -402,7 +437,7 @@ private:
             } else if (!change.empty() && adapted.text["definition"].empty()) {
                 find(State::withheld, name, "nothing is left " + change);
             } else if (const auto other = existing_match(name.vhost, PolicyMatcher(ours));
-                       !other.empty()) {
+                       !other.empty() && !wishes_.replaces_broker) {
                 find(State::withheld, name, "it would change " + other + ", which exists");
             } else {
                 declare(name, std::move(adapted),
@@ -520,13 +555,18 @@ private:
             }
             if (!is_wanted) {
                 find(State::withheld, key, option + " restores it");
+            } else if (is_guarded(key)) {
+                result_.held_access.push_back(result_.findings.size());
+                find(State::withheld, key,
+                     "it may have been deleted on purpose; --restore-access restores it");
             } else if (const auto user = text_of(ours.text, "user");
                        is_permission(category) && !has_user(user)) {
                 find(State::withheld, key, "user " + user + " does not exist");
             } else if (wishes_.hold_links && is_link(key)) {
-                find(State::withheld, key,
-                     "held back; to start it, restore this backup with --parameters "
-                     "--definitions-only and without --hold-links");
+                find(State::withheld, key, held_link);
+            } else if (wishes_.holds_remote_links && names_host(key, ours.text)) {
+                result_.held_links.push_back(result_.findings.size());
+                find(State::withheld, key, held_link);
             } else {
                 auto adapted = ours;
                 const auto change = key.is_policy() ? convert(key.vhost, key, adapted) : "";
@@ -537,6 +577,15 @@ private:
                 }
             }
         }
+    }
+
+    // The permissions in a deleted vhost went with it, unless their user is gone too.
+    bool is_guarded(const Key& key) const {
+        if (key.category == Category::users) {
+            return wishes_.guards_users && has_had_users_;
+        }
+        return is_permission(key.category) && wishes_.guards_permissions && has_had_users_ &&
+               has_vhost(key.vhost);
     }
 
     bool is_unrelated_user(const Key& key) const {
@@ -553,7 +602,8 @@ private:
         const bool returns = reversal != wishes_.reversals.end() && reversal->second.wanted &&
                              reversal->second.was_removed;
         return target_.contains(key) || returns ||
-               (wishes_.users && backup_.contains(key) && !is_unrelated_user(key));
+               (wishes_.users && backup_.contains(key) && !is_unrelated_user(key) &&
+                !is_guarded(key));
     }
 
     const DefinitionSet& backup_;
@@ -561,6 +611,7 @@ private:
     const DefinitionRules& rules_;
     const DefinitionWishes& wishes_;
     const QueueDefinitions queues_;
+    const bool has_had_users_ = wishes_.is_same_broker || shares_password_hash(backup_, target_);
     std::map<Key, std::map<std::size_t, const Entry*>> bindings_to_;  // by destination and position
     // The target's bindings as JSON, which ignores the order and AMQP types of their arguments.
     std::set<std::string> known_bindings_;
@@ -591,6 +642,15 @@ DefinitionFinding finding_for(const DefinitionKey& key, State state, const std::
         finding.name = "of " + finding.name;
     }
     return finding;
+}
+
+bool shares_password_hash(const DefinitionSet& backup, const DefinitionSet& target) {
+    return std::ranges::any_of(in_category(backup, Category::users), [&](const auto& user) {
+        const auto hash = text_of(user.second.text, "password_hash");
+        const auto live = target.find(user.first);
+        return !hash.empty() && live != target.end() &&
+               hash == text_of(live->second.text, "password_hash");
+    });
 }
 
 bool may_be_quorum(const QueueDefinition& queue, const DefinitionWishes& wishes) {

@@ -55,6 +55,9 @@ struct DefinitionDifference {
     // were added before they were removed.
     std::vector<std::size_t> irreversible = {};
     std::vector<std::size_t> stays_removed = {};
+    // The withheld findings of links that name a host, and of users and permissions.
+    std::vector<std::size_t> held_links = {};
+    std::vector<std::size_t> held_access = {};
 };
 
 // What the broker's RabbitMQ takes. It refuses a policy that says anything else, and a queue with
@@ -96,8 +99,21 @@ struct DefinitionWishes {
     bool accepts_live_type = false;
     // These take precedence over the backup's definitions, and may overwrite live ones.
     DefinitionReversals reversals = {};
-    bool allow_eviction = false;  // a policy among them may drop live messages
+    bool allow_eviction = false;      // a policy among them may drop live messages
+    bool holds_remote_links = false;  // those that name a host are withheld
+    // Missing ones were probably deleted on purpose if the broker has had the backup's users, and
+    // are then withheld.
+    bool guards_users = false;
+    bool guards_permissions = false;
+    bool is_same_broker = false;                 // as the one that was backed up
+    std::set<QueueName> sharded_exchanges = {};  // with the policy that shards them
+    // The broker takes the place of the backup's, so a policy may apply to what already exists.
+    bool replaces_broker = false;
+    std::string seeded_vhost = {};  // it gets its limits as a new vhost does
 };
+
+// Whether the broker has had the backup's users. A hash is salted, so only a copy has an equal one.
+bool shares_password_hash(const DefinitionSet& backup, const DefinitionSet& target);
 
 // Whether a queue of the backup may be a quorum queue in the broker although it was none: it was
 // mirrored, or this is wanted.

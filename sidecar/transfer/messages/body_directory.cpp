@@ -15,7 +15,7 @@ void BodyDirectory::write(const std::string& name, std::string_view body) const 
 }
 
 std::string BodyDirectory::read(const std::string& name) const {
-    if (name.empty() || name == "." || name == ".." || name.find('/') != std::string::npos) {
+    if (name.empty() || name == "." || name == ".." || name.contains('/')) {
         throw Error(ErrorCode::failed, "\"" + name + "\" is not a file name in " + path_.string(),
                     "Bodies must be directly in the directory of --body-dir.");
     }

@@ -33,7 +33,7 @@ std::string filterable_property(const std::string& typed_name) {
     std::ranges::replace(name, '-', '_');
     auto names = basic_property_names();
     std::erase(names, "headers");
-    if (std::ranges::count(names, name) == 0) {
+    if (!std::ranges::contains(names, name)) {
         throw Error(ErrorCode::usage,
                     "cannot filter by the property \"" + replace_invalid_utf8(typed_name) + "\"",
                     "Use a header filter, or one of " + joined(names, ", ") + ".");
@@ -175,7 +175,7 @@ FilterVerdict ContentFilter::test(const Message& message) const try {
         return header_miss(choice_.headers, message);
     }
     if (const auto& digests = choice_.only_digests;
-        !digests.empty() && std::ranges::count(digests, selection_digest(message)) == 0) {
+        !digests.empty() && !std::ranges::contains(digests, selection_digest(message))) {
         return {};
     }
     auto by_id = test_id(message);
@@ -256,7 +256,7 @@ std::optional<std::string> ContentFilter::find_in_fields(const Message& message)
     if (!message.exchange.empty() && contains_text(message.routing_key)) {
         return "routing key: " + found->body;
     }
-    if (text_is_verbatim_ && message.properties.find('\\') == std::string::npos &&
+    if (text_is_verbatim_ && !message.properties.contains('\\') &&
         !text_->find(message.properties)) {
         return std::nullopt;
     }

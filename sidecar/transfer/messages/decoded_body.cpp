@@ -44,8 +44,7 @@ public:
         constexpr unsigned has_content_encoding = 1U << 14U;
         // Most messages declare nothing, and decoding their properties would slow a search down.
         if ((FieldReader(properties).number(2) & has_content_encoding) == 0 &&
-            properties.find(celery_header) == std::string_view::npos &&
-            properties.find(charset_key) == std::string_view::npos) {
+            !properties.contains(celery_header) && !properties.contains(charset_key)) {
             return;
         }
         auto basic = BasicProperties::decode(properties);
@@ -62,7 +61,7 @@ public:
         }
     }
 
-    bool has(std::string_view label) const { return std::ranges::count(labels_, label) > 0; }
+    bool has(std::string_view label) const { return std::ranges::contains(labels_, label); }
     void remove(std::string_view label) { std::erase(labels_, label); }
     const std::vector<std::string>& all() const noexcept { return labels_; }
 
@@ -82,7 +81,7 @@ private:
             for (const std::string_view prefix : {"application/", "x-"}) {
                 label.remove_prefix(label.starts_with(prefix) ? prefix.size() : 0);
             }
-            if (std::ranges::count(plain, label) == 0 && !has(label)) {
+            if (!std::ranges::contains(plain, label) && !has(label)) {
                 labels_.emplace_back(label);
             }
         }
@@ -129,7 +128,7 @@ bool starts_like_plain_text(std::string_view body) {
 }
 
 bool is_plain_body_text(std::string_view bytes) {
-    return bytes.find('\0') == std::string_view::npos && is_utf8(bytes);
+    return !bytes.contains('\0') && is_utf8(bytes);
 }
 
 // .NET writes UTF-16 without a byte order mark. Two leading Latin characters reveal the order.

@@ -33,7 +33,7 @@ std::string parse_id_line(std::string_view line, std::size_t number, const std::
                          ": " + json_excerpt(replace_invalid_utf8(line)),
                      hint);
     };
-    if (!is_utf8(line) || line.find('\0') != std::string_view::npos) {
+    if (!is_utf8(line) || line.contains('\0')) {
         throw invalid("is not UTF-8 text", "Save the file as UTF-8.");
     }
     if (line.find_first_of("\",;\t") == std::string_view::npos) {

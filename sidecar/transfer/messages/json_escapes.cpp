@@ -36,7 +36,7 @@ std::size_t append_resolved_escape(std::string& out, std::string_view text) {
             append_utf8(out, 0x10000 + ((*unit - high) << 10U) + (second - low));
             return 2 * unicode_escape_size;
         }
-    } else if (text.size() > 1 && letters.find(text[1]) != std::string_view::npos) {
+    } else if (text.size() > 1 && letters.contains(text[1])) {
         out += meanings[letters.find(text[1])];
         return 2;
     }

@@ -40,7 +40,7 @@ void check_not_an_error(const OrderedJson& json) {
 void check_fields(const OrderedJson& json, const std::vector<std::string>& expected,
                   const std::vector<std::string>& also_accepted) {
     for (const auto& [key, value] : json.items()) {
-        if (std::ranges::count(expected, key) + std::ranges::count(also_accepted, key) == 0) {
+        if (!std::ranges::contains(expected, key) && !std::ranges::contains(also_accepted, key)) {
             throw_invalid_message("unknown field " + json_excerpt(key) + "; expected " +
                                   joined(expected, ", "));
         }

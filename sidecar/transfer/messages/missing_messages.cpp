@@ -6,30 +6,34 @@
 
 namespace hot_backup {
 
-MissingMessages::MissingMessages(MessageSource& source, LiveMessages live,
-                                 std::function<void()> poll)
-    : source_(source),
-      poll_(std::move(poll)),
-      live_(std::move(live.fingerprints), poll_),
+MessageClaims::MessageClaims(LiveMessages live, const std::function<void()>& poll)
+    : live_(std::move(live.fingerprints), poll),
       rules_(std::move(live.rules)),
       direct_route_(route_digest("", live.queue)),
       restore_exchange_(restore_exchange_of(live.queue)) {}
 
 std::optional<Message> MissingMessages::next() {
     constexpr std::uint64_t messages_between_polls = 1000;
-    const bool counts_ids = rules_.key.has_value();
     while (auto message = source_.next()) {
-        if ((present_.messages == live_.size() && !counts_ids) || !claim(*message)) {
+        if (!live_.claim(*message)) {
             return message;
         }
-        if (++present_.messages % messages_between_polls == 0) {
+        if (present().messages % messages_between_polls == 0) {
             poll_();
         }
     }
     return std::nullopt;
 }
 
-bool MissingMessages::claim(Message& message) {
+bool MessageClaims::claim(Message& message) {
+    const bool counts_ids = rules_.key.has_value();
+    const bool is_claimed =
+        (present_.messages < live_.size() || counts_ids) && claim_equal(message);
+    present_.messages += is_claimed ? 1U : 0U;
+    return is_claimed;
+}
+
+bool MessageClaims::claim_equal(Message& message) {
     auto identity = stable_identity_of(message, rules_);
     if (identity.body) {
         return claim_by_id(Fingerprint::of(identity));
@@ -59,7 +63,7 @@ bool MissingMessages::claim(Message& message) {
     return rerouted;
 }
 
-bool MissingMessages::claim_by_id(const Fingerprint& wanted) {
+bool MessageClaims::claim_by_id(const Fingerprint& wanted) {
     if (live_.claim(wanted) != nullptr) {
         return true;
     }
@@ -69,7 +73,7 @@ bool MissingMessages::claim_by_id(const Fingerprint& wanted) {
 }
 
 // A live message may have lost the sender's bytes or the time of arrival in a restore.
-bool MissingMessages::claim_closest(const Fingerprint& wanted) {
+bool MessageClaims::claim_closest(const Fingerprint& wanted) {
     const auto bare = wanted.with(0, 0);
     const Fingerprint* match = nullptr;
     for (const auto& candidate :

@@ -94,7 +94,7 @@ void append_property(const Property& property, const OrderedJson& value, std::st
 }
 
 void check_property_name(const std::string& name) {
-    if (std::ranges::find(all_properties, name, &Property::name) == all_properties.end()) {
+    if (!std::ranges::contains(all_properties, name, &Property::name)) {
         throw_invalid_message("unknown property " + json_excerpt(name) + "; expected one of " +
                               joined(basic_property_names(), ", "));
     }

@@ -19,20 +19,25 @@ std::vector<TransferLimitation> amqp_message_limitations() {
             {"times", "the time when the broker received a message: its TTL starts again"}};
 }
 
-void limit_to_amqp(TransferPlan& plan, bool keeps_deadlines) {
+void limit_to_amqp(TransferPlan& plan, bool keeps_deadlines, bool keeps_routing_keys) {
     plan.limitations = amqp_message_limitations();
-    if (std::ranges::any_of(plan.queues, &PlannedQueue::needs_routing_keys)) {
+    for (auto& queue : plan.queues) {
+        queue.keeps_routing_keys = keeps_routing_keys;
+    }
+    if (keeps_routing_keys) {
+        plan.limitations.front().what =
+            "the original exchange: consumers see a temporary one, or the default exchange";
+    } else if (std::ranges::any_of(plan.queues, &PlannedQueue::needs_routing_keys)) {
         plan.limitations.front().what +=
             ". In queues that dead-letter by routing key, they see the key and a temporary "
             "exchange";
     }
     if (keeps_deadlines) {
-        plan.limitations.back().what += ", except in queues that dead-letter";
+        plan.limitations.back().what = "the time when the broker received a message";
     }
     plan.limitations.push_back(
         {"policies", "policies, and the settings, limits and permissions of vhosts"});
-    if (std::ranges::find(plan.queues, QueueType::stream, &PlannedQueue::type) !=
-        plan.queues.end()) {
+    if (std::ranges::contains(plan.queues, QueueType::stream, &PlannedQueue::type)) {
         plan.limitations.push_back(
             {"streams",
              "offsets and times of stream messages, consumers' stored offsets and publishers' "

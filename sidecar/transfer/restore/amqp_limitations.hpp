@@ -9,6 +9,6 @@ namespace hot_backup {
 std::vector<TransferLimitation> amqp_message_limitations();
 
 // Fills the plan's limitations, and takes the delayed messages out of it.
-void limit_to_amqp(TransferPlan& plan, bool keeps_deadlines);
+void limit_to_amqp(TransferPlan& plan, bool keeps_deadlines, bool keeps_routing_keys);
 
 }  // namespace hot_backup

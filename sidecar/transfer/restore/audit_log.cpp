@@ -3,24 +3,13 @@
 #include "sidecar/base/plural.hpp"
 #include "sidecar/base/process_identity.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/broker/audit_actor.hpp"
 #include "sidecar/broker/fields.hpp"
 
-#include <pwd.h>
-#include <unistd.h>
-
-#include <array>
 #include <filesystem>
 
 namespace hot_backup {
 namespace {
-
-std::string operating_system_user() {
-    passwd entry{};
-    passwd* found = nullptr;
-    std::array<char, 4096> buffer{};
-    ::getpwuid_r(::getuid(), &entry, buffer.data(), buffer.size(), &found);
-    return found != nullptr ? found->pw_name : std::to_string(::getuid());
-}
 
 std::string logged_queue(const QueueName& queue) {
     return "'" + queue.name + "' in vhost '" + queue.vhost + "'";
@@ -59,6 +48,8 @@ std::string logged_scope(const RestoreRequest& request) {
     add(request.period.has_value(), request.period ? request.period->text.c_str() : "");
     add(!request.messages.is_all(), "selected messages");
     add(request.non_empty == NonEmptyPolicy::only_missing, "missing messages");
+    add(request.non_empty == NonEmptyPolicy::append && !request.undo, "duplicates allowed");
+    add(request.restore_access, "access restored");
     return text;
 }
 

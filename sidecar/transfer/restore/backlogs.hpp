@@ -5,9 +5,9 @@
 
 namespace hot_backup {
 
-// Ignores queues that an earlier attempt began. Error failed: the policy or the user refuses.
+// Ignores queues that an earlier attempt began. Error failed: the policy refuses.
 void check_backlogs(const TransferPlan& plan, const Journal& journal, NonEmptyPolicy policy,
-                    RestoreListener& listener, const Poll& poll);
+                    RestoreListener& listener);
 
 // "queue q in vhost / has 3 messages already". The queue exists in the target.
 std::string describe_backlog(const PlannedQueue& queue);

@@ -13,7 +13,9 @@ EarlierDelivery find_earlier_delivery(TransferTarget& target, const Journal& jou
     if (entry.sent == 0) {
         return {};
     }
-    EarlierDelivery earlier{entry.delivered()};
+    EarlierDelivery earlier{.position = entry.delivered(),
+                            .is_begun = true,
+                            .in_doubt = entry.sent - std::min(entry.sent, entry.delivered())};
     if (auto* const plugin = target.plugin()) {
         const auto status = read_delivery_status(*plugin, entry.transfer, queue);
         if (!status) {
@@ -23,17 +25,16 @@ EarlierDelivery find_earlier_delivery(TransferTarget& target, const Journal& jou
         } else {
             earlier.position = status->position.value_or(earlier.position);
             earlier.ahead = status->ahead;
+            earlier.in_doubt = status->position ? 0 : earlier.in_doubt;
         }
     }
     earlier.refused = std::min<std::uint64_t>(entry.refused.size(), earlier.position);
     return earlier;
 }
 
-std::optional<std::string> check_earlier_delivery(const QueueName& queue,
-                                                  const EarlierDelivery& earlier,
-                                                  const std::optional<Occupancy>& live,
-                                                  std::optional<std::uint64_t> absent,
-                                                  const WarningSink& warn) {
+std::optional<std::string> check_earlier_delivery(
+    const QueueName& queue, const EarlierDelivery& earlier, const std::optional<Occupancy>& live,
+    std::optional<std::uint64_t> absent, const WarningSink& warn, std::uint64_t explained) {
     const auto delivered = earlier.messages();
     if (delivered == 0 || (live && live->is_stream)) {
         return std::nullopt;
@@ -53,10 +54,12 @@ std::optional<std::string> check_earlier_delivery(const QueueName& queue,
     }
     auto finding = describe(queue) + " had only " + std::to_string(left) + " of the " + subject +
                    " left; the others are not delivered again";
-    if (live->consumers == 0) {
+    if (live->consumers == 0 && delivered - left > explained) {
         return finding;
     }
-    warn(finding + ". Unless it was purged, its consumers took them");
+    warn(finding + (live->consumers > 0
+                        ? ". Unless it was purged, its consumers took them"
+                        : ". Unless it was purged, they were consumed or have expired"));
     return std::nullopt;
 }
 

@@ -15,6 +15,8 @@ struct EarlierDelivery {
     std::uint64_t refused = 0;   // messages before it that the broker did not accept
     std::uint64_t ahead = 0;     // messages after it that the queue has
     bool exact = true;           // false: the queue may have confirmed more
+    bool is_begun = false;
+    std::uint64_t in_doubt = 0;  // messages after the position that the queue may have got
 
     std::uint64_t messages() const { return position - refused + ahead; }
 };
@@ -25,12 +27,10 @@ EarlierDelivery find_earlier_delivery(TransferTarget& target, const Journal& jou
 
 // Warns of a changed order, and of absent messages that attached consumers explain. Returns the
 // description of any other absence. `absent`: the result of comparing the messages; without it, the
-// queue's length gives a lower bound.
-std::optional<std::string> check_earlier_delivery(const QueueName& queue,
-                                                  const EarlierDelivery& earlier,
-                                                  const std::optional<Occupancy>& live,
-                                                  std::optional<std::uint64_t> absent,
-                                                  const WarningSink& warn);
+// queue's length gives a lower bound. `explained`: so many may have been consumed or expired.
+std::optional<std::string> check_earlier_delivery(
+    const QueueName& queue, const EarlierDelivery& earlier, const std::optional<Occupancy>& live,
+    std::optional<std::uint64_t> absent, const WarningSink& warn, std::uint64_t explained = 0);
 
 // The hint for a restore that finds previously delivered messages missing.
 std::string absence_hint(TransferTarget& target, const Journal& journal, bool is_undo);

@@ -107,17 +107,23 @@ void check_dead_letter_targets(TransferPlan& plan, const DefinitionSet& live, bo
         const auto& next = queue.settings.dead_letter_target;
         if (next && !next->name.empty() && !receivers.contains(*next) &&
             (!over_amqp ||
-             std::ranges::count(plan.difference.missing, *next, &MissingDefinition::key) > 0)) {
+             std::ranges::contains(plan.difference.missing, *next, &MissingDefinition::key))) {
             queue.settings.limits.dead_letters = false;
         }
     }
 }
 
+// The queue's length limits, whether it drops old messages or rejects new ones.
+DropLimits length_limits(const QueueSettings& settings) {
+    const auto& rejecting = settings.rejecting_limits;
+    return rejecting.max_length || rejecting.max_length_bytes ? rejecting : settings.limits;
+}
+
 bool may_overflow(const PlannedQueue& queue, std::optional<std::uint64_t> most) {
-    const auto& limits = queue.settings.limits;
+    const auto limits = length_limits(queue.settings);
     const auto live = queue.there ? queue.there->messages : 0;
-    // A byte limit is worth a second reading of the backup only if live messages are at stake.
-    return (limits.max_length_bytes && live > 0) ||
+    // An empty stream is filled whatever its size, so that is not worth a second reading.
+    return (limits.max_length_bytes && (live > 0 || queue.type != QueueType::stream)) ||
            (limits.max_length && (!most || live + *most > *limits.max_length));
 }
 
@@ -135,11 +141,11 @@ QueueLoad pending_load(const PendingMessages& messages) {
 
 }  // namespace
 
-void withhold_evicting_reversals(DefinitionDifference& difference, const DefinitionSet& live,
-                                 TransferTarget& target) {
+void withhold_evicting_policies(DefinitionDifference& difference, const DefinitionSet& live,
+                                TransferTarget& target) {
     auto policies = policies_among(live);
     for (const auto& missing : difference.missing) {
-        if (!reverses_policy(missing)) {
+        if (!reverses_policy(missing) && !missing.key.is_parameter("operator_policy")) {
             continue;
         }
         auto next = policies;
@@ -183,7 +189,11 @@ void plan_limits(TransferPlan& plan, const DefinitionSet& backup, const Definiti
     }
     for (auto& queue : plan.queues) {
         const auto& name = queue.move.to;
-        auto definition = (queue.to_declare ? declared : live).at(queue_key(name));
+        const auto& known = queue.to_declare ? declared : live;
+        if (!known.contains(queue_key(name))) {
+            continue;  // a shard, which its plugin will declare
+        }
+        auto definition = known.at(queue_key(name));
         // The original's arguments say nothing about a different queue with another name.
         if (definition.verdict && !definition.verdict->same && name.name != queue.move.from.name) {
             definition.text.erase("arguments");
@@ -235,7 +245,7 @@ std::optional<Eviction> predict_eviction(const PlannedQueue& queue, const QueueL
         return std::nullopt;
     }
     auto live = queue.there.value_or(Occupancy{});
-    live.limits = queue.settings.limits;
+    live.limits = length_limits(queue.settings);
     // AMQP reports no sizes, and the plugin none for a stream that has no size limit yet.
     if (live.bytes == 0 && (queue.limits_assumed || live.is_stream)) {
         live.bytes = live.messages * (load.bytes / load.messages);
@@ -247,27 +257,30 @@ std::optional<Eviction> predict_eviction(const PlannedQueue& queue, const QueueL
     return Eviction{queue.move.to, live.messages, load.messages,
                     "has " + plural(live.messages, "message", "messages") + ", and " +
                         std::to_string(load.messages) + " more would exceed its " + limit +
-                        (queue.limits_assumed ? " (inferred: AMQP does not show limits)" : "")};
+                        (queue.limits_assumed ? " (inferred: AMQP does not show limits)" : ""),
+                    live.limits != queue.settings.limits};
+}
+
+Error queue_too_small(const Eviction& eviction) {
+    return {
+        ErrorCode::failed, describe(eviction.queue) + " gets nothing: it " + eviction.reason,
+        "Restore it under another name with --as. Or raise the limit or let consumers drain the "
+        "queue, and run the command again. --allow-eviction accepts the loss.",
+        ErrorCause::eviction};
 }
 
 void refuse_evictions(const std::vector<Eviction>& evictions) {
-    auto harmful = evictions;
-    std::erase_if(harmful, [](const Eviction& eviction) { return eviction.live == 0; });
-    if (harmful.empty()) {
+    if (evictions.empty()) {
         return;
     }
-    const auto& first = harmful.front();
-    const auto others = harmful.size() - 1;
+    const auto& first = evictions.front();
+    const auto others = evictions.size() - 1;
     throw Error(
         ErrorCode::failed,
         "the restore would evict live messages: " + describe(first.queue) + " " + first.reason +
             (others == 0 ? "" : "; likewise " + plural(others, "other queue", "other queues")),
-        std::string("Nothing was changed. ") +
-            (first.incoming == 0
-                 ? "Create an operator policy of the same name with higher limits, or restore "
-                   "without --parameters and --everything."
-                 : "Raise the limit, let consumers drain the queue, or restore a copy with --as.") +
-            " --allow-eviction accepts the loss.",
+        "Nothing was changed. Create an operator policy of the same name with higher limits, or "
+        "restore without --parameters and --everything. --allow-eviction accepts the loss.",
         ErrorCause::eviction);
 }
 

@@ -6,10 +6,10 @@
 
 namespace hot_backup {
 
-// Makes each reversal of a policy irreversible whose declaration would drop live messages, even if
-// only until the next policy is declared.
-void withhold_evicting_reversals(DefinitionDifference& difference, const DefinitionSet& live,
-                                 TransferTarget& target);
+// Withholds each operator policy and each reversal of a policy whose declaration would drop live
+// messages, even if only until the next policy is declared.
+void withhold_evicting_policies(DefinitionDifference& difference, const DefinitionSet& live,
+                                TransferTarget& target);
 
 // Sets the `settings` of the plan's queues as they will be after its declarations, and its
 // `policy_evictions`. The plan already has its `difference` and the queues' occupancy.
@@ -29,7 +29,10 @@ std::vector<Eviction> assess_plan(
     bool keeps_deadlines);
 std::optional<Eviction> predict_eviction(const PlannedQueue& queue, const QueueLoad& load);
 
-// Error failed: one of the evictions concerns messages that are in a queue now.
+// Why the queue of this eviction gets no messages.
+Error queue_too_small(const Eviction& eviction);
+
+// Error failed, unless there are none. For those that policies cause.
 void refuse_evictions(const std::vector<Eviction>& evictions);
 
 }  // namespace hot_backup

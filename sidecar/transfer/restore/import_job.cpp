@@ -123,7 +123,7 @@ bool is_another_batch(const ImportRequest& request, const Journal& earlier, cons
     scan_bodies(
         request, [&] { target.poll(); },
         [&](const std::string& digest) {
-            is_new = std::ranges::count(sent, digest) == 0;
+            is_new = !std::ranges::contains(sent, digest);
             return is_new;
         });
     return is_new;

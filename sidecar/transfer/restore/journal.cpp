@@ -10,6 +10,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <algorithm>
 
 #include <array>
 #include <cerrno>
@@ -92,6 +93,8 @@ OrderedJson to_json(const QueueName& queue, const QueueJournal& entry, Destinati
             {"settled", entry.settled},
             {"refused", entry.refused},
             {"unconfirmed", to_json(entry.unconfirmed)},
+            {"expired", entry.expired},
+            {"expired_end", entry.expired_end},
             {"start_offset", entry.stream.start_offset},
             {"marks", entry.stream.marks}};
 }
@@ -143,7 +146,31 @@ QueueJournal journal_entry_of(const OrderedJson& line) {
             {line.value("start_offset", std::uint64_t{0}), line.value("marks", StreamMarks{})},
             line.value("settled", std::uint64_t{0}),
             line.value("refused", std::vector<std::uint64_t>()),
-            prefixes_of(line.value("unconfirmed", OrderedJson::array()))};
+            prefixes_of(line.value("unconfirmed", OrderedJson::array())),
+            line.value("expired", std::uint64_t{0}),
+            line.value("expired_end", std::uint64_t{0})};
+}
+
+OrderedJson to_json(const QueueName& queue, const SkippedMessages& skipped) {
+    auto ranges = OrderedJson::array();
+    for (const auto& [first, last] : skipped.numbers) {
+        ranges.push_back({first, last});
+    }
+    return {{"vhost", queue.vhost},
+            {"queue", queue.name},
+            {"skipped", ranges},
+            {"selection", skipped.selection},
+            {"restored_earlier", skipped.restored_earlier},
+            {"has_restored", skipped.has_restored}};
+}
+
+SkippedMessages skipped_of(const OrderedJson& line) {
+    SkippedMessages skipped{
+        line.at("selection"), {}, line.at("restored_earlier"), line.at("has_restored")};
+    for (const auto& range : line.at("skipped")) {
+        skipped.numbers.push_back({range.at(0), range.at(1)});
+    }
+    return skipped;
 }
 
 QueueJournal new_entry() {
@@ -269,6 +296,7 @@ void Journal::parse_line(std::string_view text) {
                                   line.at("repositories").get<std::vector<std::string>>(),
                                   line.at("input_version"),
                                   line.value("first_messages", std::vector<std::string>())};
+        context_->task = line.value("task", "");
         if (line.contains("undo")) {
             context_->undo = undo_attempt_of(line.at("undo"));
         }
@@ -276,6 +304,10 @@ void Journal::parse_line(std::string_view text) {
         period_ = period_of(line);
     } else if (line.contains("left_out")) {
         left_out_ = line.at("left_out").get<std::string>();
+    } else if (line.contains("skipped")) {
+        const QueueName queue{line.at("vhost"), line.at("queue")};
+        skipped_[queue] = skipped_of(line);
+        entries_.erase({Destination::queue, queue});
     } else if (line.contains("missing")) {
         used_missing_ = true;
     } else {
@@ -306,6 +338,11 @@ QueueJournal Journal::find(const QueueName& queue, Destination kind) const {
     return new_entry();
 }
 
+bool Journal::has_entries() const noexcept {
+    const auto has_restored = [](const auto& queue) { return queue.second.has_restored; };
+    return !entries_.empty() || used_missing_ || std::ranges::any_of(skipped_, has_restored);
+}
+
 std::map<QueueName, std::uint64_t> Journal::progress() const {
     std::map<QueueName, std::uint64_t> confirmed;
     for (const auto& [key, entry] : entries_) {
@@ -317,7 +354,22 @@ std::map<QueueName, std::uint64_t> Journal::progress() const {
 }
 
 void Journal::forget(const QueueName& queue, Destination kind) {
+    if (kind == Destination::queue && !skipped(queue).numbers.empty()) {
+        restart(queue, {});
+    }
     write(queue, new_entry(), kind);
+}
+
+SkippedMessages Journal::skipped(const QueueName& queue) const {
+    const auto found = skipped_.find(queue);
+    return found != skipped_.end() ? found->second : SkippedMessages();
+}
+
+// The next batch syncs it.
+void Journal::restart(const QueueName& queue, const SkippedMessages& skipped) {
+    append_unsynced(to_line(to_json(queue, skipped)));
+    skipped_[queue] = skipped;
+    entries_.erase({Destination::queue, queue});
 }
 
 void Journal::write(const QueueName& queue, const QueueJournal& entry, Destination kind) {
@@ -340,7 +392,8 @@ void Journal::write_context(const JournalContext& context) {
                      {"pin_task", context.pin_task},
                      {"repositories", context.repositories},
                      {"input_version", context.input_version},
-                     {"first_messages", context.first_messages}};
+                     {"first_messages", context.first_messages},
+                     {"task", context.task}};
     if (context.undo) {
         line["undo"] = undo_attempt_json(*context.undo);
     }

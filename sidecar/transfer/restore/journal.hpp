@@ -2,13 +2,15 @@
 //
 // JSON lines. The first is the identity. Most others are the state of a queue, or of an exchange
 // that gets delayed messages; the last line for each counts. The context, the backups of a period,
-// what a period left out, and the use of --missing have a line each. Before a batch is sent, a line
-// that announces it is on stable storage. An incomplete last line is ignored.
+// what a period left out, a queue's skipped messages and the use of --missing have a line each.
+// Before a batch is sent, a line that announces it is on stable storage. An incomplete last line is
+// ignored.
 #pragma once
 
 #include "sidecar/base/descriptor.hpp"
 #include "sidecar/contents/replay/period.hpp"
 #include "sidecar/rabbitmq/queue/queue_name.hpp"
+#include "sidecar/transfer/restore/skipped_messages.hpp"
 #include "sidecar/transfer/target/destination.hpp"
 
 #include <algorithm>
@@ -63,6 +65,9 @@ struct QueueJournal {
     std::vector<std::uint64_t> refused = {};  // by the target; their numbers in the backup
     // The ends of the batches after `confirmed`. The queue may confirm them after an interruption.
     std::deque<MessagePrefix> unconfirmed = {};
+    // How many messages before position `expired_end` were left out because they had expired.
+    std::uint64_t expired = 0;
+    std::uint64_t expired_end = 0;
 
     // The queue is known to have received all messages before this position.
     std::uint64_t delivered() const { return std::max(confirmed, settled); }
@@ -98,6 +103,7 @@ struct JournalContext {
     std::string input_version = {};                // changes when an imported file does
     std::vector<std::string> first_messages = {};  // of an imported file, as digests
     std::optional<UndoAttempt> undo = {};          // version 1.2.0 has none
+    std::string task = {};                         // as in ReceiptJob
 };
 
 class Journal {
@@ -121,7 +127,7 @@ public:
     // Whether an earlier restore has written it.
     bool resumed() const noexcept { return resumed_; }
     // Whether anything was sent to a queue.
-    bool has_entries() const noexcept { return !entries_.empty() || used_missing_; }
+    bool has_entries() const noexcept;
     // The number of confirmed messages for each queue.
     std::map<QueueName, std::uint64_t> progress() const;
     // What an earlier restore wrote of the queue; a new entry with a new transfer otherwise.
@@ -135,6 +141,11 @@ public:
     // sync().
     void write_unsynced(const QueueName& queue, const QueueJournal& entry, Destination kind);
     void sync();
+    // Those that the positions of the queue's entry do not count. forget() clears them.
+    SkippedMessages skipped(const QueueName& queue) const;
+    // Replaces the queue's entry, if it has one, and its skipped messages in one step.
+    void restart(const QueueName& queue, const SkippedMessages& skipped);
+
     // Of `restore --since`: its backups, and the first thing that a run could not read (or empty).
     const std::optional<Period>& period() const noexcept { return period_; }
     void write_period(const Period& period);
@@ -172,6 +183,7 @@ private:
     bool resumed_ = false;
     std::optional<Period> period_;
     std::string left_out_;
+    std::map<QueueName, SkippedMessages> skipped_;
     std::map<std::pair<Destination, QueueName>, QueueJournal> entries_;
 };
 

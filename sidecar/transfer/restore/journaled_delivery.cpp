@@ -60,14 +60,18 @@ void JournaledDelivery::send(MessageSource& messages, const std::string& source_
             listener_.adding(*message);
             advance(*message);
             announcements_.add_message(message->size());
-            listener_.adapt(*message, *transport_);
+            const auto fate = listener_.adapt(*message, *transport_);
+            if (fate == MessageFate::expired && current_.position > entry_.expired_end) {
+                ++entry_.expired;
+                entry_.expired_end = current_.position;
+            }
             // The audit's first count includes the messages that the queue accepted out of order.
             if (const auto nth = current_.position - transport_->position();
-                nth == 1 || nth > 1 + transport_->ahead()) {
+                fate == MessageFate::enqueued && (nth == 1 || nth > 1 + transport_->ahead())) {
                 audit.add(*message);
             }
             if (stream == nullptr) {
-                transport_->add(std::move(*message));
+                deliver_by_fate(fate, std::move(*message), *transport_);
             } else if (stream->add(message->in_stream.value())) {
                 chunk_start_ = previous_;
             }
@@ -131,7 +135,7 @@ bool JournaledDelivery::can_verify_source() const {
     const auto position = transport_->position();
     return transport_->ahead() == 0 &&
            (position == entry_.confirmed ||
-            std::ranges::count(entry_.unconfirmed, position, &MessagePrefix::position) > 0);
+            std::ranges::contains(entry_.unconfirmed, position, &MessagePrefix::position));
 }
 
 void JournaledDelivery::advance(const Message& message) {

@@ -9,6 +9,7 @@
 #include "sidecar/transfer/restore/announcements.hpp"
 #include "sidecar/transfer/restore/journal.hpp"
 #include "sidecar/transfer/restore/stream_delivery.hpp"
+#include "sidecar/transfer/target/deadlines.hpp"
 #include "sidecar/transfer/target/queue_audit.hpp"
 
 namespace hot_backup {
@@ -25,7 +26,7 @@ public:
     virtual void added() = 0;
     // Called between the two. Its changes may differ in each attempt, because the journal ignores
     // them.
-    virtual void adapt(Message&, QueueDelivery&) {}
+    virtual MessageFate adapt(Message&, QueueDelivery&) { return MessageFate::enqueued; }
     // As in DeliveryCallbacks.
     virtual void confirmed(std::uint64_t position) = 0;
     virtual void blocked(const std::vector<std::string>& alarms) = 0;

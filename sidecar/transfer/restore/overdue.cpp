@@ -28,7 +28,7 @@ MessageChoice find_expired(BackupQueues& files, const BackupSet& backup, const Q
     MissingMessages gone(
         all,
         read_live_messages(*target.plugin(), {queue, queue}, files.definitions().at(queue).type,
-                           backup.rabbitmq_version, {}, false, true),
+                           backup.rabbitmq_version, {}, false),
         poll);
     RoutedSource::Share expired;
     while (const auto message = gone.next()) {
@@ -46,7 +46,8 @@ OverdueRisks select_risks(const TransferRequest& scope, const BackupSet& backup)
     const auto is_omitted = [&](const QueueName& queue) {
         return !std::ranges::binary_search(selected, queue) || scope.exclusion.covers(queue);
     };
-    auto risks = find_overdue_risks(metadata, backup.rabbitmq_version, backup.of_cluster);
+    auto risks = find_overdue_risks(read_all_definitions(metadata, backup.rabbitmq_version),
+                                    backup.of_cluster);
     std::erase_if(risks.queues, [&](const auto& queue) { return is_omitted(queue.first); });
     std::erase_if(risks.chains, [&](const DelayChain& chain) {
         return std::ranges::any_of(chain, is_omitted, &DelayLevel::queue);
@@ -89,9 +90,7 @@ std::vector<RestoreRequest> plan_overdue(const RestoreRequest& request, const Ov
 
 }  // namespace
 
-OverdueRisks find_overdue_risks(Snapshot& metadata, const std::string& rabbitmq_version,
-                                bool is_cluster) {
-    const auto definitions = read_all_definitions(metadata, rabbitmq_version);
+OverdueRisks find_overdue_risks(const DefinitionSet& definitions, bool is_cluster) {
     const QueuePolicies policies(definitions);
     std::set<std::string> late_vhosts;
     std::map<QueueName, QueueSettings> queues;
@@ -140,12 +139,13 @@ RestoreResult restore_overdue(const RestoreRequest& request, RestoreEnvironment 
         // The end of a session releases what a failure has left held.
         target = environment.connect();
         BackupQueues files(backup, [&](std::uint64_t) { target->poll(); });
+        FileSource levels(files);
         record_failure(
             "messages may be late by up to the age of the backup in the delay levels from " +
                 describe(chain.front().queue),
             late, [&] {
                 total.rescheduled +=
-                    reschedule(chain, files, backup.rabbitmq_version, *target, request.dry_run,
+                    reschedule(chain, levels, backup.rabbitmq_version, *target, request.dry_run,
                                [&](const std::string& text) { listener.warning(text); });
             });
     }

@@ -1,5 +1,6 @@
 // Overdue messages: those that expire while a restored node starts. RabbitMQ dead-letters them
-// before their targets are available, and so drops them. docs/reference/restore-queue-rules.md.
+// before their targets are available, and so drops them. The node delivers them itself
+// (pending_delivery.hpp); `restore --overdue` is for one that could not.
 #pragma once
 
 #include "sidecar/transfer/restore/rescheduling.hpp"
@@ -13,8 +14,7 @@ struct OverdueRisks {
     std::vector<DelayChain> chains;
 };
 
-OverdueRisks find_overdue_risks(Snapshot& metadata, const std::string& rabbitmq_version,
-                                bool is_cluster);
+OverdueRisks find_overdue_risks(const DefinitionSet& definitions, bool is_cluster);
 
 // Delivers each expired message of the selected queues to those dead letter targets that lack it,
 // unless its queue still has it. It runs one restore job for each queue. Then it reschedules

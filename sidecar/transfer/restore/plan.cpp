@@ -5,6 +5,7 @@
 #include "sidecar/transfer/definitions/adaptation.hpp"
 #include "sidecar/transfer/definitions/isolated_copy.hpp"
 #include "sidecar/transfer/definitions/links.hpp"
+#include "sidecar/transfer/definitions/shards.hpp"
 #include "sidecar/transfer/definitions/type_conflicts.hpp"
 #include "sidecar/transfer/definitions/version_changes.hpp"
 #include "sidecar/transfer/restore/delayed_messages.hpp"
@@ -48,7 +49,7 @@ ChosenQueues choose_any_queues(Snapshot& backup, Selection selection) {
     const auto queues = restorable_queues(backup);
     selection.all = selection.all && !queues.empty();
     std::erase_if(selection.vhosts, [&](const std::string& vhost) {
-        return std::ranges::count(queues, vhost, &QueueName::vhost) == 0 &&
+        return !std::ranges::contains(queues, vhost, &QueueName::vhost) &&
                vhosts_of(backup).contains(vhost);
     });
     return choose_queues(queues, selection, QueueHome::backup);
@@ -98,6 +99,11 @@ std::vector<QueueName> select_for_plan(TransferPlan& plan, Snapshot& backup,
                                    [&](const auto& vhost) { return one.covers_vhost(vhost); });
     });
     return queues;
+}
+
+std::string target_name(const QueueName& queue, const TransferRequest& request) {
+    const auto renamed = request.renamed.find(queue);
+    return renamed != request.renamed.end() ? renamed->second : request.as.value_or(queue.name);
 }
 
 AnyQueueType planned_type(const AnyQueueType& ours, const QueueName& queue,
@@ -155,8 +161,7 @@ void plan_delayed(TransferPlan& plan, Snapshot& backup, const std::string& rabbi
         if (request.to_vhost) {
             vhost = *vhosts.begin();
         }
-        delayed.wanted =
-            all || std::ranges::find(plan.whole_vhosts, vhost) != plan.whole_vhosts.end();
+        delayed.wanted = all || std::ranges::contains(plan.whole_vhosts, vhost);
     }
     count_in_metadata(plan.delayed, backup, rabbitmq_version);
 }
@@ -169,7 +174,7 @@ void plan_plugin_state(TransferPlan& plan, Snapshot& backup, const DefinitionSet
     std::set<std::string> whole;
     for (const auto& vhost : vhosts) {
         if (request.selection.all || request.definitions.everything ||
-            std::ranges::find(plan.whole_vhosts, vhost) != plan.whole_vhosts.end()) {
+            std::ranges::contains(plan.whole_vhosts, vhost)) {
             const auto to = request.to_vhost.value_or(vhost);
             whole.insert(to);
             plan.mqtt_vhosts[vhost] = to;
@@ -182,7 +187,42 @@ void plan_plugin_state(TransferPlan& plan, Snapshot& backup, const DefinitionSet
     }
     plan.state_left_behind =
         find_state_left_behind(plan.difference, ours, theirs, request.definitions, whole);
-    plan.starting_links = find_starting_links(plan.difference, theirs);
+    // A successor is meant to run them.
+    if (!request.definitions.replaces_broker) {
+        plan.starting_links = find_starting_links(plan.difference, theirs);
+    }
+}
+
+// Why the target's queue cannot get the messages. With a single queue, that ends the restore.
+std::optional<Error> find_conflict(const QueueMove& move, const QueueDefinitions& ours,
+                                   const DefinitionSet& theirs,
+                                   const DefinitionWishes& wishes) try {
+    require_same_types({move}, ours, theirs, wishes);
+    if (wishes.messages_only && !theirs.contains(queue_key(move.to))) {
+        return Error(ErrorCode::failed,
+                     describe(move.to) + " does not exist, and --messages-only declares nothing",
+                     "Declare the queue, or omit --messages-only.");
+    }
+    return std::nullopt;
+} catch (const Error& error) {
+    return Error(ErrorCode::failed, error.what(), type_conflict_hint);
+}
+
+void report_left_out(TransferPlan& plan) {
+    for (const auto& [queue, reason] : plan.left_out) {
+        plan.impossible.try_emplace(queue, ErrorCode::failed,
+                                    describe(queue) + " is skipped: " + reason,
+                                    "`messages` prints its messages, and `import` delivers them to "
+                                    "another queue.");
+    }
+}
+
+Error surplus_shard(const QueueName& shard) {
+    return {ErrorCode::failed,
+            describe(shard) +
+                " is restored without its binding, and consumers of its exchange do "
+                "not reach it: the target has fewer nodes than the backup",
+            "Consume it by its own name, and delete it afterwards."};
 }
 
 std::vector<Refusal> declare_with_progress(const std::vector<erlang::Term>& declarations,
@@ -224,17 +264,16 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
 
     const bool others =
         wishes.users || wishes.permissions || wishes.parameters || !plan.scope.empty();
-    plan.definitions = request.merged_definitions
-                           ? request.merged_definitions
-                           : std::make_shared<const DefinitionSet>(read_definitions(
-                                 backup, rabbitmq_version, {vhosts, others, request.to_vhost}));
-    const auto& ours = *plan.definitions;
-    const auto our_queues = match_policies(ours);
+    const auto all = request.merged_definitions
+                         ? request.merged_definitions
+                         : std::make_shared<const DefinitionSet>(read_definitions(
+                               backup, rabbitmq_version, {vhosts, others, request.to_vhost}));
+    const auto our_queues = match_policies(*all);
     std::vector<QueueMove> candidates;
     for (const auto& name : selected) {
         const QueueName moved{request.to_vhost.value_or(name.vhost), name.name};
         if (our_queues.contains(moved)) {
-            candidates.push_back({moved, {moved.vhost, request.as.value_or(name.name)}});
+            candidates.push_back({moved, {moved.vhost, target_name(name, request)}});
         }
     }
     DefinitionScope live_scope{request.to_vhost ? std::set{*request.to_vhost} : vhosts, others};
@@ -242,7 +281,15 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
         live_scope.vhosts.insert(key.category == Category::vhosts ? key.name : key.vhost);
         live_scope.others = true;
     }
-    const auto theirs = target.read_definitions(live_scope, ours, candidates);
+    const auto theirs = target.read_definitions(live_scope, *all, candidates);
+
+    const auto rules = target.definition_rules();
+    const bool derives_shards = rules.policy_keys.contains(sharding_key) && !request.as;
+    const auto shards = derives_shards ? plan_shards(*all, target.identity().members) : ShardPlan();
+    const bool has_shards = !shards.successors.empty() || !shards.surplus.empty();
+    plan.definitions =
+        has_shards ? std::make_shared<const DefinitionSet>(without_shards(*all, shards)) : all;
+    const auto& ours = *plan.definitions;
 
     // By their names in `ours`, and in the target.
     std::vector<QueueMove> moves;
@@ -250,35 +297,52 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     for (const auto& name : selected) {
         const QueueName moved{request.to_vhost.value_or(name.vhost), name.name};
         if (!our_queues.contains(moved)) {
-            plan.uninterpretable.emplace_back(
-                ErrorCode::failed,
+            plan.impossible.try_emplace(
+                name, ErrorCode::failed,
                 describe(name) + " is not restored: its definition cannot be interpreted",
                 "`messages` prints its messages, and `restore --target-dir` restores it with its "
                 "node.");
             continue;
         }
-        const auto& queue = our_queues.at(moved);
-        const QueueName to{moved.vhost, request.as.value_or(name.name)};
         if (request.except.contains(name)) {
             continue;
         }
+        const auto& queue = our_queues.at(moved);
+        const auto successor = shards.successors.find(moved);
+        const bool is_shard = successor != shards.successors.end();
+        const QueueName to{moved.vhost, is_shard ? successor->second : target_name(name, request)};
         const auto type = planned_type(queue.type, to, theirs, wishes).supported();
         if (!type) {
             plan.left_out.push_back(
                 {name, "queues of type " + queue.type.name() + " are not supported"});
             continue;
         }
-        moves.push_back({moved, to});
+        const auto conflict = selected.size() > 1
+                                  ? find_conflict({moved, to}, our_queues, theirs, wishes)
+                                  : std::nullopt;
+        if (conflict) {
+            plan.impossible.emplace(name, *conflict);
+            continue;
+        }
         const bool missing = !theirs.contains(queue_key(to));
         plan.queues.push_back({{name, to}, *type, missing, may_be_quorum(queue, wishes)});
+        if (is_shard) {
+            wishes.sharded_exchanges.insert({moved.vhost, Shard::of(name.name).value().exchange});
+            continue;
+        }
+        if (shards.surplus.contains(moved)) {
+            plan.losses.push_back(surplus_shard(to));
+        }
+        moves.push_back({moved, to});
         if (missing) {
             to_declare.emplace(moved, queue);
         }
     }
-    const auto rules = target.definition_rules();
+    report_left_out(plan);
+
     plan.difference = compare_definitions(ours, theirs, moves, rules, wishes);
     if (!wishes.allow_eviction) {
-        withhold_evicting_reversals(plan.difference, theirs, target);
+        withhold_evicting_policies(plan.difference, theirs, target);
     }
     for (const auto& record :
          request.merged_definitions ? request.merged_skipped : backup.skipped()) {
@@ -301,6 +365,8 @@ TransferPlan plan_transfer(Snapshot& backup, const std::string& rabbitmq_version
     plan_limits(plan, ours, theirs, target);
     if (request.delayed_only) {
         plan.queues.clear();
+        plan.impossible.clear();
+        plan.losses.clear();
     }
     return plan;
 }
@@ -334,7 +400,7 @@ Failures declare_missing(TransferPlan& plan, TransferTarget& target, Journal* jo
         auto& finding = findings[missing[number]->finding];
         finding.state = DefinitionFinding::State::refused;
         finding.detail = reason;
-        if (missing[number]->may_exist && reason.find("ACCESS_REFUSED") != std::string::npos) {
+        if (missing[number]->may_exist && reason.contains("ACCESS_REFUSED")) {
             plan.refusal_warnings.push_back("this user may not declare binding " + finding.name +
                                             " in vhost " + finding.vhost +
                                             ": check that it exists");
@@ -381,13 +447,19 @@ void throw_if_incomplete(const Failures& failures, std::size_t complete) {
     if (failures.size() > named) {
         message += "; and " + std::to_string(failures.size() - named) + " more";
     }
-    const bool damaged =
-        std::ranges::find(failures, ErrorCode::damaged, &Error::code) != failures.end();
+    std::string hints;
+    std::set<std::string> given;
+    for (const auto& failure : failures) {
+        if (!failure.hint().empty() && given.size() < named &&
+            given.insert(failure.hint()).second) {
+            hints += (hints.empty() ? "" : " ") + failure.hint();
+        }
+    }
+    const bool damaged = std::ranges::contains(failures, ErrorCode::damaged, &Error::code);
     throw Error(damaged ? ErrorCode::damaged : ErrorCode::failed, message,
-                failures.front().hint() + (complete == 0
-                                               ? ""
-                                               : " Of the selected queues, " +
-                                                     plural(complete, "is", "are") + " complete."),
+                hints + (complete == 0 ? ""
+                                       : " Of the selected queues, " +
+                                             plural(complete, "is", "are") + " complete."),
                 failures.front().cause());
 }
 

@@ -24,11 +24,21 @@ void require_none_from_files(const TransferPlan& plan, const Journal& journal) {
 
 }  // namespace
 
+std::vector<QueueName> names_in_backup(const std::vector<PlannedQueue>& queues) {
+    std::vector<QueueName> names;
+    names.reserve(queues.size());
+    for (const auto& queue : queues) {
+        names.push_back(queue.move.from);
+    }
+    return names;
+}
+
 QueueSurvey survey_queues(const TransferPlan& plan, BackupQueues& files, const Journal* journal,
                           bool boot) {
     if (boot && journal != nullptr) {
         require_none_from_files(plan, *journal);
     }
+    files.expect_order(names_in_backup(plan.queues));
     QueueSurvey survey;
     for (const auto& queue : plan.queues) {
         const auto& name = queue.move.from;

@@ -20,6 +20,8 @@ struct QueueSurvey {
     bool needs_boot(const TransferPlan& plan) const;
 };
 
+std::vector<QueueName> names_in_backup(const std::vector<PlannedQueue>& queues);
+
 // A queue that `journal` (optional) records as begun from a booted broker keeps that source. With
 // `boot`, only unfinished and lost queues are surveyed, since a broker cannot tell them apart.
 // Error usage: `boot` is set, but the journal has a queue that was begun from its files.

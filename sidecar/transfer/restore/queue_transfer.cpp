@@ -4,7 +4,8 @@
 #include "sidecar/base/text.hpp"
 #include "sidecar/transfer/messages/message_route.hpp"
 #include "sidecar/transfer/restore/delayed_messages.hpp"
-#include "sidecar/transfer/source/dead_letters_first.hpp"
+#include "sidecar/transfer/restore/receipts.hpp"
+#include "sidecar/transfer/restore/wanted_messages.hpp"
 #include "sidecar/transfer/target/live_messages.hpp"
 
 #include <algorithm>
@@ -23,6 +24,10 @@ void check_type(const PlannedQueue& queue, const QueueDelivery& delivery) {
             "It was just created by another client, or with its vhost's default queue type. "
             "Restore under another name with --as, or delete it if it is empty and unused.");
     }
+}
+
+bool skips_messages(const PlannedQueue& queue) {
+    return queue.skipped && !queue.skipped->numbers.empty();
 }
 
 // Whether nothing but the delivery is expected to change the queue.
@@ -47,7 +52,8 @@ QueueTransfer::QueueTransfer(TransferContext& shared, const PlannedQueue& queue)
       audit_(shared.target, queue.move.to, queue.type, queue.destination) {
     // Otherwise a long time may pass between two messages, during which earlier queues would wait.
     const bool sends_steadily = source_.kind() == QueueSource::Kind::files && choice_.is_all() &&
-                                !only_missing() && shared.options.rate_limit == 0;
+                                !only_missing() && !skips_messages(queue) &&
+                                shared.options.rate_limit == 0;
     // Only the plugin remembers the confirms of an interrupted delivery.
     overlaps_ = shared.target.plugin() != nullptr && sends_steadily && is_undisturbed(queue);
 }
@@ -72,6 +78,11 @@ void QueueTransfer::send() {
                 .doubtful_end = entry.doubtful_end,
                 .chosen = !choice_.is_all()};
     refused_earlier_ = entry.refused.size();
+    outcome_.identity = delivery_->transport().identity();
+    const bool was_begun = entry.sent > 0 || (queue_.skipped && queue_.skipped->has_restored);
+    if (was_begun) {
+        outcome_.arrivals = ArrivalRange::unknown();
+    }
     if (entry.done) {
         delivery_->transport().end();
     } else {
@@ -92,8 +103,10 @@ void QueueTransfer::complete(const std::function<void(const QueueOutcome&)>& fin
     outcome_.converted = delivery_->transport().converted();
     outcome_.renamed = delivery_->transport().renamed();
     outcome_.audit = audit_.finish();
-    outcome_.messages = entry.confirmed - entry.refused.size();
+    outcome_.expired = entry.expired;
+    outcome_.messages = entry.confirmed - entry.refused.size() - entry.expired;
     outcome_.earlier -= std::min<std::uint64_t>(outcome_.earlier, refused_earlier_);
+    outcome_.earlier = std::min(outcome_.earlier, outcome_.messages);
     // Refused messages are named below.
     if (!refusal_.empty() && outcome_.audit.shortfall + refused_earlier_ == entry.refused.size()) {
         outcome_.audit = {outcome_.audit.counted};
@@ -111,9 +124,7 @@ void QueueTransfer::complete(const std::function<void(const QueueOutcome&)>& fin
     if (choice_.numbers.empty()) {
         source_.require_complete(from);
     }
-    if (queue_.destination == Destination::queue) {
-        shared_.options.completed(outcome_);
-    }
+    shared_.options.completed(outcome_);
 }
 
 void QueueTransfer::give_up() {
@@ -128,7 +139,7 @@ std::unique_ptr<StreamDelivery> QueueTransfer::begin_stream() {
     auto& entry = delivery_->entry();
     auto* const to_plugin = dynamic_cast<Delivery*>(&delivery_->transport());
     if (queue_.type != QueueType::stream || to_plugin == nullptr ||
-        source_.kind() == QueueSource::Kind::routed) {
+        source_.kind() == QueueSource::Kind::routed || skips_messages(queue_)) {
         return nullptr;
     }
     if (source_.had_other_type(queue_.move.from, [this] { poll(); })) {
@@ -151,37 +162,26 @@ std::unique_ptr<StreamDelivery> QueueTransfer::begin_stream() {
 void QueueTransfer::move_messages() {
     const auto& to = queue_.move.to;
     delivery_->entry().from_files = source_.kind() != QueueSource::Kind::sandbox;
-    std::unique_ptr<MessageSource> reader;
     const Poll reading = [&] {
         poll();
-        if (reader) {
-            shared_.listener.advanced(queue_, reader->work_done());
+        if (chosen_ != nullptr) {
+            shared_.listener.advanced(queue_, chosen_->work_done());
         }
     };
-    if (shared_.deadlines.keeps() && queue_.settings.at_least_once && choice_.numbers.empty() &&
-        source_.kind() == QueueSource::Kind::files) {
-        reader = std::make_unique<DeadLettersFirst>(source_, queue_.move.from, reading);
-    } else {
-        reader = source_.open(queue_.move.from, reading);
-    }
-    const auto live = queue_.there ? queue_.there->messages : 0;
-    shared_.deadlines.begin(
-        to, source_.kind() == QueueSource::Kind::routed ? QueueSettings() : queue_.settings,
-        live - std::min(live, outcome_.earlier));
-    lacks_routing_keys_ = queue_.needs_routing_keys;
-    outcome_.chosen |= reader->number_in_queue().has_value();
-    ChosenMessages chosen(*reader, choice_, reading);
-    MessageSource* messages = &chosen;
-    std::optional<MissingMessages> missing;
-    if (only_missing()) {
-        messages =
-            &missing.emplace(chosen,
-                             read_live_messages(*shared_.target.plugin(), queue_.move, queue_.type,
-                                                shared_.sources.rabbitmq_version, choice_.match_by,
-                                                source_.kind() == QueueSource::Kind::sandbox,
-                                                queue_.settings.dead_letter_target.has_value()),
-                             reading);
-    }
+    const auto there = queue_.there.value_or(Occupancy{});
+    const bool has_deadlines =
+        source_.kind() != QueueSource::Kind::routed && queue_.destination == Destination::queue;
+    shared_.deadlines.begin(to, has_deadlines ? queue_.settings : QueueSettings(),
+                            there.messages - std::min(there.messages, outcome_.earlier),
+                            there.consumers > 0);
+    has_deadlines_ = has_deadlines && queue_.type != QueueType::stream;
+    lacks_routing_keys_ = queue_.needs_routing_keys || queue_.keeps_routing_keys;
+    WantedMessages wanted(source_, queue_,
+                          {shared_.target, choice_, shared_.sources.rabbitmq_version,
+                           shared_.deadlines.keeps(), shared_.options.missing},
+                          reading);
+    const auto& chosen = wanted.chosen();
+    outcome_.chosen |= wanted.is_renumbered() || skips_messages(queue_);
     const auto stream = begin_stream();
     audit_.guard(queue_.settings.limits, shared_.options.allow_eviction);
     chosen_ = &chosen;
@@ -192,8 +192,9 @@ void QueueTransfer::move_messages() {
                                               shared_.target.identity().rabbitmq_version);
     if (overlaps_) {
         delivery_->announce_ahead(source_.count(queue_.move.from).value_or(0));
+        delivery_->transport().overlap_batches();
     }
-    delivery_->send(*messages, name + " of the backup", audit_, stream.get());
+    delivery_->send(wanted, name + " of the backup", audit_, stream.get());
     if (!overlaps_) {
         await_confirms();
     }
@@ -208,7 +209,7 @@ void QueueTransfer::move_messages() {
         legacy_records_.add_warning_to(result.warnings);
         outcome_.stream = std::move(result);
     }
-    outcome_.present = missing ? std::optional(missing->present()) : std::nullopt;
+    outcome_.present = wanted.present();
     outcome_.caveats = chosen.caveats();
     require_numbers(choice_, queue_.move.from, chosen.number());
 }
@@ -219,20 +220,27 @@ void QueueTransfer::adding(const Message& message) {
         overlaps_ = false;
         shared_.earlier.complete_all();
     }
-    if (!std::exchange(is_sending_, true)) {
-        shared_.options.sending(queue_.move.to);
-    }
     outcome_.dead_letters += message.state == MessageState::dead_letter ? 1U : 0U;
     legacy_records_.inspect(message);
     throttle(message.size());
     shared_.bytes += message.size();
 }
 
-void QueueTransfer::adapt(Message& message, QueueDelivery& delivery) {
+MessageFate QueueTransfer::adapt(Message& message, QueueDelivery& delivery) {
     if (lacks_routing_keys_ && message.routing_key != queue_.move.to.name) {
         keep_routing_key(message, delivery);
     }
-    shared_.deadlines.apply(message, delivery);
+    const auto fate =
+        has_deadlines_ ? shared_.deadlines.apply(message, delivery) : MessageFate::enqueued;
+    if (fate != MessageFate::expired) {
+        outcome_.arrivals.add(message);
+        if (!std::exchange(is_sending_, true)) {
+            const bool is_exchange = queue_.destination == Destination::exchange;
+            shared_.options.sending(is_exchange ? receipt_name_of_exchange(queue_.move.to)
+                                                : queue_.move.to);
+        }
+    }
+    return fate;
 }
 
 // Without their keys, messages that expire may be dropped, or block the queue.
@@ -242,6 +250,16 @@ void QueueTransfer::keep_routing_key(const Message& message, QueueDelivery& deli
         if (refusal.empty()) {
             lacks_routing_keys_ = false;
             return;
+        }
+        if (queue_.keeps_routing_keys) {
+            throw Error(ErrorCode::failed,
+                        describe(queue_.move.to) +
+                            " is not restored, because the exchange that keeps the routing keys "
+                            "was refused: " +
+                            refusal,
+                        "Give the user all permissions for the queue and for ^hot-backup-restore-, "
+                        "and run the command again. With --default-exchange, each key becomes the "
+                        "queue's name.");
         }
         key_refusal_ =
             describe(queue_.move.to) +

@@ -65,7 +65,7 @@ private:
 
     void poll() override;
     void adding(const Message& message) override;
-    void adapt(Message& message, QueueDelivery& delivery) override;
+    MessageFate adapt(Message& message, QueueDelivery& delivery) override;
     void added() override;
     void confirmed(std::uint64_t position) override;
     void blocked(const std::vector<std::string>& alarms) override;
@@ -85,6 +85,7 @@ private:
     std::size_t refused_earlier_ = 0;
     bool overlaps_ = false;
     bool is_sending_ = false;
+    bool has_deadlines_ = false;
     bool lacks_routing_keys_ = false;
     std::string key_refusal_;  // why the routing keys cannot be kept
     std::string refusal_;      // why the target last refused a message

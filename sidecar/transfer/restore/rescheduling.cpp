@@ -37,10 +37,10 @@ public:
         bool is_held = true;       // the live messages are exactly the held ones
     };
 
-    Rescheduling(const DelayChain& chain, BackupQueues& files, std::string backup_version,
+    Rescheduling(const DelayChain& chain, QueueSource& backup, std::string backup_version,
                  TransferTarget& target)
         : chain_(chain),
-          files_(files),
+          backup_(backup),
           backup_version_(std::move(backup_version)),
           target_(target) {
         for (const auto& level : chain_) {
@@ -52,16 +52,16 @@ public:
         Waiting waiting;
         std::deque<Fingerprint> all;
         for (const auto& [queue, ttl] : occupied_levels()) {
-            const auto live =
-                read_live_messages(*target_.plugin(), {queue, queue},
-                                   files_.definitions().at(queue).type, backup_version_, rules_);
+            // The type only tells streams from other queues.
+            const auto live = read_live_messages(*target_.plugin(), {queue, queue},
+                                                 QueueType::quorum, backup_version_, rules_);
             std::ranges::copy(live.fingerprints, std::back_inserter(all));
             waiting.is_held = waiting.is_held && live.fingerprints.size() == held_[queue].count;
         }
         waiting.others = all.size();
         ClaimSet<Fingerprint> live(std::move(all), poll_);
         for (const auto& level : chain_) {
-            const auto reader = files_.open(level.queue);
+            const auto reader = backup_.open(level.queue, poll_);
             ChosenMessages messages(*reader, {}, poll_);
             while (const auto message = messages.next()) {
                 if (live.claim(Fingerprint::of(stable_identity_of(*message, rules_))) != nullptr) {
@@ -102,14 +102,14 @@ public:
                 continue;
             }
             deadlines.begin(level.queue, deadlines.live_settings(level.queue), 0);
-            const auto reader = files_.open(level.queue);
+            const auto reader = backup_.open(level.queue, poll_);
             ChosenMessages messages(*reader, share->second.messages, poll_);
             deliver_once(
                 *target_.plugin(), level.queue, [](const auto&...) {},
                 [&](Delivery& delivery) {
                     while (auto message = messages.next()) {
-                        deadlines.apply(*message, delivery);
-                        delivery.add(std::move(*message));
+                        const auto fate = deadlines.apply(*message, delivery);
+                        deliver_by_fate(fate, std::move(*message), delivery);
                     }
                 });
             std::ranges::for_each(deadlines.warnings(), warn);
@@ -137,7 +137,7 @@ private:
     }
 
     const DelayChain& chain_;
-    BackupQueues& files_;
+    QueueSource& backup_;
     std::string backup_version_;
     TransferTarget& target_;
     Poll poll_ = [this] { target_.poll(); };
@@ -164,10 +164,10 @@ std::vector<DelayChain> find_delay_chains(const std::map<QueueName, QueueSetting
     return chains;
 }
 
-std::uint64_t reschedule(const DelayChain& chain, BackupQueues& files,
+std::uint64_t reschedule(const DelayChain& chain, QueueSource& backup,
                          const std::string& backup_version, TransferTarget& target, bool dry_run,
                          const WarningSink& warn) {
-    Rescheduling levels(chain, files, backup_version, target);
+    Rescheduling levels(chain, backup, backup_version, target);
     auto waiting = levels.compare();
     if (waiting.late == 0 || (dry_run && waiting.others == 0)) {
         return waiting.late;

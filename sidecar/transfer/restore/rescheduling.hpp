@@ -6,8 +6,9 @@
 // delivers those again with their deadlines, and only then acknowledges the held ones.
 #pragma once
 
-#include "sidecar/contents/backup_queues.hpp"
 #include "sidecar/transfer/definitions/queue_settings.hpp"
+#include "sidecar/transfer/restore/journal_directory.hpp"
+#include "sidecar/transfer/source/queue_source.hpp"
 #include "sidecar/transfer/target/transfer_target.hpp"
 
 #include <map>
@@ -27,7 +28,7 @@ using DelayChain = std::vector<DelayLevel>;
 std::vector<DelayChain> find_delay_chains(const std::map<QueueName, QueueSettings>& queues);
 
 // Returns the number of messages that would have been late. Needs the plugin.
-std::uint64_t reschedule(const DelayChain& chain, BackupQueues& files,
+std::uint64_t reschedule(const DelayChain& chain, QueueSource& backup,
                          const std::string& backup_version, TransferTarget& target, bool dry_run,
                          const WarningSink& warn);
 

@@ -51,15 +51,18 @@ std::vector<QueueResult> RestoreAccount::results() const {
     return all;
 }
 
-void RestoreAccount::begin_deliveries(const TransferPlan& plan) {
-    for (const auto& queue : plan.queues) {
-        auto& receipts = receipts_[queue.move.to];
-        if (!request_.undo) {
-            receipts = {Receipt{now()}};
-            continue;
-        }
-        for (const auto& part : request_.undo->queues.at(queue.move.from).parts) {
-            receipts.push_back({now(), part.event});
+void RestoreAccount::begin_deliveries(const TransferPlan& plan, const ReceiptJob& job,
+                                      const std::map<QueueName, DeliveryRecord>& records) {
+    for (const auto& [name, record] : records) {
+        receipts_[name] = {Receipt{.time = now(), .delivery = record, .job = job}};
+    }
+    for (const auto& queue : request_.undo ? plan.queues : std::vector<PlannedQueue>()) {
+        auto& receipts = receipts_.at(queue.move.to);
+        const auto& parts = request_.undo->queues.at(queue.move.from).parts;
+        receipts.resize(parts.size(), receipts.front());
+        for (std::size_t n = 0; n < parts.size(); ++n) {
+            receipts[n].event = parts[n].event;
+            receipts[n].delivery.is_declared &= n == 0;
         }
     }
     write_receipts(false);
@@ -67,8 +70,17 @@ void RestoreAccount::begin_deliveries(const TransferPlan& plan) {
 
 void RestoreAccount::delivered(const QueueOutcome& outcome) {
     const auto& [from, to] = outcome.move;
-    auto& receipt = receipts_.at(to).front();
+    const bool is_exchange = outcome.destination == Destination::exchange;
+    auto& receipts = receipts_.at(is_exchange ? receipt_name_of_exchange(to) : to);
+    for (auto& each : receipts) {
+        each.delivery.arrivals = outcome.arrivals;
+        each.delivery.queue = outcome.identity;
+    }
+    auto& receipt = receipts.front();
     receipt.messages = outcome.messages;
+    if (is_exchange) {
+        return;
+    }
     if (request_.rerouting) {
         return;
     }
@@ -83,7 +95,8 @@ void RestoreAccount::delivered(const QueueOutcome& outcome) {
             add_gap(from, "it has reached its length limit, which may have evicted messages");
         }
     }
-    finish(from, outcome.present.value_or(PresentCounts{}).messages);
+    const auto skipped = outcome.present.value_or(PresentCounts{});
+    finish(from, skipped.messages + skipped.restored_earlier);
     receipt.is_proven = result_of(queues_.at(from)).gaps.empty();
     if (request_.undo) {
         complete_undo_receipts(outcome);
@@ -108,25 +121,46 @@ void RestoreAccount::end_deliveries() {
     receipts_.clear();
 }
 
-// A line has one receipt for each queue, so further events of a queue count as further jobs.
+void RestoreAccount::abandon_deliveries(const Error& cause) {
+    if (cause.code() == ErrorCode::unreachable) {
+        return;
+    }
+    with_grace_period(target_, cause, [this] { end_deliveries(); });
+}
+
+// A queue that has got nothing needs no receipt, unless an undo has finished with it, or its
+// declaration ends what earlier receipts say.
+std::vector<Receipt> RestoreAccount::final_receipts(const QueueName& queue) const {
+    auto receipts = receipts_.at(queue);
+    auto& first = receipts.front();
+    const bool has_delivered = first.messages && first.delivery.arrivals != ArrivalRange();
+    if (sent_.contains(queue) || has_delivered || (first.event && first.messages)) {
+        return receipts;
+    }
+    if (!first.delivery.is_declared) {
+        return {};
+    }
+    return {Receipt{
+        .time = first.time, .messages = 0, .delivery = {.is_declared = true}, .job = first.job}};
+}
+
+// A line has one receipt for each queue, so further events of a queue count as further jobs. So do
+// further queues than fit into a request.
 void RestoreAccount::write_receipts(bool is_final) {
-    std::vector<std::map<QueueName, Receipt>> jobs;
-    for (const auto& [queue, receipts] : receipts_) {
-        jobs.resize(std::max(jobs.size(), receipts.size()));
-        const bool is_finished_undo = receipts.front().event && receipts.front().messages;
-        if (is_final && !sent_.contains(queue) && !is_finished_undo) {
-            continue;
-        }
-        for (std::size_t n = 0; n < receipts.size(); ++n) {
-            jobs[n][queue] = receipts[n];
+    constexpr std::size_t queues_in_line = 2000;
+    std::map<std::string, std::map<QueueName, Receipt>> jobs;
+    for (std::size_t index = 0; const auto& [queue, planned] : receipts_) {
+        const auto receipts = is_final ? final_receipts(queue) : planned;
+        const auto line = index++ / queues_in_line;
+        for (std::size_t n = 0; n < planned.size(); ++n) {
+            auto& job = jobs[job_ + '-' + std::to_string(line) + '-' + std::to_string(n)];
+            if (n < receipts.size()) {
+                job[queue] = receipts[n];
+            }
         }
     }
-    std::string lines;
-    for (std::size_t n = 0; n < jobs.size(); ++n) {
-        lines += receipt_line(n == 0 ? job_ : job_ + '-' + std::to_string(n), is_final, jobs[n]);
-    }
-    if (target_.plugin() != nullptr && !lines.empty()) {
-        add_receipt_line(*target_.plugin(), lines);
+    for (const auto& [job, receipts] : jobs) {
+        add_receipt_line(target_, receipt_line(job, is_final, receipts));
     }
 }
 

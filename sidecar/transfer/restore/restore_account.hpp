@@ -24,11 +24,15 @@ public:
     bool is_finished(const QueueName& queue) const { return queues_.at(queue).is_finished; }
     std::vector<QueueResult> results() const;
 
-    // Only an undo fails if it cannot write its receipts.
-    void begin_deliveries(const TransferPlan& plan);
+    // `records` has what the job knows of each target queue and delaying exchange beforehand, by
+    // the name of its receipts.
+    void begin_deliveries(const TransferPlan& plan, const ReceiptJob& job,
+                          const std::map<QueueName, DeliveryRecord>& records);
     void sending(const QueueName& to) { sent_.insert(to); }
     void delivered(const QueueOutcome& outcome);
     void end_deliveries();
+    // After an interruption, so that the queues that it has not reached are not left in doubt.
+    void abandon_deliveries(const Error& cause);
 
 private:
     struct Entry {
@@ -40,6 +44,7 @@ private:
 
     static QueueResult result_of(const Entry& entry);
     void complete_undo_receipts(const QueueOutcome& outcome);
+    std::vector<Receipt> final_receipts(const QueueName& queue) const;
     void write_receipts(bool is_final);
 
     const RestoreRequest& request_;

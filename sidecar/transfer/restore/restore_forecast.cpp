@@ -3,6 +3,7 @@
 #include "sidecar/repository/stored_statistics.hpp"
 #include "sidecar/transfer/messages/chosen_messages.hpp"
 #include "sidecar/transfer/source/sandbox_source.hpp"
+#include "sidecar/transfer/target/deadlines.hpp"
 #include "sidecar/transfer/target/live_messages.hpp"
 
 #include <algorithm>
@@ -70,15 +71,30 @@ std::uint64_t RestoreForecast::count_to_deliver(const PlannedQueue& queue) {
     if (!is_period()) {
         const auto total = survey_.readable.at(name).messages;
         require_numbers(choice_, name, total);
-        if (!only_missing(queue) && choice_.is_all()) {
+        const bool skips =
+            only_missing(queue) || (queue.skipped && !queue.skipped->numbers.empty());
+        const bool may_drop_expired =
+            queue.settings.limits.message_ttl && !queue.settings.dead_letter_target;
+        if (!skips && !may_drop_expired && choice_.is_all()) {
             return total;
         }
     }
-    const auto reader = source_.open(name, poll_);
-    ChosenMessages chosen(*reader, choice_, poll_);
-    const auto count = only_missing(queue) ? count_missing(queue, chosen) : count_remaining(chosen);
-    warn_of_caveats(name, chosen.caveats(), request_, listener_);
+    WantedMessages wanted(source_, queue, rules_, poll_);
+    std::uint64_t count = 0;
+    while (const auto message = wanted.next()) {
+        count += is_expired(*message, queue) ? 0U : 1U;
+    }
+    if (const auto present = wanted.present()) {
+        present_[name] = *present;
+        listener_.already_present(queue.move.to, *present);
+    }
+    warn_of_caveats(name, wanted.chosen().caveats(), request_, listener_);
     return count;
+}
+
+bool RestoreForecast::is_expired(const Message& message, const PlannedQueue& queue) const {
+    return rules_.keep_deadlines && !request_.rerouting && queue.type != QueueType::stream &&
+           is_dropped_as_expired(message, queue.settings);
 }
 
 void warn_of_caveats(const QueueName& queue, const FilterCaveats& caveats,
@@ -104,45 +120,27 @@ void RestoreForecast::try_regex() {
     }
 }
 
-LiveMessages RestoreForecast::live_messages(const PlannedQueue& queue) {
-    return read_live_messages(*target_.plugin(), queue.move, queue.type, backup_.rabbitmq_version,
-                              choice_.match_by, !survey_.readable.contains(queue.move.from),
-                              queue.settings.dead_letter_target.has_value());
-}
-
-std::uint64_t RestoreForecast::count_missing(const PlannedQueue& queue, MessageSource& chosen) {
-    MissingMessages missing(chosen, live_messages(queue), poll_);
-    const auto count = count_remaining(missing);
-    present_[queue.move.from] = missing.present().messages;
-    listener_.already_present(queue.move.to, missing.present());
-    return count;
-}
-
 std::map<QueueName, Error> RestoreForecast::assess(const SandboxSource* sandbox) {
     const auto booted = sandbox != nullptr ? counts_in_sandbox(*sandbox)
                         : request_.dry_run ? estimate_from_statistics(backup_)
                                            : std::map<QueueName, ExpectedCount>();
     const auto evictions = assess_plan(
         plan_, [&](const PlannedQueue& queue) { return pending(queue, booted); },
-        request_.keep_deadlines);
+        rules_.keep_deadlines);
     listener_.assessed(plan_, evictions);
     if (request_.allow_eviction) {
         return {};
     }
-    const bool skips_full_queues = request_.undo && request_.undo->skips_full_queues;
-    refuse_evictions(skips_full_queues ? plan_.policy_evictions : evictions);
+    refuse_evictions(plan_.policy_evictions);
     std::map<QueueName, Error> full;
     for (const auto& eviction : evictions) {
-        if (eviction.live > 0) {
-            full.try_emplace(eviction.queue, ErrorCode::failed,
-                             describe(eviction.queue) + " gets nothing: it " + eviction.reason,
-                             "Raise the limit or let consumers drain the queue, and run the "
-                             "command again. --allow-eviction accepts the loss of live messages.",
-                             ErrorCause::eviction);
+        const auto queue = std::ranges::find(plan_.queues, eviction.queue,
+                                             [](const PlannedQueue& one) { return one.move.to; });
+        // A stream's original may have exceeded the same limit by a segment.
+        if (eviction.live > 0 || queue->type != QueueType::stream) {
+            full.try_emplace(queue->move.from, queue_too_small(eviction));
         }
     }
-    std::erase_if(plan_.queues,
-                  [&](const PlannedQueue& queue) { return full.contains(queue.move.to); });
     return full;
 }
 
@@ -170,20 +168,20 @@ PendingMessages RestoreForecast::pending(const PlannedQueue& queue,
 }
 
 QueueLoad RestoreForecast::measure(const PlannedQueue& queue, std::uint64_t delivered) {
-    const auto reader = source_.open(queue.move.from, poll_);
-    ChosenMessages chosen(*reader, choice_, poll_);
+    WantedMessages wanted(source_, queue, rules_, poll_);
     const auto rule = size_rule(queue.type, target_.identity().rabbitmq_version);
-    if (!only_missing(queue)) {
-        while (delivered > 0 && chosen.next()) {
-            --delivered;
+    const auto resumes_after = only_missing(queue) ? 0 : delivered;
+    QueueLoad load;
+    for (std::uint64_t number = 1; const auto message = wanted.next(); ++number) {
+        if (number > resumes_after && !is_expired(*message, queue)) {
+            load.add(*message, rule);
         }
-        return measure_load(chosen, rule);
     }
-    MissingMessages missing(chosen, live_messages(queue), poll_);
-    return measure_load(missing, rule);
+    return load;
 }
 
-std::map<QueueName, Error> RestoreForecast::check_earlier_attempts() {
+std::map<QueueName, Error> RestoreForecast::check_earlier_attempts(
+    const std::function<std::uint64_t(const QueueName&)>& consumed) {
     std::map<QueueName, Error> failures;
     for (const auto& queue : plan_.queues) {
         const auto& to = queue.move.to;
@@ -194,8 +192,11 @@ std::map<QueueName, Error> RestoreForecast::check_earlier_attempts() {
         if (earlier.messages() == 0 || queue.type == QueueType::stream) {
             continue;
         }
+        const bool may_have_expired = queue.settings.limits.message_ttl.has_value();
+        const auto explained =
+            may_have_expired ? UINT64_MAX : consumed(to) + journal_->find(to).expired;
         const auto finding = check_earlier_delivery(to, earlier, target_.look_at_queues({to}).at(0),
-                                                    count_absent(queue, earlier), warn_);
+                                                    count_absent(queue, earlier), warn_, explained);
         if (finding && request_.dry_run) {
             warn_(*finding);
         } else if (finding) {
@@ -214,10 +215,9 @@ std::optional<std::uint64_t> RestoreForecast::count_absent(const PlannedQueue& q
         return std::nullopt;
     }
     try {
-        const auto reader = source_.open(queue.move.from, poll_);
-        ChosenMessages chosen(*reader, choice_, poll_);
-        FirstMessages delivered(chosen, earlier.position, poll_);
-        MissingMessages absent(delivered, live_messages(queue), poll_);
+        WantedMessages wanted(source_, queue, rules_, poll_);
+        FirstMessages delivered(wanted, earlier.position, poll_);
+        MissingMessages absent(delivered, read_live_messages(queue, source_, rules_), poll_);
         return count_remaining(absent);
     } catch (const Error& error) {
         if (error.code() == ErrorCode::interrupted || error.code() == ErrorCode::unreachable) {

@@ -5,38 +5,41 @@
 #include "sidecar/transfer/restore/earlier_delivery.hpp"
 #include "sidecar/transfer/restore/eviction.hpp"
 #include "sidecar/transfer/restore/restore_job.hpp"
+#include "sidecar/transfer/restore/wanted_messages.hpp"
 
 namespace hot_backup {
 
 class RestoreForecast {
 public:
-    // `source` has the readable queues of `survey`, and `choice` selects their messages. `journal`
-    // may be null. All must outlive it; the plan and the survey may change between calls.
+    // `source` has the readable queues of `survey`. `journal` may be null. All must outlive it; the
+    // plan and the survey may change between calls.
     RestoreForecast(const RestoreRequest& request, const BackupSet& backup, TransferPlan& plan,
-                    const QueueSurvey& survey, QueueSource& source, const MessageChoice& choice,
-                    TransferTarget& target, const Journal* journal, RestoreListener& listener)
+                    const QueueSurvey& survey, QueueSource& source, const ReadingRules& rules,
+                    const Journal* journal, RestoreListener& listener)
         : request_(request),
           backup_(backup),
           plan_(plan),
           survey_(survey),
           source_(source),
-          choice_(choice),
-          target_(target),
+          rules_(rules),
+          choice_(rules.choice),
+          target_(rules.target),
           journal_(journal),
           listener_(listener) {}
 
     // Call it before predict() and assess(). Returns the queues that have lost restored messages;
-    // a dry run only warns of them.
-    std::map<QueueName, Error> check_earlier_attempts();
+    // a dry run only warns of them. `consumed` is as KnownMessages::consumed_since_restore().
+    std::map<QueueName, Error> check_earlier_attempts(
+        const std::function<std::uint64_t(const QueueName&)>& consumed);
     // Throws if the filter's regular expression exceeds its limit. That must happen before the
     // first delivery, because the corrected command would not resume this one.
     void try_regex();
     // The messages to deliver, by source queue. Those that need a sandbox are estimated.
     std::map<QueueName, ExpectedCount> predict();
-    // After predict(): the messages that --missing would skip.
-    const std::map<QueueName, std::uint64_t>& present() const { return present_; }
-    // Reports evictions, and throws unless the request allows them. `sandbox`: null without a boot.
-    // Returns the queues that it has removed from the plan instead, for an undo of many.
+    // After predict(): the messages that it would skip.
+    const std::map<QueueName, PresentCounts>& present() const { return present_; }
+    // Returns the queues that cannot hold their messages, by their names in the backup, unless the
+    // request allows evictions. Throws if a policy would evict. `sandbox`: null without a boot.
     std::map<QueueName, Error> assess(const SandboxSource* sandbox);
 
 private:
@@ -45,8 +48,7 @@ private:
     }
     bool is_period() const { return source_.kind() == QueueSource::Kind::period; }
     std::uint64_t count_to_deliver(const PlannedQueue& queue);
-    LiveMessages live_messages(const PlannedQueue& queue);
-    std::uint64_t count_missing(const PlannedQueue& queue, MessageSource& chosen);
+    bool is_expired(const Message& message, const PlannedQueue& queue) const;
     PendingMessages pending(const PlannedQueue& queue,
                             const std::map<QueueName, ExpectedCount>& booted);
     QueueLoad measure(const PlannedQueue& queue, std::uint64_t delivered);
@@ -58,6 +60,7 @@ private:
     TransferPlan& plan_;
     const QueueSurvey& survey_;
     QueueSource& source_;
+    const ReadingRules& rules_;
     const MessageChoice& choice_;
     TransferTarget& target_;
     const Journal* journal_;
@@ -65,7 +68,7 @@ private:
     Poll poll_ = [this] { target_.poll(); };
     WarningSink warn_ = [this](const std::string& text) { listener_.warning(text); };
     std::map<QueueName, EarlierDelivery> earlier_;  // by target queue
-    std::map<QueueName, std::uint64_t> present_;    // by source queue
+    std::map<QueueName, PresentCounts> present_;    // by source queue
 };
 
 void warn_of_caveats(const QueueName& queue, const FilterCaveats& caveats,

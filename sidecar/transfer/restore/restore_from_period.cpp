@@ -1,7 +1,9 @@
 // The restore source for a period. A queue's count and gaps are unknown until it has been read, and
 // no sandbox can stand in for the readers.
 #include "sidecar/rabbitmq/queue/scan_memo.hpp"
+#include "sidecar/transfer/restore/removed_in_period.hpp"
 #include "sidecar/transfer/restore/restore_source.hpp"
+#include "sidecar/transfer/restore/restored_copies.hpp"
 #include "sidecar/transfer/source/period_queues.hpp"
 
 #include <algorithm>
@@ -14,9 +16,22 @@ public:
     RestoreFromPeriod(const SourceContext& job, Period period)
         : RestoreSource(job),
           period_(std::move(period)),
-          queues_(job.repositories, job.files, reading_options()) {}
+          stored_(job.repositories, job.files, reading_options()),
+          queues_(stored_, job.repositories, period_, job.poll),
+          originals_(queues_, period_.as_of ? Receipts() : Receipts::read(job.target)) {}
 
-    QueueSource& queues() override { return queues_; }
+    QueueSource& queues() override { return originals_; }
+
+    SourceName name_of(const QueueName&) const override {
+        const Json key{period_.all_backups(),
+                       to_text(period_.first_time()),
+                       period_.until ? to_text(*period_.until) : "",
+                       period_.consumed,
+                       period_.as_of,
+                       period_.entered_only,
+                       period_.skips_retries};
+        return {to_line(key), period_.first_time()};
+    }
 
     QueueResult asked() const override {
         return {
@@ -28,10 +43,16 @@ public:
             scans_.emplace();
         }
         QueueSurvey found;
+        std::set<QueueName> unlogged;
         for (const auto& queue : plan.queues) {
+            if (period_.consumed && queue.type == QueueType::classic &&
+                !period_.logs(queue.move.from)) {
+                unlogged.insert(queue.move.from);
+            }
             warn_of_omissions(queue.move.from);
             found.readable.try_emplace(queue.move.from);
         }
+        queues_.find_events(unlogged);
         auto metadata = job_.files.metadata();
         std::ranges::copy(find_undefined_queues(job_.repositories, period_, job_.scope.selection,
                                                 job_.scope.exclusion, restorable_queues(metadata)),
@@ -81,7 +102,13 @@ private:
                 .warning = [this](const std::string& text) { warn(text); },
                 .allow_minority = job_.request.allow_minority,
                 .gap = [this](const Error& error) { add_log_gap(error); },
-                .result = [this](QueueResult result) { job_.account.vouch(std::move(result)); }};
+                .result =
+                    [this](QueueResult result) {
+                        if (queues_.has_events(result.queue)) {
+                            result.source = QueueResult::Source::undo_log;
+                        }
+                        job_.account.vouch(std::move(result));
+                    }};
     }
 
     void leave_out(const Error& error) {
@@ -117,7 +144,9 @@ private:
 
     Period period_;
     std::optional<ScanMemo> scans_;  // for several queues
-    PeriodSource queues_;
+    PeriodSource stored_;
+    WithRemovedMessages queues_;
+    WithoutRestoredCopies originals_;
     Failures log_gaps_;
     std::set<std::string> reported_;
 };

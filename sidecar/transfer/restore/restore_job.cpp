@@ -4,6 +4,8 @@
 #include "sidecar/transfer/restore/amqp_limitations.hpp"
 #include "sidecar/transfer/restore/audit_log.hpp"
 #include "sidecar/transfer/restore/backlogs.hpp"
+#include "sidecar/transfer/restore/duplicate_guard.hpp"
+#include "sidecar/transfer/restore/restore_flaws.hpp"
 #include "sidecar/transfer/restore/restore_forecast.hpp"
 #include "sidecar/transfer/restore/restore_source.hpp"
 #include "sidecar/transfer/restore/retained_messages.hpp"
@@ -18,7 +20,7 @@
 namespace hot_backup {
 namespace {
 
-// The target may change during a prompt, a long survey or a boot.
+// The target may change during a long survey or a boot.
 constexpr std::chrono::seconds plan_lifetime{1};
 
 class RestoreJob {
@@ -37,8 +39,10 @@ public:
           backup_(find_backup_set(repositories_, result_.origin.id)),
           target_(environment.connect()),
           files_(backup_, [this](std::uint64_t) { poll_(); }),
-          gaps_(backup_, warn_),
-          source_(open_restore_source(chosen_, source_context())) {
+          gaps_(backup_, warn_) {
+        scope_.definitions.is_same_broker = is_same_broker();
+        scope_.definitions.holds_remote_links = !request_.starts_links && !is_same_timeline();
+        source_ = open_restore_source(chosen_, source_context());
         if (request_.allow_minority) {
             files_.allow_minority(warn_);
         }
@@ -47,6 +51,9 @@ public:
     RestoreResult run() {
         listener_.started(result_.origin, backup_, chosen_.period, target_->identity());
         inspect_journal();
+        if (environment_.prepare_target) {
+            environment_.prepare_target(backup_, files_, *target_, scope_.definitions);
+        }
         if (request_.rerouting) {
             route();
         }
@@ -61,7 +68,7 @@ public:
         }
         warn_of_missing_definitions();
         warn_of_other_restores(request_, journal_location(), plan_, warn_);
-        fail(plan_.uninterpretable);
+        report_impossible();
         if (request_.dry_run) {
             rehearse();
         } else if (request_.definitions_only) {
@@ -71,12 +78,20 @@ public:
         }
         check_sources();
         listener_.finished(plan_);
-        if (result_.failures.empty()) {
+        if (is_concluded()) {
             pins_.complete();
+        } else if (!backup_.missing.empty() && request_.selector.empty()) {
+            warn_("the backup lacks nodes. " + earlier_backup_hint(backup_));
         }
         // These keep neither the journal nor the pins: another attempt could not fix them.
         fail(gaps_.losses());
         fail(source_->losses());
+        fail(plan_.losses);
+        fail(losses_);
+        fail(find_withheld(plan_, request_, is_same_broker()));
+        if (chosen_.passed_over) {
+            fail({*chosen_.passed_over});
+        }
         result_.queues = account_.results();
         for (const auto& queue : result_.queues) {
             if (!queue.gaps.empty() && result_.failures.empty() && source_->fails_on_gaps()) {
@@ -89,6 +104,24 @@ public:
 
 private:
     bool only_missing() const { return request_.non_empty == NonEmptyPolicy::only_missing; }
+
+    // Nothing is left to resume. If queues were only refused, the receipts make a new run safe.
+    // But the original broker's next backup lacks the lost messages, so `latest` must not move.
+    bool is_concluded() const {
+        const bool may_start_anew = request_.avoids_duplicates() && !request_.undo &&
+                                    target_->plugin() != nullptr && !is_same_broker();
+        return result_.failures.size() == (may_start_anew ? refusals_ : 0);
+    }
+
+    bool is_same_broker() const {
+        const auto& identity = result_.origin.identity;
+        return !identity.empty() && identity == target_->identity().data.id;
+    }
+
+    // A clone has its original's identity, but another timeline.
+    bool is_same_timeline() const {
+        return is_same_broker() && result_.origin.timeline == target_->identity().data.timeline;
+    }
 
     void warn_of_missing_definitions() const {
         const auto& node = backup_.with_metadata();
@@ -112,7 +145,15 @@ private:
                 .journal = journal_,
                 .listener = listener_,
                 .poll = poll_,
-                .fail = [this](const Error& error) { fail({error}); }};
+                .fail = [this](const Error& error) { fail({error}); },
+                .open_copy = environment_.open_copy,
+                .pin =
+                    [this](const auto& repositories, const std::string& id) {
+                        if (request_.pins_backups()) {
+                            pins_.add(repositories, {id});
+                        }
+                    },
+                .is_same_timeline = is_same_timeline()};
     }
 
     // Replaces the selected queue with the destinations of its messages.
@@ -142,6 +183,20 @@ private:
                 asked.queue = queue.move.from;
                 account_.expect(asked);
             }
+            for (const auto& [queue, reason] : plan_.impossible) {
+                asked.queue = queue;
+                account_.expect(asked);
+            }
+        }
+    }
+
+    // A later plan may find more.
+    void report_impossible() {
+        for (const auto& [queue, reason] : plan_.impossible) {
+            if (stopped_.insert(queue).second) {
+                ++refusals_;
+                fail_queues({{queue, reason}});
+            }
         }
     }
 
@@ -164,9 +219,12 @@ private:
             plan_ = source_->plan();
         }
         if (target_->plugin() == nullptr) {
-            limit_to_amqp(plan_, request_.keep_deadlines);
+            limit_to_amqp(plan_, request_.keeps_deadlines(), !request_.default_exchange);
         }
         planned_at_ = std::chrono::steady_clock::now();
+        std::erase_if(plan_.queues, [&](const PlannedQueue& queue) {
+            return stopped_.contains(queue.move.from);
+        });
         // The target's delayed messages cannot be compared with the backup's, nor can a dry
         // run filter them.
         for (auto& delayed : plan_.delayed) {
@@ -177,6 +235,9 @@ private:
                 delayed.obstacle = std::string(backup_.unavailable.front().reason.what()) +
                                    " (--allow-minority restores those of the other nodes)";
             }
+        }
+        if (guard_) {
+            guard_->apply(plan_);
         }
     }
 
@@ -214,25 +275,93 @@ private:
         }
     }
 
+    // Decides what each queue already has. The target is not changed yet.
+    void guard_against_duplicates() {
+        const auto readable = [this](const QueueName& queue) {
+            return survey_.readable.contains(queue) ? &readable_source() : nullptr;
+        };
+        const auto name_of = [this](const QueueName& queue) {
+            return source_->name_of(routed_ ? routed_->source_queue().from : queue);
+        };
+        guard_.emplace(source_context(), rules_, result_.origin, plan_,
+                       DuplicateGuard::Sources{readable, name_of});
+        if (divert_streams() || guard_->has_restore_since(started_)) {
+            make_plan();
+        }
+        stop_queues(guard_->decide(plan_));
+        guard_->apply(plan_);
+    }
+
+    // Behind other messages, a stream's history would reach its consumers again.
+    bool divert_streams() {
+        for (const auto& queue : plan_.queues) {
+            if (const auto obstacle = guard_->find_offset_obstacle(queue); !obstacle.empty()) {
+                const auto copy = unused_copy_name(queue.move.to);
+                scope_.renamed[queue.move.from] = copy;
+                losses_.push_back(diverted_stream(queue.move.to, copy, obstacle));
+                account_.add_gap(queue.move.from, "it is restored as " + copy + ": " + obstacle);
+            }
+        }
+        return !scope_.renamed.empty();
+    }
+
+    std::string unused_copy_name(QueueName name) {
+        do {
+            name.name += ".restored";
+        } while (files_.definitions().contains(name));
+        return name.name;
+    }
+
+    // Their definitions are still declared, unless the restore is about nothing else.
+    void stop_queues(const std::map<QueueName, Error>& queues) {
+        const bool is_one_of_many = request_.undo && request_.undo->skips_full_queues;
+        const bool is_only_queue =
+            !is_one_of_many && plan_.scope.empty() && !routed_ && account_.results().size() == 1;
+        if (is_only_queue && !queues.empty()) {
+            const auto& error = queues.begin()->second;
+            throw Error(error, error.what(), "Nothing was changed. " + error.hint());
+        }
+        fail_queues(queues);
+        for (const auto& queue : plan_.queues) {
+            if (queues.contains(queue.move.from)) {
+                stopped_.insert(queue.move.from);
+                const bool is_begun = journal_ && journal_->find(queue.move.to).sent > 0;
+                refusals_ += is_begun ? 0U : 1U;
+            }
+        }
+        std::erase_if(plan_.queues,
+                      [&](const PlannedQueue& queue) { return queues.contains(queue.move.from); });
+    }
+
     RestoreForecast make_forecast() {
-        return {request_, backup_,  plan_,          survey_,  readable_source(),
-                choice_,  *target_, journal_.get(), listener_};
+        return {request_,          backup_, plan_,          survey_,
+                readable_source(), rules_,  journal_.get(), listener_};
+    }
+
+    std::map<QueueName, Error> check_earlier_attempts(RestoreForecast& forecast) {
+        return forecast.check_earlier_attempts(
+            [this](const QueueName& queue) { return guard_->consumed_since_restore(queue); });
     }
 
     void rehearse() {
         survey();
         auto forecast = make_forecast();
-        forecast.check_earlier_attempts();
+        if (!request_.definitions_only) {
+            guard_against_duplicates();
+            check_earlier_attempts(forecast);
+        }
         auto expected = forecast.predict();
         listener_.predicted(plan_, expected);
         auto present = forecast.present();
         for (const auto& queue : plan_.queues) {
-            result_.present += present[queue.move.from];
+            const auto& skipped = present[queue.move.from];
+            result_.present += skipped.messages;
+            result_.restored_earlier += skipped.restored_earlier;
             if (!routed_ && !request_.definitions_only) {
-                account_.finish(queue.move.from, present[queue.move.from]);
+                account_.finish(queue.move.from, skipped.messages + skipped.restored_earlier);
             }
         }
-        fail_queues(forecast.assess(nullptr));
+        stop_queues(forecast.assess(nullptr));
         for (const auto& queue : plan_.queues) {
             result_.counts[queue.move.to] = expected[queue.move.from].messages;
         }
@@ -252,8 +381,13 @@ private:
             return;
         }
         listener_.resuming(location.path);
+        // The users that the first attempt has declared do not show that the broker was in use.
+        if (!is_same_broker() && !journal->has_entries()) {
+            scope_.definitions.guards_users = scope_.definitions.guards_permissions = false;
+        }
         if (journal->used_missing() && !only_missing()) {
             request_.non_empty = NonEmptyPolicy::only_missing;
+            rules_.only_missing = true;
             warn_(
                 "the interrupted restore used --missing, so this one does too. To append all "
                 "messages, first run " +
@@ -297,8 +431,9 @@ private:
             }
             throw;
         }
-        // After failures, the journal lets the next attempt skip the completed queues.
-        if (result_.failures.empty() || !journal_->has_entries()) {
+        // After failures, the journal lets the next attempt skip the completed queues. That of an
+        // interrupted restore also keeps `latest` from moving.
+        if (is_concluded() || (!journal_->has_entries() && !journal_->resumed())) {
             journal_->remove();
         }
     }
@@ -311,7 +446,8 @@ private:
         if (choice_.regex) {
             forecast.try_regex();
         }
-        fail_queues(forecast.check_earlier_attempts());
+        guard_against_duplicates();
+        fail_queues(check_earlier_attempts(forecast));
         source_->begin_attempt(plan_);
         if (const auto booted = survey_.needs_boot(plan_) ? try_boot() : nullptr) {
             with_sandbox_source(*booted, poll_, [&](SandboxSource& sandbox) {
@@ -345,7 +481,7 @@ private:
 
     void apply_non_empty_policy() {
         if (!source_->expects_backlog()) {
-            check_backlogs(plan_, *journal_, request_.non_empty, listener_, poll_);
+            check_backlogs(plan_, *journal_, request_.non_empty, listener_);
         }
     }
 
@@ -398,11 +534,13 @@ private:
     void deliver(SandboxSource& sandbox, RestoreForecast& forecast) {
         if (std::chrono::steady_clock::now() - planned_at_ > plan_lifetime) {
             make_plan();
+            report_impossible();
         }
         if (request_.non_empty == NonEmptyPolicy::refuse) {
             apply_non_empty_policy();
         }
-        fail_queues(forecast.assess(&sandbox));
+        stop_queues(forecast.assess(&sandbox));
+        source_->arrange(plan_, survey_);
         declare();
         copy_delayed_messages(plan_, sandbox);
         for (auto& delayed : plan_.delayed) {
@@ -419,14 +557,22 @@ private:
         };
         const TransferSources sources{select, files_of, backup_.rabbitmq_version,
                                       [&] { sandbox.keep_alive(); }};
-        account_.begin_deliveries(plan_);
-        fail(transfer_messages(
-            plan_, sources, *target_, *journal_,
-            {request_.rate_limit, choice_, only_missing(), request_.allow_eviction,
-             [this](const QueueName& queue) { account_.sending(queue); },
-             [this](const QueueOutcome& outcome) { account_.delivered(outcome); },
-             request_.keep_deadlines},
-            listener_, [this](const QueueOutcome& outcome) { record(outcome); }));
+        const TransferOptions options{
+            request_.rate_limit,
+            choice_,
+            only_missing(),
+            request_.allow_eviction,
+            [this](const QueueName& queue) { account_.sending(queue); },
+            [this](const QueueOutcome& outcome) { account_.delivered(outcome); },
+            request_.keeps_deadlines()};
+        account_.begin_deliveries(plan_, guard_->receipt_job(), guard_->records(plan_));
+        try {
+            fail(transfer_messages(plan_, sources, *target_, *journal_, options, listener_,
+                                   [this](const QueueOutcome& outcome) { record(outcome); }));
+        } catch (const Error& error) {
+            account_.abandon_deliveries(error);
+            throw;
+        }
         account_.end_deliveries();
     }
 
@@ -436,8 +582,8 @@ private:
             action = RetainedAction::leave_behind;
         }
         if (action != RetainedAction::leave_behind &&
-            std::ranges::count(backup_.with_metadata().summary.plugins, "rabbitmq_mqtt",
-                               &PluginVersion::name) > 0) {
+            std::ranges::contains(backup_.with_metadata().summary.plugins, "rabbitmq_mqtt",
+                                  &PluginVersion::name)) {
             gaps_.check_node_local("retained MQTT messages");
         }
         Failures failures;
@@ -451,20 +597,25 @@ private:
             result_.delayed += outcome.messages;
         } else {
             const auto present = outcome.present.value_or(PresentCounts{}).messages;
+            const auto restored = outcome.present.value_or(PresentCounts{}).restored_earlier;
             result_.messages += outcome.messages;
             result_.counts[outcome.move.to] = outcome.messages;
             result_.earlier += outcome.earlier;
             result_.present += present;
+            result_.restored_earlier += restored;
+            result_.expired += outcome.expired;
             result_.doubtful += outcome.doubtful_end - outcome.doubtful_begin;
             if (!survey_.readable.contains(outcome.move.from)) {
                 gaps_.check_booted(
                     outcome.move.from,
-                    outcome.chosen ? std::nullopt : std::optional(outcome.messages + present));
+                    outcome.chosen ? std::nullopt
+                                   : std::optional(outcome.messages + present + outcome.expired));
             }
         }
         listener_.delivered(outcome);
         std::ranges::for_each(outcome.warnings, warn_);
-        if (routed_ && !request_.rerouting->to_origin && !only_missing() &&
+        std::ranges::copy(find_flaws(outcome, request_), std::back_inserter(losses_));
+        if (routed_ && !request_.rerouting->to_origin && !only_missing() && !outcome.chosen &&
             outcome.messages != routed_->count(outcome.move.to)) {
             fail({Error(ErrorCode::failed,
                         describe(outcome.move.to) +
@@ -506,6 +657,13 @@ private:
     std::unique_ptr<RestoreSource> source_;
     std::optional<RoutedSource> routed_;
     MessageChoice choice_ = request_.messages;  // what is left to filter after routing
+    ReadingRules rules_{*target_, choice_, backup_.rabbitmq_version, request_.keeps_deadlines(),
+                        only_missing()};
+    std::optional<DuplicateGuard> guard_;
+    std::set<QueueName> stopped_;  // these get no messages
+    std::size_t refusals_ = 0;     // the failures of those that no attempt has begun
+    Failures losses_;
+    Timestamp started_ = now();
     QueueSurvey survey_;
     TransferPlan plan_;
     std::chrono::steady_clock::time_point planned_at_;

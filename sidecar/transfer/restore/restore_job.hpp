@@ -4,6 +4,7 @@
 // definitions and delivers the messages. Repeating an interrupted request resumes it.
 #pragma once
 
+#include "sidecar/contents/backup_queues.hpp"
 #include "sidecar/repository/lineage/backup_origin.hpp"
 #include "sidecar/sandbox/sandbox.hpp"
 #include "sidecar/transfer/restore/queue_survey.hpp"
@@ -18,6 +19,11 @@ struct RestoreEnvironment {
     std::function<BackupOrigin()> choose_backup;  // not called if a journal has the backup
     std::function<Period()> choose_period;        // not called if a journal has the period
     std::function<std::unique_ptr<BootedBackup>(const BackupSet&, const Poll&)> boot;
+    // The off-site copy of the first repository; no repository if there is none.
+    std::function<std::vector<Repository>()> open_copy = {};
+    // Called before the plan is made. It may change the target, and what the job wants of it.
+    std::function<void(const BackupSet&, BackupQueues&, TransferTarget&, DefinitionWishes&)>
+        prepare_target = {};
 };
 
 struct ExpectedCount {
@@ -35,7 +41,6 @@ public:
     virtual void resuming(const std::string& /*journal*/) {}
     virtual void planned(const TransferPlan&) {}
     virtual void appending_to(const PlannedQueue& /*non_empty*/) {}
-    virtual bool confirm_append(const Poll&) { return false; }
     virtual void surveyed(const QueueSurvey&) {}
 
     // Only in a dry run.
@@ -68,6 +73,8 @@ struct RestoreResult {
     std::uint64_t messages = 0;
     std::uint64_t earlier = 0;
     std::uint64_t present = 0;
+    std::uint64_t restored_earlier = 0;
+    std::uint64_t expired = 0;
     std::uint64_t doubtful = 0;
     std::uint64_t unroutable = 0;
     std::uint64_t rescheduled = 0;         // by --overdue

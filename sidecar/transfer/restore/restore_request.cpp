@@ -1,6 +1,7 @@
 #include "sidecar/transfer/restore/restore_request.hpp"
 
 #include "sidecar/base/moment.hpp"
+#include "sidecar/base/random_uuid.hpp"
 #include "sidecar/base/shell_word.hpp"
 #include "sidecar/repository/format/names.hpp"
 #include "sidecar/repository/pins.hpp"
@@ -61,8 +62,11 @@ std::string RequestedUndo::Queue::delivery_key() const {
 
 TransferRequest RestoreRequest::full_scope() const {
     auto full = scope;
+    full.definitions.allow_eviction |= allow_eviction;
     full.selects_messages = !definitions_only && (period || !messages.is_all());
     if (auto& wanted = full.definitions; wanted.everything && wanted.whole_vhosts.empty()) {
+        wanted.guards_users = !wanted.users && !restore_access;
+        wanted.guards_permissions = !wanted.permissions && !restore_access;
         wanted.users = wanted.permissions = wanted.parameters = true;
         auto& selection = full.selection;
         selection.all = selection.all || selection.vhosts.empty();
@@ -139,6 +143,8 @@ void record_context(Journal& journal, const RestoreRequest& request,
     if (context.selector.empty() && journal.context()) {
         context.selector = journal.context()->selector;
     }
+    const bool has_task = journal.context() && !journal.context()->task.empty();
+    context.task = has_task ? journal.context()->task : random_uuid();
     if (const auto& undo = request.undo) {
         context.undo = UndoAttempt{undo->since, undo->until};
         for (const auto& [name, queue] : undo->queues) {

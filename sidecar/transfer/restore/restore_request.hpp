@@ -11,10 +11,10 @@ namespace hot_backup {
 
 // How to treat a target queue that contains messages, other than those of an earlier attempt.
 enum class NonEmptyPolicy {
+    only_new,      // append the messages that it neither has nor has had: see KnownMessages
+    refuse,        // fail before anything is changed; an empty queue is treated as by `only_new`
+    only_missing,  // append the messages that the queue lacks now
     append,        // may create duplicates
-    ask,           // append if RestoreListener::confirm_append() agrees
-    refuse,        // fail before anything is changed
-    only_missing,  // append the messages that the queue lacks
 };
 
 // The period as the user typed it, because "2 hours ago" is a different time in each attempt.
@@ -37,7 +37,8 @@ struct RequestedUndo {
         // What other restores have delivered since its events. None: an unknown number.
         std::optional<std::uint64_t> restored_before = 0;
         bool only_missing = false;
-        bool resumes = false;  // the journal's entry is of the same parts
+        bool follows_restore = false;  // all of those have finished, and came after its last event
+        bool resumes = false;          // the journal's entry is of the same parts
         // Set if nothing defines it as durable. It must exist in the target.
         std::optional<QueueType> undefined_type = {};
         std::shared_ptr<LoggedBackup> stream_backup = {};  // has a stream's stored offsets
@@ -65,7 +66,7 @@ struct RestoreRequest {
     TransferRequest scope;
     MessageChoice messages = {};
     std::optional<RequestedPeriod> period = {};  // none: a single backup
-    NonEmptyPolicy non_empty = NonEmptyPolicy::append;
+    NonEmptyPolicy non_empty = NonEmptyPolicy::only_new;
     bool dry_run = false;
     bool definitions_only = false;
     bool boot = false;             // use a sandbox even where the queue readers would work
@@ -79,7 +80,21 @@ struct RestoreRequest {
     std::optional<Rerouting> rerouting = {};
     bool allow_minority = false;  // read a replicated queue without a majority of its members
     std::optional<RequestedUndo> undo = {};
-    bool keep_deadlines = false;
+    std::optional<bool> keep_deadlines = {};  // none: as keeps_deadlines() decides
+    std::optional<Timestamp> moment = {};     // of --at
+    bool starts_links = false;                // even those that name a host, on another broker
+    bool restore_access = false;              // `everything` revives deleted users and permissions
+    bool default_exchange = false;            // over AMQP, routing keys may be replaced
+    bool is_read_only = false;                // it writes nothing to the repositories
+
+    // A copy that is meant for inspection revives expired messages.
+    bool keeps_deadlines() const {
+        return keep_deadlines.value_or(!scope.as || scope.definitions.keep_dead_lettering);
+    }
+    bool pins_backups() const { return !dry_run && !is_read_only; }
+    bool avoids_duplicates() const {
+        return non_empty == NonEmptyPolicy::only_new || non_empty == NonEmptyPolicy::refuse;
+    }
 
     // `scope` with everything that it implies.
     TransferRequest full_scope() const;

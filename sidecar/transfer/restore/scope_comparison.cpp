@@ -2,6 +2,7 @@
 
 #include "sidecar/definitions/definition_comparison.hpp"
 #include "sidecar/transfer/definitions/links.hpp"
+#include "sidecar/transfer/definitions/shards.hpp"
 
 namespace hot_backup {
 namespace {
@@ -91,7 +92,7 @@ ScopeComparison compare_scope(const TransferPlan& plan, const DefinitionSet& liv
         }
     }
     for (const auto& [key, theirs] : unmatched) {
-        if (plan.scope.contains(key.vhost)) {
+        if (plan.scope.contains(key.vhost) && !is_of_shard(key, *theirs)) {
             result.differences.push_back(finding_for(key, extra, ""));
         }
     }

@@ -24,16 +24,16 @@ std::string names_of(const std::map<std::string, std::uint64_t>& entries) {
 
 }  // namespace
 
-std::uint64_t translate_offset(std::uint64_t offset, const StreamMarks& marks, bool same_gaps) {
+std::uint64_t translate_offset(std::uint64_t offset, const StreamMarks& marks, bool keeps_offsets) {
     if (marks.empty()) {
         return offset;
     }
     const auto after = marks.upper_bound(offset);
     if (after == marks.begin()) {
-        return std::max<std::uint64_t>(after->second, 1) - 1;
+        return keeps_offsets ? offset : std::max<std::uint64_t>(after->second, 1) - 1;
     }
-    const auto& [old_offset, new_offset] = *std::prev(after);
-    return new_offset + (same_gaps ? offset - old_offset : 0);
+    const std::uint64_t last_read = std::prev(after)->second;
+    return keeps_offsets ? std::max(offset, last_read) : last_read;
 }
 
 bool StreamDelivery::is_possible(const Broker& target, const Delivery& delivery,
@@ -66,7 +66,7 @@ StreamDelivery::StreamDelivery(Broker& target, QueueName stream, Delivery& deliv
 StreamDelivery::Source StreamDelivery::read_source(BackupQueues& backup, const QueueName& stream) {
     try {
         const auto queue = backup.open(stream);
-        return {queue->counts().messages, queue->tracking()};
+        return {queue->counts().messages, queue->tracking(), queue->counts().end_offset};
     } catch (const UnsupportedQueue&) {
         return {};
     }
@@ -75,7 +75,9 @@ StreamDelivery::Source StreamDelivery::read_source(BackupQueues& backup, const Q
 ChunkBuilder::Options StreamDelivery::builder_options() {
     const auto info = live_.info();
     if (delivery_.position() == 0 && (journal_.sent == 0 || !delivery_.remembered())) {
-        journal_.stream.start_offset = info.next_offset;
+        // Stored offsets and an interrupted attempt take offsets without adding a message.
+        const bool has_messages = info.next_offset > 0 && live_.tail().last_message.has_value();
+        journal_.stream.start_offset = has_messages ? info.next_offset : 0;
     }
     ChunkBuilder::Options options{delivery_.position(), is_new(), info.filter_size};
     for (const auto& consumer : source_.tracking.offsets) {
@@ -85,6 +87,9 @@ ChunkBuilder::Options StreamDelivery::builder_options() {
 }
 
 bool StreamDelivery::add(const StreamPlace& place) {
+    if (!last_offset_) {
+        leave_room_before(place.offset);
+    }
     is_mixed_ = is_mixed_ || place.offset < last_offset_;
     last_offset_ = place.offset;
     auto chunk = builder_.add(place);
@@ -92,6 +97,14 @@ bool StreamDelivery::add(const StreamPlace& place) {
         delivery_.add(std::move(*chunk));
     }
     return chunk.has_value();
+}
+
+// A consumer that is to resume at the first message needs an offset before it.
+void StreamDelivery::leave_room_before(std::uint64_t first_offset) {
+    const auto is_before = [&](const auto& consumer) { return consumer.second < first_offset; };
+    if (is_new() && std::ranges::any_of(source_.tracking.offsets, is_before)) {
+        live_.update({}, 1);
+    }
 }
 
 void StreamDelivery::finish(std::uint64_t messages) {
@@ -107,8 +120,13 @@ void StreamDelivery::finish(std::uint64_t messages) {
     } else if (messages > 0 || is_whole) {
         restore_tracking(is_whole);
     }
+    const bool keeps_offsets = is_whole && is_new();
+    if (keeps_offsets) {
+        // Consumers may hold offsets beyond the last message, so new messages must not get those.
+        live_.update({}, source_.end_offset);
+    }
     if (!journal_.stream.marks.empty()) {
-        report_offsets();
+        report_offsets(keeps_offsets);
     }
     if (const auto lost = builder_.lost_filters(); lost > 0) {
         outcome_.warnings.push_back("up to " + std::to_string(lost) +
@@ -117,11 +135,16 @@ void StreamDelivery::finish(std::uint64_t messages) {
     }
 }
 
-void StreamDelivery::report_offsets() {
+void StreamDelivery::report_offsets(bool keeps_offsets) {
     const auto& marks = journal_.stream.marks;
     const auto [lowest, highest] = std::ranges::minmax_element(marks, {}, shift_of);
     const std::int64_t least = shift_of(*lowest);
-    const std::int64_t most = shift_of(*highest);
+    std::int64_t most = shift_of(*highest);
+    // A mark misses what a client has published at the same moment, but the last message shows it.
+    if (keeps_offsets) {
+        const std::uint64_t last = live_.tail().last_message.value_or(0);
+        most = std::max(most, shift_of({marks.rbegin()->first, last}));
+    }
     outcome_.min_shift = least;
     outcome_.max_shift = most;
     if (least != 0 || most != 0) {
@@ -132,7 +155,12 @@ void StreamDelivery::report_offsets() {
     outcome_.warnings.emplace_back(
         "its chunks have the time of the restore, which counts for max-age and for consumers that "
         "attach by timestamp");
-    if (const auto oldest = live_.info().first_offset; oldest > marks.begin()->second) {
+    const std::uint64_t first = marks.begin()->second;
+    if (const auto oldest = live_.info().first_offset; is_new() && oldest + 1 < first) {
+        outcome_.warnings.push_back("RabbitMQ counts the " + std::to_string(first - oldest) +
+                                    " offsets before its first message as messages, until "
+                                    "retention removes the first segment");
+    } else if (oldest > first) {
         outcome_.warnings.push_back(
             "retention has already dropped restored messages: the stream "
             "now begins at offset " +

@@ -35,13 +35,15 @@ private:
     struct Source {
         std::optional<std::uint64_t> messages = {};  // none: they come from earlier backups
         StreamTracking tracking = {};
+        std::uint64_t end_offset = 0;
     };
     using Entries = std::map<std::string, std::uint64_t>;
 
     static Source read_source(BackupQueues& backup, const QueueName& stream);
     ChunkBuilder::Options builder_options();
     bool is_new() const { return journal_.stream.start_offset == 0; }
-    void report_offsets();
+    void leave_room_before(std::uint64_t first_offset);
+    void report_offsets(bool keeps_offsets);
     void restore_tracking(bool is_whole);
     std::uint64_t store(const std::string& type, const Entries& entries);
 
@@ -51,13 +53,13 @@ private:
     bool of_period_;
     StreamOutcome outcome_;
     Source source_;
-    std::uint64_t last_offset_ = 0;
+    std::optional<std::uint64_t> last_offset_;
     bool is_mixed_ = false;  // the messages come from several streams with this name
     ChunkBuilder builder_;
 };
 
 // The offset to store for a consumer that had stored `offset`, given the marks of a ChunkBuilder
-// with their new offsets. `same_gaps`: the target has the backup's tracking chunks.
-std::uint64_t translate_offset(std::uint64_t offset, const StreamMarks& marks, bool same_gaps);
+// with their new offsets. `keeps_offsets`: no message has a lower offset than in the backup.
+std::uint64_t translate_offset(std::uint64_t offset, const StreamMarks& marks, bool keeps_offsets);
 
 }  // namespace hot_backup

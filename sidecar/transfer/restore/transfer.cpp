@@ -55,8 +55,6 @@ private:
     static constexpr std::size_t most_overlapping = 8;
     static constexpr std::uint64_t most_bytes = 16 * 1024 * 1024;
     static constexpr std::chrono::milliseconds longest_overlap{250};
-    // How long a restore that is ending waits for their confirms.
-    static constexpr std::chrono::seconds grace_period{2};
 
     struct SentQueue {
         std::unique_ptr<QueueTransfer> transfer;
@@ -111,25 +109,15 @@ private:
 
     // The next attempt may come after the target has forgotten them.
     void journal_last_confirms(const Error& cause) {
-        auto* const plugin = target_.plugin();
-        if (plugin == nullptr) {
+        if (target_.plugin() == nullptr) {
             return;
         }
-        const auto deadline = Clock::now() + grace_period;
-        auto interrupt = plugin->on_interrupt([&] {
-            if (Clock::now() > deadline) {
-                throw Error(cause);
-            }
-        });
-        try {
+        with_grace_period(target_, cause, [this] {
             for (const auto& queue : sent_) {
                 queue.transfer->await_confirms();
             }
             journal_.sync();
-        } catch (const Error&) {
-            // The next attempt asks the target, or names the messages in doubt.
-        }
-        plugin->on_interrupt(std::move(interrupt));
+        });
     }
 
     TransferTarget& target_;
@@ -162,8 +150,41 @@ std::vector<PlannedQueue> delayed_queues(const TransferPlan& plan, Failures& fai
 
 }  // namespace
 
+void with_grace_period(TransferTarget& target, const Error& cause,
+                       const std::function<void()>& last_step) {
+    constexpr std::chrono::seconds grace_period{2};
+    const auto deadline = std::chrono::steady_clock::now() + grace_period;
+    std::function<void()> interrupt = [&] {
+        if (std::chrono::steady_clock::now() > deadline) {
+            throw Error(cause);
+        }
+    };
+    const auto swap_interrupt = [&] {
+        if (auto* const plugin = target.plugin()) {
+            interrupt = plugin->on_interrupt(std::move(interrupt));
+        }
+    };
+    swap_interrupt();
+    try {
+        last_step();
+    } catch (const Error&) {
+        // The next attempt asks the target, or names the messages in doubt.
+    }
+    swap_interrupt();
+}
+
+std::uint64_t delivery_effort(const QueueCounts& counts) {
+    // A broker needs as long for each message as for so many bytes of a body.
+    constexpr std::uint64_t bytes_per_message = std::uint64_t{8} << 10;
+    // These take some hundredths of a second, which is not worth giving up the order of the names.
+    constexpr std::uint64_t small_queue = 1000 * bytes_per_message;
+    return std::max(counts.messages * bytes_per_message + counts.stored_bytes, small_queue);
+}
+
 std::vector<PlannedQueue> delivery_order(const TransferPlan& plan, bool keep_deadlines) {
     auto queues = plan.queues;
+    std::ranges::stable_sort(
+        queues, {}, [](const PlannedQueue& queue) { return queue.effort.value_or(UINT64_MAX); });
     if (keep_deadlines) {
         std::ranges::stable_sort(
             queues, {}, [](const PlannedQueue& queue) { return fill_rank(queue.settings.limits); });

@@ -4,17 +4,18 @@
 //
 // The messages go into exactly these queues, past all exchanges, behind what waits there already;
 // with their bodies, properties and headers, and the exchange and routing key that they were
-// published with. They are new to the target: not redelivered, with the lifetime that the target's
-// queue gives them.
+// published with. They are new to the target, and so not redelivered.
 //
 // Messages that the delayed message exchange keeps until they are due go into their exchange again,
 // for the time that is left. Then they come to all queues that are bound to it.
 #pragma once
 
 #include "sidecar/broker/broker.hpp"
+#include "sidecar/rabbitmq/queue/queue_contents.hpp"
 #include "sidecar/transfer/definitions/missing_definitions.hpp"
 #include "sidecar/transfer/definitions/queue_notice.hpp"
 #include "sidecar/transfer/definitions/queue_settings.hpp"
+#include "sidecar/transfer/messages/arrival_range.hpp"
 #include "sidecar/transfer/messages/chosen_messages.hpp"
 #include "sidecar/transfer/messages/missing_messages.hpp"
 #include "sidecar/transfer/restore/journal.hpp"
@@ -54,8 +55,9 @@ struct TransferRequest {
     std::vector<QueueName> queues = {};  // by their exact names, sorted; instead of a selection
     // Instead of the backup's: an undo takes them from several backups.
     std::shared_ptr<const DefinitionSet> merged_definitions = {};
-    SkippedRecords merged_skipped = {};  // what those backups could not interpret
-    bool selects_messages = false;       // by a filter or a period
+    SkippedRecords merged_skipped = {};             // what those backups could not interpret
+    bool selects_messages = false;                  // by a filter or a period
+    std::map<QueueName, std::string> renamed = {};  // restored as copies, like `as`
 };
 
 struct PlannedQueue {
@@ -71,7 +73,10 @@ struct PlannedQueue {
     // For an exchange, `move.from` is the sandbox's classic queue with the delayed messages.
     Destination destination = Destination::queue;
     bool needs_routing_keys = false;  // it dead-letters by them, and AMQP would replace them
+    bool keeps_routing_keys = false;  // it gets no message whose key AMQP would replace
     bool only_missing = false;        // as TransferOptions::missing, for this queue alone
+    std::shared_ptr<const SkippedMessages> skipped = {};
+    std::optional<std::uint64_t> effort = {};  // as delivery_effort(); none: it is not counted
 };
 
 // What waits in an exchange of a type that delays messages.
@@ -96,6 +101,7 @@ struct Eviction {
     std::uint64_t live = 0;      // its messages now; 0: only restored messages are at risk
     std::uint64_t incoming = 0;  // 0: an operator policy is the cause
     std::string reason = {};     // follows the queue's name
+    bool rejects = false;        // the new messages instead
 };
 
 struct TransferPlan {
@@ -103,7 +109,8 @@ struct TransferPlan {
     std::vector<DelayedMessages> delayed;
     std::vector<std::string> whole_vhosts;  // chosen as such
     std::vector<LeftOutQueue> left_out;
-    std::vector<Error> uninterpretable;  // one for each chosen queue whose record was skipped
+    std::map<QueueName, Error> impossible;  // why chosen queues are not among `queues`
+    std::vector<Error> losses;              // what will be wrong although the queues are restored
     DefinitionDifference difference;
     // After declare_missing(): a warning for each refusal that is no failure, because the binding
     // may exist, or the exchange is not durable.
@@ -188,6 +195,9 @@ struct QueueOutcome {
     std::optional<StreamOutcome> stream = {};  // none if an earlier run has finished it
     FilterCaveats caveats = {};
     std::vector<std::string> warnings = {};
+    std::uint64_t expired = 0;   // not delivered, and not among `messages`
+    ArrivalRange arrivals = {};  // of the delivered ones
+    std::string identity = {};   // as in QueueDelivery
 };
 
 class TransferListener {
@@ -205,6 +215,15 @@ public:
     virtual void blocked(const std::vector<std::string>& /*alarms*/) {}
 };
 
+// For a restore that is ending with `cause`: the step may use the target for two more seconds,
+// despite an interrupt. Its errors are ignored.
+void with_grace_period(TransferTarget& target, const Error& cause,
+                       const std::function<void()>& last_step);
+
+// Proportional to the time that the queue's delivery takes, but equal for all small queues.
+std::uint64_t delivery_effort(const QueueCounts& counts);
+// Small queues come first, so that most applications can work early, and uncounted ones last. With
+// deadlines, fill_rank() takes precedence. Otherwise the order is the plan's.
 std::vector<PlannedQueue> delivery_order(const TransferPlan& plan, bool keep_deadlines);
 
 // Queues are sent and finished in that order, but several may await their confirms at once.

@@ -31,7 +31,7 @@ bool Exclusion::covers(const QueueName& queue) const {
     auto qualified = queues;
     std::erase_if(qualified, [&](const auto& one) {
         const auto marked = split_at_marked_slash(one);
-        return marked ? marked->vhost != queue.vhost : one.find('/') == std::string::npos;
+        return marked ? marked->vhost != queue.vhost : !one.contains('/');
     });
     return probes.contains(queue) || covers_vhost(queue.vhost) ||
            matches_any_pattern(queues, queue.name) ||

@@ -46,7 +46,7 @@ SearchResult search_messages(const std::vector<Repository>& repositories, const 
             return std::nullopt;
         }
     };
-    while (const auto message = next()) {
+    while (auto message = next()) {
         const auto number = counts[{reader.queue(), reader.is_from_log()}]++;
         if (!result.caveats[reader.queue()].record(filter.test(*message), number + 1)) {
             continue;
@@ -62,6 +62,9 @@ SearchResult search_messages(const std::vector<Repository>& repositories, const 
              .excerpt = filter.excerpt(*message),
              .received = arrival_time_of(*message),
              .digest = reader.is_from_log() ? selection_digest(*message) : ""});
+        if (reader.is_from_log() && limits.messages != SIZE_MAX) {
+            result.messages.back().preview.emplace(std::move(*message));
+        }
         if (numbers.size() > limits.messages) {
             numbers.pop_front();
             result.messages.pop_front();

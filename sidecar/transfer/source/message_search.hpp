@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sidecar/transfer/messages/filter_caveats.hpp"
+#include "sidecar/transfer/messages/message_preview.hpp"
 #include "sidecar/transfer/source/period_queues.hpp"
 
 #include <chrono>
@@ -20,6 +21,8 @@ struct FoundMessage {
     MatchExcerpt excerpt;
     std::optional<Timestamp> received;
     std::string digest;  // only from a log: selection_digest()
+    // Only from a log, where no position leads to the message, and only if the matches are limited.
+    std::optional<MessagePreview> preview = {};
 };
 
 struct SearchResult {

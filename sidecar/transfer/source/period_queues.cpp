@@ -41,15 +41,13 @@ public:
             auto chosen = selection_.choose(metadata);
             std::erase_if(chosen, [&](const QueueName& name) {
                 return exclusion_.covers(name) ||
-                       (is_outside && !period_.consumed && !period_.as_of &&
-                        !files.is_stream(name) && !period_.logs(name));
+                       (is_outside && !period_.as_of && !has_log(files, name));
             });
             for (const auto& name : chosen) {
                 if (period_.as_of && !files.has_type(name, QueueType::quorum)) {
                     not_quorum_ = name;
                 }
-                if (period_.entered_only && !period_.logs(name) && !files.is_stream(name) &&
-                    !(period_.consumed && files.has_type(name, QueueType::quorum))) {
+                if (period_.entered_only && !has_log(files, name)) {
                     without_log_ = name;
                 }
             }
@@ -105,6 +103,11 @@ public:
     }
 
 private:
+    bool has_log(BackupQueues& files, const QueueName& name) const {
+        return period_.logs(name) || files.is_stream(name) ||
+               (period_.consumed && files.has_type(name, QueueType::quorum));
+    }
+
     const std::vector<Repository>& repositories_;
     const Period& period_;
     PeriodSelection selection_;

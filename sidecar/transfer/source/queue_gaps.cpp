@@ -3,8 +3,15 @@
 #include "sidecar/backup/coverage_notices.hpp"
 #include "sidecar/base/plural.hpp"
 #include "sidecar/definitions/shortfall.hpp"
+#include "sidecar/repository/maintenance/complete_backup.hpp"
+
+#include <algorithm>
 
 namespace hot_backup {
+
+std::string earlier_backup_hint(const BackupSet& backup) {
+    return omitted_messages_hint(*backup.with_metadata().repository, backup.id);
+}
 
 QueueGaps::QueueGaps(const BackupSet& backup, std::function<void(const std::string&)> warn)
     : warn_(std::move(warn)), unavailable_(backup.unavailable), instant_(backup.instant) {
@@ -12,6 +19,14 @@ QueueGaps::QueueGaps(const BackupSet& backup, std::function<void(const std::stri
         if (part.reason.code() != ErrorCode::not_found) {
             warn_(part.reason.what());
         }
+    }
+    for (const auto& node : backup.nodes) {
+        if (node.summary.coverage && node.summary.coverage->omits_requested()) {
+            omitting_.push_back(*node.summary.coverage);
+        }
+    }
+    if (!omitting_.empty()) {
+        omission_hint_ = earlier_backup_hint(backup);
     }
     try {
         recorded_ = RecordedCounts(backup);
@@ -27,7 +42,8 @@ void QueueGaps::warn_of_omissions(const QueueName& queue) const {
     const auto& recorded = recorded_.of(queue);
     if (const auto omitted = recorded.transient_omitted) {
         warn_("the backup omits " + plural(*omitted, "transient message", "transient messages") +
-              " of " + describe(queue) + ". " + transient_hint);
+              " of " + describe(queue) + ". " +
+              (omission_hint_.empty() ? transient_hint : omission_hint_));
     }
     if (recorded.unflushed) {
         warn_(describe(queue) +
@@ -37,10 +53,35 @@ void QueueGaps::warn_of_omissions(const QueueName& queue) const {
 }
 
 void QueueGaps::check_files(const QueueName& queue, const QueueCounts& counts) {
+    check_omissions(queue);
     check_count(queue, counts.messages, counts.transient);
 }
 
+// A queue that hibernated could not even be counted. Only the coverage names it, among at most ten.
+bool QueueGaps::omits_requested(const QueueName& queue) const {
+    const auto& recorded = recorded_.of(queue);
+    const auto is_queue = [&](const TransientBacklog& omitted) {
+        return omitted.vhost == queue.vhost && omitted.name == queue.name;
+    };
+    return std::ranges::any_of(omitting_, [&](const Coverage& coverage) {
+        const bool names_all = coverage.largest_omitted.size() == coverage.transient_omitted_queues;
+        return recorded.transient_omitted ||
+               std::ranges::any_of(coverage.largest_omitted, is_queue) ||
+               (!names_all && !recorded.transient_included);
+    });
+}
+
+void QueueGaps::check_omissions(const QueueName& queue) {
+    if (omits_requested(queue)) {
+        losses_.emplace_back(
+            ErrorCode::failed,
+            "the backup could not include the transient messages of " + describe(queue),
+            omission_hint_);
+    }
+}
+
 void QueueGaps::check_booted(const QueueName& queue, std::optional<std::uint64_t> messages) {
+    check_omissions(queue);
     if (const auto transient = recorded_.of(queue).transient_included) {
         losses_.emplace_back(ErrorCode::failed,
                              "a booted broker discards the " +
@@ -81,6 +122,8 @@ QueueResult QueueGaps::result_of(const QueueName& queue) const {
     }
     if (recorded.transient_omitted) {
         result.not_covered.push_back(omitted_transient(*recorded.transient_omitted));
+    } else if (omits_requested(queue)) {
+        result.not_covered.emplace_back("any transient messages, which could not be read");
     }
     if (recorded.unflushed) {
         result.not_covered.emplace_back("unconfirmed messages, because the queue was not flushed");

@@ -57,7 +57,7 @@ private:
     void add_replica(const SourceNode& node, const ServedQueue& queue) {
         auto& contents = contents_[{queue.vhost, queue.name}];
         const auto& name = node.broker.identity().node;
-        const bool is_member = std::ranges::find(queue.nodes, name) != queue.nodes.end();
+        const bool is_member = std::ranges::contains(queue.nodes, name);
         contents.complete = contents.complete && (queue.running() || !is_member);
         if (queue.running() &&
             (contents.node == nullptr || queue.last_offset > contents.last_offset)) {
@@ -86,7 +86,8 @@ SourceNodes source_of(BootedBackup& booted, SandboxBrokers& brokers) {
     for (auto* broker : brokers.all()) {
         const auto number = source.size();
         source.push_back({*broker, booted.sandbox().amqp_port(number),
-                          booted.restored()[number].data_directory / "stream"});
+                          booted.restored()[number].data_directory / "stream",
+                          booted.sandbox().login_prefix()});
     }
     return source;
 }
@@ -140,7 +141,7 @@ void SandboxSource::require_complete(const QueueName& queue) {
 }
 
 AmqpAddress admit(const SourceNodes& source, const std::string& vhost) {
-    const AmqpAddress address{0, "rabbitmq-hot-backup-" + random_uuid(), random_uuid()};
+    const AmqpAddress address{0, source.front().login_prefix + random_uuid(), random_uuid()};
     const auto user = erlang::binary(address.user);
     std::vector<erlang::Term> declarations{
         erlang::tuple({erlang::atom("user"), user,

@@ -21,7 +21,8 @@ namespace hot_backup {
 struct SourceNode {
     Broker& broker;
     std::uint16_t amqp_port = 0;
-    Path streams;  // the parent of its stream directories
+    Path streams;                   // the parent of its stream directories
+    std::string login_prefix = {};  // as in Sandbox
 };
 
 // The booted brokers: none, a single node, or the nodes of a cluster. They are discarded after use,
@@ -52,8 +53,8 @@ using AllContents = std::map<QueueName, Contents>;
 // Why the messages of a queue cannot be read, and what to do; nothing when they can.
 std::optional<Error> find_obstacle(const Contents& contents);
 
-// Creates a user, since the passwords of the source's users are unknown. On return, every node
-// accepts the login. The caller sets the port.
+// Creates a user, since a sandbox admits none of the backup's. On return, every node accepts the
+// login. The caller sets the port.
 AmqpAddress admit(const SourceNodes& source, const std::string& vhost);
 
 // Each queue can be opened only once. An open queue needs the brokers, but not this object.

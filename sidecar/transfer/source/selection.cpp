@@ -64,7 +64,7 @@ std::vector<QueueName> matching(const std::set<QueueName>& queues, const std::st
         auto marked = split_at_marked_slash(pattern);
         // After a wildcard, [/] is an ordinary bracket expression.
         if (marked && marked->vhost.find_first_of("*?[") != std::string::npos &&
-            std::ranges::count(queues, marked->vhost, &QueueName::vhost) == 0) {
+            !std::ranges::contains(queues, marked->vhost, &QueueName::vhost)) {
             marked.reset();
         }
         if (marked && queues.contains(*marked)) {
@@ -95,7 +95,7 @@ std::string suggest_queue(const std::set<QueueName>& queues, const std::set<Queu
     std::vector<std::string> names;
     std::ranges::transform(scope.empty() ? queues : scope, std::back_inserter(names),
                            scope.empty() ? full_name : name_in_vhost);
-    const bool in_default_vhost = scope.empty() && pattern.find('/') == std::string::npos;
+    const bool in_default_vhost = scope.empty() && !pattern.contains('/');
     return nearest(in_default_vhost ? "//" + pattern : pattern, names);
 }
 

@@ -52,19 +52,15 @@ std::optional<std::string> filters_like(std::string_view bloom, std::uint64_t en
 std::optional<OutgoingChunk> ChunkBuilder::add(const StreamPlace& place) {
     std::optional<OutgoingChunk> ended;
     const bool is_first = options_.position == 0;
-    // The target's segment may end elsewhere, which shows in the offsets on either side.
-    const auto& gaps = place.chunk->gaps;
-    const bool after_snapshot =
-        keeps_layout(*place.chunk) && std::ranges::find(gaps, 0U) != gaps.end();
     if (source_) {
         const auto stored = options_.stored_offsets.lower_bound(previous_offset_);
-        if (after_snapshot || (stored != options_.stored_offsets.end() && *stored < place.offset)) {
+        if (stored != options_.stored_offsets.end() && *stored < place.offset) {
             mark_previous();
         }
     }
     if (place.chunk != source_) {
         end_source();
-        if (chunk_.records > 0 && !can_join(*place.chunk)) {
+        if (chunk_.records > 0 && !can_join(place)) {
             ended = std::exchange(chunk_, {});
         }
         begin_source(place);
@@ -72,15 +68,8 @@ std::optional<OutgoingChunk> ChunkBuilder::add(const StreamPlace& place) {
     chosen_.push_back(place.offset - source_->first_offset);
     previous_offset_ = place.offset;
     ++options_.position;
-    if (is_first || after_snapshot) {
-        mark_previous();
-    }
     if (is_first) {
-        // A consumer that is to resume at the first message needs an offset before it.
-        if (options_.new_stream && chunk_.gaps.empty() && !options_.stored_offsets.empty() &&
-            *options_.stored_offsets.begin() < place.offset) {
-            chunk_.gaps = {shortest_tracking};
-        }
+        mark_previous();
     }
     return ended;
 }
@@ -99,26 +88,32 @@ void ChunkBuilder::mark_previous() {
     chunk_.marks.emplace_back(previous_offset_, chunk_.records + chosen_.size() - 1);
 }
 
-// As long as nothing is left out, a new stream gets the segments and offsets of the backup.
-bool ChunkBuilder::keeps_layout(const StreamChunkData& next) const {
-    return options_.new_stream && options_.position == next.first_position;
+// As long as nothing is left out, a new stream gets the offsets of the backup.
+bool ChunkBuilder::keeps_offset(const StreamPlace& next) const {
+    const std::uint64_t position =
+        next.chunk->first_position + (next.offset - next.chunk->first_offset);
+    return options_.new_stream && options_.position == position;
 }
 
-bool ChunkBuilder::can_join(const StreamChunkData& next) const {
-    return joinable_ && next.filter.empty() &&
-           chunk_.entries.size() + next.entries.size() <= joined_bytes &&
-           chunk_.records + next.records <= joined_records &&
-           (!keeps_layout(next) || (next.joinable && next.gaps.empty()));
+// Whether the message keeps an offset that does not follow from the previous message.
+bool ChunkBuilder::needs_offset(const StreamPlace& next) const {
+    return keeps_offset(next) && (!source_ || next.offset != previous_offset_ + 1);
+}
+
+bool ChunkBuilder::can_join(const StreamPlace& next) const {
+    const StreamChunkData& chunk = *next.chunk;
+    return joinable_ && chunk.filter.empty() &&
+           chunk_.entries.size() + chunk.entries.size() <= joined_bytes &&
+           chunk_.records + chunk.records <= joined_records &&
+           (chunk.joinable || !keeps_offset(next)) && !needs_offset(next);
 }
 
 void ChunkBuilder::begin_source(const StreamPlace& place) {
-    source_ = place.chunk;
-    const bool same_layout = keeps_layout(*source_);
-    joinable_ = source_->filter.empty() && (source_->joinable || !same_layout);
-    if (same_layout && chunk_.records == 0) {
-        chunk_.gaps = source_->gaps;
-        chunk_.padding = source_->padding;
+    if (needs_offset(place)) {
+        chunk_.least_offset = place.offset;
     }
+    source_ = place.chunk;
+    joinable_ = source_->filter.empty() && (source_->joinable || !keeps_offset(place));
 }
 
 // `with_values`: with the filter values that they contain, as those of AMQP publishers do.

@@ -26,20 +26,18 @@ struct OutgoingChunk {
     std::uint64_t records = 0;
     std::string filters = {};
     std::string entries = {};
-    std::uint64_t padding = 0;
-    std::vector<std::uint32_t> gaps = {};
     // Records whose new offset the target reports, as (offset in the backup, index in this chunk).
     std::vector<std::pair<std::uint64_t, std::uint64_t>> marks = {};
-    // In place of `gaps`: tracking chunks come first until the stream has reached this offset.
+    // The target first skips the offsets below this one.
     std::optional<std::uint64_t> least_offset = {};
-    std::vector<TrackingEntry> trailer = {};  // in place of `padding`
+    std::vector<TrackingEntry> trailer = {};
 };
 
 class ChunkBuilder {
 public:
     struct Options {
         std::uint64_t position = 0;   // how many messages were delivered before
-        bool new_stream = false;      // the target had no offset in use before those
+        bool new_stream = false;      // the target had no message before those
         std::size_t filter_size = 0;  // of the target's bloom filters; 0: it has none
         std::set<std::uint64_t> stored_offsets = {};
     };
@@ -47,7 +45,7 @@ public:
     explicit ChunkBuilder(Options options) : options_(std::move(options)) {}
 
     // Returns the chunk that ends before this message, if one does. Marks the first message, the
-    // last one, the last one up to each stored offset, and those around a tracking snapshot.
+    // last one, and the last one up to each stored offset.
     std::optional<OutgoingChunk> add(const StreamPlace& place);
     std::optional<OutgoingChunk> finish();
 
@@ -58,8 +56,9 @@ private:
     void begin_source(const StreamPlace& place);
     void end_source();
     void append_records(bool with_values);
-    bool can_join(const StreamChunkData& next) const;
-    bool keeps_layout(const StreamChunkData& next) const;
+    bool can_join(const StreamPlace& next) const;
+    bool keeps_offset(const StreamPlace& next) const;
+    bool needs_offset(const StreamPlace& next) const;
     void mark_previous();
 
     Options options_;

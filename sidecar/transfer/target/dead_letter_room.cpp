@@ -50,7 +50,10 @@ std::vector<std::string> DeadLetterRoom::targets_of(const Message& message) try 
 
 DeadLetterRoom::Room& DeadLetterRoom::room_in(const std::string& queue) {
     const auto [entry, is_new] = rooms_.try_emplace(queue);
-    if (const auto live = is_new ? target_.look_at_queues({{vhost_, queue}}).at(0) : std::nullopt) {
+    if (!is_new) {
+        return entry->second;
+    }
+    if (const auto live = target_.look_at_queues({{vhost_, queue}}).at(0)) {
         const auto rejecting = settings_of({vhost_, queue}).rejecting_limits;
         const auto left = [&](std::optional<std::uint64_t> DropLimits::*limit, std::uint64_t used) {
             const auto most =
@@ -63,18 +66,14 @@ DeadLetterRoom::Room& DeadLetterRoom::room_in(const std::string& queue) {
     return entry->second;
 }
 
-std::string DeadLetterRoom::reserve(const Message& message, bool is_due) {
+DeadLetterRoom::Verdict DeadLetterRoom::reserve(const Message& message) {
     const auto targets = routing_error_.empty() ? targets_of(message) : std::vector<std::string>();
     if (targets.empty()) {
-        return routing_error_.empty() ? "their dead letter exchange has no route for them"
-                                      : routing_error_;
-    }
-    if (!is_due) {
-        return {};
+        return {!routing_error_.empty(), routing_error_};
     }
     for (const auto& queue : targets) {
         if (const auto& room = room_in(queue); room.messages == 0 || room.bytes < message.size()) {
-            return "their dead letter target, queue " + queue + ", is full or down";
+            return {true, "their dead letter target, queue " + queue + ", is full or down"};
         }
     }
     for (const auto& queue : targets) {

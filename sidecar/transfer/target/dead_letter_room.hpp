@@ -17,9 +17,12 @@ public:
 
     // Forgets the routes and lengths that it has seen.
     void begin(const QueueName& queue, const QueueSettings& settings);
-    // Returns why the message would be dropped; empty if it would not. If `is_due`, it takes up
-    // room.
-    std::string reserve(const Message& message, bool is_due);
+    struct Verdict {
+        bool has_route = true;
+        std::string obstacle = {};  // why it may be dropped nevertheless
+    };
+    // Takes up room for the message, unless it would be dropped.
+    Verdict reserve(const Message& message);
 
 private:
     struct Vhost {

@@ -1,4 +1,4 @@
-// Deadlines: lets a restored message be dead-lettered when it was due.
+// Deadlines: lets a restored message expire when it was due.
 // docs/reference/restore-queue-rules.md.
 //
 // The message gets the remaining time as its own TTL. RabbitMQ applies the lower of that and the
@@ -13,6 +13,18 @@ namespace hot_backup {
 // ones arrive.
 std::pair<bool, std::uint64_t> fill_rank(const DropLimits& limits);
 
+// What becomes of a restored message.
+enum class MessageFate {
+    enqueued,
+    overdue,  // it has expired, and its queue dead-letters it
+    expired,  // it has expired, and its queue would drop it
+};
+
+// Whether it has expired by now in a queue that has no dead letter exchange.
+bool is_dropped_as_expired(const Message& message, const QueueSettings& settings);
+// Does what Deadlines::apply() has decided.
+void deliver_by_fate(MessageFate fate, Message message, QueueDelivery& delivery);
+
 class Deadlines {
 public:
     // Unless it `keeps` them, it only reports. `target` outlives it.
@@ -23,14 +35,17 @@ public:
     QueueSettings live_settings(const QueueName& queue) { return room_.settings_of(queue); }
 
     // `ahead`: the queue's messages that are not from this backup.
-    void begin(const QueueName& queue, const QueueSettings& settings, std::uint64_t ahead);
+    void begin(const QueueName& queue, const QueueSettings& settings, std::uint64_t ahead,
+               bool has_consumers = false);
     // Call it right before the message is added to `delivery`.
-    void apply(Message& message, QueueDelivery& delivery);
+    MessageFate apply(Message& message, QueueDelivery& delivery);
     // About the current queue. They contain unescaped names.
     std::vector<std::string> warnings() const;
+    std::uint64_t expired() const noexcept { return expired_; }
 
 private:
-    std::string shorten(Message& message, std::uint64_t due);
+    MessageFate expire(Message& message, std::uint64_t overdue);
+    MessageFate restart(const std::string& reason);
 
     TransferTarget& target_;
     DeadLetterRoom room_;
@@ -38,7 +53,9 @@ private:
     QueueName queue_;
     QueueSettings settings_;
     std::uint64_t ahead_ = 0;
+    bool has_consumers_ = false;
     bool has_delays_ = false;
+    std::uint64_t expired_ = 0;
     std::map<std::string, std::uint64_t> restarted_;  // messages, by the reason
     std::chrono::steady_clock::time_point flushed_;
 };

@@ -61,7 +61,7 @@ Delivery::Delivery(Broker& target, std::string transfer, QueueName queue, std::u
 }
 
 bool Delivery::accepts(std::string_view form) const {
-    return std::ranges::find(forms_, form) != forms_.end();
+    return std::ranges::contains(forms_, form);
 }
 
 void Delivery::note_marks(const erlang::Map& reply) const {
@@ -133,15 +133,29 @@ bool Delivery::reserve(const Message& message) {
     return true;
 }
 
+Term Delivery::form_with_arrival(Message& message) {
+    auto form = choose_form(message);
+    if (!message.received) {
+        return form;
+    }
+    // An initializer list would copy the properties.
+    std::vector<Term> stamped{erlang::integer(*message.received)};
+    stamped.push_back(std::move(form));
+    return erlang::tuple(std::move(stamped));
+}
+
+void Delivery::skip() {
+    append({}, erlang::atom("skipped"), overhead, 1);
+}
+
+void Delivery::add_overdue(Message message) {
+    auto form = erlang::tuple({erlang::atom("overdue"), form_with_arrival(message)});
+    append(std::move(message), std::move(form), overhead, 1);
+}
+
 void Delivery::add(Message message) {
     const bool fits = reserve(message);
-    auto form = choose_form(message);
-    if (message.received) {
-        // An initializer list would copy the properties.
-        std::vector<Term> stamped{erlang::integer(*message.received)};
-        stamped.push_back(std::move(form));
-        form = erlang::tuple(std::move(stamped));
-    }
+    auto form = form_with_arrival(message);
     append(std::move(message), std::move(form), overhead, 1);
     if (!fits) {
         // A later, smaller message must not overtake a rejected one.
@@ -150,27 +164,18 @@ void Delivery::add(Message message) {
 }
 
 void Delivery::add(OutgoingChunk chunk) {
-    std::vector<Term> gaps;
-    for (const auto gap : chunk.gaps) {
-        gaps.push_back(erlang::integer(gap));
-    }
     std::vector<Term> marks;
     for (const auto& [key, record] : chunk.marks) {
         marks.push_back(erlang::tuple({erlang::integer(key), erlang::integer(record)}));
     }
-    // More than a gap takes in a request: each one costs the target a write.
-    auto form_size = overhead + 32 * (gaps.size() + marks.size());
+    auto form_size = overhead + 32 * marks.size();
     for (const auto& entry : chunk.trailer) {
         form_size += 32 + entry.name.size();
     }
-    auto before = chunk.least_offset
-                      ? erlang::tuple({erlang::atom("until"), erlang::integer(*chunk.least_offset)})
-                      : erlang::list(std::move(gaps));
-    auto trailer =
-        chunk.trailer.empty() ? erlang::integer(chunk.padding) : tracking_terms(chunk.trailer);
+    auto least = chunk.least_offset ? erlang::integer(*chunk.least_offset) : erlang::atom("none");
     auto form = erlang::tuple({erlang::atom("chunk"), erlang::integer(chunk.records),
-                               erlang::integer(chunk.filters.size()), std::move(trailer),
-                               std::move(before), erlang::list(std::move(marks))});
+                               erlang::integer(chunk.filters.size()), tracking_terms(chunk.trailer),
+                               std::move(least), erlang::list(std::move(marks))});
     Message message;
     message.body = std::move(chunk.entries.insert(0, chunk.filters));
     append(std::move(message), std::move(form), form_size, chunk.records);
@@ -202,6 +207,7 @@ void Delivery::append(Message message, Term form, std::size_t form_size, std::ui
 void Delivery::send_parts(std::string& body) {
     std::string_view rest = body;
     while (rest.size() > part_size) {
+        await_taken();
         const auto part = rest.substr(0, part_size);
         auto asked = arguments();
         asked.emplace_back("position", erlang::integer(next_));
@@ -213,29 +219,47 @@ void Delivery::send_parts(std::string& body) {
 }
 
 void Delivery::send_batch() {
+    await_taken();
     const auto end = next_ + std::exchange(batch_messages_, 0);
     callbacks_.sending(end);
-    const auto messages = erlang::list(std::exchange(batch_, {}));
+    auto request = request_with(std::exchange(batch_, {}));
     batch_bytes_ = 0;
+    target_.start_call("deliver", request, answer_time);
+    offer_ = Offer{std::move(request), end};
+    if (!overlaps_) {
+        await_taken();
+    }
+}
+
+// Nothing else is sent to the queue before this returns, which keeps its messages in order.
+void Delivery::await_taken() {
+    auto offer = std::exchange(offer_, std::nullopt);
+    if (!offer) {
+        return;
+    }
     for (;;) {
-        const auto progress = deliver(messages);
+        const auto progress = read_progress(target_.finish_call());
         if (progress.taken) {
             break;
         }
         wait_for_alarms(progress.alarms);
         throw_if_stalled();
+        target_.start_call("deliver", offer->request, answer_time);
     }
-    next_ = end;
+    next_ = offer->end;
     if (std::exchange(blocked_, false)) {
         callbacks_.blocked({});
     }
 }
 
-Delivery::Progress Delivery::deliver(const Term& messages) {
+erlang::Map Delivery::request_with(std::vector<Term> messages) const {
     auto asked = arguments();
     asked.emplace_back("position", erlang::integer(next_));
-    asked.emplace_back("messages", messages);
-    const auto result = target_.call("deliver", make_map(std::move(asked)), answer_time);
+    asked.emplace_back("messages", erlang::list(std::move(messages)));
+    return make_map(std::move(asked));
+}
+
+Delivery::Progress Delivery::read_progress(const erlang::Map& result) {
     const MapFields fields("answer to deliver", result);
     Progress progress;
     progress.taken = fields.count("taken") > 0;
@@ -284,19 +308,32 @@ void Delivery::flush() {
     if (!batch_.empty()) {
         send_batch();
     }
+    await_taken();
 }
 
 void Delivery::await_confirms() {
     flush();
     progressed_ = Clock::now();
     while (confirmed_ < next_) {
-        deliver(erlang::list({}));
+        read_progress(target_.call("deliver", request_with({}), answer_time));
         throw_if_stalled();
     }
 }
 
 void Delivery::end() {
     target_.call("deliver_end", make_map(arguments()), answer_time);
+}
+
+// The last answer has confirms for the journal, and the plugin drops a request if its session ends.
+std::optional<DeliveryExtent> Delivery::settle() {
+    try {
+        if (std::exchange(offer_, std::nullopt)) {
+            read_progress(target_.finish_call());
+        }
+    } catch (const Error&) {
+        // The first error is the cause.
+    }
+    return std::nullopt;
 }
 
 std::optional<DeliveryStatus> read_delivery_status(Broker& target, const std::string& transfer,

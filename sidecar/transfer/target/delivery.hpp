@@ -26,10 +26,14 @@ public:
     Delivery(Broker& target, std::string transfer, QueueName queue, std::uint64_t position,
              DeliveryCallbacks callbacks);
 
+    void overlap_batches() override { overlaps_ = !capacity_; }
     void add(Message message) override;
+    void skip() override;
+    void add_overdue(Message message) override;
     void flush() override;
     void await_confirms() override;
     void end() override;
+    std::optional<DeliveryExtent> settle() override;
 
     // Whether the target takes this stored form, or "chunk".
     bool accepts(std::string_view form) const;
@@ -45,6 +49,12 @@ private:
         std::vector<std::string> alarms;
     };
 
+    // A batch whose answer has not been read. The plugin may decline it.
+    struct Offer {
+        erlang::Map request;
+        std::uint64_t end = 0;
+    };
+
     // Messages and bytes that a queue with overflow reject-publish accepts.
     struct Capacity {
         std::uint64_t messages = 0;
@@ -54,11 +64,14 @@ private:
     bool reserve(const Message& message);
     std::vector<std::pair<std::string_view, erlang::Term>> arguments() const;
     erlang::Term choose_form(Message& message);
+    erlang::Term form_with_arrival(Message& message);
     void append(Message message, erlang::Term form, std::size_t form_size, std::uint64_t count);
     void note_marks(const erlang::Map& reply) const;
     void send_batch();
     void send_parts(std::string& body);
-    Progress deliver(const erlang::Term& messages);
+    void await_taken();
+    erlang::Map request_with(std::vector<erlang::Term> messages) const;
+    Progress read_progress(const erlang::Map& result);
     void note(std::uint64_t confirmed);
     void wait_for_alarms(const std::vector<std::string>& alarms);
     void throw_if_stalled() const;
@@ -69,12 +82,14 @@ private:
     DeliveryCallbacks callbacks_;
     std::vector<std::string> forms_;  // the stored forms that the target takes
     std::uint64_t refused_ = 0;       // of the converted ones, by the target's count
-    std::uint64_t next_ = 0;          // the position of the batch's first message
+    std::uint64_t next_ = 0;          // the plugin has taken all before this
     std::uint64_t confirmed_ = 0;     // the queue has all before this
     Clock::time_point progressed_ = Clock::now();
     std::vector<erlang::Term> batch_;
     std::uint64_t batch_messages_ = 0;  // a chunk has several
     std::size_t batch_bytes_ = 0;
+    std::optional<Offer> offer_;
+    bool overlaps_ = false;
     bool blocked_ = false;
     std::optional<Capacity> capacity_;  // none: the queue has no such limit
     std::optional<Capacity> free_;      // none: the queue must be counted

@@ -78,10 +78,8 @@ std::deque<Fingerprint> read_fingerprints(Broker& target, const QueueMove& queue
 
 LiveMessages read_live_messages(Broker& target, const QueueMove& queue, const AnyQueueType& type,
                                 const std::string& backup_version,
-                                const std::optional<MessageKey>& key, bool booted,
-                                bool dead_letters) {
-    IdentityRules rules{
-        .key = key, .keeps_annotations = booted, .ignores_expiration = dead_letters};
+                                const std::optional<MessageKey>& key, bool booted) {
+    IdentityRules rules{.key = key, .keeps_annotations = booted, .ignores_expiration = true};
     if (type != QueueType::stream) {
         rules.queues = {queue.from.name, queue.to.name};
     }

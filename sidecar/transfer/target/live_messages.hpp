@@ -28,8 +28,7 @@ std::deque<Fingerprint> read_fingerprints(Broker& target, const QueueMove& queue
 // The same for --missing, by stable identity. `booted`: the backup is read from a booted broker.
 LiveMessages read_live_messages(Broker& target, const QueueMove& queue, const AnyQueueType& type,
                                 const std::string& backup_version,
-                                const std::optional<MessageKey>& key, bool booted,
-                                bool dead_letters);
+                                const std::optional<MessageKey>& key, bool booted);
 LiveMessages read_live_messages(Broker& target, const QueueMove& queue, const AnyQueueType& type,
                                 const std::string& backup_version, const IdentityRules& rules);
 

@@ -38,7 +38,7 @@ public:
 
     // Stores the entries whose names the stream does not track. Returns its values for the others.
     Values store_absent(std::span<const TrackingEntry> entries);
-    // Stores the entries that differ, in order, then uses up the offsets below `until`.
+    // Stores the entries that differ, in order, then skips the offsets below `until`.
     void update(std::span<const TrackingEntry> entries, std::uint64_t until);
 
 private:

@@ -14,8 +14,7 @@ std::uint64_t size_in_segment(const Message& message) {
         return chunk_header_bytes + message.size();
     }
     const auto& chunk = *message.in_stream->chunk;
-    const auto size =
-        chunk_header_bytes + chunk.filter.size() + chunk.entries.size() + chunk.padding;
+    const auto size = chunk_header_bytes + chunk.filter.size() + chunk.entries.size();
     return (size - 1) / std::max<std::uint64_t>(chunk.records, 1) + 1;
 }
 
@@ -34,14 +33,6 @@ void QueueLoad::add(const Message& message, SizeRule rule) {
     bytes += rule == SizeRule::in_segment
                  ? size_in_segment(message)
                  : counted_size_bound(message, rule == SizeRule::with_properties);
-}
-
-QueueLoad measure_load(MessageSource& messages, SizeRule rule) {
-    QueueLoad load;
-    while (const auto message = messages.next()) {
-        load.add(*message, rule);
-    }
-    return load;
 }
 
 std::string exceeded_limit(const Occupancy& queue, const QueueLoad& load) {

@@ -19,8 +19,6 @@ struct QueueLoad {
     void add(const Message& message, SizeRule rule);
 };
 
-QueueLoad measure_load(MessageSource& messages, SizeRule rule);
-
 // "max-length of 10", or empty if the load fits. Unacknowledged messages count, because they may be
 // requeued; consumers do not, because they may lag.
 std::string exceeded_limit(const Occupancy& queue, const QueueLoad& load);

@@ -72,11 +72,20 @@ public:
     // not.
     virtual std::string keep_routing_keys() { return {}; }
 
+    // Lets add() return before the target has taken a full batch, so that the caller reads the next
+    // one meanwhile. Failures and alarms are then noticed a batch later.
+    virtual void overlap_batches() {}
+
     // Adds the next message; sends a batch when it is full. Waits while the target blocks its
     // publishers. Throws Error failed: the queue was deleted, rejects messages, or confirms none
     // for five minutes.
     virtual void add(Message message) = 0;
-    // Sends any partial batch.
+    // Uses up the next position without a message.
+    virtual void skip() = 0;
+    // Like add(), for a message that has expired. If possible, it goes straight to the queue's
+    // dead letter exchange, because a consumer would receive it before the queue notices.
+    virtual void add_overdue(Message message) { add(std::move(message)); }
+    // Sends any partial batch, and waits until the target has taken all.
     virtual void flush() = 0;
     // Sends any partial batch, and waits until everything is confirmed.
     virtual void await_confirms() = 0;

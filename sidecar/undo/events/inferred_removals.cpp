@@ -1,5 +1,5 @@
 // Inferred removals: what two images show of a queue whose log does not explain their difference.
-#include "sidecar/rabbitmq/message/message_properties.hpp"
+#include "sidecar/rabbitmq/message/basic_properties.hpp"
 #include "sidecar/undo/events/gone_messages.hpp"
 #include "sidecar/undo/events/removal_rules.hpp"
 
@@ -48,6 +48,19 @@ bool was_deleted(const BackupInterval& interval) {
     return old.type != present.type || old.placement.directory != present.placement.directory ||
            (!old_uids.empty() && !uids.empty() &&
             std::ranges::find_first_of(uids, old_uids) == uids.end());
+}
+
+// RabbitMQ removes a queue's record after its messages, so a backup may have both the deletion and
+// the queue. The deletion of a successor of the same type would have been observed.
+bool was_being_deleted(const BackupInterval& interval, const FoundRemovals& found) {
+    const auto is_its_deletion = [&](const LoggedRemoval& removal) {
+        const auto type = removal.is_quorum ? QueueType::quorum : QueueType::classic;
+        return removal.is_deletion && removal.queue == interval.queue && interval.had_type(type);
+    };
+    return found.unobserved.empty() &&
+           std::ranges::any_of(interval.earlier->undo_logs(), [&](const auto& log) {
+               return std::ranges::any_of(log.second.table.removals, is_its_deletion);
+           });
 }
 
 // The most messages that consumers held at either backup.
@@ -128,9 +141,19 @@ RemovalEvent counted_purge(const BackupInterval& interval,
     return purge;
 }
 
+// Most queues are idle in most intervals, and this is much cheaper than opening them.
+bool is_unchanged_classic_queue(const BackupInterval& interval) {
+    return interval.had_type(QueueType::classic) &&
+           interval.earlier->files().fingerprint(interval.queue, true) ==
+               interval.later->files().fingerprint(interval.queue, true);
+}
+
 // A backlog that vanished is a purge if the counters prove that, and otherwise a drop.
 std::optional<RemovalEvent> find_vanished_backlog(const BackupInterval& interval,
                                                   const QueueTraffic& traffic) {
+    if (is_unchanged_classic_queue(interval)) {
+        return std::nullopt;
+    }
     const auto earlier = interval.earlier->files().open(interval.queue);
     if (earlier->counts().messages == 0) {
         return std::nullopt;
@@ -217,7 +240,9 @@ void infer_removal(const BackupInterval& interval, FoundRemovals& found) {
         return;
     }
     if (was_deleted(interval)) {
-        found.removals.push_back(inferred_deletion(interval));
+        if (!was_being_deleted(interval, found)) {
+            found.removals.push_back(inferred_deletion(interval));
+        }
         return;
     }
     auto removal = find_hidden_purge(interval, found);

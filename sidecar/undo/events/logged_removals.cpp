@@ -1,4 +1,8 @@
 // Logged removals: the events in the undo tables of an interval's backups.
+//
+// If the interval's last backup lacks the undo log of the queue's node, the table in that node's
+// next backup covers the interval too. That is a late table.
+#include "sidecar/rabbitmq/queue/queue_members.hpp"
 #include "sidecar/repository/format/log_pattern.hpp"
 #include "sidecar/undo/events/logged_messages.hpp"
 #include "sidecar/undo/events/witnesses.hpp"
@@ -30,10 +34,15 @@ public:
                 backups_.emplace(index, std::move(backup));
             }
         }
+        for (const auto& backup : {interval.earlier, interval.later}) {
+            if (backup && backup->files().is_durable(interval.queue)) {
+                find_late_tables(backup->files());
+            }
+        }
     }
 
     std::optional<FoundRemovals> run() const {
-        if (backups_.empty()) {
+        if (backups_.empty() && late_tables_.empty()) {
             return std::nullopt;
         }
         FoundRemovals found;
@@ -43,12 +52,58 @@ public:
             }
             merge_events(found.removals, find_logged_discards(interval_, *backup, index));
         }
+        for (const auto& [node, late] : late_tables_) {
+            merge_events(found.removals, late_events(node, late));
+        }
         found.unobserved = unobserved();
         add_unrecorded_events(found);
         return found;
     }
 
 private:
+    struct LateTable {
+        std::size_t index = 0;
+        std::shared_ptr<LoggedBackup> backup;
+    };
+
+    // A member that was down has seen nothing, so its silence must not hide a majority's gaps.
+    void find_late_tables(BackupQueues& files) {
+        const auto& queue = interval_.queue;
+        const auto nodes = files.has_type(queue, QueueType::classic)
+                               ? std::vector{files.home_of(queue)}
+                               : files.definitions().at(queue).placement.members;
+        if (files.is_stream(queue) || has_tables_of_majority(nodes)) {
+            return;
+        }
+        for (const auto& node : nodes) {
+            if (const auto index = interval_.chain.late_undo_log(interval_.after, node)) {
+                late_tables_.try_emplace(node, *index, interval_.chain.open(*index));
+            }
+        }
+    }
+
+    // Whether the node's tables reach the end of the interval.
+    bool has_table_of(const std::string& node) const {
+        return interval_.later->undo_logs().contains(node) || late_tables_.contains(node);
+    }
+
+    bool has_tables_of_majority(const std::vector<std::string>& nodes) const {
+        const auto with_table =
+            std::ranges::count_if(nodes, [&](const auto& node) { return has_table_of(node); });
+        return is_majority(static_cast<std::size_t>(with_table), nodes.size());
+    }
+
+    // Without them, a deletion would also be inferred. Discards are joined across the members of
+    // one backup, so only the interval of that backup has them.
+    std::vector<RemovalEvent> late_events(const std::string& node, const LateTable& late) const {
+        auto events = events_in(late.backup->undo_logs().at(node), late.index, node);
+        std::erase_if(events, [&](const RemovalEvent& event) { return event.to > interval_.to(); });
+        for (auto& event : events) {
+            event.after = late.index;
+        }
+        return events;
+    }
+
     std::vector<RemovalEvent> events_in(const LoggedBackup::UndoLog& log, std::size_t backup,
                                         const std::string& node) const {
         const auto& table = log.table;
@@ -82,7 +137,7 @@ private:
         for (const auto& node : interval_.later->set().nodes) {
             for (const auto& gap : gaps_of(node.summary.node, true)) {
                 const bool is_known =
-                    std::ranges::count(found.removals, gap.to, &RemovalEvent::to) > 0 ||
+                    std::ranges::contains(found.removals, gap.to, &RemovalEvent::to) ||
                     !common_gaps({gap}, found.unobserved).empty();
                 if (gap.from == gap.to && !is_known && interval_.had_type(QueueType::quorum)) {
                     found.unobserved.push_back(gap);
@@ -124,27 +179,29 @@ private:
         const auto* start = interval_.earlier ? interval_.earlier->node(node) : nullptr;
         auto reached = start != nullptr ? start->instant : interval_.from();
         std::vector<ResultGap> gaps;
-        for (const auto& [index, backup] : backups_) {
-            const auto log = backup->undo_logs().find(node);
-            if (log == backup->undo_logs().end()) {
-                continue;
-            }
-            const auto& table = log->second.table;
-            const auto instant = backup->node(node)->instant;
+        const auto advance = [&](const UndoTable& table, Timestamp end) {
             if (is_excluded_by(table.exclude, interval_.queue)) {
-                gaps.push_back({reached, instant, excluded_from_undo_log});
+                gaps.push_back({reached, end, excluded_from_undo_log});
             } else if (table.from > reached) {
-                gaps.push_back({reached, table.from, no_table});
+                gaps.push_back({reached, std::min(table.from, end), no_table});
             }
             for (const auto& gap : table.gaps) {
                 const bool applies = gap.queue.name.empty() || gap.queue == interval_.queue;
-                if (applies && gap.is_quorum == is_quorum && gap.to > reached) {
-                    gaps.push_back({std::max(gap.from, reached), gap.to, gap.cause});
+                const bool overlaps = gap.to > reached && gap.from <= end;
+                if (applies && gap.is_quorum == is_quorum && overlaps) {
+                    gaps.push_back({std::max(gap.from, reached), std::min(gap.to, end), gap.cause});
                 }
             }
-            reached = instant;
+            reached = end;
+        };
+        for (const auto& [index, backup] : backups_) {
+            if (const auto log = backup->undo_logs().find(node); log != backup->undo_logs().end()) {
+                advance(log->second.table, backup->node(node)->instant);
+            }
         }
-        if (!interval_.later->undo_logs().contains(node)) {
+        if (const auto late = late_tables_.find(node); late != late_tables_.end()) {
+            advance(late->second.backup->undo_logs().at(node).table, interval_.to());
+        } else if (!has_table_of(node)) {
             gaps.push_back({reached, interval_.to(), no_table});
         }
         return gaps;
@@ -152,11 +209,7 @@ private:
 
     // Any member's log will do. But only a majority is certain to include one that is up to date.
     std::vector<ResultGap> gaps_of_members(const std::vector<std::string>& members) const {
-        std::size_t with_log = 0;
-        for (const auto& node : members) {
-            with_log += interval_.later->undo_logs().count(node);
-        }
-        if (2 * with_log <= members.size()) {
+        if (!has_tables_of_majority(members)) {
             return throughout("no backup has the undo logs of a majority of its members");
         }
         auto gaps = gaps_of(members.front(), true);
@@ -212,6 +265,7 @@ private:
 
     const BackupInterval& interval_;
     std::map<std::size_t, std::shared_ptr<LoggedBackup>> backups_;  // those with undo tables
+    std::map<std::string, LateTable> late_tables_;                  // by node
 };
 
 }  // namespace

@@ -64,10 +64,12 @@ public:
     BrokerRemovalSearch(BackupChain& chain, RemovalScope scope, SearchPurpose purpose)
         : chain_(chain), scope_(std::move(scope)), purpose_(purpose) {}
 
-    RemovalSurvey run(std::chrono::steady_clock::time_point deadline) {
+    RemovalSurvey run(std::chrono::steady_clock::time_point deadline,
+                      std::chrono::seconds least_period = {}) {
+        const auto must_reach = reached_ - least_period;
         for (auto index = chain_.ids().size(); index-- > 0 && reached_ > scope_.since;) {
             attempt("the time before backup " + chain_.ids()[index], [&] { search_before(index); });
-            if (std::chrono::steady_clock::now() > deadline) {
+            if (std::chrono::steady_clock::now() > deadline && reached_ <= must_reach) {
                 break;
             }
         }
@@ -252,10 +254,11 @@ std::set<QueueName> queues_before(BackupChain& chain, std::size_t backup) {
 
 RemovalList list_removals(BackupChain& chain, Timestamp since,
                           std::chrono::steady_clock::time_point deadline,
-                          const std::function<void(const std::string&)>& warn) {
+                          const std::function<void(const std::string&)>& warn,
+                          std::chrono::seconds least_period) {
     const auto newest = chain.open(chain.ids().size() - 1)->set().instant;
     BrokerRemovalSearch search(chain, {since}, SearchPurpose::list);
-    auto survey = search.run(deadline);
+    auto survey = search.run(deadline, least_period);
     std::ranges::for_each(survey.failures, warn);
     omit_trickles(survey.removals);
     return {std::move(survey.removals), search.reached(), newest};

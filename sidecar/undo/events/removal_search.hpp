@@ -42,11 +42,12 @@ struct RemovalList {
     Timestamp to;
 };
 
-// Stops at the first backup after the deadline. Small drops, trickles at the delivery limit and
-// empty temporary queues are left out.
+// Stops at the first backup after the deadline, but not before it has covered `least_period`. Small
+// drops, trickles at the delivery limit and empty temporary queues are left out.
 RemovalList list_removals(BackupChain& chain, Timestamp since,
                           std::chrono::steady_clock::time_point deadline,
-                          const std::function<void(const std::string&)>& warn);
+                          const std::function<void(const std::string&)>& warn,
+                          std::chrono::seconds least_period = {});
 
 struct RemovalScope {
     Timestamp since = {};

@@ -137,7 +137,7 @@ private:
                 leave_out(event, cause->text, {restore_as_copy(event)});
             } else {
                 by_policy.emplace_back(&event, cause->text);
-                if (auto step = lift(*cause); std::ranges::count(remedy, step) == 0) {
+                if (auto step = lift(*cause); !std::ranges::contains(remedy, step)) {
                     remedy.push_back(std::move(step));
                 }
             }

@@ -151,7 +151,7 @@ std::optional<RemovalEvent> find_deletion_before(BackupChain& chain, std::size_t
                    : !has_bindings(*later, name) && has_bindings(*earlier, name);
     };
     for (const auto& name : subject.names) {
-        const bool is_gone = std::ranges::count(deleted, name, &RemovalEvent::name) > 0;
+        const bool is_gone = std::ranges::contains(deleted, name, &RemovalEvent::name);
         RemovalEvent candidate{
             .object = subject.object,
             .kind = is_gone ? RemovalEvent::Kind::deletion : RemovalEvent::Kind::drop,

@@ -24,6 +24,7 @@ struct ChosenEvent {
     std::vector<RemovalEvent> earlier =
         {};  // other events that the search has met, and are not undone
     std::vector<RemovalEvent> passed_over = {};  // later discards, each an Episode::whole
+    bool is_guess = false;  // select_events() sets it, unless the guessed parts are undone
 };
 
 class NoSuchEvent : public Error {

@@ -52,8 +52,8 @@ LossWeight weight_of_loss(const ShrunkenQueue& loss) {
     if (loss.has_fallen()) {
         return LossWeight::depth_fell;
     }
-    return loss.gone.size() >= ShrunkenQueue::notable_loss ? LossWeight::many_replaced
-                                                           : LossWeight::few_gone;
+    return loss.gone.size() >= smallest_notable_loss ? LossWeight::many_replaced
+                                                     : LossWeight::few_gone;
 }
 
 }  // namespace
@@ -184,7 +184,7 @@ std::optional<FormerDataLead> find_former_data(const std::vector<BackupOrigin>& 
     const auto found = std::find_if(origins.rbegin(), origins.rend(), [&](const BackupOrigin& one) {
         const auto& theirs = lineages[one.lineage];
         const bool had_ended = theirs.newest().position < ours.oldest().position;
-        const bool is_acknowledged = std::ranges::count(ours.newest().supersedes, one.identity) > 0;
+        const bool is_acknowledged = std::ranges::contains(ours.newest().supersedes, one.identity);
         return one.queues > 0 && had_ended && !is_acknowledged;
     });
     if (found == origins.rend()) {

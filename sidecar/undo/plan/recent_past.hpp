@@ -6,6 +6,7 @@
 #pragma once
 
 #include "sidecar/repository/lineage/lineage.hpp"
+#include "sidecar/undo/events/removal_rules.hpp"
 #include "sidecar/undo/events/withdrawals.hpp"
 
 namespace hot_backup {
@@ -23,8 +24,7 @@ struct ShrunkenQueue {
     std::uint64_t left = 0;           // in the next backup, including newer messages
     std::vector<std::uint64_t> gone;  // the positions of the messages that the next backup lacks
 
-    static constexpr std::uint64_t notable_loss = 10;
-    bool has_fallen() const { return before.messages >= left + notable_loss; }
+    bool has_fallen() const { return before.messages >= left + smallest_notable_loss; }
 };
 
 struct FormerDataLead {

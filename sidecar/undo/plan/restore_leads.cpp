@@ -15,12 +15,15 @@ std::optional<DefinitionsLead> find_definitions_lead(BackupChain& chain, const R
                                                      const RestoreRequest& request,
                                                      const RestoreEnvironment& environment) {
     DefinitionDifference difference;
+    // A deleted user is a lead too, although a restore needs --restore-access for it.
+    auto scope = request.full_scope();
+    scope.definitions.guards_users = scope.definitions.guards_permissions = false;
     const auto removed = past.last_with_removed_definitions([&](std::size_t candidate) {
         const auto backup = chain.open(candidate);
         auto snapshot = backup->files().metadata();
         try {
             difference = plan_transfer(snapshot, backup->set().rabbitmq_version,
-                                       *environment.connect(), request.full_scope())
+                                       *environment.connect(), scope)
                              .difference;
         } catch (const Error&) {
             // The backup may be older than a selected queue.

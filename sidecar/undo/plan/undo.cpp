@@ -178,7 +178,7 @@ private:
         }
         const bool is_routing = finding.kind == "binding" || finding.kind == "exchange";
         return is_routing &&
-               std::ranges::count(wishes_.exchanges, finding.vhost, &QueueName::vhost) > 0;
+               std::ranges::contains(wishes_.exchanges, finding.vhost, &QueueName::vhost);
     }
 
     void conclude_definitions() {
@@ -186,8 +186,8 @@ private:
         for (std::size_t n = 0; n < difference.findings.size(); ++n) {
             const auto& finding = difference.findings[n];
             if (finding.state == DefinitionFinding::State::withheld &&
-                std::ranges::count(difference.stays_removed, n) == 0 &&
-                (was_asked_for(finding) || std::ranges::count(difference.irreversible, n) > 0)) {
+                !std::ranges::contains(difference.stays_removed, n) &&
+                (was_asked_for(finding) || std::ranges::contains(difference.irreversible, n))) {
                 result_.failures.emplace_back(
                     ErrorCode::failed,
                     finding.kind + ' ' + finding.name + " is not restored: " + finding.detail,

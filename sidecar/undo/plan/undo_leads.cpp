@@ -43,7 +43,7 @@ public:
         }
         const auto known = known_objects();
         const auto named = std::ranges::find_if(known, [&](const NameLead& one) {
-            return one.object == subject.object && std::ranges::count(subject.names, one.name) > 0;
+            return one.object == subject.object && std::ranges::contains(subject.names, one.name);
         });
         if (named == known.end()) {
             suggest_spelling(known, subject);
@@ -134,7 +134,7 @@ private:
         std::set<std::string> meant;
         for (const auto& name : subject.names) {
             const auto& typed = bare_name(name);
-            const bool is_known = std::ranges::count(spellings, typed) > 0;
+            const bool is_known = std::ranges::contains(spellings, typed);
             meant.insert(is_known ? typed : nearest(typed, spellings));
         }
         auto matches = known;

@@ -32,7 +32,8 @@ public:
 
     UndoPlan run() {
         plan_.not_undone = input_.selection.not_undone;
-        plan_.request.keep_deadlines = true;
+        plan_.request.non_empty = NonEmptyPolicy::append;  // it decides for each queue
+        plan_.request.starts_links = true;
         undo_.skips_full_queues = !input_.selection.is_single && !scope_.as;
         scope_.definitions.accepts_live_type = true;
         scope_.definitions.allow_eviction = plan_.request.allow_eviction;
@@ -67,7 +68,7 @@ private:
         }
         for (const auto& part : chosen.queues) {
             auto& queue = plan_.queues[part.name];
-            if (std::ranges::count(queue.events, part.id(), &RemovalEvent::id) == 0) {
+            if (!std::ranges::contains(queue.events, part.id(), &RemovalEvent::id)) {
                 queue.events.push_back(part);
             }
             if (queue.doubts.empty()) {
@@ -224,6 +225,9 @@ private:
         const bool ignores_attempts = input_.options.again || request.resumes;
         request.restored_before = restored_since_any(
             events, receipts, ignores_attempts ? OwnAttempts::ignore : OwnAttempts::count);
+        request.follows_restore =
+            !ignores_attempts && request.restored_before.value_or(0) > 0 &&
+            request.restored_before == restored_since(events.back(), receipts, OwnAttempts::count);
         request.only_missing = std::ranges::any_of(events, [&](const RemovalEvent& event) {
             return may_be_in_queue(event, request.restored_before);
         });
@@ -239,7 +243,7 @@ private:
         const auto& context = journal_->context();
         const bool has_other_events =
             context && context->undo &&
-            std::ranges::count(context->undo->deliveries, request.delivery_key()) == 0;
+            !std::ranges::contains(context->undo->deliveries, request.delivery_key());
         const bool is_overtaken = std::ranges::any_of(receipts, [&](const Receipt& receipt) {
             constexpr std::chrono::seconds file_time_precision{1};
             return !receipt.messages && receipt.time > journal_->modified() + file_time_precision;

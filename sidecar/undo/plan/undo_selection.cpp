@@ -21,6 +21,10 @@
 namespace hot_backup {
 namespace {
 
+std::string queue_option(const QueueName& queue) {
+    return " --queue=" + shell_word(queue_argument(queue));
+}
+
 class EventSelector {
 public:
     EventSelector(const BrokerPast& past, const UndoQuery& query) : past_(past), query_(query) {}
@@ -46,6 +50,9 @@ public:
         } else {
             select_names();
             select_patterns();
+        }
+        if (!query_.allows_guesses) {
+            leave_out_named_guesses();
         }
         name_guesses();
         std::ranges::stable_sort(selection_.removals, {},
@@ -89,8 +96,16 @@ private:
             });
     }
 
+    // A part that is already undone delivers nothing.
+    auto open_guess_in(const ChosenEvent& chosen) const {
+        return [this, &chosen](const RemovalEvent& part) {
+            return is_guess(part, chosen.doubts) && (query_.again || !past_.is_undone({part}));
+        };
+    }
+
     void add(ChosenEvent chosen) {
         if (ids_.insert(chosen.event.id()).second) {
+            chosen.is_guess = std::ranges::any_of(chosen.queues, open_guess_in(chosen));
             selection_.removals.push_back(std::move(chosen));
         }
     }
@@ -99,9 +114,7 @@ private:
         if (ids_.contains(chosen.event.id())) {
             return;
         }
-        const auto is_open_guess = [&](const RemovalEvent& part) {
-            return is_guess(part, chosen.doubts) && (query_.again || !past_.is_undone({part}));
-        };
+        const auto is_open_guess = open_guess_in(chosen);
         if (chosen.event.object != RemovalEvent::Object::queue) {
             std::ranges::copy_if(chosen.queues, std::back_inserter(guesses_), is_open_guess);
             std::erase_if(chosen.queues, is_open_guess);
@@ -110,6 +123,43 @@ private:
             return;
         }
         add(std::move(chosen));
+    }
+
+    std::uint64_t count_open_messages(const ChosenEvent& chosen) const {
+        std::uint64_t messages = 0;
+        for (const auto& part : chosen.queues) {
+            if (query_.again || !past_.is_undone({part})) {
+                messages += part.messages ? *part.messages : part.locate().count;
+            }
+        }
+        return messages;
+    }
+
+    // The command names the event, so that it cannot come to mean a later one.
+    UndoStep confirmed_undo_of(const RemovalEvent& event) const {
+        UndoStep step{UndoStep::Kind::undo, " --event " + event.id()};
+        if (selection_.is_single) {
+            step = {UndoStep::Kind::repeat, query_.events.empty() ? step.text : ""};
+        } else if (event.object == RemovalEvent::Object::queue) {
+            step.text = queue_option(event.name) + step.text;
+        }
+        step.text += query_.again ? " --again --yes" : " --yes";
+        return step;
+    }
+
+    void leave_out_named_guesses() {
+        for (const auto& chosen : selection_.removals) {
+            if (chosen.is_guess) {
+                selection_.not_undone.push_back(
+                    {describe(chosen.event) + " is a guess, which needs --yes. It would restore " +
+                         plural(count_open_messages(chosen), "message", "messages") +
+                         ", and may repeat processed ones",
+                     chosen.event.id(),
+                     {confirmed_undo_of(chosen.event)}});
+            }
+        }
+        std::erase_if(selection_.removals, std::mem_fn(&ChosenEvent::is_guess));
+        selection_.is_single = selection_.is_single && !selection_.removals.empty();
     }
 
     // They share one command, which names a queue if the list may omit its event.
@@ -123,12 +173,13 @@ private:
             }
         }
         for (const auto& [id, guess] : distinct) {
-            const auto arguments =
-                is_worth_listing(*guess, true) ? listed : event_arguments(*guess);
+            const auto arguments = is_worth_listing(*guess, true)
+                                       ? listed
+                                       : queue_option(guess->name) + " --event " + id;
             selection_.not_undone.push_back(
                 {describe(*guess) + " is a guess, which may repeat processed messages",
                  id,
-                 {{UndoStep::Kind::undo, arguments}}});
+                 {{UndoStep::Kind::undo, arguments + " --yes"}}});
         }
     }
 
@@ -403,7 +454,8 @@ bool BrokerPast::is_undone(const std::vector<RemovalEvent>& parts) const {
 }
 
 std::string event_arguments(const RemovalEvent& event) {
-    return " --queue=" + shell_word(queue_argument(event.name)) + " --event " + event.id();
+    return queue_option(event.name) + " --event " + event.id() +
+           (is_guess(event, {}) ? " --yes" : "");
 }
 
 UndoSubject subject_of_query(const UndoQuery& query) {

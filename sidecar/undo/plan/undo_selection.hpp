@@ -17,7 +17,8 @@ struct UndoQuery {
     std::optional<Timestamp> since = {};
     std::optional<Timestamp> until = {};
     bool restore_access = false;
-    bool again = false;  // earlier undos of the events are ignored
+    bool again = false;          // earlier undos of the events are ignored
+    bool allows_guesses = true;  // if they are named: --all and patterns never select one
 
     bool is_empty() const {
         return queues.empty() && !exchange && !vhost && !user && events.empty() && !all;
@@ -67,7 +68,7 @@ struct BrokerPast {
     bool is_undone(const std::vector<RemovalEvent>& parts) const;
 };
 
-// The arguments that select this event of a queue, as in UndoStep.
+// The arguments that undo this event of a queue, as in UndoStep. A guess gets --yes.
 std::string event_arguments(const RemovalEvent& event);
 // What the query means if it has one name.
 UndoSubject subject_of_query(const UndoQuery& query);

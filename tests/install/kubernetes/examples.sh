@@ -95,7 +95,7 @@ sidecar_stops_and_restores() {
     initialize_twice
     expect_restored_files
 }
-is_sidecar_idle() { podman top hot-server-0-hot-backup args | grep '^sleep 3600'; }
+is_sidecar_idle() { podman top hot-server-0-hot-backup args | grep '^sleep 10'; }
 
 encrypted_recovery() {
     enter_namespace recovery
@@ -143,6 +143,7 @@ s3_life_cycle() {
     await "there is no bucket" curl --silent --fail --noproxy '*' --request POST \
         http://$store_address:8888/buckets/backups/
     create_s3_secret
+    create_key_secret
     single_node_life_cycle s3.yaml
     kill "$store"
 }

@@ -74,4 +74,5 @@
           exit 1
       fi
       export RABBITMQ_ERLANG_COOKIE="$(cat /cookie/.erlang.cookie)"
-      exec rabbitmq-hot-backup restore "$backup" --part "$node" --target-dir "$data"
+      # The old pods were deleted with their volumes, so a pod that does not respond has not started yet.
+      exec rabbitmq-hot-backup restore "$backup" --part "$node" --target-dir "$data" --no-require-down
