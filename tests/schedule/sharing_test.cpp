@@ -64,6 +64,29 @@ struct Scene {
             client.publish("", queue, body);
         }
         ++batches[queue];
+        // A majority confirms, and a stream's replica returns only seconds after its node.
+        for (std::size_t node = 0; node < cluster.size(); ++node) {
+            wait_for("the replica of " + queue, [&] { return has_caught_up(node, queue); });
+        }
+    }
+
+    bool has_caught_up(std::size_t node, const std::string& queue) const {
+        const auto& broker = cluster.at(node);
+        if (queue == "quorum") {
+            const auto written = [](const Broker& member) {
+                return member
+                    .eval("maps:get(last_written_index, ra:key_metrics({'%2F_quorum', node()})).")
+                    .as_unsigned();
+            };
+            return written(broker) >= written(cluster.at(0));
+        }
+        std::uintmax_t bytes = 0;
+        std::error_code absent;
+        for (const auto& file :
+             fs::recursive_directory_iterator(broker.data_directory() / "stream", absent)) {
+            bytes += file.path().extension() == ".segment" ? file.file_size() : 0;
+        }
+        return bytes >= batches.at(queue) * batch * message_size;
     }
 
     // Moves the entries of the write-ahead log into segments.
