@@ -1,10 +1,14 @@
 // The command line is killed, stopped or interrupted at any moment of a backup.
+#include "sidecar/base/descriptor.hpp"
 #include "tests/harness/temp_dir.hpp"
 #include "tests/harness/wait.hpp"
 #include "tests/integration/service_watch.hpp"
 #include "tests/integration/support.hpp"
 
 #include <catch2/catch.hpp>
+
+#include <poll.h>
+#include <sys/inotify.h>
 
 #include <csignal>
 #include <optional>
@@ -137,6 +141,27 @@ TEST_CASE("create interrupted by a signal publishes nothing and ends with 130") 
         CHECK(std::filesystem::is_empty(repository / "packs"));
         CHECK_FALSE(std::filesystem::exists(repository / "lock"));
     }
+}
+
+TEST_CASE("create terminated after it has published reports its backup", "[any_release]") {
+    Broker& broker = loaded_broker();
+    const TempDir files;
+    const auto repository = files / "repository";
+    RunningCreate create(broker, repository);
+    create.stop_in_stream();
+    // The rest of the command takes milliseconds, which polling would miss.
+    const hot_backup::Descriptor watch(::inotify_init1(IN_CLOEXEC));
+    REQUIRE(::inotify_add_watch(watch.number(), (repository / "manifests").c_str(), IN_MOVED_TO) >=
+            0);
+    create.signal(SIGCONT);
+    pollfd published{.fd = watch.number(), .events = POLLIN, .revents = 0};
+    REQUIRE(::poll(&published, 1, 120'000) == 1);
+    create.signal(SIGTERM);
+    const Result& result = create.wait();
+    INFO(result.error_output);
+    CHECK(result.exit_code == 0);
+    CHECK(listed(repository).size() == 1);
+    check_nothing_is_left(broker, repository);
 }
 
 TEST_CASE("create terminated at any moment leaves nothing", "[any_release]") {

@@ -165,6 +165,7 @@ ExitCode create_cluster_command(const erlang::NodeOptions& node, Broker& broker,
         }
         throw;
     }
+    postpone_interrupts();  // the backup exists, and status 130 would deny that
     const auto manifest = parse_cluster_manifest(finished.manifest, finished.backup,
                                                  "the manifest of " + broker.identity().node);
     const bool is_copied = await_copies(node, finished.backup, finished.warnings);

@@ -222,6 +222,7 @@ ExitCode create_command(const CreateArguments& arguments, Output& output) {
     const auto request = request_for(arguments, repository);
     auto result = node.tls ? delegate_backup(node, request, listener)
                            : back_up(broker, storage_of(repository), request, listener);
+    postpone_interrupts();  // the backup exists, and status 130 would deny that
     if (!node.tls) {
         NodeAudit(repository, arguments.node, output).add("back_up", {{"backup", result.id}});
     }
