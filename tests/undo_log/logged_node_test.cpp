@@ -593,6 +593,21 @@ TEST_CASE_METHOD(Logged, "a disk that is low on space loses the spool, until the
     require_exact_undo();
 }
 
+TEST_CASE_METHOD(Logged, "a sweep that the plugin's stop interrupts is no problem") {
+    const auto problem = node.eval(R"(
+        ok = rabbit_hot_backup_compat:set_plugin_stopping(true),
+        ok = rabbit_hot_backup_programs:end_all(),
+        ok = rabbit_hot_backup_undo_spool:request_sweep(0),
+        receive {swept, _} -> ok end,
+        _ = sys:get_state(rabbit_hot_backup_undo_spool),
+        #{problem := Problem} = rabbit_hot_backup_undo_log:status(),
+        ok = application:stop(rabbitmq_hot_backup),
+        ok = application:start(rabbitmq_hot_backup),
+        Problem.)");
+    CHECK(erlang::to_string(problem) == "none");
+    require_exact_undo();
+}
+
 TEST_CASE_METHOD(Logged, "turning it off, or disabling the plugin, leaves nothing") {
     publish(3);
     REQUIRE(is_tapped());

@@ -226,6 +226,8 @@ count_failure({error, Problem}, #state{failures = ?MOST_FAILURES, origin = {_, L
     State#state{sweep_problem = Problem};
 count_failure({error, Problem}, #state{failures = Failures} = State) ->
     State#state{sweep_problem = Problem, failures = Failures + 1};
+count_failure(interrupted, State) ->
+    State;
 count_failure(_, State) ->
     State#state{sweep_problem = none, failures = 0}.
 

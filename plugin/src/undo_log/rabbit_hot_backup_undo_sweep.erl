@@ -18,7 +18,9 @@
                    retained_wals := [binary()]}.
 %% The records are the marks and the batches.
 
--type result() :: swept | {compacted, Kept :: bytes(), Removals :: bytes()} | {error, binary()}.
+-type result() :: swept | {compacted, Kept :: bytes(), Removals :: bytes()} | interrupted
+                | {error, binary()}.
+%% `interrupted`: the plugin has stopped, and ended the program.
 
 -record(plan, {earliest :: integer(),
                next_sweep :: integer(),
@@ -74,7 +76,9 @@ begun(#{live_wals := LiveWals}, _, Plan) ->
     Plan#plan{live_wals = LiveWals}.
 
 -spec ended(result(), Began :: integer(), Now :: integer(), plan()) -> plan().
-ended({error, _}, _, Now, Plan) ->
+ended({error, _}, Began, Now, Plan) ->
+    ended(interrupted, Began, Now, Plan);
+ended(interrupted, _, Now, Plan) ->
     Plan#plan{earliest = Now + ?SWEEP_INTERVAL, live_wals = unknown};
 ended(swept, Began, Now, Plan) ->
     Interval = max(?SWEEP_INTERVAL, ?DUTY * (Now - Began)),
@@ -136,12 +140,26 @@ failure(Cause) ->
 
 -spec run(Request :: map()) -> no_return().
 run(#{compact := Compacts} = Request) ->
+    Programs = whereis(rabbit_hot_backup_programs),
     %% Quorum queues do not depend on the writer.
     _ = case Compacts of
             true -> rabbit_hot_backup_guard:protect(fun update_inventories/0, ok);
             false -> ok
         end,
-    exit(?FILES:attempt(fun() -> run_program(Request) end)).
+    Result = result(?FILES:attempt(fun() -> run_program(Request) end)),
+    exit({ok, unless_interrupted(Result, Programs)}).
+
+-spec unless_interrupted(result(), Programs :: pid() | undefined) -> result().
+%% The spool outlives the plugin, which may already have started again.
+unless_interrupted({error, _} = Error, Programs) ->
+    IsRunning = is_pid(Programs) andalso not rabbit_hot_backup_compat:is_plugin_stopping()
+        andalso is_process_alive(Programs),
+    case IsRunning of
+        true -> Error;
+        false -> interrupted
+    end;
+unless_interrupted(Result, _) ->
+    Result.
 
 -spec update_inventories() -> ok | {error, binary()}.
 %% Only an inventory proves that a message has left its queue.
