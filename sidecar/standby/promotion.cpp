@@ -331,7 +331,8 @@ void Promotion::fill(const QueueName& name) {
     check_length_limit(name, messages);
     const QueueSync::Subject subject{name, queue, 0, {}, [] {}, blocked_};
     std::vector<TakenMessage> held;
-    deadlines_.begin(name, deadlines_.live_settings(name), messages - wanted->counts().messages);
+    deadlines_.begin(name, deadlines_.live_settings(name), messages - wanted->counts().messages,
+                     replica_.had_consumers(name) ? QueueConsumers::earlier : QueueConsumers::none);
     QueueSync(standby_, subject, held, *wanted).fill(deadlines_);
     if (state_.notices.size() < most_promotion_problems) {
         std::ranges::move(deadlines_.warnings(), std::back_inserter(state_.notices));

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "sidecar/contents/backup_queues.hpp"
+#include "sidecar/contents/consumed_queues.hpp"
 #include "sidecar/standby/definition_sync.hpp"
 #include "sidecar/standby/queue_sync.hpp"
 #include "sidecar/standby/source_choice.hpp"
@@ -43,6 +44,7 @@ public:
 
     // These are valid after apply() or inspect().
     BackupQueues& backup_queues() { return last_->queues; }
+    bool had_consumers(const QueueName& queue) { return last_->consumed.contains(queue); }
     DefinitionSync& definitions() noexcept { return definitions_; }
     void describe_backup();  // records the backup in the state, without saving it
     // The queue's length after apply() or is_as_applied(); nothing if it is unknown.
@@ -56,6 +58,7 @@ private:
     struct OpenBackup {
         BackupSet set;
         BackupQueues queues;
+        ConsumedQueues consumed{set};
         OpenBackup(BackupSet backup, Broker& standby, NodeCaches& caches);
     };
     // The known state of one queue of the standby.

@@ -37,4 +37,17 @@ TEST_CASE("any URI of a link counts, and no other parameter does") {
     CHECK_FALSE(parameter_names_host("other", {{"uri", remote}}));
 }
 
+TEST_CASE("a direct connection reaches the vhost of its path") {
+    using Vhosts = std::set<std::string>;
+    const auto reached = [](const Json& value) {
+        return local_vhosts_of_link({Category::parameters, "staging", "link", "shovel"},
+                                    {{"value", value}});
+    };
+    CHECK(reached({{"src-uri", "amqp://"}, {"dest-uri", "amqp:///%2F"}}) == Vhosts{"/"});
+    CHECK(reached({{"src-uri", "amqp://user@?path=/a"}}) == Vhosts{"/"});
+    CHECK(reached({{"src-uri", "amqp:///shop?heartbeat=5"},
+                   {"dest-uri", Json::array({"amqp://user@/a%20b", "amqp://mq1/remote"})}}) ==
+          Vhosts{"shop", "a b"});
+}
+
 }  // namespace link_hosts_cases

@@ -94,6 +94,32 @@ TEST_CASE_METHOD(DelayScene, "a message keeps its due time through repeated rest
     }
 }
 
+TEST_CASE_METHOD(DelayScene, "a queue that has had consumers gets no added expiration") {
+    const std::string type = GENERATE("classic", "quorum");
+    declare_delay(type);
+    publish("in", "key");
+    // As with the management plugin, for the channels that open meanwhile.
+    broker.eval("application:set_env(rabbit, collect_statistics, fine).");
+    const auto consumed = consume_all(broker, vhost, type);
+    broker.eval("application:set_env(rabbit, collect_statistics, none).");
+    REQUIRE(consumed.size() == 1);
+    await_count(type, 0);
+    publish("in", "key");
+    publish("in", "key", {.expiration = "7200000"});
+    publish("in", "key", {.expiration = "1800000"});
+    back_up();
+    recreate_vhost();
+    CHECK_THAT(restore(), Contains("the TTL of 2 messages starts again"));
+    const auto restored = consume_all(broker, vhost, type);
+    REQUIRE(restored.size() == 3);
+    const auto expiration_of = [&](std::size_t position) {
+        return hot_backup::BasicProperties::decode(restored[position].properties).expiration;
+    };
+    CHECK_FALSE(expiration_of(0));
+    CHECK(expiration_of(1) == "7200000");
+    CHECK(std::stoi(expiration_of(2).value()) < 1'800'000);
+}
+
 TEST_CASE_METHOD(DelayScene,
                  "an overdue message is dead-lettered at once only if its target takes it") {
     declare_delay("classic");

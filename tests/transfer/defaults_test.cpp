@@ -240,6 +240,28 @@ TEST_CASE_METHOD(RecoveryScene, "a link that names a host waits for the printed 
     CHECK(shovels() == 2U);
 }
 
+TEST_CASE_METHOD(RecoveryScene, "a copy of a vhost holds the local link to its original") {
+    client().declare_queue("orders");
+    broker.eval(R"(ok = rabbit_runtime_parameters:set(<<"scene">>, <<"shovel">>, <<"feed">>,
+        [{<<"src-uri">>, <<"amqp:///scene">>}, {<<"src-exchange">>, <<"amq.fanout">>},
+         {<<"src-exchange-key">>, <<"#">>},
+         {<<"dest-uri">>, <<"amqp:///scene">>}, {<<"dest-queue">>, <<"orders">>}], none).)");
+    back_up();
+    const auto shovels_in = [&](const std::string& name) {
+        return broker
+            .eval("length(rabbit_runtime_parameters:list(<<\"" + name + "\">>, <<\"shovel\">>)).")
+            .as_unsigned();
+    };
+    restore({"--to-vhost", "staging", "--parameters"}, 1);
+    CHECK(shovels_in("staging") == 0U);
+    broker.eval(R"(ok = rabbit_vhost:delete(<<"staging">>, <<>>).)");
+
+    // In its own vhost, it is where it was.
+    recreate_vhost();
+    restore({"--parameters"});
+    CHECK(shovels_in(vhost) == 1U);
+}
+
 TEST_CASE_METHOD(RecoveryScene, "a deleted user returns to a broker in use only on request") {
     harness::add_user(broker, "former", "secret");
     back_up();

@@ -112,8 +112,9 @@ void add_safeguards(CLI::App& restore, RestoreArguments& arguments) {
     restore.add_flag_function(
         "--hold-links,!--no-hold-links",
         [&arguments](std::int64_t count) { arguments.hold_links = count > 0; },
-        "Do not start shovels and federation upstreams. Default: on another broker or a clone, "
-        "hold those that name a host, and exit with status 1. --no-hold-links starts all.");
+        "Do not start shovels and federation upstreams. Default: on another broker, on a clone and "
+        "with --to-vhost, hold those that reach outside the restored vhosts, and exit with status "
+        "1. --no-hold-links starts all.");
     restore
         .add_flag("--messages-only", definitions.messages_only,
                   "Restore messages into existing queues, and declare nothing.")

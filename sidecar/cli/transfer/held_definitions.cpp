@@ -44,8 +44,9 @@ std::vector<HeldDefinitions> find_held_definitions(const RestoreArguments& argum
     if (!difference.held_links.empty()) {
         held.push_back(
             {"start_links",
-             "Shovels and federation upstreams that name a host are held, because they would take "
-             "messages from the original broker. If that is gone, start them:",
+             "Shovels and federation upstreams that reach outside the restored vhosts are held, "
+             "because they would take messages from the original broker or vhost, or send it old "
+             "ones. If that is gone, start them:",
              command + " --no-hold-links"});
     }
     if (!difference.held_access.empty()) {

@@ -41,7 +41,7 @@ std::vector<QueueNotice> find_lifetimes(const std::vector<RestoredQueue>& queues
                       " and are then " + fate_of_expired(settings) +
                       (is_delay && !keeps_deadlines ? std::string(". Their ") + restarted_delays
                                                     : "") +
-                      "."]
+                      (keeps_deadlines ? ". If it has had consumers, its TTL restarts." : ".")]
                 .push_back(name);
         }
     }

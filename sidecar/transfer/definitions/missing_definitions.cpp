@@ -564,7 +564,7 @@ private:
                 find(State::withheld, key, "user " + user + " does not exist");
             } else if (wishes_.hold_links && is_link(key)) {
                 find(State::withheld, key, held_link);
-            } else if (wishes_.holds_remote_links && names_host(key, ours.text)) {
+            } else if (wishes_.holds_outside_links && reaches_outside(key, ours)) {
                 result_.held_links.push_back(result_.findings.size());
                 find(State::withheld, key, held_link);
             } else {
@@ -577,6 +577,15 @@ private:
                 }
             }
         }
+    }
+
+    // `backup_` has only the restored vhosts, under their names in the target.
+    bool reaches_outside(const Key& key, const Definition& link) const {
+        const auto is_restored = [&](const std::string& name) {
+            return backup_.contains({Category::vhosts, {}, name});
+        };
+        return names_host(key, link.text) ||
+               !std::ranges::all_of(local_vhosts_of_link(key, link.text), is_restored);
     }
 
     // The permissions in a deleted vhost went with it, unless their user is gone too.

@@ -55,7 +55,7 @@ struct DefinitionDifference {
     // were added before they were removed.
     std::vector<std::size_t> irreversible = {};
     std::vector<std::size_t> stays_removed = {};
-    // The withheld findings of links that name a host, and of users and permissions.
+    // The withheld findings of links that leave the restored vhosts, and of users and permissions.
     std::vector<std::size_t> held_links = {};
     std::vector<std::size_t> held_access = {};
 };
@@ -99,8 +99,8 @@ struct DefinitionWishes {
     bool accepts_live_type = false;
     // These take precedence over the backup's definitions, and may overwrite live ones.
     DefinitionReversals reversals = {};
-    bool allow_eviction = false;      // a policy among them may drop live messages
-    bool holds_remote_links = false;  // those that name a host are withheld
+    bool allow_eviction = false;       // a policy among them may drop live messages
+    bool holds_outside_links = false;  // those that leave the restored vhosts are withheld
     // Missing ones were probably deleted on purpose if the broker has had the backup's users, and
     // are then withheld.
     bool guards_users = false;

@@ -361,7 +361,8 @@ private:
         constexpr std::uint64_t chunk_messages = 10'000;
         constexpr std::uint64_t chunk_bytes = std::uint64_t{32} << 20;
         if (!debt.is_dead_letter) {
-            deadlines_.begin(debt.target, deadlines_.live_settings(debt.target), 0);
+            deadlines_.begin(debt.target, deadlines_.live_settings(debt.target), 0,
+                             queue.had_consumers ? QueueConsumers::earlier : QueueConsumers::none);
         }
         auto owed = open(queue, debt, debt.left);
         const auto send_chunk = [&](Delivery& delivery) {

@@ -38,7 +38,8 @@ std::string pending_bytes_of(const Json& json) {
 Json pending_queue_json(const PendingQueue& queue) {
     Json json{{"queue", pending_name_json(queue.name)},
               {"is_replicated", queue.is_replicated},
-              {"may_drop_overdue", queue.may_drop_overdue}};
+              {"may_drop_overdue", queue.may_drop_overdue},
+              {"had_consumers", queue.had_consumers}};
     if (const auto& route = queue.dead_lettering) {
         json["exchange"] = to_base64(route->exchange.value_or(""));
         if (route->routing_key) {
@@ -51,6 +52,7 @@ Json pending_queue_json(const PendingQueue& queue) {
 PendingQueue pending_queue_of(const Json& json) {
     PendingQueue queue{pending_name_of(json.at("queue")), json.at("is_replicated"),
                        json.at("may_drop_overdue")};
+    queue.had_consumers = json.at("had_consumers");
     if (json.contains("exchange")) {
         queue.dead_lettering = Rerouting{.exchange = pending_bytes_of(json.at("exchange")),
                                          .expired_in = queue.name.name};

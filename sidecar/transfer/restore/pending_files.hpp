@@ -16,6 +16,7 @@ struct PendingQueue {
     bool is_replicated = false;
     bool may_drop_overdue = false;
     std::optional<Rerouting> dead_lettering = {};
+    bool had_consumers = false;
 };
 
 struct PendingPlan {

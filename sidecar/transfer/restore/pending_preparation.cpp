@@ -2,6 +2,7 @@
 
 #include "sidecar/base/interrupt.hpp"
 #include "sidecar/base/text.hpp"
+#include "sidecar/contents/consumed_queues.hpp"
 #include "sidecar/definitions/link_hosts.hpp"
 #include "sidecar/rabbitmq/data_files.hpp"
 #include "sidecar/rabbitmq/queue/classic_queue.hpp"
@@ -142,6 +143,7 @@ private:
             return;
         }
         const auto settings = policies_.settings_of(name, definition);
+        queue.had_consumers = settings.limits.message_ttl && consumed_.contains(name);
         if (settings.dead_letter_target) {
             queue.dead_lettering = Rerouting{false, settings.dead_letter_exchange,
                                              settings.dead_letter_key, name.name};
@@ -222,6 +224,7 @@ private:
     std::vector<Repository> repositories_;
     BackupSet backup_;
     BackupQueues files_;
+    ConsumedQueues consumed_{backup_};
     DefinitionSet definitions_;
     QueuePolicies policies_;
     OverdueRisks risks_;

@@ -159,6 +159,18 @@ std::unique_ptr<StreamDelivery> QueueTransfer::begin_stream() {
     return nullptr;
 }
 
+// Nobody consumes a copy under another name.
+QueueConsumers QueueTransfer::consumers() const {
+    if (queue_.there && queue_.there->consumers > 0) {
+        return QueueConsumers::attached;
+    }
+    const auto& move = queue_.move;
+    const bool had_consumers = queue_.settings.limits.message_ttl &&
+                               move.from.name == move.to.name &&
+                               shared_.options.had_consumers(move.from);
+    return had_consumers ? QueueConsumers::earlier : QueueConsumers::none;
+}
+
 void QueueTransfer::move_messages() {
     const auto& to = queue_.move.to;
     delivery_->entry().from_files = source_.kind() != QueueSource::Kind::sandbox;
@@ -173,7 +185,7 @@ void QueueTransfer::move_messages() {
         source_.kind() != QueueSource::Kind::routed && queue_.destination == Destination::queue;
     shared_.deadlines.begin(to, has_deadlines ? queue_.settings : QueueSettings(),
                             there.messages - std::min(there.messages, outcome_.earlier),
-                            there.consumers > 0);
+                            has_deadlines ? consumers() : QueueConsumers::none);
     has_deadlines_ = has_deadlines && queue_.type != QueueType::stream;
     lacks_routing_keys_ = queue_.needs_routing_keys || queue_.keeps_routing_keys;
     WantedMessages wanted(source_, queue_,

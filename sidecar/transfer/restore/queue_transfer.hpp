@@ -57,6 +57,7 @@ public:
 private:
     bool only_missing() const { return shared_.options.missing || queue_.only_missing; }
     std::unique_ptr<StreamDelivery> begin_stream();
+    QueueConsumers consumers() const;
     void move_messages();
     void keep_routing_key(const Message& message, QueueDelivery& delivery);
     bool has_same_path_without_key(const Message& message);

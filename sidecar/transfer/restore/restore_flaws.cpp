@@ -52,7 +52,7 @@ Failures find_withheld(const TransferPlan& plan, const RestoreRequest& request,
                               plural(links, "shovel or federation upstream is",
                                      "shovels or federation upstreams are") +
                                   " held",
-                              "If the original broker is gone, run the same command with "
+                              "If the original broker or vhost is gone, run the same command with "
                               "--no-hold-links. For a rehearsal, add --hold-links.");
     }
     // In the broker that was backed up, someone has deleted them.

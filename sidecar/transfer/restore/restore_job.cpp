@@ -1,5 +1,6 @@
 #include "sidecar/transfer/restore/restore_job.hpp"
 
+#include "sidecar/contents/consumed_queues.hpp"
 #include "sidecar/repository/maintenance/bootable.hpp"
 #include "sidecar/transfer/restore/amqp_limitations.hpp"
 #include "sidecar/transfer/restore/audit_log.hpp"
@@ -41,7 +42,8 @@ public:
           files_(backup_, [this](std::uint64_t) { poll_(); }),
           gaps_(backup_, warn_) {
         scope_.definitions.is_same_broker = is_same_broker();
-        scope_.definitions.holds_remote_links = !request_.starts_links && !is_same_timeline();
+        scope_.definitions.holds_outside_links =
+            !request_.starts_links && (!is_same_timeline() || scope_.to_vhost);
         source_ = open_restore_source(chosen_, source_context());
         if (request_.allow_minority) {
             files_.allow_minority(warn_);
@@ -557,6 +559,7 @@ private:
         };
         const TransferSources sources{select, files_of, backup_.rabbitmq_version,
                                       [&] { sandbox.keep_alive(); }};
+        ConsumedQueues consumed(backup_);
         const TransferOptions options{
             request_.rate_limit,
             choice_,
@@ -564,7 +567,8 @@ private:
             request_.allow_eviction,
             [this](const QueueName& queue) { account_.sending(queue); },
             [this](const QueueOutcome& outcome) { account_.delivered(outcome); },
-            request_.keeps_deadlines()};
+            request_.keeps_deadlines(),
+            [&](const QueueName& queue) { return consumed.contains(queue); }};
         account_.begin_deliveries(plan_, guard_->receipt_job(), guard_->records(plan_));
         try {
             fail(transfer_messages(plan_, sources, *target_, *journal_, options, listener_,

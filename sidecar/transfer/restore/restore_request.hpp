@@ -82,7 +82,7 @@ struct RestoreRequest {
     std::optional<RequestedUndo> undo = {};
     std::optional<bool> keep_deadlines = {};  // none: as keeps_deadlines() decides
     std::optional<Timestamp> moment = {};     // of --at
-    bool starts_links = false;                // even those that name a host, on another broker
+    bool starts_links = false;                // even those that leave the restored vhosts
     bool restore_access = false;              // `everything` revives deleted users and permissions
     bool default_exchange = false;            // over AMQP, routing keys may be replaced
     bool is_read_only = false;                // it writes nothing to the repositories

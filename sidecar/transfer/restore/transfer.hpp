@@ -172,6 +172,8 @@ struct TransferOptions {
     std::function<void(const QueueName&)> sending = [](const QueueName&) {};
     std::function<void(const QueueOutcome&)> completed = [](const QueueOutcome&) {};
     bool keep_deadlines = false;
+    // Asked about a queue of the backup.
+    std::function<bool(const QueueName&)> had_consumers = [](const QueueName&) { return false; };
 };
 
 // What happened to one queue, in this run and in earlier ones of the same journal.

@@ -51,11 +51,11 @@ std::pair<bool, std::uint64_t> fill_rank(const DropLimits& limits) {
 }
 
 void Deadlines::begin(const QueueName& queue, const QueueSettings& settings, std::uint64_t ahead,
-                      bool has_consumers) {
+                      QueueConsumers consumers) {
     queue_ = queue;
     settings_ = settings;
     ahead_ = ahead;
-    has_consumers_ = has_consumers;
+    consumers_ = consumers;
     has_delays_ = false;
     expired_ = 0;
     restarted_.clear();
@@ -81,6 +81,9 @@ MessageFate Deadlines::apply(Message& message, QueueDelivery& delivery) {
     const auto time = now_in_milliseconds();
     if (*due <= time) {
         return expire(message, time - *due);
+    }
+    if (consumers_ != QueueConsumers::none && ttl_of_message(message) != ttl) {
+        return restart("the queue has had consumers, which would copy an added expiration");
     }
     set_message_ttl(message, *due - time);
     return MessageFate::enqueued;
@@ -113,7 +116,8 @@ MessageFate Deadlines::expire(Message& message, std::uint64_t overdue) {
     }
     set_message_ttl(message, 1);
     const bool is_taken = verdict.has_route && verdict.obstacle.empty();
-    const bool bypasses_queue = is_taken && (!settings_.at_least_once || has_consumers_);
+    const bool bypasses_queue =
+        is_taken && (!settings_.at_least_once || consumers_ == QueueConsumers::attached);
     return bypasses_queue ? MessageFate::overdue : MessageFate::enqueued;
 }
 

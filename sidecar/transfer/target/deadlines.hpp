@@ -2,7 +2,8 @@
 // docs/reference/restore-queue-rules.md.
 //
 // The message gets the remaining time as its own TTL. RabbitMQ applies the lower of that and the
-// queue's, and removes it when it dead-letters the message.
+// queue's, and removes it when it dead-letters the message. A consumer would see that TTL, and copy
+// it into an error queue, so the TTL of a consumed queue starts again instead.
 #pragma once
 
 #include "sidecar/transfer/target/dead_letter_room.hpp"
@@ -18,6 +19,12 @@ enum class MessageFate {
     enqueued,
     overdue,  // it has expired, and its queue dead-letters it
     expired,  // it has expired, and its queue would drop it
+};
+
+enum class QueueConsumers {
+    none,
+    earlier,  // in the backup
+    attached,
 };
 
 // Whether it has expired by now in a queue that has no dead letter exchange.
@@ -36,7 +43,7 @@ public:
 
     // `ahead`: the queue's messages that are not from this backup.
     void begin(const QueueName& queue, const QueueSettings& settings, std::uint64_t ahead,
-               bool has_consumers = false);
+               QueueConsumers consumers = QueueConsumers::none);
     // Call it right before the message is added to `delivery`.
     MessageFate apply(Message& message, QueueDelivery& delivery);
     // About the current queue. They contain unescaped names.
@@ -53,7 +60,7 @@ private:
     QueueName queue_;
     QueueSettings settings_;
     std::uint64_t ahead_ = 0;
-    bool has_consumers_ = false;
+    QueueConsumers consumers_ = QueueConsumers::none;
     bool has_delays_ = false;
     std::uint64_t expired_ = 0;
     std::map<std::string, std::uint64_t> restarted_;  // messages, by the reason
