@@ -20,18 +20,9 @@ if(NOT HOT_BACKUP_PROGRAMS)
     endif()
 endif()
 
-project(rabbitmq_hot_backup VERSION 2.0.0 LANGUAGES NONE)
+project(rabbitmq_hot_backup VERSION 3.0.0 LANGUAGES NONE)
 
-# Other compilers and libraries have other warnings, which must not break a user's build. The presets select CI_PLATFORM.
-set(HOT_BACKUP_WERROR OFF CACHE STRING "Treat compiler warnings as errors: ON, OFF, or CI_PLATFORM (only on Debian 12)")
-if(HOT_BACKUP_WERROR STREQUAL CI_PLATFORM)
-    cmake_host_system_information(RESULT platform QUERY DISTRIB_ID DISTRIB_VERSION_ID)
-    string(COMPARE EQUAL "${platform}" "debian;12" HOT_BACKUP_WERROR)
-endif()
-if(HOT_BACKUP_WERROR)
-    # GCC, Clang and erlc all accept it.
-    set(werror -Werror)
-endif()
+include(sidecar/warnings.cmake)
 
 if(HOT_BACKUP_PROGRAMS)
     if(NOT HOT_BACKUP_PLUGIN)
@@ -104,6 +95,7 @@ endif()
 
 find_package(Threads REQUIRED)
 
+werror_option(werror ${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION})
 add_library(hot_backup_flags INTERFACE)
 target_compile_options(hot_backup_flags INTERFACE
     -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wnon-virtual-dtor -Wold-style-cast ${werror})

@@ -13,6 +13,8 @@ if(failed)
     message(FATAL_ERROR "erl was not found: install erlang-base")
 endif()
 set(HOT_BACKUP_ERLANG_RELEASE ${release} CACHE INTERNAL "What the plugin is compiled with")
+werror_option(erlang_werror Erlang ${release})
+set(HOT_BACKUP_ERLANG_WERROR "${erlang_werror}" CACHE INTERNAL "")
 
 set(HOT_BACKUP_EXECUTABLE "/usr/lib/rabbitmq-hot-backup/rabbitmq-hot-backup"
     CACHE STRING "The program that the plugin starts, where it is when installed; relative to the plugin's priv/")
@@ -68,14 +70,14 @@ endforeach()
 file(MAKE_DIRECTORY ${plugin_ebin} ${loader_ebin} ${behaviour_ebin})
 add_custom_command(
     OUTPUT ${plugin_beams}
-    COMMAND ${CMAKE_COMMAND} -E env ERLC=${ERLC_EXECUTABLE} sh ${CMAKE_CURRENT_SOURCE_DIR}/modules.sh ${plugin_ebin} ${behaviour_ebin} ${werror}
+    COMMAND ${CMAKE_COMMAND} -E env ERLC=${ERLC_EXECUTABLE} sh ${CMAKE_CURRENT_SOURCE_DIR}/modules.sh ${plugin_ebin} ${behaviour_ebin} ${erlang_werror}
     DEPENDS ${plugin_sources} ${behaviour_sources} modules.sh
     COMMENT "Compiling the plugin"
     VERBATIM)
 
 # It has to load on every release. Only newer ones read types in the code, and from OTP 28 on atoms and literals are written in another way.
 find_program(ESCRIPT_EXECUTABLE escript REQUIRED)
-set(loader_options ${werror} +debug_info +deterministic +warn_missing_spec +warn_unused_import +no_type_opt)
+set(loader_options ${erlang_werror} +debug_info +deterministic +warn_missing_spec +warn_unused_import +no_type_opt)
 if(HOT_BACKUP_ERLANG_RELEASE GREATER 27)
     list(APPEND loader_options +r27)
 endif()

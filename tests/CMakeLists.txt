@@ -88,7 +88,6 @@ function(add_hot_backup_test name)
         # In the order of the source, which is no longer the default from Catch2 3.9 on.
         add_watched_test(${suite} ${test_LABEL} ${test_TIMEOUT} $<TARGET_FILE:${executable}>
             --order decl --durations yes --warn ${no_matching_case} --filenames-as-tags ${selected})
-        suite_sources(${suite} ${test_SOURCES})
     endforeach()
 endfunction()
 

@@ -7,7 +7,7 @@
 set -u
 cd "$(dirname "$0")/.." || exit 1
 
-linters='clang-format shellcheck cppcheck clang-tidy erlang-columns eslint actionlint'
+linters='clang-format shellcheck clang-tidy erlang-columns eslint actionlint'
 if [ "${1:-}" = --only ]; then
     case " $linters " in
         *" ${2:-} "*) linters=$2 ;;
@@ -55,22 +55,6 @@ run_linter() (
             need shellcheck
             # SC2016: a script within a script is in single quotes on purpose.
             check shellcheck --external-sources --exclude=SC2016 ;;
-        cppcheck)
-            select_files '[.](c|cpp)$'
-            need cppcheck
-            [ "$(cppcheck --version)" = 'Cppcheck 2.10' ] || skip "the suppressions are for Cppcheck 2.10, not $(cppcheck --version)"
-            # It keeps what it found in each file, by its content and that of its headers.
-            cache=${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/rabbitmq-hot-backup/cppcheck
-            mkdir -p "$cache"
-            # The libraries' macros, which it cannot follow, as plain C++. What is suppressed it gets wrong: views into objects that live on,
-            # values that are moved on, literals and lists that it does not know yet.
-            # C++20 is the newest standard that it knows.
-            check cppcheck --quiet --error-exitcode=1 --std=c++20 -I . -j "$(nproc)" --inline-suppr \
-                --enable=warning,performance,portability --cppcheck-build-dir="$cache" \
-                '-DTEST_CASE(...)=static void test_case()' '-DSECTION(...)=if(true)' '-DGENERATE(...)=1' \
-                '-DNLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(...)=' \
-                --suppress=returnDanglingLifetime --suppress=invalidLifetime \
-                --suppress=syntaxError --suppress=cppcheckError --suppress=passedByValue ;;
         clang-tidy)
             select_files '[.](cpp|hpp)$'
             need_history

@@ -6,8 +6,9 @@
 #   sh tests/packages.sh release       these, and what plugin/release.sh needs
 #   sh tests/packages.sh arm64         these, and a cross compiler for ARM64 from conda-forge
 #   sh tests/packages.sh quickstart    these, and what tests/quickstart.sh shows them with
-#   sh tests/packages.sh [PACKAGE...]  these, what the default tier of tests needs, and those that are named
-#   sh tests/packages.sh extended [PACKAGE...]  the same for all tests
+#   sh tests/packages.sh [default] [PACKAGE...]  these, what the default tier of tests needs, and those that are named
+#   sh tests/packages.sh core [PACKAGE...]       the same for .ci/run; needs micromamba
+#   sh tests/packages.sh extended [PACKAGE...]   the same for all tests
 #   sh tests/packages.sh toolchain     only GCC 16 and CMake 4.4, from conda-forge; prints the directory for PATH
 #   sh tests/packages.sh rabbitmq [VERSION]  only that RabbitMQ: 4.3, or a version from conda-forge; default: the one in tests/default_rabbitmq
 #   sh tests/packages.sh erlang RELEASE  only that Erlang/OTP release, from conda-forge; prints its directory
@@ -25,20 +26,21 @@ set -eu
 cache=${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/rabbitmq-hot-backup
 default_rabbitmq=$(cat "$(dirname "$0")/default_rabbitmq")
 
-# from_conda_forge DIRECTORY PACKAGE...: installs a program that Debian does not have into the user's cache, unless it is there.
+# from_conda_forge DIRECTORY PACKAGE...: installs a program that Debian does not have into the user's cache, unless these
+# packages are there. What the gate uses has an exact version.
 from_conda_forge() (
     mkdir -p "$cache"
-    # Other checkouts share the cache.
-    exec 9> "$cache/$1.lock"
-    flock 9
-    [ ! -e "$cache/$1/.complete" ] || exit 0
-    command -v micromamba > /dev/null || { echo "packages.sh: installing $2 needs micromamba" >&2; exit 1; }
-    # An interrupted installation is started over.
-    rm -rf "${cache:?}/$1"
-    directory=$cache/$1
+    directory=${cache:?}/$1
     shift
-    micromamba create -y -q -p "$directory" --override-channels -c conda-forge "$@" < /dev/null || { rm -rf "${directory:?}"; exit 1; }
-    touch "$directory/.complete"
+    # Other checkouts share the cache.
+    exec 9> "$directory.lock"
+    flock 9
+    [ "$(cat "$directory/.complete" 2> /dev/null)" != "$*" ] || exit 0
+    command -v micromamba > /dev/null || { echo "packages.sh: installing $1 needs micromamba" >&2; exit 1; }
+    # An interrupted installation is started over.
+    rm -rf "$directory"
+    micromamba create -y -q -p "$directory" --override-channels -c conda-forge "$@" < /dev/null || { rm -rf "$directory"; exit 1; }
+    echo "$*" > "$directory/.complete"
 )
 
 # install_gcc ARCHITECTURE VERSION: into gcc-ARCHITECTURE. Its own specs would not find Debian's
@@ -100,8 +102,13 @@ install_rabbitmq_4_3() (
 install_rabbitmq() {
     case $1 in
         4.3) install_rabbitmq_4_3 ;;
+        "$default_rabbitmq") from_conda_forge "rabbitmq-$1" "rabbitmq-server=$1" erlang=27.3.4 ;;
         *) from_conda_forge "rabbitmq-$1" "rabbitmq-server=$1" ;;
     esac
+}
+
+install_actionlint() {
+    from_conda_forge actionlint actionlint=1.7.12
 }
 
 # Exactly the versions of the lock file, into the user's cache. What is there is known by a copy of that file.
@@ -184,7 +191,7 @@ case ${1:-} in
         exit
         ;;
     actionlint)
-        from_conda_forge actionlint actionlint >&2
+        install_actionlint >&2
         echo "$cache/actionlint"
         exit
         ;;
@@ -231,13 +238,15 @@ case ${1:-} in
     quickstart) packages="$packages $for_quickstart" ;;
     *)
         tier=default
+        case ${1:-} in
+            default | core | extended) tier=$1; shift ;;
+        esac
         # Other versions of clang-format lay out code differently. Ubuntu has Chromium only as a snap.
         packages="$packages $for_quickstart erlang-eunit erlang-tools lld catch2 xxhash openssl ca-certificates procps iproute2 jq e2fsprogs mount
             strace bindfs zsh fish tzdata xz-utils python3-paho-mqtt python3-qpid-proton python3-stomp shellcheck clang-format-14| chromium-headless-shell|"
-        if [ "${1:-}" = extended ]; then
-            tier=extended
-            shift
-            packages="$packages erlang-dialyzer clang-22 libclang-rt-22-dev clang-tidy-22 cppcheck git yq
+        [ "$tier" = default ] || packages="$packages erlang-dialyzer clang-22 clang-tidy-22 git"
+        if [ "$tier" = extended ]; then
+            packages="$packages libclang-rt-22-dev yq
                 python3-celery python3-pika php-cli php-amqp php-symfony-amqp-messenger php-symfony-messenger lintian skopeo umoci $for_release $for_platforms"
             # For the test of the alerting rules. Before Debian 13, promtool is in the package of the server.
             command -v promtool > /dev/null || packages="$packages promtool|prometheus"
@@ -263,15 +272,20 @@ find_missing() {
     done
 }
 
-# Into the user's cache. The tests name what they skip without these.
+# Into the user's cache.
 install_test_programs() {
-    try() { "$@" || echo "packages.sh: failed: $*" >&2; }
-    [ "$tier" = default ] || try install_azurite
-    command -v micromamba > /dev/null || return 0
-    try install_rabbitmq "$default_rabbitmq"
+    # Without micromamba, the default tier runs on the distribution's RabbitMQ.
+    [ "$tier" != default ] || command -v micromamba > /dev/null || return 0
+    install_rabbitmq "$default_rabbitmq"
+    [ "$tier" != default ] || return 0
+    install_actionlint
+    from_conda_forge minio minio-server=2025.01.20.14.49.07 minio-client=2025.08.13.08.35.41
     [ "$tier" = extended ] || return 0
+
+    # These can leave their registries. The suites then name what they skip.
+    try() { "$@" || echo "packages.sh: failed: $*" >&2; }
+    try install_azurite
     try from_conda_forge seaweedfs seaweedfs
-    try from_conda_forge minio minio-server minio-client
     # Debian's has no `serve s3` yet.
     try from_conda_forge rclone rclone
     # Debian 12's has no native delayed delivery.
@@ -358,7 +372,7 @@ if [ -n "$missing" ]; then
     fi
 fi
 case $tier in
-    default | extended) install_test_programs ;;
+    default | core | extended) install_test_programs ;;
     platforms) install_platform_tools ;;
     # The cross compiler follows the native one with a delay.
     arm64) install_gcc aarch64 '>=15' ;;

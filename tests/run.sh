@@ -5,13 +5,15 @@ set -eu
 
 usage() {
     cat << 'END'
-usage: sh tests/run.sh [--core | --extended | --changed | --fast | --soak | --matrix] [--strict] [--record] [-R REGEX]
+usage: sh tests/run.sh [--core | --extended | --fast | --soak | --matrix] [--strict] [--record] [-R REGEX]
+       sh tests/run.sh --extended [--failed | --restart]
 
-Without options: the default tier, which has the unit tests of the core, and what the README shows on real brokers.
+Without options: the default tier, which has the main unit tests, and what the README shows on real brokers.
 
-  --core      what CI always adds: linters, exactness, safety of the broker and of backups, earlier releases, sanitizers
-  --extended  all suites that the default tier does not have
-  --changed   the linters on your changed files, and the suites that depend on them most directly
+  --core      the rest of .ci/run: linters, unit tests, exactness, safety of the broker and of backups, earlier releases
+  --extended  all other suites, with new samples. It resumes an unfinished run, and lists what has not passed yet
+  --failed    only the suites that have failed in that run
+  --restart   discard that run, and start a new one
   --fast      only the unit tests, with sanitizers
   --soak      all suites with many more rounds, new seeds and all samples, for hours
   --matrix    what needs a broker, on the other RabbitMQ releases of conda-forge and Debian; and ARM64
@@ -30,12 +32,15 @@ reject() {
     exit 2
 }
 
-mode='' strict='' filter='' soak='' record=no
+mode='' selection='' strict='' filter='' soak='' record=no
 while [ $# -gt 0 ]; do
     case $1 in
-        --core | --extended | --changed | --fast | --matrix)
+        --core | --extended | --fast | --matrix)
             [ -z "$mode" ] || reject "$1 cannot be combined with --$mode"
             mode=${1#--} ;;
+        --failed | --restart)
+            [ -z "$selection" ] || reject "$1 cannot be combined with $selection"
+            selection=$1 ;;
         --soak) soak=1; export HOT_BACKUP_SOAK=1 ;;
         --strict) strict=--strict ;;
         --record) record=yes ;;
@@ -49,12 +54,15 @@ while [ $# -gt 0 ]; do
 done
 [ -n "$mode$strict$filter$soak" ] || mode=default
 mode=${mode:-all}
-[ "$mode" != changed ] || [ -z "$filter" ] || reject "-R cannot be combined with --changed"
+[ -z "$selection" ] || [ "$mode" = extended ] || reject "$selection needs --extended"
+[ "$selection" != --failed ] || [ -z "$filter" ] || reject "-R cannot be combined with --failed"
 [ "$record" = no ] || [ -z "${HOT_BACKUP_SOAK:-}" ] || reject "--record does not apply to --soak"
 
 cd "$(dirname "$0")/.."
 # shellcheck source=tests/runner/suites.sh
 . tests/runner/suites.sh
+# shellcheck source=tests/runner/extended.sh
+. tests/runner/extended.sh
 if [ "$mode" = matrix ]; then
     [ -z "$strict" ] || reject "--strict does not apply to --matrix"
     sh tests/packages.sh extended debootstrap
@@ -63,9 +71,22 @@ if [ "$mode" = matrix ]; then
     exec sh tests/matrix/run.sh ${filter:+-R "$filter"}
 fi
 
+case $mode in
+    all | fast) tiers='default|core|extended' ;;
+    *) tiers=$mode ;;
+esac
+names=${filter:-.}
+if [ -z "$(rows_of "$tiers" "$names")" ]; then
+    echo "run.sh: no suite matches $names; tests/suites.txt lists the suites and their tiers" >&2
+    exit 1
+fi
+
 started=$(date +%s)
 announce "Installing missing packages"
-if [ "$mode" = default ]; then sh tests/packages.sh; else sh tests/packages.sh extended; fi
+for tier in extended core default; do
+    ! rows_of "$tiers" "$names" | grep -Fxq "$(rows_of "$tier" .)" || break
+done
+sh tests/packages.sh "$tier"
 
 # Without the default RabbitMQ every suite runs on Debian's (tests/harness/rabbitmq.hpp).
 missing_rabbitmq=
@@ -81,61 +102,22 @@ fi
 excluded=
 [ -z "$missing_rabbitmq" ] && [ "${HOT_BACKUP_TEST_RABBITMQ:-}" != debian ] || excluded='[.]debian$'
 
+if [ "$mode" = extended ]; then
+    open_extended_run "$selection"
+    if [ "$selection" = --failed ]; then
+        names=$(extended_suites failed | pattern_of_lines)
+        [ "$names" != '^()$' ] || { echo "No suite has failed."; print_extended_run; exit; }
+    elif [ -z "$filter" ]; then
+        names=$(extended_suites 'failed|skipped|not run' | pattern_of_lines)
+    fi
+fi
+
 log=build/$mode.log
 mkdir -p build
 : > "$log"
-
-# run_both_builds TIERS: advances the sanitized build in the processor time that the other suites leave idle. run_suites completes
-# that build later, and reports its errors.
-run_both_builds() {
-    if [ -z "$filter" ] && cmake --preset debug > /dev/null 2>&1; then
-        # The list is meant to be split into words.
-        # shellcheck disable=SC2046
-        chrt --idle 0 ninja -C build/debug -j 1 $(list_suites debug "$1" .) > /dev/null 2>&1 &
-        builder=$!
-        run_suites release "$1" .
-        # If the build has finished, another process may have its pid.
-        ! grep -qs "^PPid:.$$\$" "/proc/$builder/status" || kill "$builder" || true
-        wait "$builder" || true
-    else
-        run_suites release "$1" "${filter:-.}"
-    fi
-    run_suites debug "$1" "${filter:-.}"
-}
-
-run_changed() {
-    [ -e .git ] || reject "--changed needs a Git checkout"
-    base=$(git merge-base HEAD '@{upstream}' 2> /dev/null || git merge-base HEAD main 2> /dev/null || git rev-parse HEAD)
-    files=$(git diff --name-only --no-renames "$base"; git ls-files --others --exclude-standard)
-    existing=$(for file in $files; do [ ! -e "$file" ] || echo "$file"; done)
-    announce "Linting the changed files"
-    # shellcheck disable=SC2086
-    [ -z "$existing" ] || sh tests/lint.sh $existing || [ $? -eq 77 ] || log_failure lint
-    cmake --preset release > /dev/null
-    # shellcheck disable=SC2086
-    filter=$(node tests/runner/changed.js build/release $files)
-    if [ -n "$filter" ]; then
-        run_suites release "$all_tiers" "$filter"
-    elif [ ! -s "$log" ]; then
-        echo "No suite depends on what has changed."
-        exit
-    fi
-}
-
-all_tiers='default|core|extended'
-case $mode in
-    default) run_suites release default "${filter:-.}" ;;
-    core) run_both_builds core ;;
-    extended) run_both_builds 'core|extended' ;;
-    all) run_both_builds "$all_tiers" ;;
-    fast) run_suites debug "$all_tiers" "${filter:-.}" ;;
-    changed) run_changed ;;
-esac
-if [ -n "$filter" ] && [ ! -s "$log" ]; then
-    echo "run.sh: no suite matches $filter; tests/suites.txt lists the suites and their tiers" >&2
-    exit 1
-fi
-[ "$record" = no ] || node tests/runner/record.js "$log" || log_failure record
+[ "$mode" = fast ] || run_suites release "$tiers" "$names"
+run_suites debug "$tiers" "$names"
+[ "$record" = no ] || node tests/runner/record.js "$log"
 
 sh tests/failures.sh "$log"
 announce "Summary of $log"
@@ -144,8 +126,13 @@ if [ -n "$missing_rabbitmq" ] && [ "$mode" != fast ]; then
 fi
 status=0
 sh tests/summary.sh $strict "$log" || status=1
-if [ "$mode" = default ]; then
-    echo "This was the default tier. To run all other suites, which takes up to two hours: sh tests/run.sh --extended"
-    echo "To run those of one feature, for example: sh tests/run.sh -R undo"
+if [ "$mode" = extended ]; then
+    print_extended_run
+    # The build may lack a suite of the table.
+    [ -n "$filter" ] || [ "$selection" = --failed ] || [ -z "$(extended_suites 'not run')" ] || status=1
+elif [ "$mode" = default ] && [ "$status" -eq 0 ]; then
+    echo "This was the default tier. To run everything that a change must pass: sh .ci/run"
+    echo "To run the suites of one feature, for example: sh tests/run.sh -R undo"
 fi
+sh tests/runner/repeat.sh "$log"
 exit "$status"

@@ -7,15 +7,14 @@ set -u
 
 build=$1 row=$2 limit=$3
 shift 3
-# CI's rotation has run out of time. tests/runner/suites.sh leaves such a suite out of its log.
-if [ -n "${HOT_BACKUP_TEST_LAST_START:-}" ] && [ "$(date +%s)" -gt "$HOT_BACKUP_TEST_LAST_START" ]; then
-    echo "[suite postponed]"
-    exit 77
-fi
-# CI gives each suite its own turn, which selects its samples (tests/harness/rotation.hpp).
-if [ -n "${HOT_BACKUP_TEST_TURNS:-}" ]; then
-    HOT_BACKUP_TEST_TURN=$(awk -v row="$row" '$1 == row { print $2 }' "$HOT_BACKUP_TEST_TURNS")
-fi
+# For an extended run (tests/runner/extended.sh). The suite itself may run others, which do not count.
+record=${HOT_BACKUP_TEST_RECORD:-/dev/null}
+unset HOT_BACKUP_TEST_RECORD
+finish() {  # RESULT STATUS
+    echo "$row $1" >> "$record"
+    exit "$2"
+}
+# The turn selects the samples (tests/harness/rotation.hpp).
 export HOT_BACKUP_TEST_TURN="${HOT_BACKUP_TEST_TURN:-0}"
 echo "HOT_BACKUP_TEST_TURN=$HOT_BACKUP_TEST_TURN"
 # Noting the whole stack of each allocation takes a fifth of the time. A case that is run by hand shows it.
@@ -29,7 +28,7 @@ fi
 export HOT_BACKUP_NO_METADATA_SERVICE=true AWS_EC2_METADATA_DISABLED=true
 skip() {
     printf '[case skipped] all cases\t%s\n[suite skipped]\n' "$1"
-    exit 77
+    finish skipped 77
 }
 [ -z "${HOT_BACKUP_TEST_SKIP:-}" ] || skip "$HOT_BACKUP_TEST_SKIP"
 [ "$(id -u)" -eq 0 ] || case ${HOT_BACKUP_TEST_NEEDS:-} in
@@ -41,17 +40,18 @@ if [ "${HOT_BACKUP_TEST_RABBITMQ:-}" = 4.3 ]; then
     tests=$(dirname "$0")
     sh "$tests/packages.sh" rabbitmq 4.3 || skip "RabbitMQ 4.3 cannot be installed"
     erlang=${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/rabbitmq-hot-backup/rabbitmq-4.3/lib/erlang
-    sh "$tests/harness/recompile_plugin.sh" "$build" "$erlang" || exit 1
+    sh "$tests/harness/recompile_plugin.sh" "$build" "$erlang" || finish failed 1
 fi
 began=$(date +%s)
 # Sandboxes have niceness 10. Beside other tests at 0 they would get a tenth of a core.
-nice -n 8 timeout --kill-after=10 "$limit" "$@"
+# Ctrl-C does not reach the process group of timeout, so that ends the test when this script dies.
+setpriv --pdeathsig TERM nice -n 8 timeout --kill-after=10 "$limit" "$@"
 code=$?
 echo "[suite times] user and system, of this shell and of the test:"
 times
 case $code in
-    0) echo "[suite passed]"; exit ;;
-    77) echo "[suite skipped]"; exit "$code" ;;
+    0) echo "[suite passed]"; finish passed 0 ;;
+    77) echo "[suite skipped]"; finish skipped 77 ;;
 esac
 
 seconds=$(($(date +%s) - began))
@@ -66,4 +66,4 @@ awk -v seconds="$seconds" -v load="$load" -v processors="$processors" 'BEGIN {
     else
         printf "no more than usual for tests. The product or the test is to blame, not the machine\n"
 }'
-exit "$code"
+finish failed "$code"

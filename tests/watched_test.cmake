@@ -1,4 +1,4 @@
-# How a suite is registered with CTest: its time limit, its tier and schedule from tests/suites.txt, its build target and its inputs.
+# How a suite is registered with CTest: its time limit, its row of tests/suites.txt, and its build target.
 include_guard(GLOBAL)
 
 if(NOT suite_table)
@@ -11,10 +11,6 @@ foreach(row ${rows})
     list(POP_FRONT fields key)
     set_property(GLOBAL PROPERTY "suite_row_${key}" ${fields})
 endforeach()
-
-# For tests/runner/changed.js and tiers.test.js.
-set(suite_inputs ${PROJECT_BINARY_DIR}/suite_inputs.txt)
-file(WRITE ${suite_inputs} "")
 
 # schedule_suite(NAME ROW): labels the suite with its tier. The most expensive suites start first.
 function(schedule_suite name row)
@@ -42,23 +38,6 @@ function(schedule_suite name row)
         math(EXPR slots "5 * ${cores} / 2")
     endif()
     set_tests_properties(${name} PROPERTIES COST ${cost} PROCESSORS ${slots})
-endfunction()
-
-# suite_sources(NAME FILE...): the files from which the suite's dependencies are derived.
-function(suite_sources name)
-    foreach(source ${ARGN})
-        get_filename_component(source ${source} ABSOLUTE)
-        file(RELATIVE_PATH source ${PROJECT_SOURCE_DIR} ${source})
-        file(APPEND ${suite_inputs} "${name}\tsource\t${source}\n")
-        set_property(DIRECTORY APPEND PROPERTY suite_sources_${name} ${PROJECT_SOURCE_DIR}/${source})
-    endforeach()
-endfunction()
-
-# suites_cover(REGEX NAME...): these suites depend on all files whose paths match, although their sources do not refer to them.
-function(suites_cover pattern)
-    foreach(name ${ARGN})
-        file(APPEND ${suite_inputs} "${name}\tcovers\t${pattern}\n")
-    endforeach()
 endfunction()
 
 # add_watched_test(NAME LABEL SECONDS COMMAND...): a test with a time limit, which says how busy the machine was when it fails.
@@ -91,9 +70,6 @@ function(add_watched_test name label seconds)
     foreach(word ${ARGN})
         if(word MATCHES "<TARGET_FILE:([^>]+)>")
             add_dependencies(${name} ${CMAKE_MATCH_1})
-            file(APPEND ${suite_inputs} "${name}\tprogram\t${CMAKE_MATCH_1}\n")
-        elseif(word MATCHES "^/.*[.](sh|js|escript)$")
-            suite_sources(${name} ${word})
         endif()
     endforeach()
 endfunction()
@@ -107,8 +83,6 @@ function(repeat_suite name as)
         string(REPLACE "~[.]" "~[.]~[${repeat_WITHOUT}]" arguments "${arguments}")
     endif()
     add_watched_test(${as} ${arguments})
-    get_property(sources DIRECTORY PROPERTY suite_sources_${name})
-    suite_sources(${as} ${sources})
 endfunction()
 
 # suites_need(root|sudo NAME...): without that privilege, tests/watched.sh skips them.

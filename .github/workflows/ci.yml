@@ -1,4 +1,4 @@
-# All suites, in parallel jobs. The test runner.tiers checks that the patterns divide tests/suites.txt.
+# The gate. scheduled.yml runs the other suites.
 name: CI
 
 on:
@@ -11,18 +11,8 @@ permissions:
 
 jobs:
   test:
-    strategy:
-      fail-fast: false
-      matrix:
-        suites:
-          - '^[a-h]'
-          - '^i'
-          - '^[j-r]'
-          - '^(s[^a]|safety|sandbox)'
-          - '^sanitized/'
-          - '^[t-z]'
     uses: ./.github/workflows/tests.yml
     with:
-      command: sh tests/run.sh --strict -R '${{ matrix.suites }}'
-      cache: job-${{ strategy.job-index }}
+      command: sh .ci/run
+      cache: gate
       timeout-minutes: 90

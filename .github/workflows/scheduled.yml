@@ -1,4 +1,4 @@
-name: Soak and matrix
+name: Extended tier, soak and matrix
 
 on:
   schedule:
@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        option: [--soak, --matrix]
+        option: [--extended, --soak, --matrix]
     uses: ./.github/workflows/tests.yml
     with:
       command: sh tests/run.sh ${{ matrix.option }}

@@ -60,7 +60,6 @@ jobs:
           path: |
             /var/cache/tests/ccache
             /var/cache/tests/rabbitmq-hot-backup/clang-tidy
-            /var/cache/tests/rabbitmq-hot-backup/cppcheck
             /var/cache/tests/rabbitmq-hot-backup/*.plt
           key: builds-${{ inputs.cache }}-${{ github.sha }}
           restore-keys: |

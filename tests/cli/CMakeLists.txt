@@ -68,7 +68,7 @@ add_hot_backup_test(cli.check_broker
 # A packaged node describes its directories differently.
 also_on_debian(cli.check_broker)
 
-foreach(name IN ITEMS absent_parts archive at check tag cluster cluster_verdict copy coverage diff history identity verdict key list local_settings annotations pins problem_codes prune relative_paths relay released released_1_0 released_1_1 released_1_2 released_1_3 released_1_4 released_2_0 released_writing dry_run setup_plan setup_storage terminal)
+foreach(name IN ITEMS absent_parts archive at check tag cluster cluster_verdict copy coverage diff history identity verdict key list local_settings annotations pins problem_codes prune relative_paths relay released released_1_0 released_1_1 released_1_2 released_1_3 released_1_4 released_2_0 released_3_0 released_writing dry_run setup_plan setup_storage terminal)
     add_hot_backup_test(cli.${name}
         LABEL unit
         SOURCES ${name}_test.cpp samples.cpp
@@ -80,4 +80,3 @@ add_hot_backup_test(cli.file_server
     LABEL unit
     SOURCES file_server_test.cpp samples.cpp
     LIBRARIES hot_backup_backup snapshot_builder repository_test_support)
-suites_cover("^(docs/monitoring[.]md|sidecar/diagnostics/)" cli.problem_codes)

@@ -4,7 +4,6 @@ add_hot_backup_test(compatibility.manual
     TIMEOUT 1800
     SOURCES manual_test.cpp
     LIBRARIES integration_support)
-suites_cover("^tests/compatibility/manual[.]txt$" compatibility.manual)
 
 # tests/matrix/compare.sh runs it, after it has built the previous release.
 add_executable(compatibility.transcript transcript.cpp)

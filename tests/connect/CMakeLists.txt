@@ -5,7 +5,6 @@ find_package(OpenSSL REQUIRED)
 add_hot_backup_test(connect.tls LABEL integration SOURCES tls_test.cpp outcomes.cpp)
 add_hot_backup_test(connect.host_names LABEL integration SOURCES host_names_test.cpp outcomes.cpp private_machine.cpp)
 suites_need(root connect.host_names)
-suites_cover("^(erlang_port/|sidecar/broker/|tests/connect/)" connect.tls connect.host_names)
 
 if(HOT_BACKUP_STATIC)
     add_hot_backup_test(connect.host_modules
@@ -13,7 +12,6 @@ if(HOT_BACKUP_STATIC)
         SOURCES host_modules_test.cpp private_machine.cpp
         LIBRARIES hot_backup_cli CLI11::CLI11)
     suites_need(root connect.host_modules)
-    suites_cover("^(erlang_port/|sidecar/cli/main|sidecar/base/name_services|tests/connect/)" connect.host_modules)
 
     # One source, linked as the program is, and without that for the control.
     foreach(name module_user module_user_control)

@@ -33,7 +33,7 @@ file(MAKE_DIRECTORY ${fake_plugin_dir})
 find_program(ERLC_EXECUTABLE erlc REQUIRED)
 add_custom_command(
     OUTPUT ${fake_plugin_dir}/rabbit_hot_backup_session.beam
-    COMMAND ${ERLC_EXECUTABLE} ${werror} -o ${fake_plugin_dir} ${fake_plugin_source}
+    COMMAND ${ERLC_EXECUTABLE} ${HOT_BACKUP_ERLANG_WERROR} -o ${fake_plugin_dir} ${fake_plugin_source}
     DEPENDS ${fake_plugin_source})
 target_sources(erlang_port_unit PRIVATE
     ${fake_plugin_dir}/rabbit_hot_backup_session.beam)

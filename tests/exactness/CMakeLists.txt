@@ -36,8 +36,6 @@ add_hot_backup_test(exactness.cluster
 also_on_debian(exactness.controls exactness.cuts exactness.cluster)
 set_property(TEST exactness.cuts.debian exactness.cluster.debian APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_CUTS=2)
 set_property(TEST exactness.cluster.debian APPEND PROPERTY ENVIRONMENT HOT_BACKUP_TEST_STORE=minio)
-suites_cover("^(sidecar/(capture/|backup/(image|part)[.]|rabbitmq/(file_rules|raft_log)[.]|storage/node_file)|plugin/(native|src/stop|src/metadata)/)"
-    exactness.cuts exactness.cluster)
 
 add_hot_backup_test(exactness.acknowledgements LABEL integration SOURCES acknowledgements_test.cpp)
 only_on_debian(exactness.acknowledgements)

@@ -1,6 +1,6 @@
-// Rotating samples. A suite that has too many variants for one run tests a sample of them, and
-// continuous integration gives it the next *turn* after each pass. So all variants run in time,
-// and the same turn always runs the same ones. The soak runs all.
+// Rotating samples. A suite that has too many variants for one run tests the sample of a *turn*,
+// and the same turn always runs the same ones. The gate runs turn 0, each extended run draws a new
+// one, and the soak runs all variants.
 #pragma once
 
 #include "sidecar/base/environment.hpp"

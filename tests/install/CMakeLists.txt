@@ -7,8 +7,6 @@ add_watched_test(install.package integration 1200
     sh ${CMAKE_CURRENT_SOURCE_DIR}/package.sh ${CMAKE_BINARY_DIR} ${PROJECT_VERSION})
 only_on_debian(install.layout install.package)
 suites_need(sudo install.package)
-suites_cover("^(sidecar/debian/|docs/(man|examples)/|plugin/[^/]*$|LICENSE)" install.layout)
-suites_cover("^sidecar/debian/" install.package)
 
 # What README.md and docs/*.md say to type, typed: in the build directory that they name.
 if(CMAKE_BINARY_DIR STREQUAL "${PROJECT_SOURCE_DIR}/build/release")
@@ -34,7 +32,4 @@ if(CMAKE_BINARY_DIR STREQUAL "${PROJECT_SOURCE_DIR}/build/release")
     only_on_debian(install.documents install.container install.kubernetes install.release)
     also_on_debian(install.quickstart)
     suites_need(sudo install.documents install.container install.kubernetes install.quickstart install.quickstart.debian install.release)
-    suites_cover("^(README|docs/[^/]*)[.]md$" install.documents)
-    suites_cover("^(docs/examples/docker/|docs/docker[.]md|tests/install/platform/)" install.container)
-    suites_cover("^(docs/examples/kubernetes/|docs/kubernetes[.]md|tests/install/kubernetes/)" install.kubernetes)
 endif()

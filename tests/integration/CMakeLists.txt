@@ -12,7 +12,6 @@ endfunction()
 
 add_integration_test(backup
     backup_test.cpp broker_definitions.cpp repository_pin_test.cpp port_backup_test.cpp PROGRAM default)
-suites_cover("^(sidecar/|erlang_port/|plugin/|tests/[^/]*$|CMake)" integration.backup)
 add_hot_backup_test(integration.metadata_store
     LABEL integration
     TIMED

@@ -13,7 +13,7 @@ foreach(source ${test_sources})
 endforeach()
 add_custom_command(
     OUTPUT ${test_beams}
-    COMMAND ${ERLC_EXECUTABLE} ${werror} +debug_info -o ${test_ebin} ${test_sources}
+    COMMAND ${ERLC_EXECUTABLE} ${HOT_BACKUP_ERLANG_WERROR} +debug_info -o ${test_ebin} ${test_sources}
     DEPENDS ${test_sources}
     COMMENT "Compiling the tests of the plugin"
     VERBATIM)
@@ -36,7 +36,6 @@ foreach(source ${test_sources})
             sh ${CMAKE_CURRENT_SOURCE_DIR}/eunit.sh ${ERL_EXECUTABLE}
                 ${HOT_BACKUP_LOADER_EBIN} ${HOT_BACKUP_PLUGIN_EBIN} ${test_ebin} ${module})
         add_dependencies(${name} hot_backup_plugin_tests)
-        suite_sources(${name} ${source})
         set_tests_properties(${name} PROPERTIES ENVIRONMENT
             "HOT_BACKUP_MESSAGES=${PROJECT_SOURCE_DIR}/tests/protocol/messages.txt")
     endif()
@@ -75,9 +74,6 @@ add_watched_test(plugin.old_catch plugin 300
 add_watched_test(plugin.dialyzer plugin 900
     ${ESCRIPT_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/dialyzer.escript
         ${HOT_BACKUP_PLUGIN_EBIN} ${HOT_BACKUP_LOADER_EBIN} ${HOT_BACKUP_BEHAVIOUR_EBIN})
-suites_cover("^plugin/.*[.]erl$" plugin.xref plugin.layers plugin.guarded plugin.old_catch plugin.dialyzer)
-suites_cover("^plugin/.*[.]erl$|^(sidecar|erlang_port)/" plugin.called_by_name)
-suites_cover("^tests/protocol/" plugin.protocol)
 
 # Clocks are put forward and back there, as in Berlin.
 set_property(TEST plugin.cron APPEND PROPERTY ENVIRONMENT "TZ=CET-1CEST,M3.5.0,M10.5.0/3")

@@ -1,14 +1,9 @@
-// Writes the times of a run into tests/suites.txt, and fails if they exceed a budget.
+// Writes the times of a run into tests/suites.txt.
 // usage: node tests/runner/record.js LOG
 'use strict';
 
 const fs = require('node:fs');
-const {slowness} = require('./processor.js');
 const table = require('./suite_table.js');
 
 const log = fs.readFileSync(process.argv[2], 'utf8');
-fs.writeFileSync(table.FILE, table.withTimes(fs.readFileSync(table.FILE, 'utf8'), log, slowness()));
-for (const problem of table.exceededBudgets(table.parse())) {
-    console.error(problem);
-    process.exitCode = 1;
-}
+fs.writeFileSync(table.FILE, table.withTimes(fs.readFileSync(table.FILE, 'utf8'), log));

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Builds and runs suites, for tests/run.sh and tests/runner/rotate.sh. The caller sets $log, to which the output of all suites is
-# appended in the format of ctest's log, and $started, in seconds since 1970.
+# Builds and runs suites, for tests/run.sh. That sets $log, to which the output of all suites is appended in the format of ctest's log,
+# and $started, in seconds since 1970.
 #
 # Suites are selected by a regular expression for their tiers, and one for their names in tests/suites.txt.
 
@@ -13,9 +13,19 @@ announce() {
     printf '\n== %d:%02d %s\n' $((seconds / 60)) $((seconds % 60)) "$1"
 }
 
-# log_failure NAME: a step that fails counts as a suite.
+# log_failure NAME COMMAND: a step that fails counts as a suite. The command repeats it.
 log_failure() {
-    echo "0/0 Test: $1" >> "${log:?}"
+    printf '0/0 Test: %s\n[step failed] %s\n' "$1" "$2" >> "${log:?}"
+}
+
+# rows_of TIERS NAMES: the names of those suites in tests/suites.txt.
+rows_of() {
+    awk -v tiers="^($1)\$" '/^[a-z]/ && $2 ~ tiers { print $1 }' tests/suites.txt | grep -E -e "$2" || true
+}
+
+# pattern_of_lines: a regular expression that matches exactly the names on standard input.
+pattern_of_lines() {
+    echo "^($(sed 's/[.]/[.]/g' | paste -sd '|'))\$"
 }
 
 # prefix_of PRESET: of its suites in tests/suites.txt.
@@ -30,13 +40,12 @@ list_suites() {
         sed -n "s|^ *Test *#[0-9]*: |$prefix|p" | grep -E -e "$3" | sed "s|^$prefix||"
 }
 
-# build_suites PRESET TIERS NAMES: sets $suites, and builds them.
-build_suites() {
-    suites=
-    # Configuring the sanitized build needs Clang, which the default tier does not install.
+# run_suites PRESET TIERS NAMES: builds and runs them. The log has the result.
+run_suites() {
     prefix=$(prefix_of "$1")
-    awk -v tiers="^($2)\$" '$2 ~ tiers { print $1 }' tests/suites.txt | grep "^$prefix" | grep -Eq -e "$3" || return 0
-    cmake --preset "$1" > /dev/null || return
+    # Configuring the sanitized build needs Clang's runtime, which only the extended tier installs.
+    rows_of "$2" "$3" | grep -q "^$prefix" || return 0
+    cmake --preset "$1" > /dev/null || { log_failure "${prefix}configuration" "cmake --preset $1"; return; }
     suites=$(list_suites "$@")
     [ -n "$suites" ] || return 0
 
@@ -46,32 +55,22 @@ build_suites() {
     [ "$1" = release ] || product=
     # The lists are meant to be split into words.
     # shellcheck disable=SC2086
-    cmake --build "build/$1" -j "$processors" --target $product $suites -- -k 0
-}
-
-# without_postponed CTEST_LOG: those suites have not run, so they have neither passed nor been skipped.
-without_postponed() {
-    awk '/^[0-9]+\/[0-9]+ Test: / { suite = $3 }
-        NR == FNR && /^\[suite postponed\]$/ { postponed[suite] }
-        NR > FNR && !(suite in postponed)' "$1" "$1"
-}
-
-# run_suites PRESET TIERS NAMES: builds and runs them. The log has the result.
-run_suites() {
-    # After an error, tests would run on stale programs.
-    build_suites "$@" || { log_failure "$(prefix_of "$1")build"; return; }
-    [ -n "$suites" ] || return 0
+    if ! cmake --build "build/$1" -j "$processors" --target $product $suites -- -k 0; then
+        # Tests would run on stale programs.
+        log_failure "${prefix}build" "cmake --preset $1 && cmake --build build/$1 --target ${product:+$product }tests/all"
+        return
+    fi
 
     announce "Running $(echo "$suites" | wc -l) suites of build/$1"
     # Without its record of earlier runs, ctest starts suites in the same order every time.
     rm -rf "build/$1/Testing/Temporary"
-    pattern="^($(echo "$suites" | sed 's/[.]/[.]/g' | paste -sd '|'))\$"
+    pattern=$(echo "$suites" | pattern_of_lines)
     # Suites wait for much of their time, so each core has three slots.
     ctest --test-dir "build/$1" -R "$pattern" -j $((processors * 3)) --output-on-failure --no-label-summary && passed=yes || passed=no
     results=build/$1/Testing/Temporary/LastTest.log
-    without_postponed "$results" | sed "s|^[0-9]*/[0-9]* Test: |&$(prefix_of "$1")|" >> "$log"
+    sed "s|^[0-9]*/[0-9]* Test: |&$prefix|" "$results" >> "$log"
     # ctest can also fail without a suite that did.
     if [ "$passed" = no ] && sh tests/summary.sh "$results" > /dev/null; then
-        log_failure "$(prefix_of "$1")ctest"
+        log_failure "${prefix}ctest" "ctest --test-dir build/$1 --rerun-failed --output-on-failure"
     fi
 }

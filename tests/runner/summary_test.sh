@@ -6,7 +6,7 @@ sample=$1
 project=$(cd "$(dirname "$0")/../.." && pwd -P)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-unset HOT_BACKUP_TEST_RABBITMQ HOT_BACKUP_TEST_TURN HOT_BACKUP_TEST_TURNS HOT_BACKUP_TEST_LAST_START
+unset HOT_BACKUP_TEST_RABBITMQ HOT_BACKUP_TEST_TURN
 
 log=$work/build/Testing/Temporary/LastTest.log
 printf '%s default 1 0 0\n' skipped partly failed late empty twice twice.debian halves halves.debian node silent lacking turning > "$work/suites.txt"
@@ -59,11 +59,10 @@ expect silent 0 1 '  silent: all cases (no reason given)'
 expect lacking 0 1 '  lacking: all cases (no browser)' '0 passed, 0 failed, 1 skipped'
 expect nothing 0 1 'FAILED: no suite ran'
 
-# A suite gets its own turn, and a failure names it.
+# A suite gets the turn, and a failure names it.
 expect turning 1 1 '0 passed, 1 failed, 0 skipped'
 sh "$project/tests/failures.sh" "$log" | grep -qx HOT_BACKUP_TEST_TURN=0
-printf 'node 3\nturning 7\n' > "$work/turns"
-export HOT_BACKUP_TEST_TURNS="$work/turns"
+export HOT_BACKUP_TEST_TURN=7
 expect turning 0 0 '1 passed, 0 failed, 0 skipped'
 
 # expect_rejected CMAKE_LINE MESSAGE

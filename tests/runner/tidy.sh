@@ -35,7 +35,7 @@ while read -r file; do
 done < "$work/added"
 
 # For the generated headers.
-cmake --preset debug -B "$work/build" > /dev/null
+cmake --preset release -B "$work/build" > /dev/null
 set -- -std=c++23 -w -fno-caret-diagnostics -I . -I "$work/build/generated" \
     -isystem /usr/lib/erlang/usr/include -D_REENTRANT "$@"
 # It halves the time of a small unit.

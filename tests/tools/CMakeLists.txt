@@ -15,6 +15,11 @@ target_link_libraries(repeat_backup PRIVATE test_tools)
 add_hot_backup_test(tools.topology LABEL integration SOURCES tools_test.cpp LIBRARIES test_tools)
 add_hot_backup_test(tools.image LABEL unit SOURCES ra_log_test.cpp image_test.cpp LIBRARIES test_tools)
 add_watched_test(tools.layers script 60 sh ${CMAKE_CURRENT_SOURCE_DIR}/layers.sh)
-suites_cover("^(sidecar|erlang_port)/" tools.layers)
 add_watched_test(tools.manual script 180 sh ${CMAKE_CURRENT_SOURCE_DIR}/manual.sh)
-suites_cover("^(README|docs/)" tools.manual)
+
+if(HOT_BACKUP_STATIC)
+    add_executable(threads threads_main.cpp)
+    target_link_libraries(threads PRIVATE hot_backup_flags)
+    add_watched_test(tools.static_programs script 300
+        sh ${CMAKE_CURRENT_SOURCE_DIR}/static_programs.sh ${PROJECT_BINARY_DIR} $<TARGET_FILE:threads> ${CMAKE_CXX_COMPILER})
+endif()

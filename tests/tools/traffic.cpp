@@ -17,7 +17,7 @@ namespace {
 void pause_until(std::stop_token stop, std::chrono::steady_clock::time_point time) {
     std::mutex mutex;
     std::condition_variable_any never;
-    std::unique_lock lock(mutex);  // cppcheck-suppress localMutex
+    std::unique_lock lock(mutex);
     never.wait_until(lock, stop, time, [] { return false; });
 }
 

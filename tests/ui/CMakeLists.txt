@@ -40,4 +40,3 @@ endforeach()
 suites_need(root ui.screenshots ui.outage)
 # RabbitMQ's own pages work under this policy from 4.3.4 on. The suite precompiles those of 3.10 (stock_templates.js).
 only_on_debian(ui.strict)
-suites_cover("^plugin/page/" ui.compiler ui.page)

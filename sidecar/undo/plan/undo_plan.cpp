@@ -26,7 +26,6 @@ std::optional<std::string> find_lost_route(const RemovedMessages& removed) {
 
 class UndoPlanner {
 public:
-    // cppcheck-suppress uninitMemberVar ; it overlooks the initializer list
     UndoPlanner(const UndoInput& input, RestoreListener& listener)
         : input_(input), listener_(listener) {}
 
