@@ -1,6 +1,6 @@
 # Builds RabbitMQ Hot Backup from a checkout, with nothing installed but Docker. From the top of the checkout:
 #
-#   docker build -f plugin/Dockerfile -t rabbitmq-hot-backup:2.0.0 .       the image, for amd64 or arm64 (--platform)
+#   docker build -f plugin/Dockerfile -t rabbitmq-hot-backup:3.0.0 .       the image, for amd64 or arm64 (--platform)
 #   docker build -f plugin/Dockerfile --target dist --output build/dist .  the archive, the packages and the OCI image
 
 # Modules do not depend on the architecture. Debian 12 compiles those for Erlang/OTP 25.

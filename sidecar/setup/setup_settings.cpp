@@ -93,7 +93,7 @@ public:
             if (rules == hourly_retention(prefix, days)) {
                 rules.clear();
             }
-            // Those of a continuous setup before version 2.0 lack only this rule.
+            // Those of a continuous setup before version 3.0 lack only this rule.
             const auto minutely = prefix + "keep_minutely";
             auto completed = rules;
             if (completed.emplace(minutely, wanted[minutely]).second && completed == wanted) {

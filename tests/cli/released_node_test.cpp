@@ -141,11 +141,13 @@ TEST_CASE("a node reads the data files and the recovery record that version 1.4.
     node.check_spooled_purge();
 }
 
-TEST_CASE("the recovery command that version 1.4.0 printed restores its cluster's messages") {
+TEST_CASE("the recovery commands that versions 1.4.0 and 2.0.0 printed restore their messages") {
     if (harness::tested_version() < hot_backup::RabbitmqVersion{3, 13, 0}) {
         harness::skip("the sample's messages are restored into RabbitMQ 3.13 or later");
     }
-    const cli_test::Released sample("82e2428", "repository-82e2428");
+    const std::string commit = GENERATE("82e2428", "a84ff31");
+    CAPTURE(commit);
+    const cli_test::Released sample(commit, "repository-" + commit);
     const harness::Broker broker;
     const auto restored = broker.shell("cd " + hot_backup::shell_word(sample.path()) + " && " +
                                            harness::read_file(sample.path() / "expected/command"),

@@ -6,7 +6,7 @@
 # The default is the last release. With --dist, it builds the archive, the packages and the image, and prints their directory.
 set -eu
 
-last_release=82e24283
+last_release=a84ff310
 kind=released result=build
 if [ "${1:-}" = --dist ]; then
     kind=packaged result=build/dist

@@ -180,7 +180,7 @@ an_ambiguous_period_deletes_nothing_test() ->
     ?assertEqual([], Rules(<<"6m">>)),
     ?assertMatch([{<<"retention.keep_within">>, _}],
                  rabbit_hot_backup_parameter:problems(Parameter(<<"6m">>))),
-    %% What `setup --continuous` of version 1.4.0 stored or printed still applies.
+    %% What `setup --continuous` of version 2.0.0 stored or printed still applies.
     ?assertEqual([{keep_within, 900000}, {keep_daily, 7}], Rules(<<"15m">>)),
     ?assertEqual([], rabbit_hot_backup_parameter:problems(Parameter(<<"15m">>))),
     try

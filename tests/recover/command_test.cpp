@@ -102,7 +102,7 @@ TEST_CASE("an interrupted recovery resumes, and a repeated one adds nothing") {
     CHECK_THAT(type(second, site.recover), Contains("nothing is added"));
     CHECK_FALSE(has_queues(second));
 
-    INFO("the command that version 1.4.0 printed stops after a second loss");
+    INFO("the command that version 2.0.0 printed stops after a second loss");
     publish_all(second, "orders", {"waiting"});
     type(second, "run-now");
     second.power_off();

@@ -22,7 +22,7 @@ using repository_test::error_of;
 
 namespace {
 
-const auto sample_path = harness::source_path("tests/recover/2.0.0.recovery");
+const auto sample_path = harness::source_path("tests/recover/3.0.0.recovery");
 
 std::string replaced(std::string text, const std::string& old, const std::string& with) {
     for (auto at = text.find(old); at != std::string::npos; at = text.find(old, at + with.size())) {
@@ -33,7 +33,7 @@ std::string replaced(std::string text, const std::string& old, const std::string
 
 }  // namespace
 
-TEST_CASE("the recovery file of version 2.0.0 is read, also as a key file") {
+TEST_CASE("the recovery file of version 3.0.0 is read, also as a key file") {
     const auto file = read_recovery_file(sample_path);
     CHECK(file.broker == "rabbitmq-cluster-id-sample");
     CHECK(file.destinations == std::vector<std::string>{"s3://backups/rabbitmq"});

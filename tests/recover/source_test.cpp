@@ -152,12 +152,12 @@ TEST_CASE("a successor that keeps its backups elsewhere is named until it has on
     CHECK_FALSE(departs());
 }
 
-TEST_CASE("the record of version 2.0.0 is read, and a corrupt one is an error") {
+TEST_CASE("the record of version 3.0.0 is read, and a corrupt one is an error") {
     History history;
     history.back_up("a");
     const auto record = history.open().annotations() / "successor_sample";
     std::filesystem::create_directories(record.parent_path());
-    std::filesystem::copy_file(harness::source_path("tests/recover/2.0.0.succession"), record);
+    std::filesystem::copy_file(harness::source_path("tests/recover/3.0.0.succession"), record);
     const auto successions = read_successions(history.open());
     REQUIRE(successions.size() == 1);
     CHECK(successions.front().is_complete);

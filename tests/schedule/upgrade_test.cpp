@@ -354,7 +354,7 @@ TEST_CASE("a cluster is backed up throughout its upgrade from a released version
     site.install(0, "HOT_BACKUP_TEST_INTO");
     site.remove_old_plugin(0);
     site.node(0).start();
-    // As the changelog says. Version 1.4.0 has stored this period as the ambiguous "1m".
+    // As the changelog says. Version 2.0.0 has stored this period as the ambiguous "1m".
     if (has_message_log()) {
         set_hot_backup(site.node(0), "message_log.keep", "1min");
     }

@@ -24,7 +24,7 @@ write(Path, Bytes) ->
     ok = file:write_file(Path, Bytes).
 
 recovery_files() ->
-    Sample = filename:join(filename:dirname(escript:script_name()), "../recover/2.0.0.recovery"),
+    Sample = filename:join(filename:dirname(escript:script_name()), "../recover/3.0.0.recovery"),
     {ok, Text} = file:read_file(Sample),
     [Text, "format = 1\r\ndestination = /a\r\ndestination = gs://b/c"].
 

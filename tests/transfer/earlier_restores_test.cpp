@@ -36,7 +36,7 @@ TEST_CASE("a restore concerns a backup that was made before it, or elsewhere") {
     CHECK(concerning({finished(90)}) == 1);
     CHECK(concerning({finished(90, {"", "third broker", "target"})}) == 0);
     CHECK(concerning({finished(110, {"", "third broker", "target"})}) == 1);
-    // Version 1.4.0 recorded only a time and a count.
+    // Version 2.0.0 recorded only a time and a count.
     CHECK(concerning({Receipt{.time = at(90), .messages = 5}}) == 1);
     CHECK(concerning({Receipt{.time = at(110), .messages = 0}}) == 0);
 }

@@ -183,7 +183,7 @@ TEST_CASE("a source that has different messages than in the first attempt is not
     std::ofstream(journal) << text.replace(text.find(id), id.size(), back_up_source());
     CHECK_THROWS_WITH(transfer({"//other"}, {.journal = journal}), Catch::Contains("gets nothing"));
     CHECK(count(target_broker(), "/", "other") == 1000);
-    // A journal of 1.4.0 does not name its selection.
+    // A journal of 2.0.0 does not name its selection.
     std::ofstream(journal) << std::regex_replace(text, std::regex(R"("selection":"\w+")"),
                                                  R"("selection":"")");
     CHECK_THROWS_WITH(transfer({"//other"}, {.journal = journal}),

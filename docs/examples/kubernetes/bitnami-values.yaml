@@ -10,7 +10,7 @@ extraConfiguration: |
 extraEnvVarsSecret: hot-backup-s3
 initContainers:
   - name: hot-backup-plugin
-    image: registry.example.com/rabbitmq-hot-backup:2.0.0
+    image: registry.example.com/rabbitmq-hot-backup:3.0.0
     command: [cp, -Rf, /opt/hot-backup/., /plugin/]
     resources:
       limits: {cpu: 500m, memory: 128Mi}

@@ -21,7 +21,7 @@ spec:
           spec:
             initContainers:
               - name: hot-backup-plugin
-                image: registry.example.com/rabbitmq-hot-backup:2.0.0
+                image: registry.example.com/rabbitmq-hot-backup:3.0.0
                 command: [cp, -Rf, /opt/hot-backup/., /plugin/]
                 resources:
                   limits: {cpu: 500m, memory: 128Mi}
@@ -35,7 +35,7 @@ spec:
                     mountPath: /plugin
               # Restores the latest backup if the data volume is lost. To start empty on purpose, remove it for one start.
               - name: hot-backup-if-lost
-                image: registry.example.com/rabbitmq-hot-backup:2.0.0
+                image: registry.example.com/rabbitmq-hot-backup:3.0.0
                 env:
                   - name: POD
                     valueFrom:
@@ -72,7 +72,7 @@ spec:
                   - name: hot-backups
                     mountPath: /var/backups/rabbitmq
               - name: hot-backup
-                image: registry.example.com/rabbitmq-hot-backup:2.0.0
+                image: registry.example.com/rabbitmq-hot-backup:3.0.0
                 env:
                   - name: POD
                     valueFrom:

@@ -4,7 +4,7 @@
 %% So it keeps `copy_to` only if a file beside that directory says that this node has had that
 %% destination before.
 %%
-%% Up to 1.4.0, the settings were also in the global parameter `hot_backup`. That is deleted once no
+%% Up to 2.0.0, the settings were also in the global parameter `hot_backup`. That is deleted once no
 %% member needs it.
 -module(rabbit_hot_backup_settings_sync).
 

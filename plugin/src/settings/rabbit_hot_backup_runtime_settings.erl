@@ -6,7 +6,7 @@
 %% equal: of two revisions, the one with the higher version counts.
 %%
 %% The file has two terms. The first has the fingerprint of the metadata store and the revision. The
-%% second says which data it belongs to; up to 1.4.0, it was a list or absent.
+%% second says which data it belongs to; up to 2.0.0, it was a list or absent.
 -module(rabbit_hot_backup_runtime_settings).
 
 -export([start/0, applies/0, current/0, next/1, peers/0, of_peers/0]).

@@ -154,7 +154,7 @@ parse(hook_timeout, Text) ->
 parse(age, "0") ->
     {ok, 0};
 parse(age, "15m") ->
-    %% Up to 1.4.0, `setup` stored this, and printed it for rabbitmq.conf. Rejecting it would stop
+    %% Up to 2.0.0, `setup` stored this, and printed it for rabbitmq.conf. Rejecting it would stop
     %% the retention of 8,640 backups a day.
     {ok, 15 * ?MINUTE};
 parse(age, Text) ->

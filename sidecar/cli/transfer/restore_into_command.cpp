@@ -95,7 +95,7 @@ void suggest_protection(const RestoreArguments& arguments, const RestoreResult& 
                    " --source " + result.origin.id);
 }
 
-// Up to 1.4.0, a node restore printed these commands, so runbooks still have them. They would
+// Up to 2.0.0, a node restore printed these commands, so runbooks still have them. They would
 // repeat the messages that have expired or been moved since the node started.
 bool repeats_finished_node_restore(const RestoreArguments& arguments,
                                    const RestoreEnvironment& environment) {

@@ -195,7 +195,7 @@ Timestamp oldest_read(const BackupSummary& summary) {
     if (!summary.coverage || !summary.coverage->transient_requested) {
         return summary.instant;
     }
-    // Versions before 2.0 did not record the start of the export.
+    // Versions before 3.0 did not record the start of the export.
     return std::min(summary.instant, summary.coverage->transient_read.value_or(summary.started));
 }
 

@@ -76,7 +76,7 @@ std::optional<Evidence> find_move(const Repository& repository,
     return move.backup.empty() || has_returned ? std::nullopt : std::optional(move);
 }
 
-// The evidence of a timeline counts too, because version 1.4.0 recorded nothing else.
+// The evidence of a timeline counts too, because version 2.0.0 recorded nothing else.
 bool was_copied_to(const Repository& repository, const Path& destination) {
     if (!repository.file_system().status(repository.annotations())) {
         return false;

@@ -36,7 +36,7 @@ bool is_repeat_of(const Receipt& receipt, const std::string& selection) {
     return receipt.messages && receipt.delivery.selection == selection;
 }
 
-// A journal of 1.4.0 names no selection.
+// A journal of 2.0.0 names no selection.
 bool is_of_selection(const SkippedMessages& journaled, const QueueSelection& chosen) {
     return journaled.selection.empty() || journaled.selection == chosen.selection;
 }

@@ -24,7 +24,7 @@ struct UndoneEvent {
     bool operator==(const UndoneEvent&) const = default;
 };
 
-// What all receipts of a job have in common. Versions up to 1.4.0 recorded none of it.
+// What all receipts of a job have in common. Versions up to 2.0.0 recorded none of it.
 struct ReceiptJob {
     std::string task = {};    // the same in all attempts with one journal
     std::string source = {};  // the identity of the backup's data
