@@ -5,8 +5,8 @@
 
 #include <algorithm>
 #include <array>
-#include <iterator>
 #include <limits>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -209,9 +209,7 @@ private:
         auto tail = terms(1);
         if (auto* end = std::get_if<List>(&tail.front().value())) {
             // A list whose tail is a list is one list, in whatever pieces it was sent.
-            list.elements.insert(list.elements.end(),
-                                 std::make_move_iterator(end->elements.begin()),
-                                 std::make_move_iterator(end->elements.end()));
+            list.elements.append_range(std::views::as_rvalue(end->elements));
             list.tail = std::move(end->tail);
         } else if (list.elements.empty()) {
             return std::move(tail.front());

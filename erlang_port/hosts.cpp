@@ -51,7 +51,7 @@ Addresses resolve_host(const std::string& host, const HostLookup& lookup) {
     Addresses addresses;
     const int status =
         lookup.hosts_first && !listed.empty() ? 0 : append_system_addresses(host, addresses);
-    addresses.insert(addresses.end(), listed.begin(), listed.end());
+    addresses.append_range(listed);
     if (addresses.empty()) {
         throw hot_backup::Error(hot_backup::ErrorCode::unreachable,
                                 "cannot resolve host " + host + ": " + ::gai_strerror(status),

@@ -314,7 +314,7 @@ void write_instant(const Work& work, LiveCopy& copy, Pacer& pacer, Summary& summ
         auto warning = unknown_files_warning(files);
         return std::pair(std::move(files), std::move(warning));
     });
-    work.warnings.insert(work.warnings.end(), image.warnings.begin(), image.warnings.end());
+    work.warnings.append_range(image.warnings);
     summary.instant = image.instant;
     summary.cut = image.cut;
     if (summary.part) {

@@ -149,8 +149,7 @@ public:
         // `-setcookie NODE COOKIE`
         const auto next = skip_over(text_, value.end, " \t");
         if (text_at(text_, name) == "-setcookie" && next > value.end && next < text_.size() &&
-            text_at(text_, value).find('@') != std::string_view::npos &&
-            !is_one_of(text_[next], "-+\"'\n")) {
+            text_at(text_, value).contains('@') && !is_one_of(text_[next], "-+\"'\n")) {
             value.end = end_of_value(next);
         }
         thread_local const Pattern no_literal(

@@ -4,16 +4,13 @@
 #include "sidecar/repository/maintenance/manual_backup.hpp"
 #include "sidecar/repository/maintenance/undo_window.hpp"
 
-#include <array>
-#include <cstdio>
+#include <format>
 
 namespace hot_backup {
 namespace {
 
 std::string decimal(double number, const char* unit) {
-    std::array<char, 48> text{};
-    std::snprintf(text.data(), text.size(), "%.1f %s", number, unit);
-    return text.data();
+    return std::format("{:.1f} {}", number, unit);
 }
 
 std::string seconds_text(CreationLog::Clock::time_point since) {

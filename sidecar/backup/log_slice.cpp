@@ -19,8 +19,7 @@ namespace {
 DataFile newest_quorum_wal(const std::vector<FileEntry>& image) {
     DataFile newest;
     for (const auto& file : image) {
-        if (file.path.ends_with(".wal") &&
-            ('/' + file.path).find("/coordination") == std::string::npos) {
+        if (file.path.ends_with(".wal") && !('/' + file.path).contains("/coordination")) {
             const auto name = file.path.substr(file.path.rfind('/') + 1);
             newest = name > newest.path ? DataFile{name, file.size} : newest;
         }

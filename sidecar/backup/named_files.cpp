@@ -77,7 +77,7 @@ std::vector<NamedFile> in_erlang_flags(const std::string& text) {
         {});
     std::vector<NamedFile> files;
     for (const auto& match : flag.find_all(without_comment_lines(text, '#'))) {
-        if (match[2].find('$') == std::string::npos) {
+        if (!match[2].contains('$')) {
             files.push_back(flag_file(match[1], match[2]));
         }
     }
@@ -117,8 +117,7 @@ std::vector<NamedFile> named_files_within(const NamedFile& named) {
     if (named.setting == "include") {
         const auto settings = text();
         auto files = in_settings(settings);
-        std::ranges::move(value_files(settings, named.path.parent_path()),
-                          std::back_inserter(files));
+        files.append_range(value_files(settings, named.path.parent_path()));
         return files;
     }
     return named.setting == "args_file" ? in_erlang_flags(text()) : std::vector<NamedFile>{};

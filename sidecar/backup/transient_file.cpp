@@ -252,7 +252,7 @@ std::optional<std::vector<Extent>> TransientFile::finish() {
                                                extents.size(), chunk.extents.size()}) {
                 append_big_endian(table, number, 8);
             }
-            extents.insert(extents.end(), chunk.extents.begin(), chunk.extents.end());
+            extents.append_range(chunk.extents);
         }
         table += to_big_endian(live.size(), 8) + live;
     }

@@ -8,10 +8,9 @@
 
 #include <strings.h>
 
-#include <array>
-#include <cstdio>
 #include <cstdlib>
 #include <ctime>
+#include <format>
 #include <optional>
 #include <vector>
 
@@ -105,10 +104,7 @@ std::optional<std::chrono::seconds> parse_zone(const std::string& text) {
 
 std::string offset_text(std::chrono::seconds offset) {
     const auto minutes = std::abs(std::chrono::duration_cast<std::chrono::minutes>(offset).count());
-    std::array<char, 32> text{};
-    std::snprintf(text.data(), text.size(), "%c%02d:%02d", offset.count() < 0 ? '-' : '+',
-                  static_cast<int>(minutes / 60), static_cast<int>(minutes % 60));
-    return text.data();
+    return std::format("{}{:02}:{:02}", offset.count() < 0 ? '-' : '+', minutes / 60, minutes % 60);
 }
 
 // The offsets with which local clocks show this time: none or two where they were changed.
@@ -279,9 +275,7 @@ std::string span_text(std::chrono::microseconds time) {
                std::to_string(whole % large / small) + ' ' + small_name;
     };
     if (whole < minute) {
-        std::array<char, 32> text{};
-        std::snprintf(text.data(), text.size(), "%.1f s", static_cast<double>(time.count()) / 1e6);
-        return text.data();
+        return std::format("{:.1f} s", static_cast<double>(time.count()) / 1e6);
     }
     if (whole < hour) {
         return two(minute, "min", 1, "s");

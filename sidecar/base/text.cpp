@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
-#include <cstdio>
+#include <format>
 #include <stdexcept>
 #include <utility>
 
@@ -213,9 +213,7 @@ std::string format_bytes(std::uint64_t bytes) {
         value /= 1000;
         ++unit;
     }
-    std::array<char, 32> text{};
-    std::snprintf(text.data(), text.size(), "%.1f %s", value, units[unit]);
-    return text.data();
+    return std::format("{:.1f} {}", value, units[unit]);
 }
 
 std::string megabytes(std::uint64_t bytes) {

@@ -19,7 +19,7 @@ std::string zone_directory() {
 bool is_zone_name(const std::string& name) {
     return !name.starts_with('/') && std::ranges::all_of(name, [](unsigned char letter) {
         return std::isalnum(letter) != 0 ||
-               std::string_view("/_+-").find(static_cast<char>(letter)) != std::string_view::npos;
+               std::string_view("/_+-").contains(static_cast<char>(letter));
     });
 }
 

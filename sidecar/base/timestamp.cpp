@@ -1,8 +1,7 @@
 #include "sidecar/base/timestamp.hpp"
 
-#include <array>
-#include <cstdio>
 #include <ctime>
+#include <format>
 
 namespace hot_backup {
 namespace {
@@ -98,16 +97,7 @@ Timestamp now() {
 }
 
 std::string to_text(Timestamp time) {
-    const auto day = std::chrono::floor<std::chrono::days>(time);
-    const std::chrono::year_month_day date{day};
-    const std::chrono::hh_mm_ss clock{time - day};
-    std::array<char, 64> text{};
-    const int size = std::snprintf(
-        text.data(), text.size(), "%04d-%02u-%02uT%02d:%02d:%02d.%06dZ", int{date.year()},
-        unsigned{date.month()}, unsigned{date.day()}, static_cast<int>(clock.hours().count()),
-        static_cast<int>(clock.minutes().count()), static_cast<int>(clock.seconds().count()),
-        static_cast<int>(clock.subseconds().count()));
-    return {text.data(), static_cast<std::size_t>(size)};
+    return std::format("{:%FT%T}Z", time);
 }
 
 std::optional<Timestamp> parse_timestamp(std::string_view text) {

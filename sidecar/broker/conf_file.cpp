@@ -18,15 +18,14 @@ namespace fs = std::filesystem;
 std::string_view include_argument(std::string_view line) {
     constexpr std::string_view keyword = "include";
     line = trimmed(line.substr(0, line.find('#')));
-    return line.starts_with(keyword) && line.find('=') == line.npos
-               ? trimmed(line.substr(keyword.size()))
-               : std::string_view();
+    return line.starts_with(keyword) && !line.contains('=') ? trimmed(line.substr(keyword.size()))
+                                                            : std::string_view();
 }
 
 // If the directory cannot be listed, returns the directory, which is then reported as unreadable.
 std::set<fs::path> included_files(const fs::path& pattern) {
     const std::string name = pattern.filename();
-    if (name.find('*') == name.npos) {
+    if (!name.contains('*')) {
         return {pattern};
     }
     const fs::path directory = pattern.has_parent_path() ? pattern.parent_path() : ".";

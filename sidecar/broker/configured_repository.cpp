@@ -246,8 +246,7 @@ fs::path local_settings_directory(const std::string& script) {
 // `names`: the value of required_settings.
 bool has_name(std::string names, const Setting& setting) {
     std::erase(names, ' ');
-    return (',' + names + ',').find(',' + without_plugin_prefix(setting.in_settings) + ',') !=
-           std::string::npos;
+    return (',' + names + ',').contains(',' + without_plugin_prefix(setting.in_settings) + ',');
 }
 
 void add_local_settings(Reader& reader) {

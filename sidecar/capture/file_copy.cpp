@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -139,7 +140,7 @@ public:
             chunks.push_back(chunk);
             bytes.remove_prefix(chunk.size());
         }
-        std::ranges::move(context_.store_chunks(chunks, may_be_old_), std::back_inserter(extents));
+        extents.append_range(std::views::as_rvalue(context_.store_chunks(chunks, may_be_old_)));
         rest_ = bytes;
     }
 

@@ -249,8 +249,7 @@ Period choose_period(const Repository& repository, const PeriodArguments& argume
             (instant <= period.until.value_or(instant) ? period.backups : period.later)
                 .push_back(id);
         } else {
-            std::ranges::move(std::exchange(period.earlier, {id}),
-                              std::back_inserter(period.older));
+            period.older.append_range(std::exchange(period.earlier, {id}));
         }
     }
     if (period.backups.empty() && period.later.empty()) {

@@ -181,7 +181,7 @@ std::vector<Repository> open_cluster_repositories(const RepositoryArguments& arg
     } else if (absence) {
         std::rethrow_exception(absence);
     }
-    repositories.insert(repositories.end(), cluster.members.begin(), cluster.members.end());
+    repositories.append_range(cluster.members);
     return repositories;
 }
 

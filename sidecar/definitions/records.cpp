@@ -63,8 +63,7 @@ public:
             unknown_shape(what, "not a tuple");
         }
         const auto& elements = tuple_->elements;
-        const bool known_size =
-            std::find(sizes.begin(), sizes.end(), elements.size()) != sizes.end();
+        const bool known_size = std::ranges::contains(sizes, elements.size());
         const bool known_name =
             name.empty() || (!elements.empty() && (elements[0].is_atom(name) ||
                                                    (!table.empty() && elements[0].is_atom(table))));
@@ -156,7 +155,7 @@ AnyQueueType recorded_queue_type(const RecordFields& queue) {
 
 void add_node(std::vector<std::string>& nodes, const Term& node) {
     const auto* name = node.as<Atom>();
-    if (name != nullptr && std::find(nodes.begin(), nodes.end(), name->name) == nodes.end()) {
+    if (name != nullptr && !std::ranges::contains(nodes, name->name)) {
         nodes.push_back(name->name);
     }
 }

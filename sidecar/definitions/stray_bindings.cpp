@@ -5,7 +5,6 @@
 #include "sidecar/definitions/item.hpp"
 
 #include <algorithm>
-#include <iterator>
 #include <ranges>
 #include <utility>
 
@@ -107,7 +106,7 @@ void StrayBindings::replay(const Item& item) {
 std::vector<StrayBinding> StrayBindings::found() const {
     std::vector<StrayBinding> all;
     for (const auto& [name, strays] : strays_) {
-        std::ranges::copy(std::views::values(strays), std::back_inserter(all));
+        all.append_range(std::views::values(strays));
     }
     return all;
 }

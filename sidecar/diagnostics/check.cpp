@@ -15,6 +15,8 @@
 #include "sidecar/storage/responsiveness.hpp"
 #include "sidecar/storage/store_settings.hpp"
 
+#include <ranges>
+
 namespace hot_backup {
 namespace {
 
@@ -309,8 +311,8 @@ OrderedJson result_json(const CheckResult& result) {
 }
 
 CheckResult result_in_json(const OrderedJson& json) {
-    std::vector<CheckResult> findings;
-    std::ranges::transform(json.at("findings"), std::back_inserter(findings), result_in_json);
+    auto findings = json.at("findings") | std::views::transform(result_in_json) |
+                    std::ranges::to<std::vector>();
     return {json.at("status"), json.at("message"),  json.at("fix"),   json.at("code"),
             findings,          json.at("accepted"), json.at("nodes"), json.at("inconclusive")};
 }

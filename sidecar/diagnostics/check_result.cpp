@@ -42,7 +42,7 @@ void CheckResult::add(const CheckResult& finding) {
 std::vector<CheckResult> CheckResult::problems(const std::string& item) const {
     std::vector<CheckResult> all;
     for (const auto& finding : findings) {
-        std::ranges::copy(finding.problems(item), std::back_inserter(all));
+        all.append_range(finding.problems(item));
     }
     if (findings.empty() && (status == warning || status == failed)) {
         all.push_back(*this);
@@ -57,8 +57,7 @@ void CheckResult::accept(const std::string& item, const std::string& codes) {
     }
     if (findings.empty() && status == warning) {
         const auto problem = problems(item).front();
-        const bool is_listed =
-            (',' + codes + ',').find(',' + problem.code + ',') != std::string::npos;
+        const bool is_listed = (',' + codes + ',').contains(',' + problem.code + ',');
         is_accepted = is_listed && acceptance_of(problem) != Acceptance::never;
     }
 }

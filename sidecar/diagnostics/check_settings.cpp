@@ -166,9 +166,9 @@ std::optional<SettingsProblems> run_settings_parser(const Path& erl, const Setti
     if (user) {
         remove_unused_variables(options.environment, files);
     }
-    options.arguments.insert(options.arguments.end(), files.conf.begin(), files.conf.end());
+    options.arguments.append_range(files.conf);
     options.arguments.emplace_back("terms");
-    options.arguments.insert(options.arguments.end(), files.terms.begin(), files.terms.end());
+    options.arguments.append_range(files.terms);
     std::optional<ChildProcess> parser;
     try {
         parser.emplace(options);
@@ -263,7 +263,7 @@ EffectiveSettings read_settings(const SettingsFiles& files) {
 CheckResult check_settings_files(const SettingsFiles& files,
                                  const std::optional<std::string>& rabbitmq_home) {
     std::vector<std::string> names(files.conf.begin(), files.conf.end());
-    names.insert(names.end(), files.terms.begin(), files.terms.end());
+    names.append_range(files.terms);
     if (names.empty()) {
         return {CheckResult::skipped, "no RabbitMQ configuration file on this machine"};
     }
@@ -287,7 +287,7 @@ CheckResult check_settings_files(const SettingsFiles& files,
     auto plugins_path =
         files.plugins_path.empty() ? "/usr/lib/rabbitmq/plugins" : files.plugins_path;
     if (const auto own = ":" + (rabbitmq.home / "plugins").string();
-        (":" + plugins_path + ":").find(own + ":") == std::string::npos) {
+        !(":" + plugins_path + ":").contains(own + ":")) {
         plugins_path += own;
     }
     const auto plugins = plugin_ownership(plugins_path);

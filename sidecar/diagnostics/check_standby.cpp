@@ -31,7 +31,7 @@ CheckResult check_active_standby(Broker& standby, const StandbyView& view,
                 "standby_lags"};
     }
     auto findings = state.problems;
-    findings.insert(findings.end(), state.notices.begin(), state.notices.end());
+    findings.append_range(state.notices);
     if (!view.locked) {
         findings.emplace_back("no follower is running");
     }

@@ -114,7 +114,7 @@ std::vector<CheckResult> ClusterVerdict::problems() const {
     for (auto& problem : all) {
         problem.accept("members", accepted_warnings());
     }
-    all.insert(all.end(), reported_.begin(), reported_.end());
+    all.append_range(reported_);
     return all;
 }
 

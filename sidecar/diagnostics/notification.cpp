@@ -66,7 +66,7 @@ HttpRequest notification_request(std::string address, const Json& event) {
     request.url = *url;
     auto& target = request.url.target;
     const auto path = target.substr(0, target.find('?'));
-    const bool is_kuma = path.find("/api/push/") != path.npos;
+    const bool is_kuma = path.contains("/api/push/");
     const bool is_healthchecks = url->host == "hc-ping.com" || has_ping_path(path);
     if (has_failed && !has_code && !has_status) {
         if (is_kuma) {
@@ -93,7 +93,7 @@ bool has_chat_markup(std::string_view text) {
             return true;
         }
     }
-    return text.find_first_of("<>[*~|#\\\r\n") != text.npos || text.find("://") != text.npos;
+    return text.find_first_of("<>[*~|#\\\r\n") != text.npos || text.contains("://");
 }
 
 // A message can contain names that any client has chosen. The chats share no escape character, but
@@ -187,8 +187,7 @@ void post_event(const std::string& setting, Json event) {
     const auto& target = request.url.target;
     const bool is_teams =
         target.find("/triggers/manual/", target.find("/workflows/")) != target.npos;
-    const bool is_google_chat =
-        target.starts_with("/v1/spaces/") && target.find("/messages") != target.npos;
+    const bool is_google_chat = target.starts_with("/v1/spaces/") && target.contains("/messages");
     if (is_teams) {
         add_teams_card(event);
     } else if (is_google_chat) {

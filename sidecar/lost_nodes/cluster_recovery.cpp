@@ -78,8 +78,7 @@ public:
         remove_nodes();
         if (!request_.dry_run) {
             verify_queues();
-            std::ranges::move(fence.weaknesses(survivors_.khepri),
-                              std::back_inserter(outcome_.warnings));
+            outcome_.warnings.append_range(fence.weaknesses(survivors_.khepri));
         }
         return outcome_;
     }

@@ -65,8 +65,8 @@ Path RepositoryServer::resolve(const std::string& relative) const {
         return !is_in_store(root) && !is_within(std::filesystem::weakly_canonical(path).native(),
                                                 std::filesystem::weakly_canonical(root).native());
     };
-    if (below.is_absolute() || relative.contains('\0') ||
-        std::find(below.begin(), below.end(), "..") != below.end() || leaves_by_link()) {
+    if (below.is_absolute() || relative.contains('\0') || std::ranges::contains(below, "..") ||
+        leaves_by_link()) {
         throw Error(
             ErrorCode::failed, relative + " is outside repository " + root.string(),
             "Use a mount instead of a symbolic link, or specify the repository with --with.");

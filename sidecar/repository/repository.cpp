@@ -357,7 +357,7 @@ std::vector<std::string> Repository::list() const {
     });
     std::erase(ids, "");
     const auto of_clusters = clusters();
-    ids.insert(ids.end(), of_clusters.begin(), of_clusters.end());
+    ids.append_range(of_clusters);
     std::sort(ids.begin(), ids.end());
     return ids;
 }

@@ -387,7 +387,7 @@ private:
 
 std::vector<MovedPart> RestoredNode::parts_with_settings() const {
     auto parts = moved_parts;
-    parts.insert(parts.end(), separate_parts.begin(), separate_parts.end());
+    parts.append_range(separate_parts);
     return parts;
 }
 

@@ -77,7 +77,7 @@ bool SeparateDisks::owns(const MovedPart& part, const std::string& name) const {
         return Pattern(R"(_\d{13,}$)", {}).matches(name);
     }
     // The log is in the directory "quorum" itself if `wal_data_dir` names that.
-    return (name == layout_.summary().node && name.find('@') != name.npos) ||
+    return (name == layout_.summary().node && name.contains('@')) ||
            Pattern(R"(^\d+\.(wal|tmp)$)", {}).matches(name);
 }
 
@@ -94,7 +94,7 @@ std::vector<Path> SeparateDisks::owned_entries(const MovedPart& part, const Path
 std::vector<Path> SeparateDisks::occupied() const {
     std::vector<Path> entries;
     for (const auto& part : parts_) {
-        std::ranges::move(owned_entries(part, disk_directory(part)), std::back_inserter(entries));
+        entries.append_range(owned_entries(part, disk_directory(part)));
     }
     return entries;
 }

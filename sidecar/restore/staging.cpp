@@ -131,7 +131,7 @@ std::vector<Path> Staging::publish(bool durable, const SeparateDisks& disks,
     }
     synced(target_.parent());
     // While there is no data directory: a node never finds a mix of old and restored files.
-    std::ranges::move(disks.publish(renames, time, ownership), std::back_inserter(moved));
+    moved.append_range(disks.publish(renames, time, ownership));
     // From here on nobody else's files are beside the target.
     open_target(directory_ / publishing_name, O_WRONLY | O_CREAT);
     synced(directory_);

@@ -24,7 +24,7 @@ constexpr const char* service_user = "rabbitmq";
 constexpr const char* environment_file = "/etc/rabbitmq/rabbitmq-env.conf";
 
 bool has_long_name(const RestoredNode& node) {
-    return host_of(node.node).find('.') != std::string::npos;
+    return host_of(node.node).contains('.');
 }
 
 std::string this_host() {

@@ -75,7 +75,7 @@ StoragePaths configured_storage(const std::string& rabbitmq_conf,
               each.variable != nullptr ? assigned(script, each.variable) : "",
               each.conf_key != nullptr ? value_in_settings(rabbitmq_conf, each.conf_key) : "",
               last_capture(as_term, terms)}) {
-            if (value.starts_with('/') && value.find('$') == value.npos) {
+            if (value.starts_with('/') && !value.contains('$')) {
                 paths[std::string(each.role)] = value;
             }
         }

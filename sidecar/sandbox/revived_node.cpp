@@ -10,6 +10,7 @@
 #include <chrono>
 #include <filesystem>
 #include <map>
+#include <ranges>
 #include <utility>
 
 namespace hot_backup {
@@ -46,8 +47,8 @@ void write_found_queues(const Path& place, const std::vector<FoundQueue>& queues
     using namespace erlang;
     std::vector<Term> found;
     for (const auto& queue : queues) {
-        std::vector<Term> members;
-        std::ranges::transform(queue.members, std::back_inserter(members), binary);
+        auto members =
+            queue.members | std::views::transform(binary) | std::ranges::to<std::vector>();
         found.push_back(
             map({{"vhost", binary(queue.name.vhost)},
                  {"name", binary(queue.name.name)},

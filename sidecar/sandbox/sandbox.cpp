@@ -75,7 +75,7 @@ bool is_ram_node(const RestoredNode& restored) {
 // A node that asks a peer for its status exits if the peer is reachable, but not yet configured
 // (`feature_flags_file_not_set`). It has not started any queue by then.
 bool has_failed_cluster_check(const ChildOptions& broker) {
-    return text_of_file(broker.output).find("rabbit_prelaunch_cluster:setup") != std::string::npos;
+    return text_of_file(broker.output).contains("rabbit_prelaunch_cluster:setup");
 }
 
 // A node of the sandbox while it comes up.

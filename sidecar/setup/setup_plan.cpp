@@ -17,7 +17,7 @@ namespace hot_backup {
 namespace {
 
 bool is_about_unencrypted_repository(const Error& error) {
-    return std::string_view(error.what()).find(" is not encrypted") != std::string_view::npos;
+    return std::string_view(error.what()).contains(" is not encrypted");
 }
 
 // Needs a proposed key. The storage test of the whole plan reports any other problem.

@@ -75,7 +75,7 @@ OwnDefinitions survey_empty_broker(PluginTarget& target, const DefinitionSet& so
             shared.push_back(key.resource());
         }
     }
-    std::ranges::move(describe_filled_queues(plugin, shared), std::back_inserter(occupants));
+    occupants.append_range(describe_filled_queues(plugin, shared));
     snapshot.for_each(Category::queues, [&](const erlang::Term& record) {
         if (const auto queue = queue_of(record); !queue.is_lasting() && !is_unused) {
             occupants.push_back("transient " +

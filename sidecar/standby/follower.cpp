@@ -49,7 +49,7 @@ OwnDefinitions admit_as_standby(PluginTarget& target, const std::vector<Reposito
                                 const FollowOptions& options) {
     if (!options.own_repositories.empty()) {
         std::vector followed{repositories.front()};
-        std::ranges::copy(copy.repositories(), std::back_inserter(followed));
+        followed.append_range(copy.repositories());
         throw_if_formerly_promoted(target.identity(), source, followed, options.own_repositories);
     }
     const auto backup = find_backup_set(repositories, source.id);

@@ -335,7 +335,7 @@ void Promotion::fill(const QueueName& name) {
                      replica_.had_consumers(name) ? QueueConsumers::earlier : QueueConsumers::none);
     QueueSync(standby_, subject, held, *wanted).fill(deadlines_);
     if (state_.notices.size() < most_promotion_problems) {
-        std::ranges::move(deadlines_.warnings(), std::back_inserter(state_.notices));
+        state_.notices.append_range(deadlines_.warnings());
     }
     const bool may_have_dropped = queue.limits.max_length_bytes.has_value();
     if (const auto found = may_have_dropped ? length() : messages;
@@ -443,7 +443,7 @@ PromotionForecast Promotion::rehearse() {
     }
     const auto definitions = replica_.inspect(source_.backup);
     add_problems(definitions.problems);
-    std::ranges::copy(definitions.notices, std::back_inserter(state_.notices));
+    state_.notices.append_range(definitions.notices);
     BackupQueues* applied = open_local(state_.backup);
     state_.messages = 0;
     for (const auto& [name, queue] : replica_.definitions().queues()) {

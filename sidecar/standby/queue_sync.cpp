@@ -7,6 +7,7 @@
 #include "sidecar/transfer/target/live_messages.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -128,9 +129,8 @@ void QueueSync::fill(Deadlines& deadlines) {
 }
 
 std::vector<std::uint64_t> QueueSync::all_positions() const {
-    std::vector<std::uint64_t> all;
-    std::ranges::transform(order_, std::back_inserter(all), &KeyedPosition::position);
-    return all;
+    return order_ | std::views::transform(&KeyedPosition::position) |
+           std::ranges::to<std::vector>();
 }
 
 // Returns why the queue has to be rebuilt, or nothing.
@@ -234,7 +234,7 @@ bool QueueSync::take_and_acknowledge(HeadRemoval& removal, std::uint64_t batch) 
         if (taken.empty()) {
             return false;
         }
-        held_.insert(held_.end(), taken.begin(), taken.end());
+        held_.append_range(taken);
     }
 }
 

@@ -147,7 +147,7 @@ private:
             cursor_.standby_next = *tail.last_message + 1;
         }
         cursor_.tracked = counts_.end_offset;
-        std::ranges::move(cursor_.notes_since(stored_), std::back_inserter(entries));
+        entries.append_range(cursor_.notes_since(stored_));
         return entries;
     }
 

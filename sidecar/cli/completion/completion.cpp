@@ -70,7 +70,7 @@ std::vector<std::string> leading_value_options(const CommandTree& tree) {
     std::vector<std::string> names;
     for (const auto& option : tree.program.options) {
         if (option.takes_value()) {
-            names.insert(names.end(), option.names.begin(), option.names.end());
+            names.append_range(option.names);
         }
     }
     return names;
@@ -96,7 +96,7 @@ std::string bash_branches(const CommandTree& tree, const KnownCommand& command,
     std::string text;
     std::vector<std::string> all_names;
     for (const auto& option : command.options) {
-        all_names.insert(all_names.end(), option.names.begin(), option.names.end());
+        all_names.append_range(option.names);
         if (option.takes_value()) {
             text += "        " + name + ":" + joined(option.names, " | " + name + ":") + ") " +
                     bash_offer(candidates_of(tree, option)) + " ;;\n";

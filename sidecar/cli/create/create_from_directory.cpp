@@ -195,7 +195,7 @@ private:
                 .throw_if_incomplete();
             return std::nullopt;
         }
-        result.warnings.insert(result.warnings.end(), dropped.begin(), dropped.end());
+        result.warnings.append_range(dropped);
         print(result, report, {{"bootable", true}});
         report.throw_if_incomplete();
         return std::nullopt;
@@ -237,7 +237,7 @@ private:
     BackupRequest request(const DirectoryReport& report) const {
         const auto configuration = configuration_of(node_);
         auto warnings = warnings_;
-        std::ranges::move(report.warnings(), std::back_inserter(warnings));
+        warnings.append_range(report.warnings());
         return {.repository = repository_,
                 .rate_limit = arguments_.rate_limit,
                 .compression = arguments_.compression,

@@ -172,8 +172,8 @@ ExitCode show_command(const ShowArguments& arguments, Output& output) {
     PartsSuffice has_shown_part;
     if (!arguments.part.empty()) {
         has_shown_part = [&](const BackupSet& backup) {
-            return std::ranges::count(backup.unavailable, arguments.part, &UnavailablePart::node) ==
-                   0;
+            return !std::ranges::contains(backup.unavailable, arguments.part,
+                                          &UnavailablePart::node);
         };
     }
     auto id = choose_backup_with({repositories, has_shown_part}, arguments.backup, output);

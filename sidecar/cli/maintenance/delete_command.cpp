@@ -187,7 +187,7 @@ std::vector<ClusterPart> report_peer_deletions(const std::vector<PeerDeletion>& 
     for (const auto& [parts, result] : deletions) {
         report_peer(parts, result, summary, output);
         if (result.error) {
-            skipped.insert(skipped.end(), parts.begin(), parts.end());
+            skipped.append_range(parts);
         }
     }
     return skipped;

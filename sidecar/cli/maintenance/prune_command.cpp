@@ -267,7 +267,7 @@ std::vector<std::string> ask_about(const Repository& repository, const PruneRequ
     const auto failed = failed_in_scope(repository, plan);
     discard_failed_backups(repository, failed, nullptr, output);
     auto predicted = predict_prune(repository, plan);
-    predicted.removed.insert(predicted.removed.end(), failed.begin(), failed.end());
+    predicted.removed.append_range(failed);
     std::ranges::sort(predicted.removed);
     if (!predicted.removed.empty()) {
         confirm_deletion("Delete " + plural(predicted.removed.size(), "backup", "backups") + " (" +

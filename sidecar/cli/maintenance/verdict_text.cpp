@@ -72,8 +72,7 @@ std::vector<std::string> verdict_lines(const Json& report, std::size_t width) {
     constexpr std::size_t label_width = 9;
     std::vector<std::string> lines;
     const auto add = [&](const std::string& label, const std::string& text) {
-        std::ranges::move(wrap_words(label, printable(with_program_path(text)), width),
-                          std::back_inserter(lines));
+        lines.append_range(wrap_words(label, printable(with_program_path(text)), width));
     };
     const bool needs_setup = is_unconfigured(report);
     add("", verdict_headline(report));

@@ -6,7 +6,6 @@
 #include "sidecar/repository/file_reader.hpp"
 
 #include <algorithm>
-#include <iterator>
 #include <map>
 #include <set>
 
@@ -71,7 +70,7 @@ StoredConfiguration read_stored_configuration(const Repository& repository,
         } else if (file->size <= longest_configuration) {
             const auto name = file->path.substr(configuration_root.size());
             const auto& text = configuration.texts[name] = read(repository, backup_id, *file);
-            std::ranges::move(named_files(name, text), std::back_inserter(configuration.named));
+            configuration.named.append_range(named_files(name, text));
         }
     }
     return configuration;

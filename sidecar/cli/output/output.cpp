@@ -9,9 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <array>
 #include <cmath>
-#include <cstdio>
+#include <format>
 #include <iostream>
 
 namespace hot_backup {
@@ -285,32 +284,26 @@ double compression_ratio(std::uint64_t bytes, std::uint64_t stored_bytes) {
 
 std::string describe_stored(std::uint64_t bytes, std::uint64_t stored_bytes,
                             std::uint64_t new_bytes) {
-    std::array<char, 48> ratio{};
-    if (stored_bytes < bytes) {
-        std::snprintf(ratio.data(), ratio.size(), " (%.1f to 1)",
-                      compression_ratio(bytes, stored_bytes));
-    }
-    return format_bytes(stored_bytes) + " stored" + ratio.data() + ", " + format_bytes(new_bytes) +
+    const auto ratio = stored_bytes < bytes
+                           ? std::format(" ({:.1f} to 1)", compression_ratio(bytes, stored_bytes))
+                           : "";
+    return format_bytes(stored_bytes) + " stored" + ratio + ", " + format_bytes(new_bytes) +
            (new_bytes > stored_bytes ? " new (including the file index)" : " new");
 }
 
 std::string format_duration(double seconds) {
-    std::array<char, 48> text{};
     if (seconds < 0.9995) {
-        std::snprintf(text.data(), text.size(), "%.0f ms", seconds * 1000);
-    } else if (seconds < 59.95) {
-        std::snprintf(text.data(), text.size(), "%.1f s", seconds);
-    } else {
-        const auto whole = std::lround(seconds);
-        std::snprintf(text.data(), text.size(), "%ld min %ld s", whole / 60, whole % 60);
+        return std::format("{:.0f} ms", seconds * 1000);
     }
-    return text.data();
+    if (seconds < 59.95) {
+        return std::format("{:.1f} s", seconds);
+    }
+    const auto whole = std::lround(seconds);
+    return std::format("{} min {} s", whole / 60, whole % 60);
 }
 
 std::string format_pause(std::uint64_t microseconds) {
-    std::array<char, 48> text{};
-    std::snprintf(text.data(), text.size(), "%.1f ms", static_cast<double>(microseconds) / 1000);
-    return text.data();
+    return std::format("{:.1f} ms", static_cast<double>(microseconds) / 1000);
 }
 
 std::string pad(std::string_view text, std::size_t width) {

@@ -133,7 +133,7 @@ private:
         summary_["restore"] = printer.print_result(result);
         report_.describe(result.origin);
         report_.add_omissions(result);
-        std::ranges::copy(restore.kept_seeds(), std::back_inserter(report_.left_out));
+        report_.left_out.append_range(restore.kept_seeds());
         restored_ = result.origin;
         failures_ = result.failures;
         complete_queues_ = count_complete_queues(result);
@@ -280,8 +280,7 @@ private:
     void finish_promotion() {
         const auto& backup = require_origin(promoted_->backup);
         auto takeover = take_over_restored(backup);
-        report_.left_out.insert(report_.left_out.end(), promoted_->problems.begin(),
-                                promoted_->problems.end());
+        report_.left_out.append_range(promoted_->problems);
         const bool is_complete = promoted_->problems.empty() && promoted_->exclusion.empty();
         conclude([&] {
             takeover.succeed(backup, is_complete);

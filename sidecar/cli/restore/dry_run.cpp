@@ -28,7 +28,7 @@ std::vector<Path> check_target(const Repository& repository, const Layout& layou
     disks.throw_unless_available(arguments.force);
     disks.throw_unless_fits();
     auto occupied = target.occupied();
-    std::ranges::move(disks.occupied(), std::back_inserter(occupied));
+    occupied.append_range(disks.occupied());
     return occupied;
 }
 

@@ -19,7 +19,7 @@ bool is_node_name(std::string_view name) {
         200;  // atoms have 255 characters, and some have the name in them
     const auto is_word = [](std::string_view word, std::string_view signs) {
         return !word.empty() && std::ranges::all_of(word, [&](char c) {
-            return std::isalnum(static_cast<unsigned char>(c)) != 0 || signs.find(c) != signs.npos;
+            return std::isalnum(static_cast<unsigned char>(c)) != 0 || signs.contains(c);
         });
     };
     const auto at = name.find('@');

@@ -149,7 +149,7 @@ ExitCode review_fence(const RecoverClusterArguments& arguments, Output& output) 
     const auto admitted = cluster_recovery::admit_empty_nodes(rpc, [&](const std::string& node) {
         auto access = node_access(arguments.node.credentials, node);
         access.through_port = false;
-        access.long_names = host_of(node).find('.') != std::string::npos;
+        access.long_names = host_of(node).contains('.');
         access.timeout = std::chrono::seconds(1);
         return access;
     });

@@ -35,7 +35,7 @@ std::vector<std::string> missing_key_warnings(const RestoredNode& node) {
     const auto terms = read_optional_file(*node.configuration / "advanced.config").value_or("");
     std::vector<setting_table::Setting> candidates{setting_table::encryption_key_file,
                                                    setting_table::copy_encryption_key_file};
-    std::ranges::copy(setting_table::store_settings, std::back_inserter(candidates));
+    candidates.append_range(setting_table::store_settings);
     std::vector<std::string> warnings;
     for (const auto& setting : candidates) {
         const std::string name = setting.in_settings;

@@ -83,9 +83,9 @@ Restored restore(const Repository& repository, const std::string& id, const std:
         log_or_warn(repository, cluster,
                     restore_event(node.node, printable(node.data_directory.string())), output);
     }
-    std::ranges::move(storage_warnings(node, machine_storage()), std::back_inserter(node.warnings));
-    std::ranges::move(missing_key_warnings(node), std::back_inserter(node.warnings));
-    std::ranges::copy(first_start.problems, std::back_inserter(node.warnings));
+    node.warnings.append_range(storage_warnings(node, machine_storage()));
+    node.warnings.append_range(missing_key_warnings(node));
+    node.warnings.append_range(first_start.problems);
     auto start_here = start_steps(node);
     const auto recovery = forecast_recovery(repository, id, cluster, node.clean_start.messages,
                                             !options.crash_recovery);

@@ -143,8 +143,7 @@ private:
             RoundPrinter(output_).print(*round, state_);
         }
         print_seed_changes(seed_changes_, output_);
-        report_.left_out.insert(report_.left_out.end(), state_.problems.begin(),
-                                state_.problems.end());
+        report_.left_out.append_range(state_.problems);
         if (!state_.exclusion.empty()) {
             report_.left_out.push_back("what the standby has not followed: " +
                                        state_.exclusion.options());
@@ -175,7 +174,7 @@ private:
             node.compare_seeds(backup, files.metadata(), target, state_.exclusion, state_.quorum);
         node.change_seeds(seeded, target);
         seed_changes_ = seeded.changes;
-        std::ranges::copy(seed_changes_.kept, std::back_inserter(report_.left_out));
+        report_.left_out.append_range(seed_changes_.kept);
         seeded_user_ = seeded.seeds.user;
     }
 

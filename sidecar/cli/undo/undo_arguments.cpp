@@ -166,7 +166,7 @@ void bind_undo(CLI::App& command, UndoArguments& arguments) {
 
 void validate_undo(const CLI::App& command, UndoArguments& arguments) {
     auto& query = arguments.query;
-    std::ranges::move(std::exchange(arguments.more_queues, {}), std::back_inserter(query.queues));
+    query.queues.append_range(std::exchange(arguments.more_queues, {}));
     std::erase(query.events, "");
     arguments.no_backup = arguments.no_backup || !arguments.source.empty();
     arguments.typed_period =

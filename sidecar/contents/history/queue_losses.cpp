@@ -5,6 +5,7 @@
 #include "sidecar/undo/events/removal_search.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -15,9 +16,8 @@ std::uint64_t sharp_fall_limit(std::uint64_t backlog, std::uint64_t smallest_los
 }
 
 std::vector<std::string> ids_of_series(const BackupSeries& series) {
-    std::vector<std::string> ids;
-    std::ranges::transform(series.backups, std::back_inserter(ids), &BackupOrigin::id);
-    return ids;
+    return series.backups | std::views::transform(&BackupOrigin::id) |
+           std::ranges::to<std::vector<std::string>>();
 }
 
 // Any queue has a few poison messages.

@@ -112,7 +112,7 @@ private:
             return is_continued;
         }
         covered_from_ = slice->from;
-        std::ranges::move(slice->gaps_of(request_.queue), std::back_inserter(gaps_));
+        gaps_.append_range(slice->gaps_of(request_.queue));
         for (auto run = runs.size(); run-- > 0 && (is_first || !is_finished());) {
             if (runs[run].slice == slice) {
                 search_run(*runs[run].entries,

@@ -58,8 +58,8 @@ struct Period {
     // Oldest first.
     std::vector<std::string> all_backups() const {
         auto ids = earlier;
-        ids.insert(ids.end(), backups.begin(), backups.end());
-        ids.insert(ids.end(), later.begin(), later.end());
+        ids.append_range(backups);
+        ids.append_range(later);
         return ids;
     }
 };

@@ -13,7 +13,7 @@ constexpr std::chrono::minutes stream_settling_time{1};
 
 std::vector<std::string> backups_before(const Period& period) {
     auto ids = period.older;
-    ids.insert(ids.end(), period.earlier.begin(), period.earlier.end());
+    ids.append_range(period.earlier);
     return ids;
 }
 

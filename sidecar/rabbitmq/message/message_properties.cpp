@@ -21,7 +21,7 @@ std::string filter_table(std::string_view table, const std::vector<std::string_v
         const auto before = rows.rest();
         const auto name = rows.short_string();
         rows.field_value();
-        if (std::find(names.begin(), names.end(), name) == names.end()) {
+        if (!std::ranges::contains(names, name)) {
             kept += before.substr(0, before.size() - rows.rest().size());
         }
     }

@@ -32,7 +32,7 @@ struct SharedStoreScan {
         const auto begin = records.empty() ? 0 : records.back().end();
         const ScanMemo::Slot<std::vector<SharedRecord>> slot(data, file, {begin});
         if (const auto* known = slot.find()) {
-            records.insert(records.end(), known->begin(), known->end());
+            records.append_range(*known);
             return;
         }
         if (file.path.ends_with(".sqs")) {

@@ -261,7 +261,7 @@ void deliver_deferred(State& state, const ConsumerKey& key,
     for (const auto& token : tokens) {
         if (const auto keys = state.deferred.find(token);
             keys != state.deferred.end() && seen.insert(token).second) {
-            claimed.insert(claimed.end(), keys->second.begin(), keys->second.end());
+            claimed.append_range(keys->second);
         }
     }
     const auto found = state.consumers.find(key);

@@ -23,7 +23,7 @@ void SequenceRanges::add(SequenceRange range) {
 void SequenceRanges::add(const SequenceRanges& other) {
     auto added = other.ranges_;
     if (!added.empty() && !ranges_.empty() && added.front().first < ranges_.back().first) {
-        added.insert(added.end(), ranges_.begin(), ranges_.end());
+        added.append_range(ranges_);
         std::ranges::sort(added, {}, &SequenceRange::first);
         ranges_.clear();
     }

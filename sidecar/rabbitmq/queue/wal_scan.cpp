@@ -161,7 +161,7 @@ void WalScan::append(const Span& added) {
         add_server(record.server);
     }
     auto& span = spans_.back();
-    span.records->insert(span.records->end(), added.records->begin(), added.records->end());
+    span.records->append_range(*added.records);
     span.end = added.end;
     span.last_record = added.last_record;
     span.anchor = added.anchor;

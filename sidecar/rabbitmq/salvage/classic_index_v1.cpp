@@ -316,7 +316,7 @@ std::optional<std::uint64_t> configured_segment_entries(std::string_view text) {
             return std::nullopt;
         }
         is_comment = byte == '%' || (is_comment && byte != '\n');
-        if (!is_comment && std::string_view(" \t\r\n").find(byte) == std::string_view::npos) {
+        if (!is_comment && !std::string_view(" \t\r\n").contains(byte)) {
             terms += byte;
         }
     }

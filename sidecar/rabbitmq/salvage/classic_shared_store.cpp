@@ -329,7 +329,7 @@ void SharedStore::rewrite_v2(const StoreFile& damaged) {
     std::string header(sqs_magic);
     header.resize(sqs_header_size);
     std::vector<FilePiece> pieces{header};
-    pieces.insert(pieces.end(), damaged.messages.begin(), damaged.messages.end());
+    pieces.append_range(damaged.messages);
     for (const auto& [id, record] : damaged.copies) {
         pieces.emplace_back(FileRange{damaged.file.path, record.offset, SqsRecord::id_offset});
         pieces.emplace_back(std::string(bytes_of(id)));

@@ -189,7 +189,7 @@ void RaRemains::read_directory(RaServerRemains& server, std::vector<UnreadableSl
         for (const auto& slot : segment.unreadable) {
             unreadable.push_back({&server, files_.size(), slot});
         }
-        server.damage.insert(server.damage.end(), segment.damage.begin(), segment.damage.end());
+        server.damage.append_range(segment.damage);
         files_.push_back(file);
     }
 }

@@ -43,7 +43,7 @@ bool is_likely_token(const ErlangPart& part, std::string_view server) {
         return text.contains('@') ||
                std::ranges::none_of(text, [](char c) { return c >= 'A' && c <= 'Z'; });
     }
-    return std::string_view("0123456789#{}[]<>,./-").find(text.front()) != std::string_view::npos;
+    return std::string_view("0123456789#{}[]<>,./-").contains(text.front());
 }
 
 // The parser also overlooks missing and surplus separators, which stop RabbitMQ's boot.

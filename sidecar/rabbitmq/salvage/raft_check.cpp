@@ -350,7 +350,7 @@ private:
         }
         auto& damage = check_.findings.damage;
         for (const auto& wal : remains_.wals) {
-            damage.insert(damage.end(), wal.damage.begin(), wal.damage.end());
+            damage.append_range(wal.damage);
         }
         if (damage.size() == damage_before_) {
             return;

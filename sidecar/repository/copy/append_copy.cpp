@@ -205,7 +205,7 @@ private:
         PiecesByPack packs;
         for (const auto& [id, manifest] : manifests) {
             for (const auto& [name, pieces] : manifest.pieces()) {
-                std::ranges::copy(pieces, std::back_inserter(packs[name]));
+                packs[name].append_range(pieces);
             }
         }
         sort_pieces(packs);

@@ -398,7 +398,7 @@ BackupCopy::Layout BackupCopy::lay_out(const std::vector<std::string>& manifests
         auto needed = relocated ? relocated->pieces() : read_pieces(manifest);
         mark_what_is_there(id, manifest.summary().node, needed);
         for (const auto& [name, pieces] : needed) {
-            std::ranges::copy(pieces, std::back_inserter(layout.packs[name]));
+            layout.packs[name].append_range(pieces);
         }
         if (relocated) {
             layout.relocated.emplace(id, std::move(*relocated));

@@ -161,7 +161,7 @@ std::unique_ptr<NewFile> RelocatedManifest::stage(const Repository& target) {
     packs.finish([] {});
     std::erase_if(summary_.packs,
                   [&](const PackSize& pack) { return !pieces_.contains(pack.name); });
-    std::ranges::copy(packs.packs(), std::back_inserter(summary_.packs));
+    summary_.packs.append_range(packs.packs());
     add_up(files_, summary_);
     auto file = target.file_system().new_file(target.manifest_path(id_));
     write_manifest(file->content(), id_, summary_, lists, uses_of(files_, lists));

@@ -2,8 +2,7 @@
 
 #include "sidecar/base/error.hpp"
 
-#include <array>
-#include <cstdio>
+#include <format>
 
 namespace hot_backup {
 namespace {
@@ -24,10 +23,7 @@ constexpr std::size_t magic_at = 257;
 
 // `digits` octal digits; the field ends with a NUL.
 void put_octal(std::string& header, std::size_t at, int digits, std::uint64_t number) {
-    std::array<char, 24> text{};
-    std::snprintf(text.data(), text.size(), "%0*llo", digits,
-                  static_cast<unsigned long long>(number));
-    header.replace(at, static_cast<std::size_t>(digits), text.data());
+    header.replace(at, static_cast<std::size_t>(digits), std::format("{:0{}o}", number, digits));
 }
 
 std::string header_block(const std::string& path, char type, std::uint64_t size, Timestamp mtime) {

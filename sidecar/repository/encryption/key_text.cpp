@@ -61,7 +61,7 @@ std::optional<std::string> letters_of(std::string_view line) {
         const char meant = letter == 'O' ? '0' : letter == 'I' || letter == 'L' ? '1' : letter;
         if (key_letters.contains(meant)) {
             letters += meant;
-        } else if (std::string_view(" \t\r-").find(letter) == std::string_view::npos) {
+        } else if (!std::string_view(" \t\r-").contains(letter)) {
             return std::nullopt;
         }
     }

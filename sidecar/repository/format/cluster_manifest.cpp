@@ -84,7 +84,7 @@ OrderedJson to_json(const MissingNode& missing) {
 std::string one_of(const Fields& fields, const char* key,
                    const std::array<std::string_view, 3>& words) {
     std::string text = fields.text(key);
-    if (std::find(words.begin(), words.end(), text) == words.end()) {
+    if (!std::ranges::contains(words, text)) {
         throw BadField('"' + std::string(key) + "\" has the invalid value \"" + text + "\"");
     }
     return text;

@@ -1,17 +1,14 @@
 #include "sidecar/repository/format/file_line.hpp"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
-#include <cstdio>
+#include <format>
 
 namespace hot_backup {
 namespace {
 
 std::string mode_text(std::uint32_t mode) {
-    std::array<char, 16> text{};
-    const int size = std::snprintf(text.data(), text.size(), "%04o", mode);
-    return {text.data(), static_cast<std::size_t>(size)};
+    return std::format("{:04o}", mode);
 }
 
 std::uint32_t read_mode(const Fields& fields) {

@@ -3,8 +3,7 @@
 #include "sidecar/base/error.hpp"
 
 #include <algorithm>
-#include <array>
-#include <cstdio>
+#include <format>
 
 namespace hot_backup {
 namespace {
@@ -62,9 +61,7 @@ Timestamp time_of_backup(std::string_view backup_id) {
 }
 
 std::string pack_name(std::string_view backup_id, unsigned number) {
-    std::array<char, 16> digits{};
-    const int size = std::snprintf(digits.data(), digits.size(), ".%04u", number);
-    return std::string(backup_id).append(digits.data(), static_cast<std::size_t>(size));
+    return std::format("{}.{:04}", backup_id, number);
 }
 
 bool is_pack_name(std::string_view text) {

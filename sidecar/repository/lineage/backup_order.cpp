@@ -1,6 +1,7 @@
 #include "sidecar/repository/lineage/backup_order.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <tuple>
 
 namespace hot_backup {
@@ -50,7 +51,7 @@ void sort_by_data(std::vector<BackupOrigin>& origins) {
     for (BackupOrigin& origin : offline) {
         origin.sequence = offline_sequence(origin, origins);
     }
-    std::ranges::move(offline, std::back_inserter(origins));
+    origins.append_range(std::views::as_rvalue(offline));
     std::ranges::sort(origins, {}, data_order);
 }
 

@@ -17,7 +17,7 @@ void extend_history(OtherHistory& history, const BackupOrigin& origin) {
 
 std::vector<OtherHistory> oldest_first(const OtherHistories& histories) {
     std::vector<OtherHistory> sorted;
-    std::ranges::copy(histories | std::views::values, std::back_inserter(sorted));
+    sorted.append_range(histories | std::views::values);
     std::ranges::sort(sorted, {}, [](const OtherHistory& one) { return one.newest.position; });
     return sorted;
 }

@@ -16,9 +16,7 @@ namespace {
 constexpr std::uint64_t longest_batch = std::uint64_t{1} << 20;
 
 std::vector<Piece> pieces_of(const NamedExtents& named) {
-    std::vector<Piece> pieces;
-    std::ranges::transform(named.extents, std::back_inserter(pieces), piece_of);
-    return pieces;
+    return named.extents | std::views::transform(piece_of) | std::ranges::to<std::vector>();
 }
 
 // Whether the pack takes more than 1.3 times what it would if it were trimmed.
@@ -317,7 +315,7 @@ void PackEditor::fill(const std::string& pack, std::uint64_t length, std::vector
             "Move the object back to a readable storage class, and remove the lifecycle rule that "
             "archived it.");
     }
-    kept.insert(kept.end(), present.begin(), present.end());
+    kept.append_range(present);
     auto lost = layout_known ? read_damage_record(repository_, pack) : std::nullopt;
     rewrite_pack(repository_, lock_,
                  {.name = pack,

@@ -4,6 +4,7 @@
 #include "sidecar/storage/object/object_file_system.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -15,8 +16,8 @@ struct Segment {
 };
 
 std::vector<ByteRange> ranges_of(const std::vector<Segment>& segments) {
-    std::vector<Piece> pieces;
-    std::ranges::transform(segments, std::back_inserter(pieces), &Segment::piece);
+    auto pieces =
+        segments | std::views::transform(&Segment::piece) | std::ranges::to<std::vector>();
     return hot_backup::ranges_of(pieces);
 }
 

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <vector>
 
 namespace hot_backup {
@@ -62,8 +63,8 @@ PackCondition examine_pack(const Repository& repository, const std::string& pack
 void record_condition(const Repository& repository, const std::string& pack,
                       const NamedExtents& named, const PackCondition& condition) {
     if (!condition.corrupt.empty() || (condition.exists && !condition.well_formed)) {
-        std::vector<Piece> corrupt;
-        std::ranges::transform(condition.corrupt, std::back_inserter(corrupt), piece_of);
+        auto corrupt =
+            condition.corrupt | std::views::transform(piece_of) | std::ranges::to<std::vector>();
         write_damage_record(repository, pack, corrupt);
     } else if (named.complete) {
         remove_damage_record(repository, pack);

@@ -27,9 +27,8 @@ struct TrustedCheck {
 };
 
 PiecesByPack pieces_named_by(const Repository& repository, const std::string& id) try {
-    std::vector<std::string> packs;
-    std::ranges::transform(repository.read_manifest(id).uses(), std::back_inserter(packs),
-                           &PackUse::pack);
+    auto packs = repository.read_manifest(id).uses() | std::views::transform(&PackUse::pack) |
+                 std::ranges::to<std::vector<std::string>>();
     ExtentCollector collector(repository, packs);
     collector.add(id);
     PiecesByPack named;

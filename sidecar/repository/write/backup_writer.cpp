@@ -201,7 +201,7 @@ void BackupWriter::offer_shared(const std::function<void()>& after_sync) {
 std::vector<PackSize> BackupWriter::private_packs() const {
     auto packs = packs_.packs();
     if (shared_ && !is_offered_) {
-        std::ranges::copy(shared_->packs(), std::back_inserter(packs));
+        packs.append_range(shared_->packs());
     }
     return packs;
 }
@@ -379,8 +379,7 @@ void BackupWriter::publish_manifest(const Summary& summary,
     // A verification needs no lock to record damage.
     refresh_listing(file_system_, repository_.annotations());
     if (summary.part) {
-        std::ranges::copy(AnnotationIndex(repository_).damaged_packs(),
-                          std::back_inserter(damaged_packs_));
+        damaged_packs_.append_range(AnnotationIndex(repository_).damaged_packs());
     }
     for (const PackUse& use : used) {
         if (backup_of_pack(use.pack) != id_ && has_damage_record(repository_, use.pack)) {

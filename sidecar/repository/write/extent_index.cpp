@@ -3,6 +3,7 @@
 #include "sidecar/repository/format/identifier.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <tuple>
 
 namespace hot_backup {
@@ -30,7 +31,7 @@ void ExtentIndex::add(const ParentFiles& backup,
 void ExtentIndex::add(std::vector<Extent> extents) {
     const auto known = std::ssize(extents_);
     std::ranges::sort(extents, {}, content_key);
-    std::ranges::move(extents, std::back_inserter(extents_));
+    extents_.append_range(std::views::as_rvalue(extents));
     std::ranges::inplace_merge(extents_, extents_.begin() + known, {}, content_key);
 }
 

@@ -6,9 +6,8 @@
 #include "sidecar/storage/http/retries.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cctype>
-#include <ctime>
+#include <format>
 
 namespace hot_backup {
 namespace {
@@ -24,11 +23,8 @@ HttpOptions http_options_of(const AzurePlace& place) {
 }
 
 std::string current_http_date() {
-    const std::time_t time = std::chrono::system_clock::to_time_t(std::chrono::system_clock::now());
-    std::tm utc{};
-    ::gmtime_r(&time, &utc);
-    std::array<char, 64> text{};
-    return {text.data(), std::strftime(text.data(), text.size(), "%a, %d %b %Y %T GMT", &utc)};
+    const auto time = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+    return std::format("{:%a, %d %b %Y %T} GMT", time);
 }
 
 // https://learn.microsoft.com/rest/api/storageservices/authorize-with-shared-key

@@ -42,7 +42,7 @@ std::optional<std::string> parse_sas(std::string_view text) {
     const bool fits_url = std::ranges::all_of(text, [](char letter) {
         return letter > ' ' && letter < '\x7f' && letter != '#' && letter != '?';
     });
-    if (!fits_url || (!text.starts_with("sig=") && text.find("&sig=") == text.npos)) {
+    if (!fits_url || (!text.starts_with("sig=") && !text.contains("&sig="))) {
         return std::nullopt;
     }
     std::string query;

@@ -62,7 +62,7 @@ bool is_in_network(const std::string& host, std::string_view network) {
         return false;
     }
     const std::string text(network);
-    if (text.find('/') == text.npos) {
+    if (!text.contains('/')) {
         return ip::make_address(text, error) == address && !error;
     }
     if (address.is_v4()) {
@@ -88,7 +88,7 @@ bool covers(std::string_view entry, const HttpUrl& server) {
     if (!read_authority(entry, named)) {
         return false;
     }
-    const bool has_port = entry.find(':') != entry.npos && !entry.ends_with(']');
+    const bool has_port = entry.contains(':') && !entry.ends_with(']');
     if (has_port && named.port != server.port) {
         return false;
     }
@@ -119,7 +119,7 @@ bool goes_without_proxy(const HttpUrl& server) {
 }  // namespace
 
 std::string HttpUrl::authority() const {
-    std::string text = host.find(':') == host.npos ? host : '[' + host + ']';
+    std::string text = !host.contains(':') ? host : '[' + host + ']';
     if (port != port_of_scheme(tls)) {
         text += ':' + std::to_string(port);
     }
@@ -190,7 +190,7 @@ std::string percent_encode(std::string_view text, bool keep_slashes) {
     std::string encoded;
     for (const char letter : text) {
         const auto byte = static_cast<unsigned char>(letter);
-        if ((byte < 0x80 && std::isalnum(byte) != 0) || kept.find(letter) != kept.npos ||
+        if ((byte < 0x80 && std::isalnum(byte) != 0) || kept.contains(letter) ||
             (keep_slashes && letter == '/')) {
             encoded += letter;
         } else {

@@ -147,7 +147,7 @@ bool is_neighbour(const std::string& host) {
     // Where ECS and EKS have their services.
     static constexpr std::array<std::string_view, 3> hosts{"169.254.170.2", "169.254.170.23",
                                                            "fd00:ec2::23"};
-    return is_loopback(host) || std::find(hosts.begin(), hosts.end(), host) != hosts.end();
+    return is_loopback(host) || std::ranges::contains(hosts, host);
 }
 
 // The session token of IMDSv2. Empty if the machine seems to have no such service.

@@ -98,8 +98,7 @@ bool S3Client::may_pass(const HttpAnswer& answer, const Complaint& complaint) {
     static constexpr std::array<std::string_view, 8> codes{
         "BadDigest",      "ClientDisconnect",   "InternalError", "OperationAborted",
         "RequestTimeout", "ServiceUnavailable", "SlowDown",      "TooManyRequests"};
-    return is_transient_status(answer.status) ||
-           std::find(codes.begin(), codes.end(), complaint.code) != codes.end();
+    return is_transient_status(answer.status) || std::ranges::contains(codes, complaint.code);
 }
 
 bool S3Client::follow(const HttpAnswer& answer, const Complaint& complaint, Server& current) {
@@ -169,7 +168,7 @@ S3Refusal S3Client::refusal(const S3Request& request, const HttpAnswer& answer,
     if (const std::string source = answer.status == 403 ? credentials_.source() : "";
         !source.empty()) {
         hint += " The access key in use comes from " + source + '.';
-        if (source.find(local_settings_suffix) != source.npos) {
+        if (source.contains(local_settings_suffix)) {
             hint +=
                 " To replace it, run `rabbitmq-hot-backup setup --replace --credentials-file "
                 "FILE`.";

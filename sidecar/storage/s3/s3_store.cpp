@@ -139,10 +139,10 @@ void S3Store::remove(const std::vector<std::string>& keys) {
         const auto some = rest.first(std::min(most_together, rest.size()));
         rest = rest.subspan(some.size());
         if (some.size() == 1 || !removes_together_) {
-            single.insert(single.end(), some.begin(), some.end());
+            single.append_range(some);
         } else {
             const auto left = remove_together(some);
-            single.insert(single.end(), left.begin(), left.end());
+            single.append_range(left);
         }
     }
     for (const std::string& key : single) {

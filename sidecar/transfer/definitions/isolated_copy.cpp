@@ -26,7 +26,7 @@ bool is_lossy_policy(const Definition& policy) {
 std::string pattern_of_only(const std::string& name) {
     std::string pattern = "^";
     for (const char character : name) {
-        if (std::string_view(R"(\^$.|?*+()[]{})").find(character) != std::string_view::npos) {
+        if (std::string_view(R"(\^$.|?*+()[]{})").contains(character)) {
             pattern += '\\';
         }
         pattern += character;

@@ -91,7 +91,7 @@ bool any_text_in_field(std::string_view field, NestedNames names,
 
 bool may_be_in_binary_scalar(const std::string& text) {
     return text.find_first_not_of("0123456789+-.e") == std::string::npos ||
-           std::string_view("true false null").find(text) != std::string_view::npos;
+           std::string_view("true false null").contains(text);
 }
 
 // An envelope often carries JSON in a string, which adds a level of escapes.

@@ -58,7 +58,7 @@ std::string compact_field(const std::string& text, const char* name) {
     bool in_string = false;
     bool escaped = false;
     for (const char byte : field->source()) {
-        if (in_string || std::string_view(" \t\r\n").find(byte) == std::string_view::npos) {
+        if (in_string || !std::string_view(" \t\r\n").contains(byte)) {
             compact += byte;
         }
         in_string = in_string != (byte == '"' && !escaped);

@@ -7,8 +7,8 @@
 
 #include <algorithm>
 #include <array>
-#include <iterator>
 #include <limits>
+#include <ranges>
 #include <vector>
 
 namespace hot_backup {
@@ -104,9 +104,8 @@ void check_property_name(const std::string& name) {
 
 const std::vector<std::string>& basic_property_names() {
     static const auto names = [] {
-        std::vector<std::string> list;
-        std::ranges::transform(all_properties, std::back_inserter(list), &Property::name);
-        return list;
+        return all_properties | std::views::transform(&Property::name) |
+               std::ranges::to<std::vector<std::string>>();
     }();
     return names;
 }

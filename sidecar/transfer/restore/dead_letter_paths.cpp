@@ -27,7 +27,7 @@ bool DeadLetterPaths::are_alike(const QueueName& exchange,
             if (!onward) {
                 return false;
             }
-            pending.insert(pending.end(), onward->begin(), onward->end());
+            pending.append_range(*onward);
         } else if (next_exchanges_.contains(stop.resource())) {
             pending.push_back(exchange_key({stop.vhost, next_exchanges_.at(stop.resource())}));
         }

@@ -6,6 +6,7 @@
 #include "sidecar/transfer/target/live_messages.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -130,9 +131,9 @@ RestoreResult restore_overdue(const RestoreRequest& request, RestoreEnvironment 
         total.messages += result.messages;
         total.present += result.present;
         total.unroutable += result.unroutable;
-        std::ranges::move(result.failures, std::back_inserter(total.failures));
-        std::ranges::move(result.queues, std::back_inserter(total.queues));
-        std::ranges::move(result.plan.queues, std::back_inserter(total.plan.queues));
+        total.failures.append_range(std::views::as_rvalue(result.failures));
+        total.queues.append_range(std::views::as_rvalue(result.queues));
+        total.plan.queues.append_range(std::views::as_rvalue(result.plan.queues));
     }
     Failures late;
     for (const auto& chain : risks.chains) {
@@ -150,7 +151,7 @@ RestoreResult restore_overdue(const RestoreRequest& request, RestoreEnvironment 
             });
     }
     listener.failed(late);
-    std::ranges::move(late, std::back_inserter(total.failures));
+    total.failures.append_range(std::views::as_rvalue(late));
     return total;
 }
 

@@ -215,7 +215,7 @@ void QueueTransfer::move_messages() {
     if (queue_.settings.expires) {
         shared_.target.keep_queues({to});
     }
-    std::ranges::move(shared_.deadlines.warnings(), std::back_inserter(outcome_.warnings));
+    outcome_.warnings.append_range(shared_.deadlines.warnings());
     if (stream) {
         auto result = stream->outcome();
         legacy_records_.add_warning_to(result.warnings);

@@ -55,7 +55,7 @@ public:
             // The type only tells streams from other queues.
             const auto live = read_live_messages(*target_.plugin(), {queue, queue},
                                                  QueueType::quorum, backup_version_, rules_);
-            std::ranges::copy(live.fingerprints, std::back_inserter(all));
+            all.append_range(live.fingerprints);
             waiting.is_held = waiting.is_held && live.fingerprints.size() == held_[queue].count;
         }
         waiting.others = all.size();

@@ -54,9 +54,9 @@ public:
         }
         queues_.find_events(unlogged);
         auto metadata = job_.files.metadata();
-        std::ranges::copy(find_undefined_queues(job_.repositories, period_, job_.scope.selection,
-                                                job_.scope.exclusion, restorable_queues(metadata)),
-                          std::back_inserter(log_gaps_));
+        log_gaps_.append_range(find_undefined_queues(job_.repositories, period_,
+                                                     job_.scope.selection, job_.scope.exclusion,
+                                                     restorable_queues(metadata)));
         return found;
     }
 

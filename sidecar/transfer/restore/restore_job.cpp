@@ -618,7 +618,7 @@ private:
         }
         listener_.delivered(outcome);
         std::ranges::for_each(outcome.warnings, warn_);
-        std::ranges::copy(find_flaws(outcome, request_), std::back_inserter(losses_));
+        losses_.append_range(find_flaws(outcome, request_));
         if (routed_ && !request_.rerouting->to_origin && !only_missing() && !outcome.chosen &&
             outcome.messages != routed_->count(outcome.move.to)) {
             fail({Error(ErrorCode::failed,
@@ -639,7 +639,7 @@ private:
 
     void fail(const Failures& failures) {
         listener_.failed(failures);
-        result_.failures.insert(result_.failures.end(), failures.begin(), failures.end());
+        result_.failures.append_range(failures);
     }
 
     RestoreRequest request_;

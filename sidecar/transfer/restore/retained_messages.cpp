@@ -143,7 +143,7 @@ private:
         const MapFields fields("answer to retain_messages", reply);
         restored_ += fields.count("retained");
         present_ += fields.count("present");
-        std::ranges::move(fields.texts("refused"), std::back_inserter(refused_));
+        refused_.append_range(fields.texts("refused"));
     }
 
     void fail(ErrorCode code, const std::string& why, const std::string& hint) {

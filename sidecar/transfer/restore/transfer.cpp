@@ -198,7 +198,7 @@ Failures transfer_messages(const TransferPlan& plan, const TransferSources& sour
                            const std::function<void(const QueueOutcome&)>& finished) {
     Failures failures;
     auto queues = delivery_order(plan, options.keep_deadlines);
-    std::ranges::move(delayed_queues(plan, failures), std::back_inserter(queues));
+    queues.append_range(delayed_queues(plan, failures));
     QueuePipeline pipeline(target, journal, finished, failures);
     TransferContext context{plan, sources, target, journal, options, listener, pipeline};
     // The source's connections are kept alive while the target is waited for.

@@ -89,8 +89,7 @@ private:
         found.result =
             search_messages(repositories_, period, selection_, choice_, callbacks, limits_);
         for (const auto& [queue, caveats] : found.result.caveats) {
-            std::ranges::copy(caveats.warnings(queue, CaveatNumbers::omitted),
-                              std::back_inserter(found.warnings));
+            found.warnings.append_range(caveats.warnings(queue, CaveatNumbers::omitted));
         }
         pass.time = Clock::now() - start;
         return pass;

@@ -3,6 +3,7 @@
 #include "sidecar/broker/fields.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -42,8 +43,7 @@ std::vector<TakenMessage> take_messages(Broker& target, MessageHolder holder,
 
 void acknowledge_messages(Broker& target, MessageHolder holder, const QueueName& queue,
                           const std::vector<std::uint64_t>& ids) {
-    std::vector<erlang::Term> terms;
-    std::ranges::transform(ids, std::back_inserter(terms), erlang::integer);
+    auto terms = ids | std::views::transform(erlang::integer) | std::ranges::to<std::vector>();
     call_as_holder(target, holder, "standby_settle", queue,
                    {{"ids", erlang::list(std::move(terms))}});
 }

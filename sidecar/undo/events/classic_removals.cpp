@@ -51,7 +51,7 @@ void check_node_was_tapped(const BackupInterval& interval, const std::string& no
         !interval.earlier->is_continued_by(*slice)) {
         found.unobserved.push_back({interval.from(), slice->from, no_log_of(node)});
     }
-    std::ranges::move(slice->gaps_of(interval.queue), std::back_inserter(found.unobserved));
+    found.unobserved.append_range(slice->gaps_of(interval.queue));
 }
 
 }  // namespace

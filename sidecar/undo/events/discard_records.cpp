@@ -1,6 +1,7 @@
 #include "sidecar/undo/events/discard_records.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -38,8 +39,8 @@ void subtract_record(DiscardRecord& record, const DiscardRecord& other) {
 void append_discard_record(DiscardRecord& joined, DiscardRecord record) {
     subtract_record(record, joined);
     extend_discard(joined.removal, record.removal);
-    std::ranges::move(record.files, std::back_inserter(joined.files));
-    std::ranges::copy(record.keys, std::back_inserter(joined.keys));
+    joined.files.append_range(std::views::as_rvalue(record.files));
+    joined.keys.append_range(record.keys);
 }
 
 // A member that could not replay its log only says so. Another one may have recorded everything.

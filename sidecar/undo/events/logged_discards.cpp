@@ -2,6 +2,7 @@
 #include "sidecar/undo/events/discard_records.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -44,7 +45,7 @@ RemovedMessages locate_discards(BackupChain& chain, const std::vector<DiscardRec
     for (std::size_t number = 0; number + 1 < parts.size(); ++number) {
         all.count += parts[number].count;
         all.oldest_backup = std::min(all.oldest_backup, parts[number].oldest_backup);
-        std::ranges::copy(parts[number].result.gaps, std::back_inserter(all.result.gaps));
+        all.result.gaps.append_range(parts[number].result.gaps);
     }
     all.open = [parts, count = all.count] {
         return std::make_unique<JoinedDiscards>(parts, count);
@@ -106,8 +107,8 @@ DiscardPast read_discard_past(const BackupInterval& interval, std::size_t backup
         if (!opened) {
             continue;
         }
-        std::ranges::move(read_discard_records(*opened, index, interval.queue, first),
-                          std::back_inserter(past.records));
+        past.records.append_range(
+            std::views::as_rvalue(read_discard_records(*opened, index, interval.queue, first)));
         if (opened->set().instant < first) {
             past.before = index;
             break;
@@ -153,7 +154,7 @@ std::vector<RemovalEvent> find_logged_discards(const BackupInterval& interval, L
             events.back().before = past.before;
         }
         // A member that has missed a change of the limits may name another episode.
-        std::ranges::move(joined, std::back_inserter(past.records));
+        past.records.append_range(std::views::as_rvalue(joined));
     }
     return events;
 }

@@ -4,6 +4,7 @@
 #include "sidecar/rabbitmq/message/stored_form.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -89,8 +90,7 @@ public:
         std::vector<LoggedBackup::Log> sliced;
         for (const auto& backup : backups_) {
             if (backup != interval_.earlier) {
-                std::ranges::move(backup->logs_of(interval_.queue, true),
-                                  std::back_inserter(sliced));
+                sliced.append_range(std::views::as_rvalue(backup->logs_of(interval_.queue, true)));
             }
         }
         std::ranges::stable_partition(

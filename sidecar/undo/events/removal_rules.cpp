@@ -7,8 +7,7 @@
 namespace hot_backup {
 
 bool has_deletion(const FoundRemovals& found) {
-    return std::ranges::count(found.removals, RemovalEvent::Kind::deletion, &RemovalEvent::kind) >
-           0;
+    return std::ranges::contains(found.removals, RemovalEvent::Kind::deletion, &RemovalEvent::kind);
 }
 
 std::uint64_t count_discarded(const std::vector<RemovalEvent>& events) {

@@ -95,8 +95,7 @@ private:
     }
 
     void search_before(std::size_t index) {
-        std::ranges::move(find_deleted_definitions(chain_, index),
-                          std::back_inserter(survey_.removals));
+        survey_.removals.append_range(find_deleted_definitions(chain_, index));
         const auto earlier = chain_.open(std::max<std::size_t>(index, 1) - 1);
         const auto later = chain_.open(index);
         for (const auto& queue : queues_before(chain_, index)) {

@@ -1,6 +1,7 @@
 #include "sidecar/undo/events/witnesses.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -67,7 +68,7 @@ void merge_events(std::vector<RemovalEvent>& known, std::vector<RemovalEvent> ot
             others.erase(same);
         }
     }
-    std::ranges::move(others, std::back_inserter(known));
+    known.append_range(std::views::as_rvalue(others));
 }
 
 }  // namespace hot_backup

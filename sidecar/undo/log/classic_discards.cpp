@@ -93,7 +93,7 @@ LoggedRemoval DiscardSeries::removal() const {
 std::map<std::size_t, std::vector<KeyRange>> DiscardSeries::keys() const {
     std::vector<KeyRange> all;
     for (const auto* record : records) {
-        all.insert(all.end(), record->keys.begin(), record->keys.end());
+        all.append_range(record->keys);
     }
     std::ranges::sort(all, {}, &KeyRange::first);
     std::map<std::size_t, std::vector<KeyRange>> lanes;

@@ -53,7 +53,7 @@ std::vector<KeyRange> without_holes(const std::vector<KeyRange>& ranges, const K
 std::vector<KeyRange> in_key_order(const KeysByRun& keys) {
     std::vector<KeyRange> all;
     for (const auto& [run, ranges] : keys) {
-        all.insert(all.end(), ranges.begin(), ranges.end());
+        all.append_range(ranges);
     }
     std::ranges::sort(all, {}, &KeyRange::first);
     return all;

@@ -5,6 +5,7 @@
 #include "sidecar/undo/plan/definition_history.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -74,9 +75,8 @@ FoundDefinitionEvents find_definition_events(BackupChain& chain, const Definitio
             found.warnings = uncovered;
         } else if (earlier.time < search.until) {
             add_earlier_events(found.events, earlier, *later);
-            std::ranges::move(warnings_of(uncompared_records(earlier, *later),
-                                          "Its change or removal cannot be undone"),
-                              std::back_inserter(found.warnings));
+            found.warnings.append_range(warnings_of(uncompared_records(earlier, *later),
+                                                    "Its change or removal cannot be undone"));
         }
         later = std::move(earlier);
     };
@@ -102,7 +102,7 @@ FoundDefinitionEvents find_definition_events(BackupChain& chain, const Definitio
             break;
         }
     }
-    std::ranges::move(uncovered, std::back_inserter(found.warnings));
+    found.warnings.append_range(std::views::as_rvalue(uncovered));
     return found;
 }
 

@@ -12,6 +12,7 @@
 #include "sidecar/undo/plan/unrecorded_discard.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -207,7 +208,7 @@ ChosenEvent choose_event(BackupChain& chain, const UndoSubject& subject, const R
     // --since selects the loss to a changed limit, but must not cut off its beginning.
     if (is_of_window(event) && subject.since && episode_start(event) < *subject.since) {
         auto whole = search_queue_event(chain, {event.object, {event.name}, event.id()}, receipts);
-        std::ranges::move(chosen.doubts, std::back_inserter(whole.doubts));
+        whole.doubts.append_range(std::views::as_rvalue(chosen.doubts));
         whole.earlier = std::move(chosen.earlier);
         whole.passed_over = std::move(chosen.passed_over);
         return whole;

@@ -61,8 +61,8 @@ RemovedMessages join_messages(const std::vector<RemovedMessages>& parts) {
         all.count += part->count;
         all.oldest_backup = std::min(all.oldest_backup, part->oldest_backup);
         all.result.to = std::max(all.result.to, part->result.to);
-        std::ranges::copy(part->result.gaps, std::back_inserter(all.result.gaps));
-        std::ranges::copy(part->result.not_covered, std::back_inserter(all.result.not_covered));
+        all.result.gaps.append_range(part->result.gaps);
+        all.result.not_covered.append_range(part->result.not_covered);
     }
     all.open = [parts, total = all.count] {
         return std::make_unique<JoinedMessages>(parts, total);

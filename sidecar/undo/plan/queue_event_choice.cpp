@@ -6,6 +6,7 @@
 #include "sidecar/undo/plan/receipt_rules.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -233,7 +234,7 @@ private:
     }
 
     void add_found(FoundRemovals found) {
-        std::ranges::move(found.removals, std::back_inserter(pending_));
+        pending_.append_range(std::views::as_rvalue(found.removals));
         is_fully_logged_ = is_fully_logged_ && found.unobserved.empty();
         if (found.unrecorded_discard) {
             doubts_.push_back(*found.unrecorded_discard);

@@ -6,6 +6,7 @@
 #include "sidecar/undo/plan/event_choice.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -42,9 +43,9 @@ std::optional<DefinitionsLead> find_definitions_lead(BackupChain& chain, const R
 
 std::optional<MessagesLead> find_messages_lead(BackupChain& chain, const RecentPast& past,
                                                const TransferPlan& plan) {
-    std::vector<QueueName> queues;
-    std::ranges::transform(plan.queues, std::back_inserter(queues),
-                           [](const PlannedQueue& queue) { return queue.move.from; });
+    auto queues = plan.queues |
+                  std::views::transform([](const PlannedQueue& queue) { return queue.move.from; }) |
+                  std::ranges::to<std::vector>();
     const auto shrunken = past.last_shrunken(queues);
     if (!shrunken) {
         return std::nullopt;
@@ -84,8 +85,8 @@ RestoreLeads find_restore_leads(const ChosenForRestore& chosen, const TransferPl
     if (history.empty()) {
         return {};
     }
-    std::vector<std::string> ids;
-    std::ranges::transform(history, std::back_inserter(ids), &BackupOrigin::id);
+    auto ids = history | std::views::transform(&BackupOrigin::id) |
+               std::ranges::to<std::vector<std::string>>();
     BackupChain chain(chosen.repositories, std::move(ids),
                       [](std::uint64_t) { throw_if_interrupted(); });
     const RecentPast past(chain, history.back()->instant - recent_event_age);

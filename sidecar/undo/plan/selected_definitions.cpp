@@ -30,7 +30,7 @@ public:
         }
         auto& events = selection_.definitions;
         std::ranges::stable_sort(events, {}, &DefinitionEvent::to);
-        std::ranges::copy(events, std::back_inserter(reversed_));
+        reversed_.append_range(events);
         selection_.reversals = reversals_of(std::move(reversed_));
     }
 

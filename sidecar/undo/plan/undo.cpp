@@ -8,6 +8,7 @@
 #include "sidecar/undo/plan/redelivery.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -29,7 +30,7 @@ public:
         UndoResult undone;
         account_for_held_messages(undone);
         const auto defects = check_live_broker();
-        std::ranges::move(plan_.skipped, std::back_inserter(result_.queues));
+        result_.queues.append_range(std::views::as_rvalue(plan_.skipped));
         for (auto& queue : result_.queues) {
             conclude_queue(queue, defects);
         }

@@ -7,6 +7,7 @@
 #include "sidecar/undo/plan/receipt_rules.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -175,7 +176,7 @@ private:
             return find_undo(scope_.receipts.of(one.event.name), one.event).has_value();
         });
         withdrawals.resize(std::min(withdrawals.size(), most_suggestions));
-        std::ranges::move(withdrawals, std::back_inserter(leads_));
+        leads_.append_range(std::views::as_rvalue(withdrawals));
     }
 
     // Not if withdrawals explain most of the loss, because their undo repeats no other message.
@@ -217,7 +218,7 @@ private:
         const auto live = newest_definitions(chain_);
         std::erase_if(events, [&](const DefinitionEvent& event) { return event.is_undone(live); });
         events.resize(std::min(events.size(), most_suggestions));
-        std::ranges::move(events, std::back_inserter(leads_));
+        leads_.append_range(std::views::as_rvalue(events));
     }
 
     void suggest_former_data() {

@@ -211,7 +211,7 @@ private:
         }
         request.messages = join_messages(open_parts);
         for (const auto& part : undone_parts) {
-            std::ranges::copy(part.result.gaps, std::back_inserter(request.messages.result.gaps));
+            request.messages.result.gaps.append_range(part.result.gaps);
         }
         consider_other_restores(request, open_events, receipts);
         return request;

@@ -17,6 +17,7 @@
 #include <fnmatch.h>
 
 #include <algorithm>
+#include <ranges>
 
 namespace hot_backup {
 namespace {
@@ -358,7 +359,7 @@ private:
                     selection_.definitions.push_back(std::move(event));
                 }
             }
-            std::ranges::move(found.warnings, std::back_inserter(survey.failures));
+            survey.failures.append_range(std::views::as_rvalue(found.warnings));
         }
         return survey.failures;
     }

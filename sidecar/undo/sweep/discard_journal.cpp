@@ -39,7 +39,7 @@ void extend_journal_part(JournalPart& record, const JournalPart& step) {
     for (const auto& range : step.head.keys) {
         append_journal_keys(record.head.keys, range);
     }
-    record.bodies.insert(record.bodies.end(), step.bodies.begin(), step.bodies.end());
+    record.bodies.append_range(step.bodies);
 }
 
 class DiscardJournalReader {
