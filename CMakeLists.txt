@@ -1,10 +1,9 @@
 # RabbitMQ Hot Backup. Dependencies point down: sidecar -> erlang_port -> sidecar/base. The plugin shares only docs/internals/protocol.md.
-if(HOT_BACKUP_PROGRAMS)
-    # The plugin alone is also compiled on old distributions, for their Erlang and with their CMake.
-    cmake_minimum_required(VERSION 3.18...4.4)
-else()
-    cmake_minimum_required(VERSION 4.4)
+set(toolchain_hint "To install it for this shell, run: PATH=$(sh tests/packages.sh toolchain):$PATH")
+if(CMAKE_VERSION VERSION_LESS 4.4)
+    message(FATAL_ERROR "CMake 4.4 is required, but this is ${CMAKE_VERSION}. ${toolchain_hint}")
 endif()
+cmake_minimum_required(VERSION 4.4)
 
 # A plugin is compiled for one release of Erlang, the program once for all: so on a machine with another Erlang only the plugin is.
 set(HOT_BACKUP_PROGRAMS "" CACHE PATH "Directory of the programs when they were built elsewhere: then no C++ compiler is needed")
@@ -40,7 +39,17 @@ enable_language(CXX)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16
    AND NOT CMAKE_CROSSCOMPILING)
     message(FATAL_ERROR "GCC 16 is required, but ${CMAKE_CXX_COMPILER} is "
-        "${CMAKE_CXX_COMPILER_VERSION}. See \"Build the release\" in docs/install.md.")
+        "${CMAKE_CXX_COMPILER_VERSION}. ${toolchain_hint}\nThen delete ${CMAKE_BINARY_DIR}.")
+endif()
+
+# By itself, Clang takes the C++ library of the distribution's GCC, which may lack C++23.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+    execute_process(COMMAND g++ -print-libgcc-file-name
+        OUTPUT_VARIABLE libgcc OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+    cmake_path(GET libgcc PARENT_PATH gcc_directory)
+    string(APPEND CMAKE_CXX_FLAGS " --gcc-install-dir=${gcc_directory}")
+    file(REAL_PATH ${gcc_directory}/libstdc++.so libstdcxx)
+    cmake_path(GET libstdcxx PARENT_PATH CMAKE_BUILD_RPATH)
 endif()
 
 # ccache, where it is installed: what was compiled once on this machine is not compiled again, in whichever checkout.
@@ -124,7 +133,7 @@ if(HOT_BACKUP_SANITIZE)
     # At a fixed address a program starts without relocating the sanitizers' megabytes of tables.
     add_link_options(-fsanitize=address,undefined $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
     if(LLD_EXECUTABLE)
-        add_link_options(-fuse-ld=lld)
+        set(CMAKE_LINKER_TYPE LLD)
     endif()
 endif()
 

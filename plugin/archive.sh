@@ -12,6 +12,7 @@
 set -eu
 
 project=$(cd "$(dirname "$0")/.." && pwd -P)
+PATH=$(sh "$project/tests/packages.sh" path)
 build_preset() {
     build=$project/build/$1
     [ -e "$build/build.ninja" ] || cmake -S "$project" --preset "$1"

@@ -37,6 +37,7 @@ esac
 
 # Everything that can be missing is looked for before the long build.
 packages release
+PATH=$(packages path)
 packages busybox > /dev/null
 local_erlang=$(erl -noshell -eval 'io:put_chars(erlang:system_info(otp_release)), halt().')
 for erlang in "$@"; do

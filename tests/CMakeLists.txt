@@ -16,7 +16,7 @@ else()
     # Code of tests takes longer to optimize than to run, and links in a third of the time with lld.
     add_compile_options(-Og)
     if(LLD_EXECUTABLE AND NOT CMAKE_CROSSCOMPILING)
-        add_link_options(-fuse-ld=lld)
+        set(CMAKE_LINKER_TYPE LLD)
     endif()
 endif()
 set(CMAKE_CXX_COMPILER_LAUNCHER ${with_precompiled_header})

@@ -10,6 +10,8 @@
 #   sh tests/packages.sh core [PACKAGE...]       the same for .ci/run; needs micromamba
 #   sh tests/packages.sh extended [PACKAGE...]   the same for all tests
 #   sh tests/packages.sh toolchain     only GCC 16 and CMake 4.4, from conda-forge; prints the directory for PATH
+#   sh tests/packages.sh cmake, or node  only CMake 4.4, or Node.js 26, from conda-forge; prints its directory
+#   sh tests/packages.sh path [node]   those of these tools that PATH lacks, Node.js only if it is named; prints a PATH with all
 #   sh tests/packages.sh rabbitmq [VERSION]  only that RabbitMQ: 4.3, or a version from conda-forge; default: the one in tests/default_rabbitmq
 #   sh tests/packages.sh erlang RELEASE  only that Erlang/OTP release, from conda-forge; prints its directory
 #   sh tests/packages.sh busybox       only Debian's static BusyBox, unpacked into the cache; prints its directory
@@ -56,10 +58,21 @@ install_gcc() {
     done
 }
 
+install_cmake() {
+    from_conda_forge cmake cmake=4.4
+}
+
+install_node() {
+    from_conda_forge node nodejs=26
+    # The environment has other programs too, such as openssl, which must not hide the system's.
+    mkdir -p "$cache/node-programs"
+    ln -sf "$cache/node/bin/node" "$cache/node/bin/npm" "$cache/node-programs/"
+}
+
 install_toolchain() {
     machine=$(uname -m)
     install_gcc "$machine" =16
-    from_conda_forge cmake cmake=4.4
+    install_cmake
     mkdir -p "$cache/toolchain"
     for name in cc gcc c++ g++; do
         compiler=$cache/gcc-$machine/bin/$machine-conda-linux-gnu-$name
@@ -71,6 +84,19 @@ install_toolchain() {
     for name in cmake ctest cpack; do
         ln -sf "$cache/cmake/bin/$name" "$cache/toolchain/"
     done
+}
+
+# is_outdated NAME VERSION COMMAND...: whether the command prints a lower version, or none. Ends the script if nothing can install it.
+is_outdated() {
+    name=$1 required=$2
+    shift 2
+    found=$("$@" 2> /dev/null | grep -Eo '[0-9]+([.][0-9]+)*' | head -n 1)
+    ! printf '%s\n' "$required" "${found:-0}" | sort --version-sort --check=quiet || return 1
+    command -v micromamba > /dev/null || {
+        echo "packages.sh: $name $required is required, but PATH has ${found:-none}." \
+            "Install that, or install micromamba, with which this script gets it from conda-forge." >&2
+        exit 1
+    }
 }
 
 # Unpacks Debian testing's rabbitmq-server into ./package. apt gets lists of its own, so the machine's stay as they are.
@@ -188,6 +214,23 @@ case ${1:-} in
     toolchain)
         install_toolchain >&2
         echo "$cache/toolchain"
+        exit
+        ;;
+    cmake | node)
+        "install_$1" >&2
+        echo "$cache/$1"
+        exit
+        ;;
+    path)
+        if is_outdated GCC 16 c++ -dumpfullversion || is_outdated CMake 4.4 cmake --version; then
+            install_toolchain >&2
+            PATH=$cache/toolchain:$PATH
+        fi
+        if [ "${2:-}" = node ] && is_outdated Node.js 26 node --version; then
+            install_node >&2
+            PATH=$cache/node-programs:$PATH
+        fi
+        echo "$PATH"
         exit
         ;;
     actionlint)

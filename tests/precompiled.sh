@@ -12,7 +12,7 @@ compiler=$1
 options=
 for argument in "$@"; do
     case $argument in
-        -O* | -g* | -f* | -std=* | -DNDEBUG | -Wpedantic) options="$options $argument" ;;
+        -O* | -g* | -f* | -std=* | --gcc-install-dir=* | -DNDEBUG | -Wpedantic) options="$options $argument" ;;
     esac
 done
 header=precompiled/$(echo "$compiler$options" | cksum | tr ' ' -)

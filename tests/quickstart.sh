@@ -117,6 +117,7 @@ build() {
 say "Packages, program and plugin: the first build takes several minutes"
 echo "The full output of the build and of the long commands is in $log"
 logged "Installing missing packages" sh tests/packages.sh quickstart
+PATH=$(sh tests/packages.sh path)
 logged "Compiling" build
 logged "Getting RabbitMQ" select_rabbitmq
 if [ "${HOT_BACKUP_TEST_RABBITMQ:-}" = 4.3 ]; then

@@ -63,6 +63,7 @@ cd "$(dirname "$0")/.."
 . tests/runner/suites.sh
 # shellcheck source=tests/runner/extended.sh
 . tests/runner/extended.sh
+PATH=$(sh tests/packages.sh path node)
 if [ "$mode" = matrix ]; then
     [ -z "$strict" ] || reject "--strict does not apply to --matrix"
     sh tests/packages.sh extended debootstrap

@@ -46,14 +46,8 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - name: Install GCC 16 and CMake 4.4, and give Clang the same C++ library
-        run: |
-          sh tests/packages.sh toolchain >> "$GITHUB_PATH"
-          gcc=$XDG_CACHE_HOME/rabbitmq-hot-backup/gcc-x86_64
-          mkdir -p /usr/lib/llvm-22/bin
-          echo --gcc-install-dir="$(echo "$gcc"/lib/gcc/*/*)" > /usr/lib/llvm-22/bin/x86_64-pc-linux-gnu.cfg
-          echo "$gcc/lib" > /etc/ld.so.conf.d/00-gcc.conf
-          ldconfig
+      - name: Install GCC 16 and CMake 4.4
+        run: sh tests/packages.sh toolchain >> "$GITHUB_PATH"
       - name: Cache the builds and the linters' results
         uses: actions/cache@v4
         with:

@@ -14,7 +14,11 @@ root=$1 directory=$2
 shift 2
 # A mount point, as the root of a system is.
 mount --bind "$root" "$root"
-for shared in /proc /sys /dev /tmp "$directory"; do
+# The distribution's own CMake and Node.js may be too old.
+cmake=$(sh "$(dirname "$0")/../packages.sh" cmake)
+node=$(sh "$(dirname "$0")/../packages.sh" node)
+PATH=$PATH:$cmake/bin:$node/bin
+for shared in /proc /sys /dev /tmp "$cmake" "$node" "$directory"; do
     mkdir -p "$root$shared"
     mount --rbind "$shared" "$root$shared"
 done

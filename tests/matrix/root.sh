@@ -12,9 +12,9 @@ roots=${HOT_BACKUP_ROOTS:-/var/cache/rabbitmq-hot-backup/roots}
 root=$roots/$release
 
 # What the tests need there: they are compiled elsewhere, but the plugin and its own tests run on the Erlang of the release.
-packages=rabbitmq-server,erlang-base,erlang-dev,erlang-eunit,erlang-tools,cmake,ninja-build,iproute2,strace,xxhash,ca-certificates
+packages=rabbitmq-server,erlang-base,erlang-dev,erlang-eunit,erlang-tools,ninja-build,iproute2,strace,xxhash,ca-certificates
 # Clients of the other protocols. debootstrap does not find the CFFI backend by its virtual name.
-packages=$packages,nodejs,python3-celery,python3-cffi-backend,python3-paho-mqtt,python3-pika,python3-qpid-proton,python3-stomp
+packages=$packages,python3-celery,python3-cffi-backend,python3-paho-mqtt,python3-pika,python3-qpid-proton,python3-stomp
 
 # A change of what belongs into a root makes it anew.
 made=$root/.rabbitmq-hot-backup

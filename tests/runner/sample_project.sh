@@ -11,7 +11,7 @@ mkdir -p "$work/project/tests/harness"
 cd "$work/project" || exit
 cp -R "$project/.ci" .
 cp -R "$project/tests/runner" "$project"/tests/*.sh "$project/tests/watched_test.cmake" tests
-echo '[ "${FAILS:-}" != "packages.$1" ]' > tests/packages.sh
+echo '[ "$1" != path ] || echo "$PATH"; [ "${FAILS:-}" != "packages.$1" ]' > tests/packages.sh
 echo build > .gitignore
 cat > tests/suites.txt << 'END'
 first            default  1 0 0

@@ -11,7 +11,7 @@ unset HOT_BACKUP_TEST_RABBITMQ HOT_BACKUP_TEST_TURN
 log=$work/build/Testing/Temporary/LastTest.log
 printf '%s default 1 0 0\n' skipped partly failed late empty twice twice.debian halves halves.debian node silent lacking turning > "$work/suites.txt"
 cat > "$work/CMakeLists.txt" << END
-cmake_minimum_required(VERSION 3.18)
+cmake_minimum_required(VERSION 4.4)
 project(sample LANGUAGES NONE)
 enable_testing()
 set(PROJECT_SOURCE_DIR "$project")

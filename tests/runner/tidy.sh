@@ -36,6 +36,7 @@ done < "$work/added"
 
 # For the generated headers.
 cmake --preset release -B "$work/build" > /dev/null
+set -- --gcc-install-dir="$(dirname "$(g++ -print-libgcc-file-name)")" "$@"
 set -- -std=c++23 -w -fno-caret-diagnostics -I . -I "$work/build/generated" \
     -isystem /usr/lib/erlang/usr/include -D_REENTRANT "$@"
 # It halves the time of a small unit.

@@ -6,7 +6,7 @@ if(NOT HOT_BACKUP_UI_TESTS)
     return()
 endif()
 
-find_program(NODE_EXECUTABLE NAMES node nodejs)
+find_program(NODE_EXECUTABLE node)
 find_program(NPM_EXECUTABLE npm)
 # The shell is Chromium without its windows and toolbars. With it these suites take two thirds of the time.
 find_program(CHROMIUM_EXECUTABLE NAMES chromium-headless-shell chromium google-chrome chromium-browser)

@@ -6,7 +6,7 @@ node=$1 npm=$2
 
 for program in "$@"; do
     [ -x "$program" ] || {
-        echo "Node.js or npm is missing. Install Node.js 26." >&2
+        echo "Node.js 26 or npm is missing. sh tests/run.sh installs them." >&2
         echo "To do without these tests: cmake -DHOT_BACKUP_UI_TESTS=OFF" >&2
         exit 1
     }
