@@ -45,7 +45,10 @@ fi
 began=$(date +%s)
 # Sandboxes have niceness 10. Beside other tests at 0 they would get a tenth of a core.
 # Ctrl-C does not reach the process group of timeout, so that ends the test when this script dies.
-setpriv --pdeathsig TERM nice -n 8 timeout --kill-after=10 "$limit" "$@"
+# A shell would outlive the signal until a command in the foreground ends.
+env --default-signal=INT,QUIT setpriv --pdeathsig TERM \
+    nice -n 8 timeout --kill-after=10 "$limit" "$@" &
+wait $!
 code=$?
 echo "[suite times] user and system, of this shell and of the test:"
 times

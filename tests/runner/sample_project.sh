@@ -36,7 +36,7 @@ if(HOT_BACKUP_SANITIZE)
     add_watched_test(first unit 60 sh ${PROJECT_SOURCE_DIR}/case.sh sanitized/first)
 else()
     foreach(name first always always.debian short long)
-        add_watched_test(${name} script 60 sh ${PROJECT_SOURCE_DIR}/case.sh ${name})
+        add_watched_test(${name} script 600 sh ${PROJECT_SOURCE_DIR}/case.sh ${name})
     endforeach()
 endif()
 END

@@ -27,8 +27,8 @@ while read -r file; do
     case $file in
         sidecar/cli/* | sidecar/contents/* | sidecar/repository/* | sidecar/transfer/*) unit=$(echo "$file" | cut -d / -f 1,2) ;;
         sidecar/* | erlang_port/* | *_test.cpp | *.hpp) unit=${file%/*} ;;
-        # Each fuzzer has the same entry point, and the other file replaces functions of libc.
-        */fuzz_*.cpp | */machine_faults.cpp) unit=$file ;;
+        # Each program has the same entry point, and the last file replaces functions of libc.
+        */fuzz_*.cpp | */*_main.cpp | */machine_faults.cpp) unit=$file ;;
         *) unit=${file%/*}/support ;;
     esac
     echo "#include \"$file\"" >> "$work/$(echo "$unit" | tr / -).cpp"
