@@ -108,11 +108,11 @@ std::string offset_text(std::chrono::seconds offset) {
 }
 
 // The offsets with which local clocks show this time: none or two where they were changed.
-std::vector<std::chrono::seconds> offsets_showing(Timestamp shown) {
+std::vector<std::chrono::seconds> offsets_showing(Timestamp shown, const TimeZone& zone) {
     std::vector<std::chrono::seconds> offsets;
-    for (const auto offset :
-         {local_offset(shown - std::chrono::days{1}), local_offset(shown + std::chrono::days{1})}) {
-        if (local_offset(shown - offset) == offset &&
+    for (const auto offset : {zone.offset_at(shown - std::chrono::days{1}),
+                              zone.offset_at(shown + std::chrono::days{1})}) {
+        if (zone.offset_at(shown - offset) == offset &&
             (offsets.empty() || offsets.front() != offset)) {
             offsets.push_back(offset);
         }
@@ -120,8 +120,8 @@ std::vector<std::chrono::seconds> offsets_showing(Timestamp shown) {
     return offsets;
 }
 
-Timestamp from_local(std::string_view text, Timestamp shown) {
-    const auto offsets = offsets_showing(shown);
+Timestamp from_local(std::string_view text, Timestamp shown, const TimeZone& zone) {
+    const auto offsets = offsets_showing(shown, zone);
     if (offsets.empty()) {
         throw refusal(text, ": it was skipped when clocks moved forward",
                       "Choose a time before or after the change.");
@@ -136,20 +136,17 @@ Timestamp from_local(std::string_view text, Timestamp shown) {
 }
 
 // Also where clocks are changed at midnight.
-Timestamp start_of_local_day(Timestamp midnight) {
-    const auto offsets = offsets_showing(midnight);
+Timestamp start_of_local_day(Timestamp midnight, const TimeZone& zone) {
+    const auto offsets = offsets_showing(midnight, zone);
     return midnight -
-           (offsets.empty() ? local_offset(midnight - std::chrono::days{1}) : offsets.front());
+           (offsets.empty() ? zone.offset_at(midnight - std::chrono::days{1}) : offsets.front());
 }
 
 // An abbreviation has several meanings worldwide, so only that of the local zone is accepted.
 Timestamp from_abbreviation(std::string_view text, Timestamp shown, const std::string& zone) {
-    for (const auto offset : offsets_showing(shown)) {
-        const auto seconds = static_cast<std::time_t>(
-            std::chrono::floor<std::chrono::seconds>(shown - offset).time_since_epoch().count());
-        std::tm local{};
-        if (::localtime_r(&seconds, &local) != nullptr &&
-            ::strcasecmp(local.tm_zone, zone.c_str()) == 0) {
+    const TimeZone local;
+    for (const auto offset : offsets_showing(shown, local)) {
+        if (::strcasecmp(local.abbreviation_at(shown - offset).c_str(), zone.c_str()) == 0) {
             return shown - offset;
         }
     }
@@ -204,11 +201,8 @@ std::optional<Timestamp> parse_calendar(const std::string& text, Timestamp now) 
         return std::nullopt;
     }
     const auto& parts = *match;
-    std::optional<ScopedTimeZone> named;
-    if (!parts[4].empty()) {
-        named.emplace(parts[4]);
-    }
-    const auto offset = !parts[3].empty() ? parse_zone(parts[3]) : local_offset(now);
+    const auto zone = parts[4].empty() ? TimeZone() : TimeZone(parts[4]);
+    const auto offset = !parts[3].empty() ? parse_zone(parts[3]) : zone.offset_at(now);
     const auto day = offset
                          ? parse_day(parts[1], std::chrono::floor<std::chrono::days>(now + *offset))
                          : std::nullopt;
@@ -223,7 +217,7 @@ std::optional<Timestamp> parse_calendar(const std::string& text, Timestamp now) 
     if (!parts[5].empty()) {
         return from_abbreviation(text, shown, parts[5]);
     }
-    return !parts[2].empty() ? from_local(text, shown) : start_of_local_day(shown);
+    return !parts[2].empty() ? from_local(text, shown, zone) : start_of_local_day(shown, zone);
 }
 
 }  // namespace

@@ -11,7 +11,7 @@ namespace hot_backup {
 
 // Local time where the text names no zone; a time of day alone is today's, and a date alone is the
 // start of that day. Error usage: the text is invalid, or a clock change skipped or repeated the
-// time. A named zone is read with a ScopedTimeZone: call it before other threads start.
+// time.
 Timestamp parse_time(std::string_view text, Timestamp now);
 // The same, but a time in the future is an error, too.
 Timestamp parse_moment(std::string_view text, Timestamp now);

@@ -3,63 +3,58 @@
 #include "sidecar/base/environment.hpp"
 #include "sidecar/base/error.hpp"
 
-#include <algorithm>
-#include <cctype>
 #include <ctime>
 #include <filesystem>
-#include <fstream>
+#include <stdexcept>
 
 namespace hot_backup {
 namespace {
 
-std::string zone_directory() {
-    return environment_value("TZDIR").value_or("/usr/share/zoneinfo");
-}
-
-bool is_zone_name(const std::string& name) {
-    return !name.starts_with('/') && std::ranges::all_of(name, [](unsigned char letter) {
-        return std::isalnum(letter) != 0 ||
-               std::string_view("/_+-").contains(static_cast<char>(letter));
-    });
+const std::string& zone_directory() {
+    static const auto directory = environment_value("TZDIR").value_or("/usr/share/zoneinfo");
+    return directory;
 }
 
 }  // namespace
 
-void check_time_zone(const std::string& name) {
-    const auto directory = zone_directory();
-    std::string magic(4, '\0');
-    if (is_zone_name(name) && std::ifstream(directory + '/' + name).read(magic.data(), 4) &&
-        magic == "TZif") {
-        return;
-    }
-    std::error_code error;
-    if (!std::filesystem::exists(directory + "/Europe", error)) {
+TimeZone::TimeZone(const std::string& name) {
+    const auto& directory = zone_directory();
+    // The library would use a copy of its own, which the plugin cannot read.
+    if (std::error_code error; !std::filesystem::exists(directory + "/Europe", error)) {
         throw Error(ErrorCode::usage,
                     "cannot load time zone \"" + name + "\": the time zone database " + directory +
                         " is missing",
                     "Install the tzdata package, or use UTC.");
     }
-    throw Error(ErrorCode::usage, "unknown time zone \"" + name + '"',
-                "Use UTC or a name from " + directory + ", such as Europe/Berlin.");
+    try {
+        named_ = std::chrono::locate_zone(name);
+    } catch (const std::runtime_error&) {
+        throw Error(ErrorCode::usage, "unknown time zone \"" + name + '"',
+                    "Use UTC or a name from " + directory + ", such as Europe/Berlin.");
+    }
 }
 
-ScopedTimeZone::ScopedTimeZone(const std::string& name) {
-    check_time_zone(name);
-    // An empty TZ is UTC, unlike an unset one.
-    if (const char* previous = std::getenv("TZ")) {
-        previous_ = previous;
-    }
-    ::setenv("TZ", (':' + name).c_str(), 1);
-    ::tzset();
+std::chrono::seconds TimeZone::offset_at(Timestamp time) const {
+    return named_ != nullptr ? named_->get_info(time).offset : local_offset(time);
 }
 
-ScopedTimeZone::~ScopedTimeZone() {
-    if (previous_) {
-        ::setenv("TZ", previous_->c_str(), 1);
-    } else {
-        ::unsetenv("TZ");
+std::string TimeZone::abbreviation_at(Timestamp time) const {
+    if (named_ != nullptr) {
+        return named_->get_info(time).abbrev;
     }
-    ::tzset();
+    const std::time_t seconds =
+        std::chrono::floor<std::chrono::seconds>(time).time_since_epoch().count();
+    std::tm local{};
+    return ::localtime_r(&seconds, &local) != nullptr ? local.tm_zone : "";
 }
 
 }  // namespace hot_backup
+
+// libstdc++ asks this function for its database, and ignores TZDIR.
+namespace __gnu_cxx {  // NOLINT(bugprone-reserved-identifier)
+
+const char* zoneinfo_dir_override() {
+    return hot_backup::zone_directory().c_str();
+}
+
+}  // namespace __gnu_cxx

@@ -1,25 +1,29 @@
-// Named time zones, such as Europe/Berlin, from the system's database (TZDIR, /usr/share/zoneinfo).
+// Time zones: that of the process, or a named one such as Europe/Berlin from the system's database
+// (TZDIR, /usr/share/zoneinfo). A named zone does not change the environment, which the other
+// threads of a resident program read.
 #pragma once
 
-#include <optional>
+#include "sidecar/base/timestamp.hpp"
+
+#include <chrono>
 #include <string>
 
 namespace hot_backup {
 
-// Error usage: there is no such zone, or no database. The C library would silently use UTC.
-void check_time_zone(const std::string& name);
-
-// Makes a named zone the local time of the process while it lives. It changes the environment, so
-// it must be created and destroyed while no other thread reads that. Throws as check_time_zone().
-class ScopedTimeZone {
+class TimeZone {
 public:
-    explicit ScopedTimeZone(const std::string& name);
-    ~ScopedTimeZone();
-    ScopedTimeZone(const ScopedTimeZone&) = delete;
-    ScopedTimeZone& operator=(const ScopedTimeZone&) = delete;
+    // The local time of the process.
+    TimeZone() = default;
+    // Error usage: there is no such zone, or no database.
+    explicit TimeZone(const std::string& name);
+
+    // How far the zone is ahead of UTC.
+    std::chrono::seconds offset_at(Timestamp time) const;
+    // Such as CEST.
+    std::string abbreviation_at(Timestamp time) const;
 
 private:
-    std::optional<std::string> previous_;
+    const std::chrono::time_zone* named_ = nullptr;
 };
 
 }  // namespace hot_backup

@@ -94,7 +94,7 @@ void adopt_copy_key_of_node(const NodeArguments& node, const std::string& locati
 
 // The node that has started this program, or else those of this machine that the command knows of.
 void guard_running_nodes(const NodeArguments& given) {
-    if (auto told = parse_node_limits(environment_value(node_limits_variable).value_or(""))) {
+    if (auto told = parse_node_limits(limits_of_starting_node())) {
         disk_guard().protect(std::move(*told));
         return;
     }
@@ -153,6 +153,11 @@ ExitCode set_up_and_run(const Invocation& invocation, Output& output) {
 }
 
 }  // namespace
+
+std::string& limits_of_starting_node() {
+    static auto limits = environment_value("HOT_BACKUP_NODE_LIMITS").value_or("");
+    return limits;
+}
 
 ExitCode run_invocation(const Invocation& invocation, Output& output) {
     auto& repository = *invocation.repository;

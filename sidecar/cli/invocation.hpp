@@ -11,8 +11,9 @@
 
 namespace hot_backup {
 
-// The plugin passes the limits of its node in this variable: parse_node_limits().
-inline constexpr const char* node_limits_variable = "HOT_BACKUP_NODE_LIMITS";
+// The limits of the node that has started this program, for parse_node_limits(). They come from
+// HOT_BACKUP_NODE_LIMITS, until a worker replaces them with those of a request.
+std::string& limits_of_starting_node();
 
 // Each level includes the previous ones.
 enum class RepositorySetup {

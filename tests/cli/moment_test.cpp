@@ -2,6 +2,7 @@
 #include "sidecar/base/moment.hpp"
 
 #include "sidecar/base/error.hpp"
+#include "sidecar/base/time_zone.hpp"
 #include "tests/harness/time_zone.hpp"
 
 #include <catch2/catch.hpp>
@@ -176,6 +177,25 @@ TEST_CASE("a moment is printed as it can be typed again") {
     CHECK(span_text(185s) == "3 min 5 s");
     CHECK(span_text(7500s) == "2 h 5 min");
     CHECK(span_text(76h) == "3 d 4 h");
+}
+
+TEST_CASE("a named zone has the offsets and abbreviations that the C library gives it") {
+    using namespace std::chrono_literals;
+    for (const std::string name :
+         {"Europe/Berlin", "Europe/Dublin", "America/St_Johns", "US/Pacific", "America/Santiago",
+          "Australia/Lord_Howe", "Asia/Kathmandu"}) {
+        const harness::TimeZone of_process(name.c_str());
+        const hot_backup::TimeZone named(name);
+        const hot_backup::TimeZone local;
+        for (auto time = at("2026-01-01T00:00:00Z"); time < at("2028-01-01T00:00:00Z");
+             time += 30min) {
+            if (named.offset_at(time) != local.offset_at(time) ||
+                named.abbreviation_at(time) != local.abbreviation_at(time)) {
+                FAIL(name << " differs at " << to_text(time));
+            }
+        }
+        CHECK(std::getenv("TZ") == name);
+    }
 }
 
 }  // namespace moment_cases

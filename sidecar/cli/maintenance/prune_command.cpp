@@ -18,8 +18,7 @@
 
 #include <strings.h>
 #include <algorithm>
-#include <array>
-#include <ctime>
+#include <format>
 #include <map>
 #include <set>
 
@@ -31,7 +30,7 @@ using namespace std::chrono_literals;
 void set_time_zone(PruneArguments& prune, const std::string& zone) {
     prune.utc = ::strcasecmp(zone.c_str(), "utc") == 0;
     if (!prune.utc && ::strcasecmp(zone.c_str(), "local") != 0) {
-        check_time_zone(zone);
+        prune.zone = TimeZone(zone);
         prune.named_zone = zone;
     }
 }
@@ -104,14 +103,10 @@ std::string describe_time_zone(const PruneArguments& prune) {
         return "UTC";
     }
     const auto name = prune.named_zone.empty() ? "local time" : prune.named_zone;
-    const auto now = std::time(nullptr);
-    std::tm local{};
-    std::array<char, 64> text{};
-    if (::localtime_r(&now, &local) == nullptr ||
-        std::strftime(text.data(), text.size(), " (now %Z, UTC%z)", &local) == 0) {
-        return name;
-    }
-    return name + text.data();
+    const auto time = now();
+    const auto minutes = prune.zone.offset_at(time) / 1min;
+    return std::format("{} (now {}, UTC{:+05})", name, prune.zone.abbreviation_at(time),
+                       minutes / 60 * 100 + minutes % 60);
 }
 
 std::string describe(const RetentionReasons& reasons) {
@@ -350,14 +345,11 @@ ExitCode prune_command(const PruneArguments& given, Output& output) {
         configured.adopt_local_time();
         arguments = configured.arguments;
     }
-    std::optional<ScopedTimeZone> zone;
-    if (!arguments.named_zone.empty()) {
-        zone.emplace(arguments.named_zone);
-    }
     const auto repository = open_repository(arguments.repository.path);
     const auto request = [&] {
         return PruneRequest{.rules = arguments.rules,
                             .utc = arguments.utc,
+                            .zone = arguments.zone,
                             .source = arguments.source,
                             .identity = arguments.identity,
                             .timeline = arguments.timeline,

@@ -1,6 +1,7 @@
 // The options of `prune`.
 #pragma once
 
+#include "sidecar/base/time_zone.hpp"
 #include "sidecar/cli/invocation.hpp"
 #include "sidecar/repository/maintenance/retention_rules.hpp"
 
@@ -16,6 +17,7 @@ struct PruneArguments {
     std::string timeline;            // empty: each separately
     bool utc = false;                // days begin in UTC instead of local time
     std::string named_zone;          // such as Europe/Berlin; replaces local time
+    TimeZone zone;                   // that one, or else the local one
     bool no_keep_manual = false;     // from the plugin, if the rules are not those of a schedule
     bool is_between_copies = false;  // from the controller: continuous copies wait for the lock
     std::vector<std::string> confirmed;  // from the plugin; if any, no other backup is deleted

@@ -45,7 +45,7 @@ Json parse_request(const std::string& line) {
 
 // The node's free memory changes while the worker runs.
 void adopt_node_limits(const std::string& text) {
-    ::setenv(node_limits_variable, text.c_str(), 1);
+    limits_of_starting_node() = text;
     if (auto limits = parse_node_limits(text)) {
         disk_guard().protect(std::move(*limits));
     }

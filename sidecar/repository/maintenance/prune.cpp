@@ -347,7 +347,7 @@ private:
             }
         }
         const auto offset = [this](Timestamp time) {
-            return request_.utc ? std::chrono::seconds{0} : local_offset(time);
+            return request_.utc ? std::chrono::seconds{0} : request_.zone.offset_at(time);
         };
         auto reasons = apply_retention(backups, request_.rules, offset, request_.time);
         for (std::size_t index = 0; index < decided; ++index) {

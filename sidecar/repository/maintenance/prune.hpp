@@ -9,6 +9,7 @@
 // A plan that is carried out must have been made under the same lock.
 #pragma once
 
+#include "sidecar/base/time_zone.hpp"
 #include "sidecar/repository/format/node_state.hpp"
 #include "sidecar/repository/maintenance/retention.hpp"
 #include "sidecar/repository/maintenance/trim_limits.hpp"
@@ -22,7 +23,8 @@ namespace hot_backup {
 
 struct PruneRequest {
     RetentionRules rules = {};
-    bool utc = false;        // days begin in UTC; otherwise in local time
+    bool utc = false;  // days begin in UTC; otherwise in `zone`
+    TimeZone zone = {};
     Timestamp time = now();  // what `rules.within` counts back from
     // Only backups of this node, or of the cluster that it is a member of. Empty: all backups.
     std::string source = {};
