@@ -46,11 +46,13 @@ holder_test_() ->
                           {"two at once", fun two_do_not_hold_at_once/1},
                           {"again", fun one_hold_after_the_other/1}]]}.
 
-%% A program that does not read would keep its port, and the VM, from ending.
+%% A program that does not read would keep its port, and the VM, from ending. A busy process would
+%% starve the later tests.
 and_close(Test, Directory) ->
     try
         Test(Directory)
     after
+        [exit(Worker, kill) || {{worker, Worker}, _} <- get()],
         [ok = rabbit_hot_backup_carrier:close(Carrier, kill) || {{carrier, Carrier}, _} <- get()]
     end.
 
@@ -81,16 +83,16 @@ a_commit_is_told(Directory) ->
 nothing_else_runs(Directory) ->
     Work = counters:new(4, []),
     File = filename:join(Directory, "written"),
-    Workers = [busy(Priority, fun() -> counters:add(Work, Index, 1) end)
-               || {Index, Priority} <- [{1, low}, {2, normal}, {3, high}]]
-        ++ [busy(normal, fun() ->
-                                 ok = file:write_file(File, <<"x">>, [raw]),
-                                 counters:add(Work, 4, 1)
-                         end)],
+    [busy(Priority, fun() -> counters:add(Work, Index, 1) end)
+     || {Index, Priority} <- [{1, low}, {2, normal}, {3, high}]],
+    busy(normal, fun() ->
+                         ok = file:write_file(File, <<"x">>, [raw]),
+                         counters:add(Work, 4, 1)
+                 end),
     Test = self(),
     Look = fun() ->
                    Before = [counters:get(Work, N) || N <- [1, 2, 3, 4]],
-                   spin(erlang:monotonic_time(millisecond) + 100),
+                   spin(rabbit_hot_backup_overlap:now_us() + 100000),
                    Test ! {looked, Before, [counters:get(Work, N) || N <- [1, 2, 3, 4]]},
                    true
            end,
@@ -105,18 +107,19 @@ nothing_else_runs(Directory) ->
     receive {looked, Before, After} -> ?assertEqual(Before, After) end,
     %% And they go on.
     eventually(fun() -> [] =:= [N || N <- [2, 3, 4],
-                                     counters:get(Work, N) =< lists:nth(N, Before)] end),
-    [exit(Worker, kill) || Worker <- Workers].
+                                     counters:get(Work, N) =< lists:nth(N, Before)] end).
 
 busy(Priority, Work) ->
-    spawn(fun() -> process_flag(priority, Priority), work(Work) end).
+    Worker = spawn(fun() -> process_flag(priority, Priority), work(Work) end),
+    put({worker, Worker}, busy),
+    Worker.
 
 work(Work) ->
     Work(),
     work(Work).
 
 spin(Until) ->
-    case erlang:monotonic_time(millisecond) < Until of
+    case rabbit_hot_backup_overlap:now_us() < Until of
         true -> spin(Until);
         false -> ok
     end.
@@ -258,8 +261,19 @@ until_blocked() ->
 a_check_that_fails_holds_nothing(Directory) ->
     Holder = holder(Directory, ["await_stop; ", say(Directory, captured(ok))]),
     unlink(Holder),
-    ?assertMatch({error, #{code := failed}},
-                 try_to_hold(Holder, fun() -> exit(no_table) end)).
+    %% The crash report comes before the holder's end, and may wait for the logger.
+    Test = self(),
+    Filter = fun(#{meta := #{pid := Pid}}, _) when Pid =:= Holder ->
+                     Test ! {reported, erlang:system_info(multi_scheduling)},
+                     stop;
+                (Event, _) ->
+                     Event
+             end,
+    ok = logger:add_primary_filter(?MODULE, {Filter, none}),
+    Result = try_to_hold(Holder, fun() -> exit(no_table) end),
+    ok = logger:remove_primary_filter(?MODULE),
+    ?assertMatch({error, #{code := failed}}, Result),
+    receive {reported, State} -> ?assertEqual(enabled, State) after 0 -> error(no_report) end.
 
 nobody_is_held_for_a_caller_that_is_gone(Directory) ->
     Holder = holder(Directory, "exec cat > /dev/null"),

@@ -271,8 +271,15 @@ hold_from(Started, Tell, #hold{deadline = Deadline} = Hold) ->
         {ok, Block} ->
             Began = now_us(),
             Instant = os:system_time(microsecond),
-            %% Should this fail, the block ends with us.
-            {Outcome, #hold{arrived = Arrived} = Last} = held(Began, Tell, Hold),
+            {Outcome, #hold{arrived = Arrived} = Last} =
+                try
+                    held(Began, Tell, Hold)
+                catch
+                    Class:Failure:Stack ->
+                        %% The block would end with this process, but only after its crash report.
+                        _ = rabbit_hot_backup_block:release(Block),
+                        erlang:raise(Class, Failure, Stack)
+                end,
             Ended = now_us(),
             {Judged, Unblocked} = case rabbit_hot_backup_block:release(Block) of
                                       {ok, Time} -> {Outcome, Time};
