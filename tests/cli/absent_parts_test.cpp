@@ -137,7 +137,8 @@ struct CopiedCluster {
     Texts retain(const RetentionRules& rules, const std::string& name = "copy") const {
         const auto repository = open(name);
         const Lock lock(posix_file_system(), repository.directory(), "prune");
-        prune(repository, lock, plan_prune(repository, {rules, true, time}));
+        prune(repository, lock,
+              plan_prune(repository, {.rules = rules, .utc = true, .time = time}));
         return repository.list();
     }
 };
@@ -321,7 +322,8 @@ TEST_CASE("retention keeps each node's last part, and what it would keep of comp
             REQUIRE(std::ranges::binary_search(kept, backup));
         }
         for (const auto& decision :
-             plan_prune(cluster.open("only complete"), {rules, true, cluster.time})) {
+             plan_prune(cluster.open("only complete"),
+                        {.rules = rules, .utc = true, .time = cluster.time})) {
             // An incomplete backup may have the departed node's last part, or date its departure.
             auto reasons = decision.reasons;
             std::erase(reasons, RetentionReason::departed_node);
